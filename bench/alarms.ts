@@ -7,7 +7,7 @@ import { AlarmCore } from '../cloud/alarm/core.ts';
 import { alarmMigrations } from '../cloud/alarm/migrations/index.ts';
 import { alarmSettings } from '../cloud/alarm/settings.ts';
 import type { AlarmRow } from '../cloud/alarm/tables.ts';
-import { thresholdWatch } from '../cloud/alarm/watch/thresholds.ts';
+import { thresholdAlarmEvaluator } from '../cloud/alarm/watch/thresholds.ts';
 import { Policy } from '../cloud/api/index.ts';
 import { memoryDelegations } from '../cloud/api/testing/memory-delegations.ts';
 import { Events, journalMigrations } from '../cloud/journal/index.ts';
@@ -143,7 +143,7 @@ for (let at = 0; at < alarms; at += 100)
       .execute(),
   );
 
-const watch = thresholdWatch(core);
+const watch = thresholdAlarmEvaluator(core);
 for (let round = 0; round < 3; round++, nowUs += minuteUs) {
   const cpu = process.cpuUsage();
   let steps = 1;

@@ -30,7 +30,7 @@ export function hashName(name: string): number {
 }
 
 /** A small seeded generator of numbers in [0, 1). */
-export function repeatable(seed: number): () => number {
+export function seededUnitRandom(seed: number): () => number {
   let state = seed >>> 0 || 1;
   return () => {
     state ^= state << 13;

@@ -4,7 +4,7 @@ import { compareRows, renderComparison } from './compare.ts';
 import { type MeasureOptions, measure } from './measure.ts';
 import { objectPreset, parsePreset, presetNames, volumePreset } from './presets.ts';
 import { type Row, readResult } from './result.ts';
-import { whole, within } from './scale/number-options.ts';
+import { integerOption, numberOption } from './scale/number-options.ts';
 import { benchStart, type StartBenchOptions } from './scale/start-bench.ts';
 import { scaleCommand } from './scale/stores/scale-command.ts';
 import { renderRows } from './table.ts';
@@ -93,7 +93,7 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
     serverOptions(runOptions(new Command('api')), false)
       .description('measure read requests to the OpenStack APIs, with autocannon')
       .argument('<target>', 'a keystone+http URL, or a file with the output of `up --json`')
-      .option('--concurrency <n>', 'connections', whole(1, bounds.concurrencyMax), 16)
+      .option('--concurrency <n>', 'connections', integerOption(1, bounds.concurrencyMax), 16)
       .action(async (text: string, api: Options) => {
         const target = parseTarget(text, { dialect: 'keystone', server: serverOf(api) });
         print(renderRows(await measure([target], { ...measureOptions(api, log), api })));
@@ -107,9 +107,14 @@ export function benchProgram(print: (text: string) => void, log: (line: string) 
           .choices(['storage', 'all'])
           .default('all'),
       )
-      .option('--port-base <n>', 'first port of the temporary cloud', within(1_024, 65_000), 18_080)
-      .option('--rounds <n>', 'number of timed starts', within(1, 100), 5)
-      .option('--idle <seconds>', 'idle time before memory is measured', within(0, 3_600), 45)
+      .option(
+        '--port-base <n>',
+        'first port of the temporary cloud',
+        numberOption(1_024, 65_000),
+        18_080,
+      )
+      .option('--rounds <n>', 'number of timed starts', numberOption(1, 100), 5)
+      .option('--idle <seconds>', 'idle time before memory is measured', numberOption(0, 3_600), 45)
       .action(async (options: StartBenchOptions) => print(await benchStart(options))),
   );
   program.addCommand(scaleCommand(print, log));
@@ -138,7 +143,7 @@ const commonOptions = (command: Command): Command =>
     .option(
       '--settle <seconds>',
       'wait this long, and until the server is quiet, before and after each run; the CPU time after it counts',
-      within(0, bounds.durationSMax),
+      numberOption(0, bounds.durationSMax),
       0,
     );
 
@@ -148,17 +153,22 @@ function runOptions(command: Command): Command {
     .option(
       '--duration <seconds>',
       'measured time of each workload',
-      within(0.2, bounds.durationSMax),
+      numberOption(0.2, bounds.durationSMax),
       8,
     )
     .option(
       '--warm-up <seconds>',
       'unmeasured time before each workload',
-      within(0, bounds.durationSMax),
+      numberOption(0, bounds.durationSMax),
       2,
     )
-    .option('--rounds <n>', 'number of runs of each workload', whole(1, 100), 1)
-    .option('--retries <n>', 'repeats of a run that other processes disturbed', whole(0, 100), 0)
+    .option('--rounds <n>', 'number of runs of each workload', integerOption(1, 100), 1)
+    .option(
+      '--retries <n>',
+      'repeats of a run that other processes disturbed',
+      integerOption(0, 100),
+      0,
+    )
     .option('--json <file>', 'write the result to this file');
 }
 
@@ -169,27 +179,27 @@ function objectOptions(command: Command): Command {
     .option(
       '--concurrency <n>',
       'concurrent requests of the custom workload',
-      whole(1, bounds.concurrencyMax),
+      integerOption(1, bounds.concurrencyMax),
       32,
     )
     .option(
       '--list-rows <n>',
       'entries that one list operation reads',
-      whole(1, bounds.listRowsMax),
+      integerOption(1, bounds.listRowsMax),
       1000,
     )
     .option(
       '--listed <n>',
       'objects created for listing (default: --list-rows)',
-      whole(0, bounds.listedMax),
+      integerOption(0, bounds.listedMax),
     )
     .option(
       '--population <n>',
       'objects of each size created for reading',
-      whole(8, bounds.populationMax),
+      integerOption(8, bounds.populationMax),
       500,
     )
-    .option('--workers <n>', 'load generator threads', whole(1, bounds.workersMax), 1)
+    .option('--workers <n>', 'load generator threads', integerOption(1, bounds.workersMax), 1)
     .option(
       '--container <name>',
       'container that the benchmark creates and deletes',
@@ -198,7 +208,7 @@ function objectOptions(command: Command): Command {
     .option(
       '--deletes <n>',
       'objects created for a delete-only workload',
-      whole(1, 1_000_000),
+      integerOption(1, 1_000_000),
       2000,
     )
     .option('--keep', 'keep the container and its objects for the next run')
@@ -220,7 +230,7 @@ function serverOptions(command: Command, writes = true): Command {
     .option(
       '--pid <pid...>',
       'processes of the server, for its CPU and memory',
-      (text, before: number[] = []) => [...before, whole(1, 2 ** 31)(text)],
+      (text, before: number[] = []) => [...before, integerOption(1, 2 ** 31)(text)],
     )
     .option('--pid-folder <dir>', 'folder of the pid files of the server');
 }

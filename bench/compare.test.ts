@@ -7,7 +7,7 @@ import { objectPreset } from './presets.ts';
 import { watchMachine } from './processes.ts';
 import { readResult } from './result.ts';
 import { objectRow } from './row.ts';
-import { renderRows, shown } from './table.ts';
+import { renderFigure, renderRows } from './table.ts';
 import { newTally } from './tally.ts';
 
 const golden = join(import.meta.dirname, 'golden', 'result-v1.json');
@@ -105,7 +105,7 @@ describe('results', () => {
       2.5,
       5,
     ]);
-    expect([0, 0.01234, 1.234, 12.34, 123.4, 1234.5].map(shown)).toEqual([
+    expect([0, 0.01234, 1.234, 12.34, 123.4, 1234.5].map(renderFigure)).toEqual([
       '0',
       '0.012',
       '1.23',

@@ -1,6 +1,6 @@
 /** Compares the medians of two targets, without disturbed rounds if a quiet one remains. */
 import type { Row } from './result.ts';
-import { QUIET_PCT, renderTable, shown } from './table.ts';
+import { QUIET_PCT, renderFigure, renderTable } from './table.ts';
 
 export interface Comparison {
   readonly workload: string;
@@ -104,7 +104,7 @@ export function renderComparison(rows: readonly Comparison[], a: string, b: stri
     'rounds',
   ];
   const cell = (value: number | undefined, unit = ''): string =>
-    value === undefined ? '' : shown(value) + unit;
+    value === undefined ? '' : renderFigure(value) + unit;
   return renderTable(
     heads,
     rows.flatMap((row) => [

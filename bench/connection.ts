@@ -5,7 +5,7 @@ import { performance } from 'node:perf_hooks';
 import * as tls from 'node:tls';
 import { Failure } from '#common';
 import type { HttpRequest } from './dialect.ts';
-import { type Answer, ResponseReader } from './response-reader.ts';
+import { type BenchResponse, ResponseReader } from './response-reader.ts';
 
 const ANSWER_MS = 60_000;
 /** Servers close idle connections after 5 s or more, which would lose a concurrent request. */
@@ -14,7 +14,7 @@ const IDLE_MS = 1000;
 const READ_BUFFER_BYTES = 128 * 1024;
 
 interface Waiting {
-  resolve(answer: Answer): void;
+  resolve(answer: BenchResponse): void;
   reject(error: unknown): void;
 }
 
@@ -31,7 +31,7 @@ export class Connection {
   }
 
   /** Only one request may be in flight. */
-  send(request: HttpRequest, collect: boolean): Promise<Answer> {
+  send(request: HttpRequest, collect: boolean): Promise<BenchResponse> {
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
       if (this.#socket && performance.now() - this.#idleSinceMs > IDLE_MS) this.#drop();
@@ -100,7 +100,7 @@ export class Connection {
     }
   }
 
-  #answered(answer: Answer): void {
+  #answered(answer: BenchResponse): void {
     const waiting = this.#waiting;
     this.#waiting = undefined;
     this.#idleSinceMs = performance.now();

@@ -3,7 +3,7 @@ import { benchProgram } from './commands.ts';
 
 export { type Comparison, compareRows, median, renderComparison } from './compare.ts';
 export { type MeasureOptions, measure } from './measure.ts';
-export { objectPreset, type Pace, type PresetName, volumePreset } from './presets.ts';
+export { objectPreset, type PresetName, type PresetOptions, volumePreset } from './presets.ts';
 export { type MachineUse, watchMachine } from './processes.ts';
 export { type Result, type Row, readResult, writeResult } from './result.ts';
 export { renderRows } from './table.ts';

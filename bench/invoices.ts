@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BillingCore, billingMigrations } from '../cloud/billing/index.ts';
 import { csvOf } from '../cloud/billing/invoices/csv.ts';
-import { issue, written } from '../cloud/billing/invoices/issue.ts';
-import { liveMonth, owed, pricesOf } from '../cloud/billing/testing/lived-month.ts';
+import { computeInvoice, issue } from '../cloud/billing/invoices/issue.ts';
+import { expectedInvoice, pricesOf, simulateMonth } from '../cloud/billing/testing/lived-month.ts';
 import { openState, type State, stateSettings } from '../cloud/state/index.ts';
 import { listUsage, type UsageSpan, usageMigrations } from '../cloud/usage/index.ts';
 import {
@@ -51,7 +51,7 @@ const cpuMs = (since?: NodeJS.CpuUsage) => {
   return (user + system) / 1_000;
 };
 
-const lived = await liveMonth({ servers, projects, month, seed, restart });
+const lived = await simulateMonth({ servers, projects, month, seed, restart });
 const last = await restart();
 
 const line = (id: string, project: string, details: object, from: number, to?: number) =>
@@ -93,14 +93,14 @@ let wrong = isSame ? 0 : 1;
 let sum = 0n;
 for (const project of projects) {
   const row = await issue(core, project, '2026-03');
-  const { content, terms } = await written(core, row);
+  const { content, terms } = await computeInvoice(core, row);
   const amounts = csvOf(content, terms, row.number)
     .trimEnd()
     .split('\r\n')
     .slice(1)
     .map((text) => BigInt(text.split(',').at(-2)?.replace('.', '') ?? ''));
   const own = lived.filter(({ projectId }) => projectId === project);
-  const right = owed(own, month, { changeUs, cents });
+  const right = expectedInvoice(own, month, { changeUs, cents });
   sum += right.at(-1) ?? 0n;
   if (amounts.join() === right.join()) continue;
   wrong++;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { performance } from 'node:perf_hooks';
 import { parentPort, workerData } from 'node:worker_threads';
 import { messageOf } from '#common';
-import { repeatable } from './bodies.ts';
+import { seededUnitRandom } from './bodies.ts';
 import { Connection } from './connection.ts';
 import { dialectOf } from './dialect.ts';
 import { type LaneContext, type NamedObject, runLane, runOnce, WrittenNames } from './lane.ts';
@@ -44,7 +44,7 @@ export interface JobDone {
   readonly written: readonly NamedObject[];
 }
 
-export type JobAnswer = { readonly done: JobDone } | { readonly failed: string };
+export type JobReply = { readonly done: JobDone } | { readonly failed: string };
 
 const SAMPLE_MAX = 100;
 const port = parentPort;
@@ -56,8 +56,8 @@ let names = new WrittenNames(start.worker, []);
 
 port.on('message', (job: Job) => {
   runJob(job).then(
-    (done) => port.postMessage({ done } satisfies JobAnswer),
-    (error: unknown) => port.postMessage({ failed: messageOf(error) } satisfies JobAnswer),
+    (done) => port.postMessage({ done } satisfies JobReply),
+    (error: unknown) => port.postMessage({ failed: messageOf(error) } satisfies JobReply),
   );
 });
 
@@ -85,7 +85,7 @@ async function runTimed(job: Extract<Job, { kind: 'timed' }>, tally: Tally): Pro
       dialect,
       workload: job.workload,
       names,
-      draw: repeatable(start.seed + index * 7919 + start.worker * 104_729),
+      draw: seededUnitRandom(start.seed + index * 7919 + start.worker * 104_729),
       tally: own,
     };
     await runLane(lane, until);

@@ -2,7 +2,7 @@
 import { Worker } from 'node:worker_threads';
 import { Failure } from '#common';
 import type { NamedObject } from './lane.ts';
-import type { Job, JobAnswer, JobDone, WorkerStart } from './load-worker.ts';
+import type { Job, JobDone, JobReply, WorkerStart } from './load-worker.ts';
 import { addTally, newTally, type Tally } from './tally.ts';
 import type { ObjectWorkload } from './workload.ts';
 
@@ -92,7 +92,7 @@ function submit(worker: Worker, job: Job): Promise<JobDone> {
     const onExit = (code: number): void => onError(new Error(`exit ${code}`));
     worker.once('error', onError);
     worker.once('exit', onExit);
-    worker.once('message', (answer: JobAnswer) => {
+    worker.once('message', (answer: JobReply) => {
       worker.off('error', onError);
       worker.off('exit', onExit);
       if ('done' in answer) resolve(answer.done);

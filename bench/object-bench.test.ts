@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { repeatable } from './bodies.ts';
+import { seededUnitRandom } from './bodies.ts';
 import { Connection } from './connection.ts';
 import { dialectOf } from './dialect.ts';
 import { runLane, WrittenNames } from './lane.ts';
@@ -126,7 +126,7 @@ describe('object bench', () => {
     const now = vi.spyOn(performance, 'now').mockImplementation(done);
     try {
       await runLane(
-        { connection, dialect, workload: work, names, draw: repeatable(1), tally },
+        { connection, dialect, workload: work, names, draw: seededUnitRandom(1), tally },
         count,
       );
     } finally {

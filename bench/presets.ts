@@ -5,7 +5,7 @@ import type { ObjectWorkload, OperationKind, VolumeWorkload } from './workload.t
 export const presetNames = ['daily', 'million', 'peers', 'quick'] as const;
 export type PresetName = (typeof presetNames)[number];
 
-export interface Pace {
+export interface PresetOptions {
   readonly durationS: number;
   readonly warmUpS: number;
   readonly workers: number;
@@ -18,7 +18,7 @@ const POPULATION = 500;
 const none = { read: 0, write: 0, list: 0, delete: 0 };
 
 function single(
-  pace: Pace,
+  pace: PresetOptions,
   what: { kind: OperationKind; sizeBytes: number; concurrency: number; listRows?: number },
 ): ObjectWorkload {
   const verb = { read: 'GET', write: 'PUT', list: 'LIST', delete: 'DELETE' }[what.kind];
@@ -37,7 +37,7 @@ function single(
   };
 }
 
-export function objectPreset(name: PresetName, pace: Pace): ObjectWorkload[] {
+export function objectPreset(name: PresetName, pace: PresetOptions): ObjectWorkload[] {
   const row = (kind: OperationKind, sizeBytes: number, concurrency: number): ObjectWorkload =>
     single(pace, { kind, sizeBytes, concurrency });
   switch (name) {
@@ -71,7 +71,7 @@ export function objectPreset(name: PresetName, pace: Pace): ObjectWorkload[] {
 /** The objects that the preset `million` creates before its rows run. */
 const MILLION = { objects: 1_000_000, sizeBytes: 128 };
 
-function dailyMix(pace: Pace): ObjectWorkload {
+function dailyMix(pace: PresetOptions): ObjectWorkload {
   return {
     name: 'daily mix ×32',
     mix: { read: 70, write: 20, list: 5, delete: 5 },
@@ -89,7 +89,11 @@ function dailyMix(pace: Pace): ObjectWorkload {
   };
 }
 
-export function volumePreset(name: PresetName, pace: Pace, spanBytes: number): VolumeWorkload[] {
+export function volumePreset(
+  name: PresetName,
+  pace: PresetOptions,
+  spanBytes: number,
+): VolumeWorkload[] {
   const { durationS, warmUpS } = pace;
   const row = (
     pattern: VolumeWorkload['pattern'],

@@ -6,11 +6,11 @@ import { describe, expect, it } from 'vitest';
 import { until } from '#common/testing/until';
 import {
   bytesOnDisk,
-  family,
   parseStat,
   serverRoots,
   watchLoad,
   watchMachine,
+  withDescendants,
 } from './processes.ts';
 
 describe('processes', () => {
@@ -31,7 +31,7 @@ describe('processes', () => {
       [20, of(3)],
       [21, of(1)],
     ]);
-    expect(family(processes, [9, 404])).toEqual(new Set([9, 3, 20]));
+    expect(withDescendants(processes, [9, 404])).toEqual(new Set([9, 3, 20]));
   });
 
   it('separates the CPU time of a server and its children from its own', async () => {

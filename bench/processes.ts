@@ -78,7 +78,7 @@ function busyS(): number {
   return [0, 1, 2, 5, 6, 7].reduce((sum, at) => sum + (fields[at] ?? 0), 0) / ticks();
 }
 
-export function family(processes: Processes, roots: readonly number[]): Set<number> {
+export function withDescendants(processes: Processes, roots: readonly number[]): Set<number> {
   const children = new Map<number, number[]>();
   for (const [pid, { parent }] of processes)
     children.set(parent, [...(children.get(parent) ?? []), pid]);
@@ -140,7 +140,7 @@ const SETTLE_STEP_S = 0.5;
 /** The longest wait, as a multiple of the shortest. */
 const SETTLE_FACTOR_MAX = 5;
 
-export interface Settle {
+export interface SettleOptions {
   readonly place: ServerLocation | undefined;
   /** The shortest wait; 0 for none. */
   readonly settleS: number;
@@ -148,7 +148,7 @@ export interface Settle {
 
 /** Runs `load` and reports what it used, including the server's work until that has settled. */
 export async function watchLoad<T>(
-  { place, settleS }: Settle,
+  { place, settleS }: SettleOptions,
   load: () => Promise<T>,
 ): Promise<{ readonly result: T; readonly machine: MachineUse }> {
   const used = watchMachine(place);
@@ -162,12 +162,15 @@ export async function watchLoad<T>(
 }
 
 /** Waits for `settleS`, then until the server is idle. Undefined if there is no wait. */
-export async function settle({ place, settleS }: Settle): Promise<Settling | undefined> {
+export async function settle({ place, settleS }: SettleOptions): Promise<Settling | undefined> {
   const roots = serverRoots(place);
   if (settleS === 0 || roots.length === 0) return undefined;
   const cpuS = (): number => {
     const processes = readProcesses();
-    return [...family(processes, roots)].reduce((s, pid) => s + (processes.get(pid)?.cpuS ?? 0), 0);
+    return [...withDescendants(processes, roots)].reduce(
+      (s, pid) => s + (processes.get(pid)?.cpuS ?? 0),
+      0,
+    );
   };
   const stepS = Math.min(SETTLE_STEP_S, settleS);
   const startedMs = performance.now();
@@ -184,14 +187,14 @@ export async function settle({ place, settleS }: Settle): Promise<Settling | und
 /** Returns a function that reports the usage since this call. */
 export function watchMachine(location: ServerLocation | undefined): () => MachineUse {
   const [before, startedMs, busyBefore] = [readProcesses(), performance.now(), busyS()];
-  const threadsBefore = readThreads(family(before, serverRoots(location)));
+  const threadsBefore = readThreads(withDescendants(before, serverRoots(location)));
   return () => {
     const [after, elapsedS] = [readProcesses(), (performance.now() - startedMs) / 1000];
     const busy = busyS() - busyBefore;
-    const server = family(after, serverRoots(location));
+    const server = withDescendants(after, serverRoots(location));
     const threads = [...readThreads(server)].map(([id, s]) => s - (threadsBefore.get(id) ?? 0));
     const threadsS = threads.reduce((sum, s) => sum + s, 0);
-    const own = [...family(after, [process.pid])].filter((pid) => !server.has(pid));
+    const own = [...withDescendants(after, [process.pid])].filter((pid) => !server.has(pid));
     const used = (pids: Iterable<number>): number => {
       let sum = 0;
       for (const pid of pids) sum += (after.get(pid)?.cpuS ?? 0) - (before.get(pid)?.cpuS ?? 0);

@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Answer, ResponseReader } from './response-reader.ts';
+import { type BenchResponse, ResponseReader } from './response-reader.ts';
 
 /** Feeds the text in chunks split at `cuts`, through one reused buffer. */
-function read(text: string, cuts: readonly number[] = []): Answer | undefined {
+function read(text: string, cuts: readonly number[] = []): BenchResponse | undefined {
   const reader = new ResponseReader();
   reader.begin(true);
   const bytes = Buffer.from(text, 'latin1');
   const at = [0, ...[...cuts].sort((a, b) => a - b), bytes.length];
-  let answer: Answer | undefined;
+  let answer: BenchResponse | undefined;
   for (let i = 1; i < at.length; i++) {
     const shared = Buffer.from(bytes.subarray(at[i - 1], at[i]));
     answer ??= reader.take(shared);

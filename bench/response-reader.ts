@@ -4,7 +4,7 @@ import { Failure } from '#common';
 const HEAD_BYTES_MAX = 64 * 1024;
 const CHUNK_LINE_BYTES_MAX = 1024;
 
-export interface Answer {
+export interface BenchResponse {
   readonly status: number;
   readonly bytes: number;
   /** Present only with `collect`. */
@@ -47,7 +47,7 @@ export class ResponseReader {
   }
 
   /** Returns the response once it is complete. The caller may reuse `data` afterwards. */
-  take(data: Buffer): Answer | undefined {
+  take(data: Buffer): BenchResponse | undefined {
     let at = 0;
     while (at < data.length) {
       if (this.#state === 'idle') throw broken('data without a request');
@@ -61,13 +61,13 @@ export class ResponseReader {
   }
 
   /** Returns the response if the end of the connection completes it. */
-  end(): Answer | undefined {
+  end(): BenchResponse | undefined {
     if (this.#state !== 'until-close') return undefined;
     this.#state = 'idle';
     return this.#answer();
   }
 
-  #answer(): Answer {
+  #answer(): BenchResponse {
     const body = this.#collect ? Buffer.concat(this.#parts) : undefined;
     this.#parts = [];
     return { status: this.#status, bytes: this.#bytes, body, closes: this.#closes };

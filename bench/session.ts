@@ -120,16 +120,16 @@ const headerOf = (value: string | string[] | undefined): string | undefined =>
 function findEndpoint(body: string, type: string): string | undefined {
   const document: unknown = JSON.parse(body);
   for (const service of listAt(document, 'token', 'catalog')) {
-    if (at(service, 'type') !== type) continue;
+    if (valueAtPath(service, 'type') !== type) continue;
     for (const endpoint of listAt(service, 'endpoints')) {
-      const url = at(endpoint, 'url');
-      if (at(endpoint, 'interface') === 'public' && typeof url === 'string') return url;
+      const url = valueAtPath(endpoint, 'url');
+      if (valueAtPath(endpoint, 'interface') === 'public' && typeof url === 'string') return url;
     }
   }
   return undefined;
 }
 
-export function at(value: unknown, ...path: string[]): unknown {
+export function valueAtPath(value: unknown, ...path: string[]): unknown {
   let current = value;
   for (const key of path) {
     current =
@@ -139,6 +139,6 @@ export function at(value: unknown, ...path: string[]): unknown {
 }
 
 function listAt(value: unknown, ...path: string[]): unknown[] {
-  const current = at(value, ...path);
+  const current = valueAtPath(value, ...path);
   return Array.isArray(current) ? current : [];
 }

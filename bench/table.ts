@@ -61,7 +61,7 @@ function rowLine(row: Row, label: string, part: Row['total']): string[] {
     row.target,
     ...figures(part),
     `${part.errors + row.corrupt}`,
-    row.server_cpu_ms_per_op === undefined ? '' : shown(row.server_cpu_ms_per_op),
+    row.server_cpu_ms_per_op === undefined ? '' : renderFigure(row.server_cpu_ms_per_op),
     backgroundPct(row),
     row.disk_bytes_per_write === undefined ? '' : `${row.disk_bytes_per_write}`,
     `${row.verified}`,
@@ -82,12 +82,12 @@ function partLine(kind: string, part: Row['total']): string[] {
 
 function figures(part: Row['total']): string[] {
   const { latency_ms: ms } = part;
-  const latencies = ms ? [ms.p50, ms.p90, ms.p99, ms.p99_9].map(shown) : ['', '', '', ''];
-  return [shown(part.ops_per_s), shown(part.mb_per_s), ...latencies];
+  const latencies = ms ? [ms.p50, ms.p90, ms.p99, ms.p99_9].map(renderFigure) : ['', '', '', ''];
+  return [renderFigure(part.ops_per_s), renderFigure(part.mb_per_s), ...latencies];
 }
 
 /** Three significant digits. */
-export function shown(value: number): string {
+export function renderFigure(value: number): string {
   if (value === 0) return '0';
   const size = Math.abs(value);
   if (size >= 1000) return Math.round(value).toLocaleString('en-US');

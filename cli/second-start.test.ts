@@ -9,12 +9,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
-  claimRunning,
+  claimDataFolder,
   claimWhenFree,
   type DataFolder,
   dataFolder,
-  findRunning,
-  releaseRunning,
+  findRunningPid,
+  releaseDataFolder,
 } from '#membership/folder/data-folder';
 
 let folder: DataFolder;
@@ -67,14 +67,14 @@ test('the lock alone protects the files of a cloud that is not listening yet', a
   await startCloud({ locks: true });
   fs.rmSync(folder.path('run', 'control.sock'));
   const before = contents();
-  expect(() => claimRunning(folder)).toThrow('Another process runs on this folder');
-  releaseRunning(folder);
+  expect(() => claimDataFolder(folder)).toThrow('Another process runs on this folder');
+  releaseDataFolder(folder);
   expect(contents()).toEqual(before);
 });
 
 test('the folder is free after kill -9', async () => {
   (await startCloud({ locks: true })).kill('SIGKILL');
   await claimWhenFree(folder);
-  expect(findRunning(folder)).toBe(process.pid);
-  releaseRunning(folder);
+  expect(findRunningPid(folder)).toBe(process.pid);
+  releaseDataFolder(folder);
 });

@@ -11,7 +11,7 @@ export interface StackFileOptions extends DataOptions {
   readonly parameter: readonly string[];
 }
 
-export async function wantedBy(stack: string, options: StackFileOptions) {
+export async function readStackRequest(stack: string, options: StackFileOptions) {
   const { template, environment: environments } = options;
   const parameters = Object.fromEntries(options.parameter.map(parameterFrom));
   if (template === undefined && environments.length === 0) return { parameters };

@@ -5,12 +5,15 @@ import { isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import type { FirstStart } from '#server/control-plane/first-start';
+import type { FirstStartConfig } from '#server/control-plane/first-start';
 import type { CloudInfo } from '#server/operator/answers';
 import { call } from '#server/operator/client';
 
 /** Empty unless there are several replicas and all are on one file system. */
-export function copiesNote(folder: DataFolder, { devices, replicas }: CloudStatus): string[] {
+export function sharedFileSystemNote(
+  folder: DataFolder,
+  { devices, replicas }: CloudStatus,
+): string[] {
   const diskOf = ({ name, node }: CloudStatus['devices'][number]) =>
     node === 'controller'
       ? fs.statSync(folder.path('devices', name), { throwIfNoEntry: false })?.dev
@@ -25,7 +28,7 @@ export function copiesNote(folder: DataFolder, { devices, replicas }: CloudStatu
   ];
 }
 
-export interface FirstStartOptions extends FirstStart {
+export interface FirstStartOptions extends FirstStartConfig {
   readonly replicas: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { KeyHasher } from './key-hash.ts';
-import { salt, thrownBy, World } from './testing/world.ts';
+import { salt, TestReplicas, thrownBy } from './testing/world.ts';
 
 const mebibyte = 1_048_576;
 const hasher = new KeyHasher(salt);
@@ -9,11 +9,11 @@ function patterned(length: number): Buffer {
   return Buffer.from(Uint8Array.from({ length }, (_, at) => (at * 7 + (at >>> 9)) & 0xff));
 }
 
-async function copies(world: World): Promise<number[]> {
+async function copies(world: TestReplicas): Promise<number[]> {
   return Promise.all(world.devices.map(async ({ memory }) => (await memory.status()).blobs));
 }
 
-function mended(world: World, pending: () => number): Promise<void> {
+function mended(world: TestReplicas, pending: () => number): Promise<void> {
   return world.run(
     (async () => {
       do await world.clock.sleep(1);
@@ -24,7 +24,7 @@ function mended(world: World, pending: () => number): Promise<void> {
 
 describe('blobs over three devices', () => {
   it('returns put and streamed blobs whole, in ranges and as a stream', async () => {
-    const { blobs } = new World().cluster();
+    const { blobs } = new TestReplicas().cluster();
     const data = patterned(2 * mebibyte + 100);
     const put = await blobs.put([data.subarray(0, 10), data.subarray(10)]);
     expect(put.length).toBe(data.length);
@@ -49,7 +49,7 @@ describe('blobs over three devices', () => {
   });
 
   it('an aborted blob is invisible, and its writer rejects further calls', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const { blobs } = world.cluster();
     const writer = await blobs.open();
     await writer.append([Buffer.from('half')]);
@@ -62,7 +62,7 @@ describe('blobs over three devices', () => {
   });
 
   it('rejects oversized blobs, invalid IDs and invalid ranges', async () => {
-    const { blobs } = new World().cluster();
+    const { blobs } = new TestReplicas().cluster();
     const chunk = Buffer.alloc(mebibyte);
     const large = Array.from({ length: 65 }, () => chunk);
     expect(await thrownBy(blobs.put(large))).toMatchObject({ code: 'blob-too-large' });
@@ -77,7 +77,7 @@ describe('blobs over three devices', () => {
   });
 
   it('puts the third copy on a handoff when a primary is down, and finds it there', async () => {
-    const world = new World({ devices: 4 });
+    const world = new TestReplicas({ devices: 4 });
     const { blobs } = world.cluster();
     world.device(0).faults.down = true;
     const { id } = await world.run(blobs.put([patterned(1000)]));
@@ -93,7 +93,7 @@ describe('blobs over three devices', () => {
   });
 
   it('does not report a blob as missing while a device that may hold it is down', async () => {
-    const world = new World({ devices: 4 });
+    const world = new TestReplicas({ devices: 4 });
     const { blobs } = world.cluster();
     const id = 'ab'.repeat(16);
     world.device(3).faults.down = true;
@@ -104,7 +104,7 @@ describe('blobs over three devices', () => {
   });
 
   it('skips a corrupt replica and repairs it', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const cluster = world.cluster();
     const data = patterned(mebibyte + 5);
     const { id } = await cluster.blobs.put([data]);
@@ -123,7 +123,7 @@ describe('blobs over three devices', () => {
   });
 
   it('does not report corruption while a device that may hold a good replica is down', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const { blobs } = world.cluster();
     const data = patterned(100);
     const { id } = await blobs.put([data]);
@@ -136,7 +136,7 @@ describe('blobs over three devices', () => {
   });
 
   it('does not wait for a hung device, and applies backpressure for a slow one', async () => {
-    const world = new World({ settings: { blobTimeoutMs: 400, blobLagBytesMax: mebibyte } });
+    const world = new TestReplicas({ settings: { blobTimeoutMs: 400, blobLagBytesMax: mebibyte } });
     const { blobs } = world.cluster();
     world.device(1).faults.hanging = true;
     const startMs = world.clock.monotonicMs();
@@ -151,7 +151,9 @@ describe('blobs over three devices', () => {
   });
 
   it('limits the memory that all streams together buffer for a slow device', async () => {
-    const world = new World({ settings: { blobTimeoutMs: 400, blobLagTotalBytesMax: mebibyte } });
+    const world = new TestReplicas({
+      settings: { blobTimeoutMs: 400, blobLagTotalBytesMax: mebibyte },
+    });
     const { blobs } = world.cluster();
     world.device(1).faults.hanging = true;
     const waited = [];
@@ -168,7 +170,7 @@ describe('blobs over three devices', () => {
 
 describe('fences', () => {
   it('reject writes of an older epoch on a majority of every set of primaries', async () => {
-    const world = new World({ devices: 5 });
+    const world = new TestReplicas({ devices: 5 });
     const { blobs } = world.cluster();
     const old = { scope: 'volume-1', epoch: 1 };
     await blobs.raiseFence(old);
@@ -188,7 +190,7 @@ describe('fences', () => {
   });
 
   it('fail when too few devices are reachable', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const { blobs } = world.cluster();
     world.device(0).faults.down = true;
     world.device(1).faults.down = true;

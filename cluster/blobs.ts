@@ -24,11 +24,11 @@ export interface BlobOptions {
    * `put` only: called once, when all replicas have finished with the chunks, whose memory may then
    * be reused. That may be long after `put` returns, or never if a local device hangs.
    */
-  readonly onReleased?: (how: Release) => void;
+  readonly onReleased?: (how: ChunkRelease) => void;
 }
 
 /** `unknown`: a replica was unreachable and may still read the chunks, so do not reuse them. */
-export type Release = 'free' | 'unknown';
+export type ChunkRelease = 'free' | 'unknown';
 
 export interface ClusterBlobWriter {
   readonly id: string;

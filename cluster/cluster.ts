@@ -6,7 +6,11 @@ import { ReplicatedBlobs } from './blobs/replicated-blobs.ts';
 import type { Blobs } from './blobs.ts';
 import { Core } from './core.ts';
 import { ErasureBlobs } from './erasure/erasure-blobs.ts';
-import { FragmentPlaces, fragmentsOver, type PlaceFragments } from './erasure/fragment-places.ts';
+import {
+  FragmentLocator,
+  type FragmentPlacementOf,
+  fragmentPlacementOfRing,
+} from './erasure/fragment-places.ts';
 import { PolicyBlobs } from './erasure/policy-blobs.ts';
 import type { OpenFeed } from './feed/change-feed.ts';
 import { HybridClock } from './hybrid-clock.ts';
@@ -22,7 +26,7 @@ import { TimerWheel } from './timer-wheel.ts';
 export interface ClusterParts {
   readonly ring: RingLike | Placement;
   /** The placement of erasure-coded fragments. By default it follows from the ring's devices. */
-  readonly placeFragments?: PlaceFragments;
+  readonly placeFragments?: FragmentPlacementOf;
   /** By device ID. */
   readonly devices: ReadonlyMap<number, DeviceService>;
   /** The cluster's secret, 16 bytes or more. */
@@ -88,7 +92,10 @@ export function createCluster(parts: ClusterParts): Cluster {
   });
   const tables = new ReplicatedTables(core);
   const blobs = new ReplicatedBlobs(core);
-  const places = new FragmentPlaces(core, parts.placeFragments ?? fragmentsOver(parts.ring));
+  const places = new FragmentLocator(
+    core,
+    parts.placeFragments ?? fragmentPlacementOfRing(parts.ring),
+  );
   return {
     tables,
     blobs: new PolicyBlobs(
@@ -111,7 +118,7 @@ export function createCluster(parts: ClusterParts): Cluster {
     renew: (ref, held) => tables.renew(ref, held),
     follow: (ring, devices) => {
       const followed = core.follow(placementOf(ring), devices);
-      places.follow(parts.placeFragments ?? fragmentsOver(ring));
+      places.follow(parts.placeFragments ?? fragmentPlacementOfRing(ring));
       return followed;
     },
     close: async () => {

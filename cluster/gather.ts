@@ -1,8 +1,8 @@
 /** Sends requests to replicas: to all until a quorum decides, or to a few with hedging. */
 
 import { isFailure } from '#common';
-import { deviceSuspended, type Spare } from './handoff.ts';
-import type { Answer, Quorum, ReplicaFailure, Verdict } from './quorum.ts';
+import { deviceSuspended, type ReplaceFailed } from './handoff.ts';
+import type { Quorum, ReplicaAnswer, ReplicaFailure, Verdict } from './quorum.ts';
 import { afterGrace, type CallClass, type Replica } from './replica.ts';
 import type { Deadline, TimerWheel } from './timer-wheel.ts';
 
@@ -17,31 +17,31 @@ export interface ReplicaSet extends ReadonlyArray<Replica> {
   readonly nonVoting?: readonly Replica[];
 }
 
-export interface Gathering<T> {
+export interface QuorumRequest<T> {
   readonly quorum: Quorum<unknown>;
   readonly replicas: ReplicaSet;
   readonly send: (replica: Replica) => Promise<T>;
   /** Counts one reply in the quorum. An exception counts as the replica's failure. */
   readonly sort: (replica: Replica, reply: T) => void;
-  readonly spare?: Spare | undefined;
+  readonly spare?: ReplaceFailed | undefined;
   /** Called once, when `send` will not be called again. That may be long after the verdict. */
   readonly onLastSent?: (() => void) | undefined;
 }
 
-export interface Asked {
+export interface WriteTargets {
   readonly replicas: readonly Replica[];
-  readonly spare?: Spare;
+  readonly spare?: ReplaceFailed;
 }
 
 /**
  * Skips suspended and silent replicas while the others form a quorum, so they certainly did
  * nothing. They are used only if another replica fails.
  */
-export function awakeFirst(
+export function skipSuspended(
   replicas: readonly Replica[],
   quorum: Quorum<unknown>,
   deferred?: readonly number[],
-): Asked {
+): WriteTargets {
   const aside = replicas.filter(
     (replica) => replica.aside || replica.isSilent || deferred?.includes(replica.device),
   );
@@ -59,7 +59,7 @@ export function awakeFirst(
  * Resolves at the first verdict, and lets stragglers finish in the background. If a majority has
  * replied without deciding the outcome, the others count as failed after their grace period.
  */
-export function gather<T>(gathering: Gathering<T>): Promise<Verdict> {
+export function gather<T>(gathering: QuorumRequest<T>): Promise<Verdict> {
   const { quorum, send, sort, spare } = gathering;
   const waiting: Replica[] = [];
   let { onLastSent } = gathering;
@@ -142,7 +142,7 @@ export interface HedgedRequest<T> {
 
 export interface HedgedOutcome<T> {
   readonly enough: boolean;
-  readonly answers: readonly Answer<T>[];
+  readonly answers: readonly ReplicaAnswer<T>[];
   readonly failures: readonly ReplicaFailure[];
   readonly unasked: readonly Replica[];
 }
@@ -185,14 +185,14 @@ function byProspect(one: Replica, other: Replica): number {
 }
 
 /** Queries `needed` candidates, plus the next one for each that fails or is unusually slow. */
-export function askHedged<T>(request: HedgedRequest<T>): Promise<HedgedOutcome<T>> {
+export function sendHedged<T>(request: HedgedRequest<T>): Promise<HedgedOutcome<T>> {
   return new Promise((resolve) => new HedgedRound(request, resolve).start());
 }
 
 class HedgedRound<T> {
   private readonly request: HedgedRequest<T>;
   private readonly resolve: (outcome: HedgedOutcome<T>) => void;
-  private readonly answers: Answer<T>[] = [];
+  private readonly answers: ReplicaAnswer<T>[] = [];
   private readonly failures: ReplicaFailure[] = [];
   /** The pending replicas, and whether each was asked for the body. */
   private readonly waiting = new Map<Replica, boolean>();

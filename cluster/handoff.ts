@@ -12,7 +12,7 @@ import type { Dispersion } from './failure-domains.ts';
 import type { Replica } from './replica.ts';
 
 /** Returns the device that replaces a failed one, if there is any. */
-export type Spare = (failed: Replica, error?: unknown) => Replica | undefined;
+export type ReplaceFailed = (failed: Replica, error?: unknown) => Replica | undefined;
 
 export interface HandoffChoice {
   readonly targets: readonly Replica[];
@@ -23,9 +23,9 @@ export interface HandoffChoice {
 /** Beyond the ring's first handoffs, this many in each primary's domain are used. */
 const handoffsPerDomain = 2;
 
-export function handoffSpare(core: Core, hash: number, what: 'row' | 'blob'): Spare {
+export function replaceWithHandoffs(core: Core, hash: number, what: 'row' | 'blob'): ReplaceFailed {
   const targets = core.primariesOf(hash);
-  let spare: Spare | undefined;
+  let spare: ReplaceFailed | undefined;
   return (failed, error) => {
     if (what === 'row' && (isFailure(error, 'busy') || isFailure(error, 'denied')))
       return undefined;
@@ -33,13 +33,13 @@ export function handoffSpare(core: Core, hash: number, what: 'row' | 'blob'): Sp
       const dispersion = core.domains.ofReplicas(targets.map(({ device }) => device));
       const candidates = () =>
         dispersion === undefined ? core.handoffsOf(hash) : searchedHandoffs(core, hash);
-      spare = counted(core, what, chooseHandoffs({ targets, dispersion, candidates }));
+      spare = countingHandoffs(core, what, chooseHandoffs({ targets, dispersion, candidates }));
     }
     return spare(failed);
   };
 }
 
-export function chooseHandoffs({ targets, dispersion, candidates }: HandoffChoice): Spare {
+export function chooseHandoffs({ targets, dispersion, candidates }: HandoffChoice): ReplaceFailed {
   const current = [...targets];
   const used = new Set(targets);
   const hasRoom = (candidate: Replica, slot: number) => {
@@ -62,7 +62,11 @@ export function chooseHandoffs({ targets, dispersion, candidates }: HandoffChoic
   };
 }
 
-export function counted(core: Core, what: 'row' | 'blob', spare: Spare): Spare {
+export function countingHandoffs(
+  core: Core,
+  what: 'row' | 'blob',
+  spare: ReplaceFailed,
+): ReplaceFailed {
   return (failed) => {
     const handoff = spare(failed);
     if (handoff !== undefined) core.counters.handoffs.inc({ what });

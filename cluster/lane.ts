@@ -1,15 +1,15 @@
 /** One device's part of a streamed blob: a queue of steps that run in order until one fails. */
 import { isFailure } from '#common';
 import type { BlobKey, BlobWriteOptions, BlobWriter } from '#wire';
-import { deviceSuspended, type Spare } from './handoff.ts';
+import { deviceSuspended, type ReplaceFailed } from './handoff.ts';
 import type { ReplicaFailure } from './quorum.ts';
 import type { Replica } from './replica.ts';
 
-export interface LaneParts {
+export interface ReplicaStreamParts {
   readonly replica: Replica;
   readonly key: BlobKey;
   readonly options: BlobWriteOptions;
-  readonly spare: Spare;
+  readonly spare: ReplaceFailed;
   readonly progress: () => void;
 }
 
@@ -20,17 +20,17 @@ interface Step {
   readonly skip: (() => void) | undefined;
 }
 
-export class Lane {
+export class ReplicaStream {
   failure: ReplicaFailure | undefined;
   committed = false;
   lagBytes = 0;
   replica: Replica;
-  private readonly parts: LaneParts;
+  private readonly parts: ReplicaStreamParts;
   private writer: BlobWriter | undefined;
   /** The first step is running. */
   private steps: Step[] = [];
 
-  constructor(parts: LaneParts) {
+  constructor(parts: ReplicaStreamParts) {
     this.parts = parts;
     this.replica = parts.replica;
     this.enqueue(0, () => this.open());

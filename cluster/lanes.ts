@@ -7,7 +7,7 @@
  */
 import { assert, Failure } from '#common';
 import type { Core } from './core.ts';
-import { Lane, type LaneParts } from './lane.ts';
+import { ReplicaStream, type ReplicaStreamParts } from './lane.ts';
 import { quorumFailure } from './quorum.ts';
 import type { Replica } from './replica.ts';
 import type { Deadline } from './timer-wheel.ts';
@@ -25,8 +25,8 @@ const forgivenShare = 0.5;
 /** A node with at least this fraction of another's throughput is busy, not slow. */
 const paceShareMin = 0.25;
 
-export class Lanes {
-  readonly all: readonly Lane[];
+export class ReplicaStreams {
+  readonly all: readonly ReplicaStream[];
   readonly stragglers: Replica[] = [];
   private readonly core: Core;
   private readonly needed: number;
@@ -39,11 +39,11 @@ export class Lanes {
   private heldMs = 0;
   private accountedMs = 0;
 
-  constructor(core: Core, lanes: readonly Omit<LaneParts, 'progress'>[], needed: number) {
+  constructor(core: Core, lanes: readonly Omit<ReplicaStreamParts, 'progress'>[], needed: number) {
     this.core = core;
     this.needed = needed;
     const progress = () => this.update();
-    this.all = lanes.map((parts) => new Lane({ ...parts, progress }));
+    this.all = lanes.map((parts) => new ReplicaStream({ ...parts, progress }));
   }
 
   get holders(): Replica[] {
@@ -97,13 +97,13 @@ export class Lanes {
     });
   }
 
-  private slowest(): Lane | undefined {
+  private slowest(): ReplicaStream | undefined {
     return this.all
       .filter((lane) => lane.failure === undefined && !lane.isCaughtUp)
       .sort((one, other) => other.lagBytes - one.lagBytes)[0];
   }
 
-  private beginGrace(lane: Lane): void {
+  private beginGrace(lane: ReplicaStream): void {
     if (this.grace !== undefined) return;
     this.account(-forgivenShare);
     this.grace = this.core.wheel.add(lane.replica.graceMs - this.heldMs, () => {
@@ -118,7 +118,7 @@ export class Lanes {
   }
 
   /** With many streams each device is late in turn. Dropping them would degrade all blobs. */
-  private isOverloaded({ replica, lagBytes }: Lane): boolean {
+  private isOverloaded({ replica, lagBytes }: ReplicaStream): boolean {
     const isWithinLimit = lagBytes > 0 && lagBytes <= this.core.streamLag.streamBytesMax;
     return isWithinLimit && replica.isMakingProgress && this.keepsPace(replica);
   }

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { isLinearizable, type Operation } from './testing/history.ts';
-import { client, expects, Recorder } from './testing/row-clients.ts';
-import { World } from './testing/world.ts';
+import { client, expectsState, Recorder } from './testing/row-clients.ts';
+import { TestReplicas } from './testing/world.ts';
 
 async function play(seed: number): Promise<readonly Operation[]> {
   const settings = { rowTimeoutMs: 60, failuresMax: 1000, hedgeFloorMs: 5 };
-  const world = new World({ seed, replicas: 3 + 2 * (seed % 2), devices: 5, settings });
+  const world = new TestReplicas({ seed, replicas: 3 + 2 * (seed % 2), devices: 5, settings });
   for (const { faults } of world.devices) {
     faults.delayMsMax = 15;
     faults.loss = (seed % 4) * 0.05;
@@ -27,7 +27,7 @@ async function play(seed: number): Promise<readonly Operation[]> {
 }
 
 /** Devices that are temporarily full reject writes, including a read's write-back. */
-async function roomComesAndGoes(world: World): Promise<void> {
+async function roomComesAndGoes(world: TestReplicas): Promise<void> {
   for (let step = 0; step < 12; step++) {
     const { memory } = world.device(world.random.below(world.devices.length));
     memory.setState(world.random.below(3) === 0 ? 'ok' : 'full');
@@ -62,7 +62,7 @@ describe('the checker', () => {
   });
   it('accepts concurrent writes in either order and rejects a stale read', () => {
     const write = (text: string) => () => text;
-    const sees = (text: string) => expects(text, (state) => state);
+    const sees = (text: string) => expectsState(text, (state) => state);
     const both = [op('w a', 0, 10, write('a')), op('w b', 5, 15, write('b'))];
     expect(isLinearizable([...both, op('r', 20, 21, sees('a'))])).toBe(true);
     expect(isLinearizable([...both, op('r', 20, 21, sees('b'))])).toBe(true);

@@ -1,11 +1,11 @@
 /** Rings over several machines and regions, one of which is down, frozen, slow or distant. */
 import { describe, expect, it } from 'vitest';
 import { buildClusterRing, JointRing, parseRingSpec, Ring } from '#ring';
-import type { BlobOptions, BlobRef, Blobs, Release } from './blobs.ts';
+import type { BlobOptions, BlobRef, Blobs, ChunkRelease } from './blobs.ts';
 import { codeOfId } from './erasure/code.ts';
 import { fragmentPlacement } from './erasure/fragment-ring.ts';
 import type { ClusterSettings } from './settings.ts';
-import { type Faults, thrownBy, World } from './testing/world.ts';
+import { type Faults, TestReplicas, thrownBy } from './testing/world.ts';
 
 const mebibyte = 1_048_576;
 const code = { k: 4, m: 2 };
@@ -38,7 +38,7 @@ function cloudOf({ regions, zones, disks = 2, settings = {} }: Shape) {
   });
   const spec = parseRingSpec({ part_power: 4, replicas: 3, devices });
   const ring = buildClusterRing(spec, undefined, { majorityOn: 'host:0' });
-  const world = new World({ ring, settings, devices: devices.length });
+  const world = new TestReplicas({ ring, settings, devices: devices.length });
   const disksOf = (machine: number) => world.devices.slice(machine * disks, (machine + 1) * disks);
   const set = (machine: number, faults: Partial<Faults>) => {
     for (const disk of disksOf(machine)) Object.assign(disk.faults, faults);
@@ -236,7 +236,7 @@ describe('a straggler', () => {
       1100,
     );
     expect(await timed(() => blobs.stat('ab'.repeat(16)))).toBeLessThan(200);
-    const released = Promise.withResolvers<Release>();
+    const released = Promise.withResolvers<ChunkRelease>();
     await world.run(blobs.put([body], { onReleased: released.resolve }));
     expect(await timed(() => released.promise)).toBeLessThan(200);
     expect(await released.promise).toBe('unknown');

@@ -42,7 +42,7 @@ export function thresholdsOf(replicas: number): Thresholds {
  */
 export type Verdict = 'wait' | 'enough' | 'refused' | 'hopeless';
 
-export interface Answer<T> {
+export interface ReplicaAnswer<T> {
   readonly device: number;
   readonly value: T;
 }
@@ -55,7 +55,7 @@ export interface ReplicaFailure {
 export class Quorum<T> {
   readonly total: number;
   readonly thresholds: Thresholds;
-  readonly answers: Answer<T>[] = [];
+  readonly answers: ReplicaAnswer<T>[] = [];
   readonly failures: ReplicaFailure[] = [];
   newestRefusal: Version | undefined;
   /** A replica rejected the request because of a row fence. */

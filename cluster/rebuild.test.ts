@@ -1,7 +1,7 @@
 /** The cost and latency of requests while a lost replica is rebuilt. */
 import { describe, expect, it } from 'vitest';
 import type { Placement } from './placement.ts';
-import { World } from './testing/world.ts';
+import { TestReplicas } from './testing/world.ts';
 
 const [lost, arriving] = [2, 3];
 const rebuilding: Placement = {
@@ -20,7 +20,10 @@ const rows = 200;
 
 /** Stores rows, kills one of their devices, and starts to move its replica. */
 async function startRebuild() {
-  const world = new World({ devices: 4, settings: { suspendMs: 600_000, suspendMsMax: 600_000 } });
+  const world = new TestReplicas({
+    devices: 4,
+    settings: { suspendMs: 600_000, suspendMsMax: 600_000 },
+  });
   const cluster = world.cluster();
   world.device(lost).faults.down = true;
   const fill = async () => {
@@ -79,7 +82,7 @@ describe('while a dead device is being replaced in the ring', () => {
 });
 
 it('reads avoid a device that is being refilled, and use it again afterwards', async () => {
-  const world = new World();
+  const world = new TestReplicas();
   const { tables } = world.cluster();
   const { memory, calls } = world.device(0);
   const readAll = async () => {

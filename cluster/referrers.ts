@@ -26,12 +26,12 @@ export type Referrers = Readonly<Record<string, RowReferences | 'nothing'>>;
  */
 export interface RowSweep {
   /** If replicas differ, this is called for each version of a row. */
-  see(row: ReferringRow, notes: OwnerNotes): void;
+  see(row: ReferringRow, notes: OwnerRecorder): void;
   /** Deletes the rows of an owner that two passes did not find. Idempotent. `rest` paces it. */
   sweep(key: string, rest: () => Promise<void>): Promise<void>;
 }
 
-export interface OwnerNotes {
+export interface OwnerRecorder {
   /** The row is the owner with this key. */
   found(key: string): void;
   /** The row belongs to the owner with this key. */

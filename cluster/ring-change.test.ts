@@ -10,7 +10,7 @@ import type { Placement } from './placement.ts';
 import { keyOf } from './rows/row-key.ts';
 import { isLinearizable } from './testing/history.ts';
 import { client, Recorder, ref } from './testing/row-clients.ts';
-import { salt, World } from './testing/world.ts';
+import { salt, TestReplicas } from './testing/world.ts';
 
 const noHandoffs = () => [];
 const fixed = (primaries: readonly number[]): Placement => ({
@@ -33,7 +33,7 @@ function joint(before: readonly number[], after: readonly number[]): Placement {
 
 /** Acts as the replicator between the steps: copies the newest row to all owners. */
 async function settle(
-  world: World,
+  world: TestReplicas,
   cluster: Cluster,
   key: RowKey,
   sides: readonly (readonly number[])[],
@@ -85,7 +85,7 @@ const steps: readonly (readonly number[])[] = [
 
 async function play(seed: number) {
   const settings = { rowTimeoutMs: 60, failuresMax: 1000, hedgeFloorMs: 5 };
-  const world = new World({ seed, replicas: 3, devices: 5, settings });
+  const world = new TestReplicas({ seed, replicas: 3, devices: 5, settings });
   for (const { faults } of world.devices) {
     faults.delayMsMax = 10;
     faults.loss = (seed % 3) * 0.15;

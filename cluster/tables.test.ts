@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { createMemoryDevice } from '#storage-node';
 import { KeyHasher } from './key-hash.ts';
 import type { StoredRow } from './tables.ts';
-import { salt, thrownBy, World } from './testing/world.ts';
+import { salt, TestReplicas, thrownBy } from './testing/world.ts';
 
 const none = Buffer.alloc(0);
 const ref = (sort: string) => ({ table: 'objects', partition: 'c', sort });
@@ -11,7 +11,7 @@ const bodyOf = (row: StoredRow | undefined) => row?.body?.toString();
 
 describe('rows over three devices', () => {
   it('returns the written row, and the row that a write replaced', async () => {
-    const { tables } = new World().cluster();
+    const { tables } = new TestReplicas().cluster();
     expect(await tables.get(ref('a'))).toBeUndefined();
     expect((await tables.put(ref('a'), value('one'))).previous).toBeUndefined();
     const second = await tables.put(ref('a'), value('two'));
@@ -24,7 +24,7 @@ describe('rows over three devices', () => {
   });
 
   it('writes under a given version, which loses against every newer one', async () => {
-    const { tables } = new World().cluster();
+    const { tables } = new TestReplicas().cluster();
     const older = (await tables.put(ref('head'), value('1'))).version;
     const newer = (await tables.put(ref('head'), value('2'))).version;
     expect(await tables.putAt(ref('a'), value('one'), { version: older })).toBe(true);
@@ -36,7 +36,7 @@ describe('rows over three devices', () => {
   });
 
   it('costs one accept per device for a write and two reads of three for a read', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const { tables } = world.cluster();
     await tables.put(ref('a'), value('x'));
     await tables.get(ref('a'), { body: true });
@@ -52,7 +52,7 @@ describe('rows over three devices', () => {
   it('fetches the body from another replica when the first is down or hung', async () => {
     for (const fault of ['down', 'hanging'] as const)
       for (let bad = 0; bad < 3; bad++) {
-        const world = new World();
+        const world = new TestReplicas();
         const { tables } = world.cluster();
         await tables.put(ref('a'), value('whole'));
         world.device(bad).faults[fault] = true;
@@ -62,14 +62,14 @@ describe('rows over three devices', () => {
   });
 
   it('rejects an oversized row before sending it', async () => {
-    const { tables } = new World().cluster();
+    const { tables } = new TestReplicas().cluster();
     const large = { meta: none, bytes: 0, body: Buffer.alloc(64 * 1024 + 1) };
     const error = await thrownBy(tables.put(ref('a'), large));
     expect(error).toMatchObject({ kind: 'invalid', code: 'row-too-large' });
   });
 
   it('a clock that is ahead hides no later write', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const ahead = world.cluster(3_600_000_000);
     const behind = world.cluster();
     await world.run(ahead.tables.put(ref('a'), value('from the future')));
@@ -79,7 +79,7 @@ describe('rows over three devices', () => {
   });
 
   it('does not write below a newer row that a replaced device has lost', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const ahead = world.cluster(3_600_000_000);
     const behind = world.cluster();
     const [first, missed, replaced] = [world.device(0), world.device(1), world.device(2)];
@@ -100,7 +100,7 @@ describe('rows over three devices', () => {
   });
 
   it('returns a write that one device missed while another is down', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const { tables } = world.cluster();
     await tables.put(ref('a'), value('old'));
     for (let away = 0; away < 3; away++) {
@@ -115,7 +115,7 @@ describe('rows over three devices', () => {
   });
 
   it('fails without a majority, and reports when all devices are full', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const { tables } = world.cluster();
     world.device(0).faults.down = true;
     world.device(2).faults.down = true;
@@ -137,7 +137,7 @@ describe('rows over three devices', () => {
   });
 
   it('available writes go to handoffs when primaries are down', async () => {
-    const world = new World({ devices: 5 });
+    const world = new TestReplicas({ devices: 5 });
     const { tables } = world.cluster();
     world.device(0).faults.down = true;
     world.device(1).faults.down = true;
@@ -153,7 +153,7 @@ describe('full devices', () => {
   const full = { kind: 'busy', code: 'device-full' };
 
   it('accept writes marked `frees`, and reject the others immediately', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const { tables, blobs } = world.cluster();
     await tables.put(ref('moving'), value('x'));
     for (const { memory } of world.devices) memory.setState('full');
@@ -171,7 +171,7 @@ describe('full devices', () => {
   });
 
   it('grant their reserve to a read that finds no majority for any version', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const { tables } = world.cluster();
     world.device(0).faults.down = true;
     await tables.put(ref('a'), value('acknowledged'));
@@ -182,7 +182,7 @@ describe('full devices', () => {
   });
 
   it('get no handoff for rows: acknowledged writes stay readable, and rejected ones give the cause', async () => {
-    const world = new World({ devices: 4 });
+    const world = new TestReplicas({ devices: 4 });
     const { tables } = world.cluster();
     await tables.put(ref('c'), value('all have it'));
     world.device(0).memory.setState('full');
@@ -214,7 +214,7 @@ describe('full devices', () => {
 
 describe('a corrupt replica', () => {
   it('is never served, counts as a failure, and is repaired in the background', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const cluster = world.cluster();
     await cluster.tables.put(ref('a'), value('good'));
     const hash = new KeyHasher(salt).ofPartition('objects', 'c');
@@ -232,7 +232,7 @@ describe('a corrupt replica', () => {
 
 describe('update', () => {
   it('passes the current row, and changes nothing if the change returns keep or throws', async () => {
-    const { tables } = new World().cluster();
+    const { tables } = new TestReplicas().cluster();
     const made = await tables.update(ref('a'), (row) => {
       expect(row).toBeUndefined();
       return value('first');
@@ -255,7 +255,7 @@ describe('update', () => {
   });
 
   it('does not report success if an earlier decision than the last took effect', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const { tables } = world.cluster();
     const reach = (...devices: number[]) => {
       for (const [at, { faults }] of world.devices.entries()) faults.down = !devices.includes(at);
@@ -281,7 +281,7 @@ describe('update', () => {
   });
 
   it('loses no increment under concurrent updates from several processes', async () => {
-    const world = new World({ settings: { updateAttemptsMax: 200 } });
+    const world = new TestReplicas({ settings: { updateAttemptsMax: 200 } });
     for (const { faults } of world.devices) faults.delayMsMax = 3;
     const clusters = [0, 5000, -5000].map((skewUs) => world.cluster(skewUs));
     let counted = 0;
@@ -309,7 +309,7 @@ describe('update', () => {
   });
 
   it('is never served by handoffs', async () => {
-    const world = new World({ devices: 5 });
+    const world = new TestReplicas({ devices: 5 });
     const { tables } = world.cluster();
     world.device(0).faults.down = true;
     world.device(1).faults.down = true;
@@ -320,7 +320,7 @@ describe('update', () => {
 
 describe('a device that hangs', () => {
   it('delays no request once it is detected', async () => {
-    const world = new World({ settings: { rowTimeoutMs: 1000 } });
+    const world = new TestReplicas({ settings: { rowTimeoutMs: 1000 } });
     for (const { faults } of world.devices) faults.delayMsMax = 1;
     const cluster = world.cluster();
     await world.run(cluster.tables.put(ref('a'), value('x')));
@@ -350,7 +350,7 @@ describe('a device that hangs', () => {
 
 describe('machines that are restarted one after the other', () => {
   it('reject no write, however many are in flight when the next machine stops', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     for (const { faults } of world.devices) faults.delayMsMax = 5;
     const cluster = world.cluster();
     const putMany = (name: string) =>

@@ -6,7 +6,7 @@ export interface RowRef {
   readonly partition: string;
   readonly sort: string;
   /** Set while rows move from `partition` to another partition key. */
-  readonly passage?: Passage;
+  readonly passage?: RowMove;
   /** Devices with a higher epoch reject the operation as `denied` row-fenced. */
   readonly fence?: Fence | undefined;
   /** The minimum epoch of written versions. A write adopts the row's epoch if that is higher. */
@@ -20,17 +20,17 @@ export interface RowRef {
  * - `seal`: before a write to the new shard, the old row is marked, even if it does not exist.
  * - `carry`: no process writes to the old shard, so only existing rows need a marker.
  */
-export type PassageStep = 'heed' | 'seal' | 'carry';
+export type RowMoveStep = 'heed' | 'seal' | 'carry';
 
-export interface Passage {
+export interface RowMove {
   readonly to: string;
-  readonly step: PassageStep;
+  readonly step: RowMoveStep;
   /** `RowRef.epoch` in the new shard. */
   readonly epoch?: number | undefined;
 }
 
 /** Partition keys whose rows are listed as one. */
-export interface Spread {
+export interface ListedShards {
   readonly partitions: readonly string[];
   /** The shards that rows are leaving. All rows up to and including `after` have moved. */
   readonly leaving?: { readonly partitions: readonly string[]; readonly after: string };
@@ -56,7 +56,7 @@ export interface StoredRow {
   readonly body?: Buffer;
 }
 
-export interface FoundRow {
+export interface RowLookup {
   readonly row: StoredRow | undefined;
   /** Available until the tombstone is purged. */
   readonly deletedAs: Version | undefined;
@@ -110,7 +110,7 @@ export interface UpdateOptions extends Pick<WriteOptions, 'resume'> {
   readonly onVersion?: () => void;
 }
 
-export interface PutAt extends Pick<WriteOptions, 'allow' | 'frees'> {
+export interface PutAtOptions extends Pick<WriteOptions, 'allow' | 'frees'> {
   /** Every writer of this row under this version must write the same value. */
   readonly version: Version;
 }
@@ -166,11 +166,11 @@ export interface ListRequest {
   readonly skip?: (row: StoredRow) => boolean;
   /** The page may end early, with `stoppedAfter`, after this many deleted or skipped rows. */
   readonly skippedMax?: number;
-  readonly spread?: Spread;
+  readonly spread?: ListedShards;
   readonly fence?: Fence | undefined;
 }
 
-export interface CarryRequest {
+export interface MoveRowsRequest {
   readonly table: string;
   readonly leaving: readonly string[];
   /** Exclusive start. Empty for the first page. */
@@ -181,7 +181,7 @@ export interface CarryRequest {
   readonly deletedSinceUs: number;
 }
 
-export interface Carried {
+export interface MovedRowsPage {
   readonly rows: number;
   /** The start of the next page. Undefined at the end. */
   readonly after?: string;
@@ -217,7 +217,7 @@ export interface Tables {
   /** A linearizable read. Undefined for a missing or deleted row. */
   get(ref: RowRef, want?: { readonly body?: boolean }): Promise<StoredRow | undefined>;
   /** Like `get`, but distinguishes a deleted row from one that never existed. */
-  lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<FoundRow>;
+  lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<RowLookup>;
   /** An unconditional write, acknowledged when a majority has it on disk. */
   put(ref: RowRef, value: RowValue, options?: WriteOptions): Promise<WriteOutcome>;
   /** Writes a tombstone, even if the row does not exist. */
@@ -227,7 +227,7 @@ export interface Tables {
    * process may repeat it. False if the row has a newer version or is moving: the caller then uses
    * `update`.
    */
-  putAt(ref: RowRef, value: RowValue | undefined, options: PutAt): Promise<boolean>;
+  putAt(ref: RowRef, value: RowValue | undefined, options: PutAtOptions): Promise<boolean>;
   /** Linearizable compare-and-set over the primaries (always `strict`). */
   update(ref: RowRef, change: RowChange, options?: UpdateOptions): Promise<UpdateOutcome>;
   list(request: ListRequest): Promise<ListPage>;
@@ -239,7 +239,7 @@ export interface Tables {
     over: readonly Pick<RowRef, 'table' | 'partition'>[],
   ): Promise<RaisedFence>;
   /** Moves a page of rows, once all processes are at `carry`. Safe to repeat concurrently. */
-  carry(request: CarryRequest): Promise<Carried>;
+  carry(request: MoveRowsRequest): Promise<MovedRowsPage>;
 }
 
 /** The subset of `Tables` that the control plane can call from another process. */

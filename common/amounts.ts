@@ -10,7 +10,7 @@ export function parseBytes(text: string): number | undefined {
 }
 
 /** In the largest unit that needs no fraction: `256MiB`. */
-export function writeBytes(bytes: number): string {
+export function formatExactBytes(bytes: number): string {
   let power = 0;
   for (let rest = bytes; rest > 0 && rest % 1024 === 0 && power < 5; rest /= 1024) power++;
   return `${bytes / 1024 ** power}${['', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'][power]}`;
@@ -32,7 +32,7 @@ export function parseDuration(text: string): number | undefined {
 }
 
 /** In the largest unit that needs no fraction: `90s`. */
-export function writeDuration(ms: number): string {
+export function formatExactDuration(ms: number): string {
   const units = Object.entries(durations).toReversed();
   const [unit, length] = units.find(([, one]) => ms > 0 && ms % one === 0) ?? ['ms', 1];
   return ms === 0 ? '0' : `${ms / length}${unit}`;

@@ -144,7 +144,7 @@ export function isLent(view: Buffer): boolean {
 }
 
 /** For a holder that never returns it: copies the view if it is lent. */
-export function unlent(view: Buffer): Buffer {
+export function copyIfLent(view: Buffer): Buffer {
   return loans.has(view) ? Buffer.from(view) : view;
 }
 

@@ -1,8 +1,8 @@
 /** The settings reference page, rendered from the declarations so that it cannot be out of date. */
-import { writeBytes, writeDuration } from './amounts.ts';
+import { formatExactBytes, formatExactDuration } from './amounts.ts';
 import { amountOf, exampleOf, type Setting, type SettingsDeclaration } from './settings.ts';
 
-const writers = { bytes: writeBytes, duration: writeDuration, number: String };
+const writers = { bytes: formatExactBytes, duration: formatExactDuration, number: String };
 
 function rangeOf(name: string, setting: Setting): string {
   switch (setting.type) {

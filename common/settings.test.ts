@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseBytes, parseDuration, writeBytes, writeDuration } from './amounts.ts';
+import { formatExactBytes, formatExactDuration, parseBytes, parseDuration } from './amounts.ts';
 import { declareSettings, defaultsOf, parseSettings } from './settings.ts';
 import { renderSettingsReference } from './settings-reference.ts';
 
@@ -46,10 +46,10 @@ test('the reference lists every setting once, the common ones first', () => {
 
 test('amounts are formatted in the syntax that the parser accepts', () => {
   for (const value of [0, 1, 1023, 1024, 1536, 5_368_709_122, 2 ** 30, 3 * 2 ** 40, 2 ** 50])
-    expect(parseBytes(writeBytes(value)), writeBytes(value)).toBe(value);
+    expect(parseBytes(formatExactBytes(value)), formatExactBytes(value)).toBe(value);
   for (const value of [1, 999, 1_000, 90_000, 5_400_000, 86_400_000, 31 * 86_400_000])
-    expect(parseDuration(writeDuration(value)), writeDuration(value)).toBe(value);
-  expect([writeBytes(2 ** 28), writeDuration(90_000)]).toEqual(['256MiB', '90s']);
+    expect(parseDuration(formatExactDuration(value)), formatExactDuration(value)).toBe(value);
+  expect([formatExactBytes(2 ** 28), formatExactDuration(90_000)]).toEqual(['256MiB', '90s']);
 });
 
 test('the error for a pattern shows an example', () => {

@@ -17,25 +17,25 @@ export interface TallyOptions {
 }
 
 /** One series of a counter or gauge. */
-export interface Count {
+export interface CounterSeries {
   value: number;
 }
 
 export class Counts {
-  private readonly lines = new Map<string, Count & { readonly labels: Labels }>();
+  private readonly lines = new Map<string, CounterSeries & { readonly labels: Labels }>();
 
   constructor({ registry, ...described }: TallyOptions & { readonly type: 'counter' | 'gauge' }) {
     register(registry, { ...described, values: () => [...this.lines.values()] });
   }
 
   /** Returns the same series for the same labels. */
-  line(labels: Labels): Count {
+  line(labels: Labels): CounterSeries {
     return lineOf(this.lines, labels, () => ({ labels, value: 0 }));
   }
 }
 
 /** One series of a histogram. */
-export class Times {
+export class HistogramSeries {
   readonly labels: Labels;
   private readonly bounds: readonly number[];
   private readonly counts: Float64Array;
@@ -72,7 +72,7 @@ export class Times {
 }
 
 export class Durations {
-  private readonly lines = new Map<string, Times>();
+  private readonly lines = new Map<string, HistogramSeries>();
   private readonly bounds: readonly number[];
 
   constructor({ registry, bounds, ...described }: TallyOptions & { bounds: readonly number[] }) {
@@ -81,8 +81,8 @@ export class Durations {
     register(registry, { ...described, type: 'histogram', values });
   }
 
-  line(labels: Labels): Times {
-    return lineOf(this.lines, labels, () => new Times(labels, this.bounds));
+  line(labels: Labels): HistogramSeries {
+    return lineOf(this.lines, labels, () => new HistogramSeries(labels, this.bounds));
   }
 }
 

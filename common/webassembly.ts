@@ -37,7 +37,7 @@ export function loadWasm(
   };
 }
 
-export interface WrittenFunction {
+export interface EncodedFunction {
   readonly name: string;
   readonly parameters: number;
   /** With its locals, and the last `end`. */
@@ -45,8 +45,8 @@ export interface WrittenFunction {
 }
 
 /** Encodes a module of these functions, with imported memory. */
-export function wasmModule(functions: readonly WrittenFunction[]): Uint8Array<ArrayBuffer> {
-  const signature = ({ parameters }: WrittenFunction) => [
+export function wasmModule(functions: readonly EncodedFunction[]): Uint8Array<ArrayBuffer> {
+  const signature = ({ parameters }: EncodedFunction) => [
     ...[0x60, ...unsigned(parameters)],
     ...new Array<number>(parameters).fill(wasmType.i32),
     0,

@@ -3,7 +3,7 @@ import type { Tx } from './core.ts';
 
 export type Amounts = Readonly<Record<string, number>>;
 
-export type Takings = Readonly<Record<string, Amounts>>;
+export type Allocations = Readonly<Record<string, Amounts>>;
 
 export interface Consumer {
   readonly id: string;
@@ -13,8 +13,12 @@ export interface Consumer {
 }
 
 /** Replaces the consumer's allocations. Returns its previous generation, or 0 if it had none. */
-export async function take(transaction: Tx, consumer: Consumer, takings: Takings): Promise<number> {
-  const before = await drop(transaction, consumer.id);
+export async function setAllocations(
+  transaction: Tx,
+  consumer: Consumer,
+  takings: Allocations,
+): Promise<number> {
+  const before = await dropAllocations(transaction, consumer.id);
   const rows = Object.entries(takings).flatMap(([provider_id, amounts]) =>
     Object.entries(amounts).map(([resource_class, amount]) => ({
       consumer_id: consumer.id,
@@ -29,22 +33,25 @@ export async function take(transaction: Tx, consumer: Consumer, takings: Takings
   );
   if (rows.length === 0) return before;
   await transaction.insertInto('compute_allocation').values(rows).execute();
-  await countChange(transaction, Object.keys(takings));
+  await bumpGenerations(transaction, Object.keys(takings));
   return before;
 }
 
-export async function drop(transaction: Tx, consumerId: string): Promise<number> {
+export async function dropAllocations(transaction: Tx, consumerId: string): Promise<number> {
   const removed = await transaction
     .deleteFrom('compute_allocation')
     .where('consumer_id', '=', consumerId)
     .returning(['provider_id', 'consumer_generation'])
     .execute();
-  await countChange(transaction, [...new Set(removed.map(({ provider_id }) => provider_id))]);
+  await bumpGenerations(transaction, [...new Set(removed.map(({ provider_id }) => provider_id))]);
   return Number(removed[0]?.consumer_generation ?? 0);
 }
 
 /** The generation lets a client detect that a provider changed after it was read. */
-export async function countChange(transaction: Tx, providerIds: readonly string[]): Promise<void> {
+export async function bumpGenerations(
+  transaction: Tx,
+  providerIds: readonly string[],
+): Promise<void> {
   if (providerIds.length === 0) return;
   const hosts = await transaction
     .updateTable('compute_host')

@@ -7,8 +7,9 @@ import { type UsageSpan, usageOf } from '#cloud/usage';
 import { Failure } from '#common';
 import type { Hypervisor, MoveProgress } from './drivers/driver.ts';
 import { refused } from './failures.ts';
-import type { DeploymentsFor, TakeSignal } from './metadata/signals.ts';
+import type { DeploymentSource, SignalHandler } from './metadata/signals.ts';
 import type {
+  AuthorizationChecks,
   BootImages,
   DiskEngine,
   HostNetwork,
@@ -16,7 +17,6 @@ import type {
   ServerPorts,
   ServerVolumes,
   ServiceCalls,
-  Standings,
 } from './neighbours.ts';
 import { quotaDeclarations } from './quotas.ts';
 import type { DirectMigration } from './remote/direct-migration.ts';
@@ -53,11 +53,11 @@ export interface ComputeCoreOptions extends ServiceParts {
   readonly volumes?: ServerVolumes;
   readonly ports?: ServerPorts;
   readonly services?: ServiceCalls;
-  readonly standings: Standings;
+  readonly standings: AuthorizationChecks;
   readonly projects: Projects;
-  readonly takeSignal: TakeSignal;
+  readonly takeSignal: SignalHandler;
   /** Software deployments as JSON, which guests poll from the metadata service. */
-  readonly deploymentsFor?: DeploymentsFor;
+  readonly deploymentsFor?: DeploymentSource;
   readonly hosts: readonly ComputeHost[];
   readonly settings: ComputeSettings;
   /** The consoles' base URL: `http://host:port/compute-console`. */
@@ -74,10 +74,10 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
   readonly volumes: ServerVolumes | undefined;
   readonly ports: ServerPorts | undefined;
   readonly services: ServiceCalls | undefined;
-  readonly standings: Standings;
+  readonly standings: AuthorizationChecks;
   readonly projects: Projects;
-  readonly takeSignal: TakeSignal;
-  readonly deploymentsFor: DeploymentsFor | undefined;
+  readonly takeSignal: SignalHandler;
+  readonly deploymentsFor: DeploymentSource | undefined;
   readonly hosts: Map<string, ComputeHost>;
   /** Members with an expired lease. Their guests are paused or dead, so rollbacks skip them. */
   readonly fenced = new Set<string>();

@@ -3,12 +3,12 @@
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
-import type { ServiceQuestion } from './neighbours.ts';
+import type { ServiceCallRequest } from './neighbours.ts';
 import { imageId, projects, startComputeCloud } from './testing/cloud.ts';
 import { memoryVolumes } from './testing/memory-volumes.ts';
 
 const volumes = memoryVolumes();
-const asked: ServiceQuestion[] = [];
+const asked: ServiceCallRequest[] = [];
 const cloud = await startComputeCloud({
   volumes,
   // The image service lists the completed backups, after one with a later timestamp.

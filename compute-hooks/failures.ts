@@ -1,9 +1,15 @@
 /** The compute API's errors, with Nova's messages and status codes. */
-import { type FailureTable, failing, faultDialect, stated, usualFailures } from '#cloud/api';
+import {
+  entryWithMessage,
+  type FailureTable,
+  failureFactory,
+  faultDialect,
+  frameworkFailures,
+} from '#cloud/api';
 import type { Failure } from '#common';
 
 export const computeFailures = {
-  ...usualFailures,
+  ...frameworkFailures,
   'method-not-allowed': {
     kind: 'invalid',
     status: 405,
@@ -14,11 +20,11 @@ export const computeFailures = {
     status: 404,
     say: (facts) => `${facts.what} ${facts.id} could not be found.`,
   },
-  missing: stated('missing', 404),
-  refused: stated('invalid', 400),
-  forbidden: stated('denied', 403),
-  'refused-conflict': stated('conflict', 409),
-  'over-quota': stated('denied', 403),
+  missing: entryWithMessage('missing', 404),
+  refused: entryWithMessage('invalid', 400),
+  forbidden: entryWithMessage('denied', 403),
+  'refused-conflict': entryWithMessage('conflict', 409),
+  'over-quota': entryWithMessage('denied', 403),
   'wrong-state': {
     kind: 'conflict',
     status: 409,
@@ -26,7 +32,7 @@ export const computeFailures = {
       `Cannot '${facts.action}' instance ${facts.id} while it is in ${facts.what} ${facts.state}`,
   },
   locked: { kind: 'conflict', status: 409, say: (facts) => `Instance ${facts.id} is locked` },
-  'not-supported': stated('invalid', 501),
+  'not-supported': entryWithMessage('invalid', 501),
   'not-implemented': {
     kind: 'invalid',
     status: 501,
@@ -36,7 +42,7 @@ export const computeFailures = {
 
 export type ComputeCode = keyof typeof computeFailures;
 
-export const computeFailure = failing(computeFailures);
+export const computeFailure = failureFactory(computeFailures);
 
 export const notFound = (what: string, id: string): Failure =>
   computeFailure('not-found', { what, id });

@@ -7,11 +7,11 @@ import { refused } from './failures.ts';
 
 export {
   flag,
+  microsTimestamp,
   nullable,
   optional,
   parseList,
   parseMap,
-  stampOf,
   uuid,
   uuidPattern,
 } from '#cloud/api';

@@ -11,8 +11,8 @@ export { runningGuests } from './drivers/qemu/processes.ts';
 export { type Compute, type ComputeOptions, createCompute } from './hosts/compute-service.ts';
 export { hostSummaries } from './hosts/hosts.ts';
 export type { MeasuredServer } from './hosts/measured-servers.ts';
-export { type Member, type Members, membersOf } from './hosts/members.ts';
-export type { DeploymentsFor, GuestSignal, TakeSignal } from './metadata/signals.ts';
+export { type EnrolledHost, type EnrolledHosts, enrolledHostsOf } from './hosts/members.ts';
+export type { DeploymentSource, GuestSignal, SignalHandler } from './metadata/signals.ts';
 export { computeMigrations } from './migrations/index.ts';
 export type {
   BootImages,
@@ -26,5 +26,5 @@ export type {
 export { directMigration } from './remote/direct-migration.ts';
 export { RemoteHypervisor } from './remote/remote-hypervisor.ts';
 export { hypervisorCalls } from './remote/serve-hypervisor.ts';
-export { serversNow } from './server-rows.ts';
+export { currentServerUsage } from './server-rows.ts';
 export { type ComputeSettings, computeSettings } from './settings.ts';

@@ -1,12 +1,12 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { seededRandom, systemClock } from '#common';
-import { fingerprintOf, keyTypeOf, makeKey } from './key-material.ts';
+import { fingerprintOf, generateKeyMaterial, keyTypeOf } from './key-material.ts';
 
 const seams = { clock: systemClock, random: seededRandom(1) };
 
 test("an x509 key pair has the user's principal name and a matching private key", async () => {
-  const { publicKey, privateKey } = await makeKey('x509', 'ada', seams);
+  const { publicKey, privateKey } = await generateKeyMaterial('x509', 'ada', seams);
   const certificate = new X509Certificate(publicKey);
   expect(certificate.subject).toBe('CN=ada');
   // Node.js prints the user principal name as an `othername`, but does not decode it.
@@ -19,7 +19,7 @@ test("an x509 key pair has the user's principal name and a matching private key"
 });
 
 test("an SSH key has OpenSSH's format and an MD5 fingerprint", async () => {
-  const { publicKey, privateKey } = await makeKey('ssh', 'ada', seams);
+  const { publicKey, privateKey } = await generateKeyMaterial('ssh', 'ada', seams);
   expect(publicKey).toMatch(/^ssh-rsa AAAA\S+ Generated-by-Pileus$/);
   expect(createPrivateKey(privateKey).asymmetricKeyDetails).toMatchObject({ modulusLength: 2048 });
   expect(keyTypeOf(publicKey)).toBe('ssh');

@@ -19,7 +19,7 @@ export function keyTypeOf(publicKey: string): KeyType {
   return publicKey.startsWith(certificateStart) ? 'x509' : 'ssh';
 }
 
-export async function makeKey(
+export async function generateKeyMaterial(
   type: KeyType,
   userId: string,
   seams: { readonly clock: Clock; readonly random: Random },

@@ -4,10 +4,10 @@ import { findRow, insertRows } from '#cloud/state';
 import type { ComputeCore, Tx } from './core.ts';
 import type { MigrationRow } from './tables.ts';
 
-export type MoveKind = 'resize' | 'migration' | 'live-migration' | 'evacuation';
+export type MigrationKind = 'resize' | 'migration' | 'live-migration' | 'evacuation';
 
 /** Nova's statuses while the migration runs, and after it has succeeded. */
-const statuses: Readonly<Record<MoveKind, readonly [during: string, done: string]>> = {
+const statuses: Readonly<Record<MigrationKind, readonly [during: string, done: string]>> = {
   resize: ['migrating', 'finished'],
   migration: ['migrating', 'finished'],
   'live-migration': ['running', 'completed'],
@@ -15,11 +15,11 @@ const statuses: Readonly<Record<MoveKind, readonly [during: string, done: string
 };
 
 /** Serializable transactions and a unique index prevent duplicate migration numbers. */
-export async function recordMove(
+export async function recordMigration(
   core: ComputeCore,
   transaction: Tx,
   move: Omit<MigrationRow, 'number' | 'status' | 'kind' | 'created_at_us' | 'updated_at_us'> & {
-    readonly kind: MoveKind;
+    readonly kind: MigrationKind;
   },
 ): Promise<void> {
   const last = await transaction
@@ -36,7 +36,7 @@ export async function recordMove(
   });
 }
 
-export async function endMove(
+export async function endMigration(
   core: ComputeCore,
   transaction: Tx,
   operation: { readonly id: string; readonly state: string },
@@ -44,12 +44,12 @@ export async function endMove(
   const move = await findRow(transaction, 'compute_migration', { id: operation.id }, ['kind']);
   if (move === undefined) return;
   const { state } = operation;
-  const [, done] = statuses[move.kind as MoveKind];
+  const [, done] = statuses[move.kind as MigrationKind];
   const status = state === 'succeeded' ? done : state === 'cancelled' ? 'cancelled' : 'error';
   await setMove(core, transaction, operation.id, status);
 }
 
-export async function settleMove(
+export async function settleMigration(
   core: ComputeCore,
   transaction: Tx,
   serverId: string,

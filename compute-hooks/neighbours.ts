@@ -72,7 +72,7 @@ export interface Projects {
   exists(id: string): Promise<boolean>;
 }
 
-export interface ServiceQuestion {
+export interface ServiceCallRequest {
   readonly token: string;
   readonly service: 'image' | 'volume' | 'network';
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -85,7 +85,7 @@ export interface ServiceQuestion {
   readonly version?: string;
 }
 
-export interface ServiceAnswer {
+export interface ServiceCallResponse {
   readonly status: number;
   /** Empty if the response was not JSON. */
   readonly body: Readonly<Record<string, unknown>>;
@@ -93,7 +93,7 @@ export interface ServiceAnswer {
 
 /** Calls other services' APIs with the user's token, so their policies and quotas apply. */
 export interface ServiceCalls {
-  call(request: ServiceQuestion): Promise<ServiceAnswer>;
+  call(request: ServiceCallRequest): Promise<ServiceCallResponse>;
 }
 
 export interface FixedIp {
@@ -167,7 +167,7 @@ export interface ServerPorts {
 }
 
 /** Checks that a caller is still authorized for a long-running session. */
-export interface Standings {
+export interface AuthorizationChecks {
   stands(standing: string): Promise<boolean>;
   /** Returns a function that removes the listener. */
   onRevoked(listener: () => void): () => void;

@@ -13,7 +13,7 @@ import { changeServers, updateServers } from './server-rows.ts';
 import { type ServerKind, taskState } from './status.ts';
 import type { ComputeTables, ServerRow } from './tables.ts';
 
-export interface Beginning {
+export interface OperationSpec {
   readonly server: Pick<ServerRow, 'id' | 'project_id' | 'host' | 'driver'>;
   readonly kind: ServerKind;
   readonly action: string;
@@ -22,7 +22,7 @@ export interface Beginning {
   readonly takesOver?: boolean;
 }
 
-export interface Asker {
+export interface Initiator {
   readonly caller: Pick<ComputeCaller, 'userId' | 'projectId'> | undefined;
   readonly requestId: string;
 }
@@ -45,8 +45,8 @@ const neededCapabilities: Partial<Record<ServerKind, Capability>> = {
 export async function begin(
   core: ComputeCore,
   transaction: Tx,
-  request: Asker,
-  beginning: Beginning,
+  request: Initiator,
+  beginning: OperationSpec,
 ): Promise<string> {
   const { server, kind } = beginning;
   const needed = neededCapabilities[kind];
@@ -83,7 +83,7 @@ export async function begin(
 /** The state named in errors during an attach or detach, which has no visible task state. */
 export const devicesState = 'updating';
 
-async function take(transaction: Tx, beginning: Beginning, operationId: string): Promise<void> {
+async function take(transaction: Tx, beginning: OperationSpec, operationId: string): Promise<void> {
   const { id } = beginning.server;
   const taken = await updateServers(
     transaction,

@@ -36,7 +36,7 @@ export function quotaDeclarations(settings: ComputeSettings) {
 }
 
 /** Sets the amounts that `holder` counts against the quota. Fails if they exceed it. */
-export async function hold(
+export async function holdQuota(
   core: ComputeCore,
   transaction: Tx,
   who: { readonly scope: string; readonly holder: string },
@@ -48,7 +48,7 @@ export async function hold(
   await withNovaMessage(core.quotas.reserve(transaction, who, named));
 }
 
-export const holdAgain = (core: ComputeCore, transaction: Tx, holder: string): Promise<void> =>
+export const restoreQuota = (core: ComputeCore, transaction: Tx, holder: string): Promise<void> =>
   withNovaMessage(core.quotas.reinstate(transaction, holder));
 
 async function withNovaMessage(reserving: Promise<void>): Promise<void> {
@@ -61,7 +61,7 @@ async function withNovaMessage(reserving: Promise<void>): Promise<void> {
   }
 }
 
-export async function refuseManyItems(
+export async function checkMetadataQuota(
   core: ComputeCore,
   projectId: string,
   metadata: Readonly<Record<string, unknown>>,

@@ -29,12 +29,12 @@ export async function visibleServer(db: Reader, request: Request, id: string): P
   return row;
 }
 
-export const theServer = (core: ComputeCore, request: Request, from: Reader = core.db) =>
+export const serverInPath = (core: ComputeCore, request: Request, from: Reader = core.db) =>
   visibleServer(from, request, parameter(request, 'server_id'));
 
 export function serverTarget(core: ComputeCore) {
   return async (request: Request) => {
-    const row = await theServer(core, request);
+    const row = await serverInPath(core, request);
     return { project_id: row.project_id, user_id: row.user_id };
   };
 }
@@ -47,7 +47,7 @@ export async function volumesOf(db: Reader, row: ServerRow): Promise<DiskRow[]> 
   return (await disksOf(db, row.id)).filter(({ kind }) => kind === 'volume');
 }
 
-export async function holdersOf(db: Reader, volumeId: string): Promise<number> {
+export async function countAttachments(db: Reader, volumeId: string): Promise<number> {
   const disks = await findRows(db, 'compute_disk', { volume_id: volumeId }, ['id']);
   return disks.length;
 }
@@ -65,7 +65,7 @@ export async function attachedDisk(
   });
 }
 
-export const unswapped = {
+export const noSwapColumns = {
   attachment_id: null,
   other_volume_id: null,
   other_attachment_id: null,

@@ -3,9 +3,9 @@
  * made in the transaction that writes the server, so hosts cannot be overallocated.
  */
 
-import { drop, type Takings, take } from './allocations.ts';
+import { type Allocations, dropAllocations, setAllocations } from './allocations.ts';
 import type { ComputeCore, Tx } from './core.ts';
-import { type FlavorFacts, resourcesOf } from './guests/flavor-facts.ts';
+import { type FlavorSpec, resourcesOf } from './guests/flavor-facts.ts';
 import {
   type DriverRequest,
   driverProblem,
@@ -16,10 +16,10 @@ import { type HostView, hostViews, isUp } from './hosts/host-views.ts';
 import type { DestinationCheck } from './hosts/live-compatibility.ts';
 import { findCandidates } from './placement/candidates/find.ts';
 import { flavorRequest } from './placement/candidates/flavor-request.ts';
-import { readWorld, type World } from './placement/world.ts';
+import { type ProviderSnapshot, readProviders } from './placement/world.ts';
 import type { GroupRow } from './tables.ts';
 
-export interface Placing extends DriverRequest {
+export interface RequestSpec extends DriverRequest {
   readonly serverId: string;
   readonly projectId: string;
   readonly userId: string;
@@ -31,10 +31,10 @@ export interface Placing extends DriverRequest {
   readonly check?: DestinationCheck | undefined;
 }
 
-export async function place(
+export async function selectHost(
   core: ComputeCore,
   transaction: Tx,
-  placing: Placing,
+  placing: RequestSpec,
   hosts?: readonly HostView[],
 ): Promise<{ readonly host: string; readonly zone: string } | { readonly why: string }> {
   const views = hosts ?? (await hostViews(core, transaction));
@@ -59,7 +59,7 @@ export async function place(
     (a, b) => weightOf(b, context) - weightOf(a, context),
   );
   if (best === undefined) return { why: whyOf('hosts', 0) };
-  await take(transaction, consumerOf(placing), takingsOn(best.row.id, context));
+  await setAllocations(transaction, consumerOf(placing), takingsOn(best.row.id, context));
   return { host: best.row.name, zone: best.zone };
 }
 
@@ -68,7 +68,7 @@ function whyIncompatible(hosts: readonly HostView[], check: DestinationCheck): s
   return `No valid host was found. No host is compatible with the running server. ${reasons.join(' ')} Use a cold migration.`;
 }
 
-function whyNoDriver(placing: Placing): string {
+function whyNoDriver(placing: RequestSpec): string {
   const types = [...new Set([placing.driver ?? [], requestedTypes(placing)].flat())];
   const kind =
     types.length === 0
@@ -85,12 +85,12 @@ const whyOf = (filter: string, requested: number) =>
 async function searchHosts(
   core: ComputeCore,
   transaction: Tx,
-  { flavor, imageProperties = {} }: Pick<Placing, 'flavor' | 'imageProperties'>,
-  world = (now: World) => now,
-): Promise<ReadonlyMap<string, Takings> | undefined> {
+  { flavor, imageProperties = {} }: Pick<RequestSpec, 'flavor' | 'imageProperties'>,
+  world = (now: ProviderSnapshot) => now,
+): Promise<ReadonlyMap<string, Allocations> | undefined> {
   const request = flavorRequest(flavor, imageProperties);
   if (request === undefined) return undefined;
-  const candidates = findCandidates(world(await readWorld(core, transaction)), request);
+  const candidates = findCandidates(world(await readProviders(core, transaction)), request);
   return new Map(candidates.toReversed().map(({ rootId, takings }) => [rootId, takings]));
 }
 
@@ -99,10 +99,10 @@ const takingsOn = (
   {
     placing: { flavor },
     takings,
-  }: { readonly placing: Pick<Placing, 'flavor'>; readonly takings: Context['takings'] },
-): Takings => takings?.get(hostId) ?? { [hostId]: resourcesOf(flavor) };
+  }: { readonly placing: Pick<RequestSpec, 'flavor'>; readonly takings: Context['takings'] },
+): Allocations => takings?.get(hostId) ?? { [hostId]: resourcesOf(flavor) };
 
-type Claimed = Pick<Placing, 'serverId' | 'projectId' | 'userId' | 'flavor'>;
+type Claimed = Pick<RequestSpec, 'serverId' | 'projectId' | 'userId' | 'flavor'>;
 
 const consumerOf = ({ serverId, projectId, userId }: Claimed, type = 'INSTANCE') => ({
   id: serverId,
@@ -120,25 +120,25 @@ export async function claim(
 ): Promise<void> {
   const takings = await searchHosts(core, transaction, placing, withoutUsage);
   const consumer = consumerOf(placing, placing.type);
-  await take(transaction, consumer, takingsOn(hostId, { placing, takings }));
+  await setAllocations(transaction, consumer, takingsOn(hostId, { placing, takings }));
 }
 
 /** Ignores usage: released capacity may be taken, so a host can be overcommitted for a while. */
-const withoutUsage = (world: World): World => ({
+const withoutUsage = (world: ProviderSnapshot): ProviderSnapshot => ({
   ...world,
   providers: new Map([...world.providers].map(([id, one]) => [id, { ...one, used: {} }])),
 });
 
 export async function release(transaction: Tx, serverId: string): Promise<void> {
-  await drop(transaction, serverId);
+  await dropAllocations(transaction, serverId);
 }
 
 interface Context {
   readonly core: ComputeCore;
-  readonly placing: Placing;
+  readonly placing: RequestSpec;
   /** Server ID → host, for the servers in the hints and the group. */
   readonly members: ReadonlyMap<string, string>;
-  readonly takings: ReadonlyMap<string, Takings> | undefined;
+  readonly takings: ReadonlyMap<string, Allocations> | undefined;
 }
 
 type Filter = (view: HostView, context: Context) => boolean;
@@ -172,7 +172,7 @@ function fitsDriver({ row }: HostView, { placing }: Context): boolean {
   return findDriver(row, placing) !== undefined;
 }
 
-function fitsResources(view: HostView, flavor: FlavorFacts): boolean {
+function fitsResources(view: HostView, flavor: FlavorSpec): boolean {
   return Object.entries(resourcesOf(flavor)).every(
     ([name, amount]) => (view.used[name] ?? 0) + amount <= (view.capacity[name] ?? 0),
   );
@@ -213,7 +213,7 @@ function fitsHints({ row }: HostView, { placing, members }: Context): boolean {
 const idsOf = (value: unknown): string[] =>
   typeof value === 'string' ? [value] : Array.isArray(value) ? value.map(String) : [];
 
-async function membersOf(transaction: Tx, placing: Placing): Promise<Map<string, string>> {
+async function membersOf(transaction: Tx, placing: RequestSpec): Promise<Map<string, string>> {
   const ids = [...idsOf(placing.hints.same_host), ...idsOf(placing.hints.different_host)];
   if (placing.group === undefined && ids.length === 0) return new Map();
   const rows = await transaction

@@ -3,8 +3,8 @@ import type { Expression, ExpressionBuilder, SqlBool } from 'kysely';
 import {
   endUsage,
   type Labels,
+  type ListExistingResources,
   labelUsage,
-  type PageOfUsed,
   relabelUsage,
   setUsage,
   type UsageFacts,
@@ -100,7 +100,7 @@ function stateOf({ made, mode, power }: ServerRow): string {
 }
 
 /** Backfills usage records for existing servers. */
-export const serversNow: PageOfUsed = async (db, afterId) => {
+export const currentServerUsage: ListExistingResources = async (db, afterId) => {
   const rows = await db
     .$extendTables<ComputeTables>()
     .selectFrom('compute_server')

@@ -2,7 +2,7 @@
 import { callerOf, type Request } from './caller.ts';
 import type { ComputeCore } from './core.ts';
 import { type ComputeCode, computeFailure } from './failures.ts';
-import type { ServiceAnswer, ServiceQuestion } from './neighbours.ts';
+import type { ServiceCallRequest, ServiceCallResponse } from './neighbours.ts';
 
 const codes: Readonly<Record<number, ComputeCode>> = {
   400: 'refused',
@@ -13,26 +13,26 @@ const codes: Readonly<Record<number, ComputeCode>> = {
   501: 'not-implemented',
 };
 
-export type Question = Omit<ServiceQuestion, 'token'>;
+export type ServiceApiCall = Omit<ServiceCallRequest, 'token'>;
 
-export async function attempt(
+export async function tryService(
   core: ComputeCore,
   request: Request,
-  question: Question,
-): Promise<ServiceAnswer> {
+  question: ServiceApiCall,
+): Promise<ServiceCallResponse> {
   if (core.services === undefined)
     throw computeFailure('not-implemented', { what: `Calling the ${question.service} service` });
   return await core.services.call({ ...question, token: callerOf(request).token });
 }
 
 /** Returns the body or throws. `conflict` maps a 409, which early Nova rarely returned. */
-export async function ask(
+export async function callService(
   core: ComputeCore,
   request: Request,
-  question: Question,
+  question: ServiceApiCall,
   conflict: ComputeCode = 'refused-conflict',
 ): Promise<Readonly<Record<string, unknown>>> {
-  const { status, body } = await attempt(core, request, question);
+  const { status, body } = await tryService(core, request, question);
   if (status < 400) return body;
   const code = status === 409 ? conflict : (codes[status] ?? 'refused');
   const why =

@@ -22,7 +22,7 @@ import { hypervisorTypesRoute } from './resources/hypervisor-types.ts';
 import { interfaceRoutes } from './resources/interfaces.ts';
 import { keypairRoutes } from './resources/keypairs.ts';
 import { migrationRoutes } from './resources/migrations.ts';
-import { absentRoutes } from './resources/older/absent.ts';
+import { unimplementedApiRoutes } from './resources/older/absent.ts';
 import { olderHostRoutes } from './resources/older/older-hosts.ts';
 import { olderImageRoutes } from './resources/older/older-images.ts';
 import { olderSecurityGroupRoutes } from './resources/older/older-security-groups.ts';
@@ -66,7 +66,7 @@ export function computeApiRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     ...aggregateRoutes(core),
     ...quotaRoutes(core),
     ...usageRoutes(core),
-    ...absentRoutes(core),
+    ...unimplementedApiRoutes(core),
   ];
 }
 

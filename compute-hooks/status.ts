@@ -45,23 +45,23 @@ export const kinds = {
 
 export type ServerKind = keyof typeof kinds;
 
-export type Facts = Pick<
+export type StatusInput = Pick<
   ServerRow,
   'made' | 'operation_id' | 'operation_kind' | 'failure' | 'power' | 'mode' | 'deleted_at_us'
 >;
 
-function kindOf(row: Facts): Kind | undefined {
+function kindOf(row: StatusInput): Kind | undefined {
   const kind = row.operation_kind ?? '';
   return Object.hasOwn(kinds, kind) ? kinds[kind as ServerKind] : undefined;
 }
 
-export function isBroken(row: Facts): boolean {
+export function isBroken(row: StatusInput): boolean {
   if (row.operation_id !== null) return false;
   if (row.made === 0) return true;
   return row.failure !== null && kindOf(row)?.breaks === true;
 }
 
-export function vmState(row: Facts): string {
+export function vmState(row: StatusInput): string {
   if (row.deleted_at_us !== null) return 'deleted';
   if (isBroken(row)) return 'error';
   if (row.made === 0) return 'building';
@@ -82,7 +82,7 @@ export function vmState(row: Facts): string {
   return powers[row.power] ?? 'error';
 }
 
-export function taskState(row: Facts): string | null {
+export function taskState(row: StatusInput): string | null {
   if (row.operation_id === null) return null;
   const task = kindOf(row)?.task ?? '';
   return task === '' ? null : task;
@@ -111,14 +111,14 @@ const statuses = new Set<string>([
 ]);
 export const isStatus = (text: string): boolean => statuses.has(text);
 
-export function serverStatus(row: Facts): string {
+export function serverStatus(row: StatusInput): string {
   const meanwhile = row.operation_id === null ? undefined : kindOf(row)?.status;
   return meanwhile ?? statusOfVm[vmState(row)] ?? 'UNKNOWN';
 }
 
 export const powerStates = { running: 1, paused: 3, stopped: 4, suspended: 7 } as const;
 
-export function powerState(row: Facts): number {
+export function powerState(row: StatusInput): number {
   if (row.made === 0 || row.mode === 'offloaded') return row.made === 0 ? 0 : 4;
   if (row.mode === 'shelved') return 4;
   return powerStates[row.power as keyof typeof powerStates] ?? 0;

@@ -238,7 +238,7 @@ export type MigrationRow = {
   readonly updated_at_us: number;
 };
 
-export type MemberRow = {
+export type EnrolledHostRow = {
   readonly name: string;
   /** The tunnel address with its prefix length. The controller has the first of the range. */
   readonly tunnel: string;
@@ -265,5 +265,5 @@ export type ComputeTables = {
   compute_action: ActionRow;
   compute_console: ConsoleRow;
   compute_migration: MigrationRow;
-  compute_member: MemberRow;
+  compute_member: EnrolledHostRow;
 };

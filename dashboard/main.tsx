@@ -2,7 +2,7 @@
 import { render } from 'preact';
 import { findSession } from './api/session.ts';
 import { report } from './components/toasts.tsx';
-import { when } from './i18n/index.ts';
+import { formatDateTime } from './i18n/index.ts';
 import { listen } from './live/socket.ts';
 import { App } from './pages/app.tsx';
 import { followLinks } from './routes.ts';
@@ -11,7 +11,9 @@ followLinks();
 listen();
 addEventListener('beforeprint', () => {
   // A printout shows when it was made.
-  document.querySelector('main')?.setAttribute('data-printed', when(new Date().toISOString()));
+  document
+    .querySelector('main')
+    ?.setAttribute('data-printed', formatDateTime(new Date().toISOString()));
 });
 const root = document.getElementById('app');
 if (root !== null) render(<App />, root);

@@ -22,21 +22,21 @@ const read = (): PageLocation => ({
   query: new URLSearchParams(location.search),
 });
 
-export const place = signal(read());
+export const currentLocation = signal(read());
 
 export function go(address: string): void {
   history.pushState(null, '', address);
-  place.value = read();
+  currentLocation.value = read();
 }
 
 export function replace(address: string): void {
   history.replaceState(null, '', address);
-  place.value = read();
+  currentLocation.value = read();
 }
 
 export function followLinks(): void {
   addEventListener('popstate', () => {
-    place.value = read();
+    currentLocation.value = read();
   });
   addEventListener('click', (event) => {
     const link = event.target instanceof Element ? event.target.closest('a') : null;
@@ -57,14 +57,14 @@ export function followLinks(): void {
 
 /** The current address with some query parameters changed; `undefined` removes one. */
 export function withQuery(changes: Readonly<Record<string, string | undefined>>): string {
-  const query = new URLSearchParams(place.value.query);
+  const query = new URLSearchParams(currentLocation.value.query);
   for (const [name, value] of Object.entries(changes))
     if (value === undefined) query.delete(name);
     else query.set(name, value);
   return query.size === 0 ? location.pathname : `${location.pathname}?${query}`;
 }
 
-export const queryParam = (name: string): string => place.value.query.get(name) ?? '';
+export const queryParam = (name: string): string => currentLocation.value.query.get(name) ?? '';
 
 /** Browsers normalize empty, `.` and `..` segments, so such folders go into the query. */
 export function bucketHref(bucket: string, folder = '', file?: string): string {

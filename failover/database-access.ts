@@ -4,7 +4,7 @@ import type { StateOptions } from '#cloud/state';
 import type { Rows } from '#cluster';
 import { Failure, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { markerPathIn } from '#membership/folder/restore-marker';
+import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import type { ControllerMember } from '#membership/members/member-interfaces';
 import { sqlitePathIn } from './database/sqlite-file.ts';
 import type { FailoverContext } from './election/failover-member.ts';
@@ -30,7 +30,7 @@ export async function databaseAccess(
       'The database is unknown, because failover did not start on this member. See pileus status',
     );
   if (url !== '') return { settings: { ...settings.state, url } };
-  const isRestored = fs.existsSync(markerPathIn(folder));
+  const isRestored = fs.existsSync(restoreMarkerPath(folder));
   const path = sqlitePathIn(folder);
   const parts = { path, tables, secret: salt, clock, random, log, term: member.term, isRestored };
   return { commitLog: await openSqliteLog(parts, opened) };

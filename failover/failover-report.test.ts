@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { FailoverStatus } from './election/failover-mode.ts';
-import { forecast } from './failover-report.ts';
+import { predictMemberLosses } from './failover-report.ts';
 
 const armed: FailoverStatus = {
   database: 'managed',
@@ -24,7 +24,7 @@ test.each<[string, Partial<FailoverStatus>, string]>([
   'the predicted effect of losing one of the members %s with status %o is: %s',
   (names, change, expected) => {
     const members = [...names].map((name) => ({ name, isUp: name >= 'a' }));
-    const reports = forecast({ ...armed, ...change }, members);
+    const reports = predictMemberLosses({ ...armed, ...change }, members);
     expect(reports.map(({ name, ifLost }) => `${name} ${ifLost?.[0]?.severity}`).join(', ')).toBe(
       expected,
     );

@@ -9,7 +9,10 @@ interface MemberState {
 }
 
 /** Predicts the effect of losing each running member. `members` are in order of joining. */
-export function forecast(status: FailoverStatus, members: readonly MemberState[]): MachineReport[] {
+export function predictMemberLosses(
+  status: FailoverStatus,
+  members: readonly MemberState[],
+): MachineReport[] {
   return members.flatMap(({ name, isUp }) => {
     const effect = isUp ? effectOf(name, status, members) : undefined;
     return effect === undefined ? [] : { name, ifLost: [{ subject: 'control plane', ...effect }] };
@@ -43,7 +46,7 @@ function effectOf(
   };
 }
 
-export function meterFailover(
+export function registerFailoverMetrics(
   metrics: Metrics,
   term: () => number,
   ifController: () => FailoverStatus | undefined,

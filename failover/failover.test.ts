@@ -4,7 +4,7 @@ import type { FailoverMember } from './election/failover-member.ts';
 import type { FailoverMode, FailoverStatus, PendingItem } from './election/failover-mode.ts';
 import { Failover } from './failover.ts';
 import { FakeMembers } from './testing/fake-members.ts';
-import { mapOf } from './testing/sample-map.ts';
+import { sampleClusterMap } from './testing/sample-map.ts';
 
 const controlPlaneStartMs = 5_000;
 
@@ -12,7 +12,7 @@ const controlPlaneStartMs = 5_000;
 function cluster(kind: 'automatic' | 'manual', names = ['a', 'b', 'c']) {
   const members = new FakeMembers(names);
   const { clock, context, down } = members;
-  const membership = { map: mapOf(names) };
+  const membership = { map: sampleClusterMap(names) };
   const state = { name: 'a', term: 1, servesFromMs: 0, startMs: controlPlaneStartMs };
   const pending: PendingItem[] = [];
   const elect = (name: string, term = state.term + 1) =>

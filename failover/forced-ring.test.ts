@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { forceRing } from './forced-ring.ts';
-import { mapOf } from './testing/sample-map.ts';
+import { sampleClusterMap } from './testing/sample-map.ts';
 
 /** The first `lost` machines are lost. */
 function force(machines: number, lost: number) {
-  const before = mapOf([...'abcde'].slice(0, machines));
+  const before = sampleClusterMap([...'abcde'].slice(0, machines));
   const gone = new Set(before.nodes.slice(0, lost).flatMap(({ devices }) => devices));
   const { map, losses } = forceRing(before, gone);
   return { before: before.ring, after: map.ring, gone, losses };

@@ -71,8 +71,9 @@ async function ownDatabase(member: FailoverMember, opened: Undo): Promise<ModeSe
   member.onJoin(async (applicant) => {
     if (!allowsManaged()) return;
     const major = plans.current()?.major;
-    const { programFacts } = await import('./managed/install.ts');
-    const facts = major === undefined ? await programFacts() : { postgresql: String(major) };
+    const { describeFailoverPrograms } = await import('./managed/install.ts');
+    const facts =
+      major === undefined ? await describeFailoverPrograms() : { postgresql: String(major) };
     checkPrograms({ applicant, controller: { name: peers.self.name, facts } });
   });
   return {

@@ -9,7 +9,7 @@ import type { Undo } from '#common';
 import type { failoverCallTable } from './call-table.ts';
 import type { FailoverMember } from './election/failover-member.ts';
 import { Failover } from './failover.ts';
-import { forecast, meterFailover } from './failover-report.ts';
+import { predictMemberLosses, registerFailoverMetrics } from './failover-report.ts';
 import { joinStep } from './join-step.ts';
 import { openModeSelector } from './mode-selector.ts';
 
@@ -24,7 +24,7 @@ export async function openFailover(member: FailoverMember, opened: Undo): Promis
     isAutomatic: () => modes.mode().takeOver === undefined,
     switchover: () => failover.switchover(),
   });
-  meterFailover(
+  registerFailoverMetrics(
     context.metrics,
     () => leadership.highestTerm(),
     () => failover.ifController(),
@@ -38,7 +38,10 @@ export async function openFailover(member: FailoverMember, opened: Undo): Promis
     if (status === undefined)
       return { outages: problems(), problems: isVacant ? [failover.vacancy()] : [] };
     const members = peers.list().map(({ name }) => ({ name, isUp: peers.isReachable(name) }));
-    return { outages: [...problems(), ...status.pending], machines: forecast(status, members) };
+    return {
+      outages: [...problems(), ...status.pending],
+      machines: predictMemberLosses(status, members),
+    };
   });
   member.addJoinStep(
     joinStep({ clock: context.clock, problems, pending: () => failover.pendingItems() }),

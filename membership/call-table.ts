@@ -15,7 +15,7 @@ import {
 import type { Progress } from '#wire/operator/protocol';
 import {
   type LossReport,
-  type MaintenanceLine,
+  type MaintenanceStatus,
   RingChangeRequest,
   type RingPlan,
   type RingProgress,
@@ -64,7 +64,7 @@ export const membershipCallTable = {
   }).returns<object>(),
   'disk-changed': takes({}).returns<object>(),
   'node-add': takes({ ...machine, zone, region: ringRegion }).returns<{ token: string }>(),
-  'node-list': takes({}).returns<NodeLine[]>(),
+  'node-list': takes({}).returns<NodeListEntry[]>(),
   'node-remove': takes(machine).returns<{ draining?: boolean; replicas?: number }>(),
   'member-invite': takes({
     machines: optional(integer(1, 32)),
@@ -77,8 +77,8 @@ export const membershipCallTable = {
     ...machine,
     reason: optional(name),
     leaveServers: flag,
-  }).returns<MaintenanceLine>(),
-  'maintenance-show': takes(machine).returns<MaintenanceLine>(),
+  }).returns<MaintenanceStatus>(),
+  'maintenance-show': takes(machine).returns<MaintenanceStatus>(),
   'maintenance-end': takes(machine).returns<void>(),
   // From the controller's data plane to its compute service.
   'maintain-host': takes({
@@ -114,7 +114,7 @@ export const controllerCalls: ReadonlySet<string> = new Set<keyof Table>([
   'member-invite',
 ]);
 
-export interface NodeLine {
+export interface NodeListEntry {
   readonly name: string;
   readonly host: string;
   readonly port: number;

@@ -88,7 +88,7 @@ export interface LossReport {
   readonly accepted: boolean;
 }
 
-export interface MaintenanceLine {
+export interface MaintenanceStatus {
   /** `active`: the machine may be stopped. */
   readonly state: 'entering' | 'active';
   readonly since: string;

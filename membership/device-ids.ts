@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { ifThere } from '#common/if-there';
 import { decodeRingFile } from '#ring';
 import type { ClusterMap } from './cluster-map.ts';
-import { changeIn } from './folder/change-file.ts';
+import { ringChangeStore } from './folder/change-file.ts';
 import { type DataFolder, writePrivate } from './folder/data-folder.ts';
 import { readDevicesInUse } from './folder/devices-in-use.ts';
 
@@ -38,7 +38,7 @@ function nextDeviceId(folder: DataFolder, { ring, next, nodes }: ClusterMap): nu
 
 /** Rings of the first release dropped trailing slots, so other files supply lower bounds. */
 function traces(folder: DataFolder): number[] {
-  const change = changeIn(folder).load();
+  const change = ringChangeStore(folder).load();
   const rings = change === undefined ? [] : [change.from, change.target];
   const devices = folder.path('devices');
   const folders = fs.existsSync(devices) ? fs.readdirSync(devices) : [];

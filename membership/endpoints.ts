@@ -27,10 +27,10 @@ export interface Endpoints {
 }
 
 /** Which services a data folder runs. */
-export type Only = 'all' | 'storage';
+export type ServiceSet = 'all' | 'storage';
 
 /** The endpoints that `--only storage` leaves out. */
-export type BeyondStorage =
+export type NonStorageEndpoint =
   | 'image'
   | 'network'
   | 'compute'
@@ -42,4 +42,4 @@ export type BeyondStorage =
   | 'load_balancer'
   | 'alarming';
 
-export type PublishedEndpoints = Omit<Endpoints, BeyondStorage> & Partial<Endpoints>;
+export type PublishedEndpoints = Omit<Endpoints, NonStorageEndpoint> & Partial<Endpoints>;

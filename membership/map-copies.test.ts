@@ -8,7 +8,7 @@ import { type ClusterMap, loadMap, saveMap } from './cluster-map.ts';
 import { type DataFolder, dataFolder } from './folder/data-folder.ts';
 import { readDevicesInUse, writeDevicesInUse } from './folder/devices-in-use.ts';
 import { restoredFiles } from './folder/kept-files.ts';
-import { copyMap, disksInUse, takeNewerMap } from './map-copies.ts';
+import { copyMap, disksInUse, restoreNewerMap } from './map-copies.ts';
 
 const clusterId = 'some-cluster';
 let folder: DataFolder;
@@ -65,7 +65,7 @@ test('a ring from a backup is replaced by the newer one on the devices', async (
   putDisk('d4', 'd4-first');
   await goBy(mapOf(5, 4), { ...first, d2: 'd2-second', d4: 'd4-first' });
   restore();
-  await takeNewerMap(folder, clusterId, silentLogger);
+  await restoreNewerMap(folder, clusterId, silentLogger);
   expect(loadMap(folder)?.epoch).toBe(5);
   expect(loadMap(folder)?.ring.devices.length).toBe(4);
   expect(readDevicesInUse(folder).get('d2')).toBe('d2-second');
@@ -73,8 +73,8 @@ test('a ring from a backup is replaced by the newer one on the devices', async (
   expect(restoredFiles(folder).join()).toContain("was older (1) than the devices' (5)");
 
   // Another cluster's copies are ignored, and so are copies older than the folder's map.
-  await takeNewerMap(folder, 'another-cluster', silentLogger);
-  await takeNewerMap(folder, clusterId, silentLogger);
+  await restoreNewerMap(folder, 'another-cluster', silentLogger);
+  await restoreNewerMap(folder, clusterId, silentLogger);
   expect(restoredFiles(folder)).toHaveLength(1);
 });
 
@@ -82,7 +82,7 @@ test('a missing ring is restored from the devices', async () => {
   putDisk('d1', 'only');
   await goBy(mapOf(2, 3), { d1: 'only' });
   restore();
-  await takeNewerMap(folder, clusterId, silentLogger);
+  await restoreNewerMap(folder, clusterId, silentLogger);
   expect(loadMap(folder)?.epoch).toBe(2);
 });
 

@@ -12,7 +12,7 @@ import { unlessHung } from '#common/system/unless-hung';
 import { type ClusterMap, decodeMap, encodeMap, loadMap, MapFile, saveMap } from './cluster-map.ts';
 import type { DataFolder } from './folder/data-folder.ts';
 import { type DevicesInUse, readDevicesInUse, writeDevicesInUse } from './folder/devices-in-use.ts';
-import { keepDeviceFiles, noteRestored } from './folder/kept-files.ts';
+import { noteRestored, scrubDeviceFiles } from './folder/kept-files.ts';
 
 const Copy = Type.Object({
   version: Type.Literal(1),
@@ -107,12 +107,12 @@ async function writeLast(path: string, text: string): Promise<void> {
  * Runs before the devices open. Restores their identities from `kept/`, and the map and the disks
  * in use if the devices have newer ones. The log and `status` report that.
  */
-export async function takeNewerMap(
+export async function restoreNewerMap(
   folder: DataFolder,
   clusterId: string,
   log: Logger,
 ): Promise<void> {
-  await keepDeviceFiles(folder);
+  await scrubDeviceFiles(folder);
   const newest = newestOf(copiesIn(await readDevices(folder), clusterId));
   const epoch = loadMap(folder)?.epoch ?? 0;
   if (newest === undefined || newest.map.epoch <= epoch) return;

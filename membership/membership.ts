@@ -17,13 +17,13 @@ import type { DeviceService, NodeClient } from '#wire';
 import { type ClusterMap, type ClusterNode, viewOf } from './cluster-map.ts';
 
 /** Sends a map to a group of peers, such as the members or the connected nodes. */
-export interface Told {
+export interface MapPublisher {
   /** Returns the names of the peers that have adopted it. */
   tell(map: ClusterMap): Promise<ReadonlySet<string>>;
 }
 
 /** A user of the ring. `follow` resolves when no operation uses the previous ring. */
-export interface Follower {
+export interface RingFollower {
   follow(
     ring: RingView,
     devices: ReadonlyMap<number, DeviceService>,
@@ -67,8 +67,8 @@ export class Membership {
   private readonly connections = new Map<string, NodeConnection>();
   private current: ClusterMap;
   private currentView: RingView;
-  private followers: readonly Follower[] = [];
-  private publishers: readonly Told[] = [];
+  private followers: readonly RingFollower[] = [];
+  private publishers: readonly MapPublisher[] = [];
   private publishing: Promise<unknown> = Promise.resolve();
   /** The nodes that the rollout of the current map is waiting for. */
   waitsFor: readonly string[] = [];
@@ -129,11 +129,11 @@ export class Membership {
     return this.connections.get(node)?.client.connected === false;
   }
 
-  followedBy(followers: readonly Follower[]): void {
+  followedBy(followers: readonly RingFollower[]): void {
     this.followers = followers;
   }
 
-  tells(publishers: readonly Told[]): void {
+  tells(publishers: readonly MapPublisher[]): void {
     this.publishers = publishers;
   }
 

@@ -32,7 +32,7 @@ export const addressOf = (
   service: Service,
 ) => ({ host: base.host, port: portOf(base.portBase, service) });
 
-export interface Place {
+export interface BaseAddress {
   readonly portBase: number;
   readonly host: string;
 }

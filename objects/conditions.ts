@@ -17,7 +17,7 @@ function conditionFailed(condition: string): Error {
 }
 
 /** The failure when `DeleteOptions.onlyIf` does not hold. */
-export function notJustified(): Error {
+export function ruleNoLongerApplies(): Error {
   return conditionFailed('only-if');
 }
 

@@ -3,7 +3,7 @@
 import type { Blobs, Tables } from '#cluster';
 import type { Clock, Locks, Logger, Random, Shares } from '#common';
 import type { ChangedContainers } from './accounts/changed-containers.ts';
-import type { BlobGarbage } from './blobs/blob-garbage.ts';
+import type { DeletionQueue } from './blobs/blob-garbage.ts';
 import type { CodingPolicies } from './blobs/coding-policies.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
 import type { SoleCoordinator } from './containers/sole-coordinator.ts';
@@ -26,7 +26,7 @@ export interface ObjectContext {
   readonly cache: ContainerCache;
   readonly changed: ChangedContainers;
   readonly shardMaps: ShardMaps;
-  readonly garbage: BlobGarbage;
+  readonly garbage: DeletionQueue;
   readonly coding: CodingPolicies;
   readonly unfinished: UnfinishedChanges;
   readonly locks: Locks;

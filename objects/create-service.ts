@@ -17,14 +17,14 @@ import { onceSuccessful } from '#common/work/once-successful';
 import { createAccounts } from './accounts/accounts.ts';
 import { ChangedContainers } from './accounts/changed-containers.ts';
 import { RecentUsage } from './accounts/recent-usage.ts';
-import { BlobGarbage } from './blobs/blob-garbage.ts';
+import { DeletionQueue } from './blobs/blob-garbage.ts';
 import { sharedHolds } from './blobs/blob-holds.ts';
 import { CodingPolicies } from './blobs/coding-policies.ts';
 import { ContainerCache } from './containers/container-cache.ts';
 import { createContainers } from './containers/containers.ts';
 import { SoleCoordinator } from './containers/sole-coordinator.ts';
 import type { ObjectContext } from './context.ts';
-import { createDuties } from './duties.ts';
+import { createWorkIndex } from './duties.ts';
 import { KeyStore } from './encryption/key-store.ts';
 import { ObjectEncryption } from './encryption/object-encryption.ts';
 import { CacheInvalidations } from './epochs/cache-invalidations.ts';
@@ -46,7 +46,7 @@ import { withoutReplication } from './replication/without-replication.ts';
 import type { ObjectSettings } from './settings.ts';
 import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
-import { SpreadTables } from './shards/spread-tables.ts';
+import { ShardedTables } from './shards/spread-tables.ts';
 import { createUploads } from './uploads/uploads.ts';
 import { finishChanges } from './versions/change-versions.ts';
 import { UnfinishedChanges } from './versions/unfinished-changes.ts';
@@ -109,14 +109,14 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
   const options = {
     ...input,
     sole,
-    tables: new SpreadTables(input.tables, shardMaps, {
+    tables: new ShardedTables(input.tables, shardMaps, {
       onWrite: shards.noteWrite,
       onWritten: (id) => changed.noteWritten(id),
       onRequest: shards.noteRequest,
       sole,
     }),
   };
-  const garbage = new BlobGarbage({
+  const garbage = new DeletionQueue({
     ...options,
     soleProcess,
     holds: blobHolds && sharedHolds(blobHolds),
@@ -165,7 +165,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     encryption,
     keys,
     codingPolicies: context.coding.all,
-    duties: createDuties(context),
+    duties: createWorkIndex(context),
     records: createRecords(context),
     shards,
     invalidations,

@@ -1,22 +1,22 @@
-import { checkDeletion, notJustified } from './conditions.ts';
-import { byPresentContainer, type PresentContainer } from './containers/present-container.ts';
+import { checkDeletion, ruleNoLongerApplies } from './conditions.ts';
+import { type CurrentContainer, withCurrentContainer } from './containers/present-container.ts';
 import type { ObjectContext } from './context.ts';
-import { dropPrevious } from './drop-previous.ts';
+import { discardReplaced } from './drop-previous.ts';
 import { checkName } from './live-rows.ts';
 import type {
   DeleteOptions,
   DeleteOutcome,
-  DeletionFacts,
+  DeletionCandidate,
   ObjectInfo,
   ObjectRef,
 } from './object-service.ts';
-import { replaceOnly } from './replace-only.ts';
+import { replaceUnversioned } from './replace-only.ts';
 import { objectRef } from './rows/tables.ts';
 import { deleteVersion } from './versions/delete-version.ts';
 import { putMarker } from './versions/put-version.ts';
 import { versioningOf } from './versions/versioning.ts';
 
-type DeletionTarget = ObjectRef & PresentContainer;
+type DeletionTarget = ObjectRef & CurrentContainer;
 
 export async function deleteObject(
   context: ObjectContext,
@@ -26,7 +26,7 @@ export async function deleteObject(
   checkName(target.name);
   const { container } = target;
   const needsVersions = options.versionId !== undefined;
-  return await byPresentContainer(
+  return await withCurrentContainer(
     context,
     { container, followsName: true, needsVersions },
     async (present) => {
@@ -51,17 +51,17 @@ async function deleteOnly(
   const ref = objectRef(target.container, target.name);
   const isConditional = conditions !== undefined || onlyIf !== undefined;
   const request = { ...target, isConditional, ...(mode === undefined ? {} : { mode }) };
-  const { previous } = await replaceOnly(context, request, ref, (live) => {
+  const { previous } = await replaceUnversioned(context, request, ref, (live) => {
     if (conditions !== undefined) checkDeletion(conditions, live?.info, false);
     if (onlyIf !== undefined && (live === undefined || !onlyIf(candidateOf(target, live.info))))
-      throw notJustified();
+      throw ruleNoLongerApplies();
     return 'delete';
   });
-  const existed = dropPrevious(context, ref, previous);
+  const existed = discardReplaced(context, ref, previous);
   return { existed, ...(versionId === undefined ? {} : { versionId }) };
 }
 
-function candidateOf({ container }: ObjectRef, info: ObjectInfo): DeletionFacts {
+function candidateOf({ container }: ObjectRef, info: ObjectInfo): DeletionCandidate {
   return {
     container,
     info,

@@ -6,7 +6,7 @@ import { isExpired } from './live-rows.ts';
 import { decodeObjectRow, type ObjectRow } from './rows/object-row.ts';
 
 /** Queues the replaced object's blobs for deletion. True if that object was live. */
-export function dropPrevious(
+export function discardReplaced(
   context: ObjectContext,
   ref: RowRef,
   previous: StoredRow | undefined,

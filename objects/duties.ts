@@ -10,28 +10,31 @@ const workIndexTable = 'object-duty';
 /** Lifecycle rules are a way to empty a full store, and these rows are few. */
 const usesReserve = { frees: true };
 
-export interface DutyPlace {
+export interface ContainerName {
   readonly account: string;
   readonly name: string;
 }
 
-export interface Duties {
+export interface WorkIndex {
   /** Idempotent. `kind` names the work, such as `lifecycle`. */
-  ensure(kind: string, container: DutyPlace): Promise<void>;
-  drop(kind: string, container: DutyPlace): Promise<void>;
-  list(kind: string, after: DutyPlace | undefined, limit: number): Promise<Page<DutyPlace>>;
+  ensure(kind: string, container: ContainerName): Promise<void>;
+  drop(kind: string, container: ContainerName): Promise<void>;
+  list(kind: string, after: ContainerName | undefined, limit: number): Promise<Page<ContainerName>>;
   count(kind: string): Promise<number>;
   /** The text that `note` last stored under this name. */
   recall(name: string): Promise<string | undefined>;
   note(name: string, text: string): Promise<void>;
 }
 
-export function placeOf({ account, name }: Container): DutyPlace {
+export function containerNameOf({ account, name }: Container): ContainerName {
   return { account, name };
 }
 
-export async function* allPlaces(index: Duties, kind: string): AsyncIterable<DutyPlace> {
-  for (let after: DutyPlace | undefined; ; ) {
+export async function* indexedContainers(
+  index: WorkIndex,
+  kind: string,
+): AsyncIterable<ContainerName> {
+  for (let after: ContainerName | undefined; ; ) {
     const { entries, more } = await index.list(kind, after, 1_000);
     yield* entries;
     if (!more) return;
@@ -39,7 +42,7 @@ export async function* allPlaces(index: Duties, kind: string): AsyncIterable<Dut
   }
 }
 
-function entryRef(kind: string, { account, name }: DutyPlace): RowRef {
+function entryRef(kind: string, { account, name }: ContainerName): RowRef {
   return { table: workIndexTable, partition: kind, sort: `${account}/${name}` };
 }
 
@@ -51,7 +54,7 @@ function rowOf(text: string): RowValue {
   return { meta: encodeJsonRow('d', { text }), bytes: 0, body: Buffer.alloc(0) };
 }
 
-export function createDuties({ tables }: Pick<ObjectContext, 'tables'>): Duties {
+export function createWorkIndex({ tables }: Pick<ObjectContext, 'tables'>): WorkIndex {
   return {
     ensure: async (kind, container) => {
       await tables.put(entryRef(kind, container), rowOf(''), usesReserve);
@@ -83,7 +86,7 @@ export function createDuties({ tables }: Pick<ObjectContext, 'tables'>): Duties 
 }
 
 /** Neither account nor container names contain a slash. */
-function parseSortKey(sort: string): DutyPlace {
+function parseSortKey(sort: string): ContainerName {
   const slash = sort.indexOf('/');
   return { account: sort.slice(0, slash), name: sort.slice(slash + 1) };
 }

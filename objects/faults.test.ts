@@ -11,7 +11,7 @@ import {
   VirtualClock,
 } from '#common';
 import { until } from '#common/testing/until';
-import { BlobGarbage } from './blobs/blob-garbage.ts';
+import { DeletionQueue } from './blobs/blob-garbage.ts';
 import type { Container } from './containers/container-service.ts';
 import { createObjectService } from './create-service.ts';
 import { patterned } from './object-service.contract.ts';
@@ -137,7 +137,7 @@ describe('a read', () => {
 describe('blobs in the deletion queue', () => {
   const clock = new VirtualClock();
   const garbageOf = (changes: Partial<typeof settings> = {}) =>
-    new BlobGarbage({
+    new DeletionQueue({
       sole: { isActive: false },
       tables: cluster.tables,
       blobs: cluster.blobs,
@@ -162,7 +162,7 @@ describe('blobs in the deletion queue', () => {
   });
 
   test('get the short delay under a sole coordinator, but outlive their put', async () => {
-    const garbage = new BlobGarbage({
+    const garbage = new DeletionQueue({
       tables: cluster.tables,
       blobs: cluster.blobs,
       clock,

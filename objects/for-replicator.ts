@@ -6,47 +6,47 @@
  * check quotas. The calls in the other direction are the hooks in `replication/DESIGN.md`.
  */
 export { borrowedField } from './blobs/blob-shares.ts';
-export { stopwatch, tooSlow } from './blobs/body-writer.ts';
+export { stopwatch, uploadTimedOut } from './blobs/body-writer.ts';
 export { codeForLength } from './blobs/coding-policies.ts';
 export { readBlobs } from './blobs/stored-object.ts';
 export { containerMissing, leaseWaitMs } from './containers/change-container.ts';
 export { defaultPolicy } from './containers/containers.ts';
 export { countContainer, isEmpty } from './containers/count-container.ts';
-export { byPresentContainer, type PresentContainer } from './containers/present-container.ts';
+export { type CurrentContainer, withCurrentContainer } from './containers/present-container.ts';
 export { readContainer } from './containers/read-container-row.ts';
 export { deleteObject } from './delete-object.ts';
-export { dropPrevious } from './drop-previous.ts';
+export { discardReplaced } from './drop-previous.ts';
 export { ActiveImport, type ImportParts } from './import/active-import.ts';
-export { maybeMarker, recordImportDeletion } from './import/deletion-records.ts';
+export { possibleDeleteMarker, recordImportDeletion } from './import/deletion-records.ts';
 export type { Throttle } from './import/download.ts';
 export {
   configOf,
-  emptyTally,
+  emptyPassCounts,
   type ImportConfig,
   type ImportProgress,
+  type PassCounts,
   progressOf,
   progressRef,
   progressRow,
   progressRows,
-  type Tally,
 } from './import/import-rows.ts';
 export { reconcileKey } from './import/reconcile-key.ts';
 export { type SourceKey, sourceKeys } from './import/source-keys.ts';
 export { checkName, infoOf } from './live-rows.ts';
 export { rewriteBlobs } from './move-object.ts';
-export { createObjects, writeRow, writeRowHere } from './objects.ts';
+export { createObjects, writeRow, writeRowLocally } from './objects.ts';
 export {
   type BucketRegions,
-  type Copy,
   checkCreated,
   compareRevisions,
   copyOf,
+  deferredFailure,
   getRegions,
   isBeingCreated,
   localField,
-  notYet,
   peersOf,
-  type Shared,
+  type RegionCopy,
+  type SharedRegionState,
   sharedField,
   sharedOf,
   withRegions,
@@ -58,7 +58,7 @@ export {
   deletionsOf,
   findDeletion,
   recordDeletion,
-  type Slot,
+  type VersionSlot,
 } from './regions/stamps/deletion-records.ts';
 export { writableRegions } from './regions/stamps/local-writes.ts';
 export {
@@ -90,15 +90,15 @@ export { typedRow } from './rows/typed-row.ts';
 export { publicVersionId } from './rows/version-block.ts';
 export { containerAt } from './shards/shard-map.ts';
 export { updateObject } from './update-object.ts';
-export { type Change, changeVersions } from './versions/change-versions.ts';
+export { changeVersions, type VersionChange } from './versions/change-versions.ts';
 export { type VersionedRef, versionMissing } from './versions/find-version.ts';
 export { isLeftover } from './versions/legacy-versions.ts';
 export { listVersions } from './versions/list-versions.ts';
 export { NameVersions } from './versions/name-versions.ts';
-export { placeVersion, reviseVersion } from './versions/place-version.ts';
+export { insertVersion, reviseVersion } from './versions/place-version.ts';
 export {
-  bytelessEntry,
   type Entry,
+  entryWithoutBody,
   toVersionRow,
   type VersionRow,
 } from './versions/version-rows.ts';

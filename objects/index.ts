@@ -2,7 +2,7 @@
 
 export * from './accounts/account-service.ts';
 export { type CodingPolicy, parseCodingPolicies } from './blobs/coding-policies.ts';
-export { lentBlobs, objectReferrers } from './blobs/references.ts';
+export { objectReferrers, sharedBlobCheck } from './blobs/references.ts';
 export * from './conditions.ts';
 export * from './containers/container-service.ts';
 export type { ObjectContext } from './context.ts';

@@ -10,7 +10,7 @@ import { decodeObjectRow } from './rows/object-row.ts';
 import { storageClassField } from './rows/storage-class.ts';
 import { objectRef } from './rows/tables.ts';
 import { objectSettings } from './settings.ts';
-import { placeRow, wholeMap } from './shards/shard-map.ts';
+import { locateRow, unshardedMap } from './shards/shard-map.ts';
 
 const settings = {
   ...defaultsOf(objectSettings),
@@ -74,7 +74,7 @@ async function start(versioning?: 'enabled') {
   const made = await service.containers.create({ account: 'a', name: 'c', ...system });
   const { container } = made;
   const blobsOf = async (name = 'o') => {
-    const row = await cluster.tables.get(placeRow(objectRef(container, name), wholeMap));
+    const row = await cluster.tables.get(locateRow(objectRef(container, name), unshardedMap));
     return row === undefined ? [] : decodeObjectRow(row).blobs;
   };
   const codes = async () => (await blobsOf()).map(({ id }) => codeOfId(id));

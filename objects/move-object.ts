@@ -5,7 +5,7 @@
  */
 import { codeOfId } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';
-import { stopwatch, tooSlow } from './blobs/body-writer.ts';
+import { stopwatch, uploadTimedOut } from './blobs/body-writer.ts';
 import { codeForLength } from './blobs/coding-policies.ts';
 import type { ObjectContext } from './context.ts';
 import { isRefusal, objectFailure } from './failures.ts';
@@ -86,7 +86,7 @@ export async function rewriteBlobs<T>(
   try {
     for (const blob of blobs) written.push(await rewriteOne(context, blob, code));
     // Garbage collection may already treat the blobs of a slower copy as unreferenced.
-    if (tookMs() > context.settings.bodyDurationMsMax) throw tooSlow(context.settings);
+    if (tookMs() > context.settings.bodyDurationMsMax) throw uploadTimedOut(context.settings);
     release = context.garbage.hold(written);
     isUsed = true;
     return await use(written);

@@ -5,7 +5,7 @@ import type { AccountService } from './accounts/account-service.ts';
 import type { CodingPolicy } from './blobs/coding-policies.ts';
 import type { Container, ContainerService } from './containers/container-service.ts';
 import type { ObjectContext } from './context.ts';
-import type { Duties } from './duties.ts';
+import type { WorkIndex } from './duties.ts';
 import type { KeyStore } from './encryption/key-store.ts';
 import type { ObjectEncryption, WriteKey } from './encryption/object-encryption.ts';
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
@@ -80,7 +80,7 @@ export interface WriteConditions {
 }
 
 /** The size and MD5 of a received body. */
-export interface BodyFacts {
+export interface ReceivedBody {
   readonly size: number;
   /** Hex. */
   readonly md5: string;
@@ -136,7 +136,7 @@ export interface PutObject extends ObjectRef, ObjectFields {
    * Called after `length` and `expectedMd5` are verified, before the object is visible. It throws
    * to refuse, for example for a trailing checksum, and may add fields.
    */
-  readonly onBodyEnd?: (facts: BodyFacts) => ObjectFields | undefined;
+  readonly onBodyEnd?: (facts: ReceivedBody) => ObjectFields | undefined;
 }
 
 /** An object's fields, with a reader for its body. */
@@ -165,7 +165,7 @@ export interface HeldBlob {
   readonly length: number;
 }
 
-export interface LendBlobs {
+export interface ShareBlobs {
   /** Objects with their own blobs, in order. The caller must be authorized to read them. */
   readonly sources: readonly ObjectRef[];
   readonly target: ObjectRef;
@@ -197,7 +197,7 @@ export interface UpdateOptions extends VersionChoice {
 }
 
 /** The version that is about to be deleted, read atomically with the deletion. */
-export interface DeletionFacts {
+export interface DeletionCandidate {
   /** With its current settings. */
   readonly container: Container;
   readonly info: ObjectInfo;
@@ -216,7 +216,7 @@ export interface DeleteOptions extends VersionChoice {
    * For lifecycle rules: fails `condition-failed` unless a version exists and satisfies this. It
    * may be called more than once.
    */
-  readonly onlyIf?: (facts: DeletionFacts) => boolean;
+  readonly onlyIf?: (facts: DeletionCandidate) => boolean;
   readonly newerCountedMax?: number;
   readonly mode?: WriteMode;
   readonly conditions?: WriteConditions;
@@ -278,12 +278,12 @@ export interface ObjectOperations {
    * unversioned containers. Undefined for inline or SSE-C sources. Fails `object-missing`, or
    * `segment-changed` if a source is replaced meanwhile.
    */
-  lend(request: LendBlobs): Promise<ObjectInfo | undefined>;
+  lend(request: ShareBlobs): Promise<ObjectInfo | undefined>;
   /**
    * Like `lend`, but returns the blobs for direct reading. They stay until the target is deleted.
    * Also undefined for encrypted sources.
    */
-  hold(request: LendBlobs): Promise<readonly HeldBlob[] | undefined>;
+  hold(request: ShareBlobs): Promise<readonly HeldBlob[] | undefined>;
 }
 
 /** The operations that following symlinks and reading large objects need. */
@@ -310,7 +310,7 @@ export interface ObjectService {
   /** Provides the keys for encrypted writes. */
   readonly encryption: ObjectEncryption;
   readonly keys: KeyStore;
-  readonly duties: Duties;
+  readonly duties: WorkIndex;
   /** The erasure-coded storage policies. */
   readonly codingPolicies: readonly CodingPolicy[];
   readonly records: Records;

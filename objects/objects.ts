@@ -5,19 +5,19 @@
  */
 
 import type { RowValue, WriteOptions } from '#cluster';
-import { giveBack, unlent } from '#common';
+import { copyIfLent, giveBack } from '#common';
 import { borrowedField } from './blobs/blob-shares.ts';
 import { type StoredBody, storeBody } from './blobs/body-writer.ts';
 import { holdBlobs } from './blobs/hold-blobs.ts';
-import { lendBlobs } from './blobs/lend-blobs.ts';
+import { shareBlobs } from './blobs/lend-blobs.ts';
 import { linkObject } from './blobs/link-object.ts';
 import { openStored } from './blobs/stored-object.ts';
 import { checkConditions } from './conditions.ts';
-import { byPresentContainer, type PresentContainer } from './containers/present-container.ts';
+import { type CurrentContainer, withCurrentContainer } from './containers/present-container.ts';
 import { readInContainer } from './containers/read-container.ts';
 import type { ObjectContext } from './context.ts';
 import { deleteObject } from './delete-object.ts';
-import { dropPrevious } from './drop-previous.ts';
+import { discardReplaced } from './drop-previous.ts';
 import { encryptBody } from './encryption/body-cipher.ts';
 import { withoutEncryption } from './encryption/object-encryption.ts';
 import { isRefusal } from './failures.ts';
@@ -37,7 +37,7 @@ import type {
 } from './object-service.ts';
 import { regionsOf } from './regions/bucket-regions.ts';
 import { stampField } from './regions/stamps/stamp.ts';
-import { replaceOnly } from './replace-only.ts';
+import { replaceUnversioned } from './replace-only.ts';
 import { encodeObjectRow, type ObjectRow } from './rows/object-row.ts';
 import { objectRef } from './rows/tables.ts';
 import { updateObject } from './update-object.ts';
@@ -62,7 +62,7 @@ export function createObjects(context: ObjectContext): ObjectOperations {
     restore: async (ref, { versionId }) => {
       checkName(ref.name);
       const target = { container: ref.container, followsName: true, needsVersions: true };
-      return await byPresentContainer(context, target, ({ container }) => {
+      return await withCurrentContainer(context, target, ({ container }) => {
         if (versioningOf(container) === 'off') throw versionMissing({ ...ref, versionId });
         return context.cache.writing(container, () =>
           restoreVersion(context, { ...ref, container, versionId }),
@@ -71,7 +71,7 @@ export function createObjects(context: ObjectContext): ObjectOperations {
     },
     copy: (request) => copyObject(context, request),
     link: (source, target) => linkObject(context, source, target),
-    lend: (request) => lendBlobs(context, request),
+    lend: (request) => shareBlobs(context, request),
     hold: (request) => holdBlobs(context, request),
   };
 }
@@ -204,14 +204,14 @@ export function writeRow(
 ): Promise<PutOutcome> {
   const { container, conditions } = request;
   if (conditions === undefined || regionsOf(container) === undefined)
-    return writeRowHere(context, request, row, inline);
+    return writeRowLocally(context, request, row, inline);
   return context.regions
     .of(container)
-    .propose({ ...request, conditions, row, inline: unlent(inline) });
+    .propose({ ...request, conditions, row, inline: copyIfLent(inline) });
 }
 
 /** Like `writeRow`, without involving the bucket's home region. */
-export async function writeRowHere(
+export async function writeRowLocally(
   context: ObjectContext,
   request: RowWriteRequest,
   row: ObjectRow,
@@ -221,7 +221,7 @@ export async function writeRowHere(
   const release = context.garbage.hold(row.blobs);
   try {
     const target = { container: request.container, followsName: row.uploadId === undefined };
-    return await byPresentContainer(context, target, (present) => {
+    return await withCurrentContainer(context, target, (present) => {
       const now = { ...request, ...present };
       return context.cache.writing(now.container, () =>
         versioningOf(now.container) === 'off'
@@ -238,7 +238,7 @@ export async function writeRowHere(
   }
 }
 
-type RowWrite = RowWriteRequest & PresentContainer;
+type RowWrite = RowWriteRequest & CurrentContainer;
 
 /** Writes the single row of an unversioned object. */
 async function writeOnly(
@@ -254,11 +254,11 @@ async function writeOnly(
   const isConditional =
     request.conditions !== undefined || (row.uploadId !== undefined && !context.sole.isActive);
   const write = isConditional ? { ...request, isConditional } : request;
-  const { previous } = await replaceOnly(context, write, ref, (live) => {
+  const { previous } = await replaceUnversioned(context, write, ref, (live) => {
     if (request.conditions !== undefined) checkConditions(request.conditions, live?.info);
     return value;
   });
-  return { info: row.info, replaced: dropPrevious(context, ref, previous, row) };
+  return { info: row.info, replaced: discardReplaced(context, ref, previous, row) };
 }
 
 /** Drops the fields that describe how the source's bytes are stored. */

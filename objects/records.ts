@@ -7,17 +7,17 @@ import { encodeJsonRow, JsonRow } from './rows/json-row.ts';
 
 const table = 'dialect-record';
 
-export interface RecordPlace {
+export interface RecordKey {
   readonly kind: string;
   readonly owner: string;
   readonly name: string;
 }
 
 export interface Records {
-  find(key: RecordPlace): Promise<string | undefined>;
+  find(key: RecordKey): Promise<string | undefined>;
   /** Atomic. `change` may run again, throws to refuse, and returns undefined to delete. */
   update(
-    key: RecordPlace,
+    key: RecordKey,
     change: (present: string | undefined) => string | undefined,
     options?: Pick<UpdateOptions, 'frees'>,
   ): Promise<void>;
@@ -32,7 +32,7 @@ function partitionOf({ kind, owner }: { readonly kind: string; readonly owner: s
   return `${kind} ${owner}`;
 }
 
-function refOf(key: RecordPlace): RowRef {
+function refOf(key: RecordKey): RowRef {
   return { table, partition: partitionOf(key), sort: key.name };
 }
 

@@ -3,7 +3,7 @@
 import type { RowRef, RowValue, StoredRow, WriteMode, WriteOptions } from '#cluster';
 import { isFailure, messageOf } from '#common';
 import { sameVersion, type Version } from '#wire';
-import { containerChanged, type PresentContainer } from './containers/present-container.ts';
+import { type CurrentContainer, containerChanged } from './containers/present-container.ts';
 import type { ObjectContext } from './context.ts';
 import { findLive } from './live-rows.ts';
 import type { ObjectRef } from './object-service.ts';
@@ -14,15 +14,15 @@ import { decodeRowVersion, type ObjectRow } from './rows/object-row.ts';
 import { containerRef } from './rows/tables.ts';
 import { isStarting } from './versions/versioning.ts';
 
-export interface ReplaceOnly extends ObjectRef, WriteOptions, PresentContainer {
+export interface ReplaceUnversioned extends ObjectRef, WriteOptions, CurrentContainer {
   /** The decision depends on the existing object. */
   readonly isConditional?: boolean;
 }
 
 /** `decide` receives the existing object if the write is conditional, and throws to refuse. */
-export async function replaceOnly(
+export async function replaceUnversioned(
   context: ObjectContext,
-  request: ReplaceOnly,
+  request: ReplaceUnversioned,
   ref: RowRef,
   decide: (live: ObjectRow | undefined) => RowValue | 'delete',
 ): Promise<{ readonly previous: StoredRow | undefined }> {

@@ -11,7 +11,7 @@ export const linkAccountField = 'symlink-target-account';
 export const linkEtagField = 'symlink-target-etag';
 export const linkBytesField = 'symlink-target-bytes';
 
-export interface ObjectPlace {
+export interface ObjectAddress {
   readonly account: string;
   readonly container: string;
   readonly object: string;
@@ -26,7 +26,7 @@ export interface FollowOptions {
   /** The ETag that the final target must have. */
   readonly etag?: string;
   /** Called with each target before it is read. */
-  readonly onHop?: (target: ObjectPlace) => void;
+  readonly onHop?: (target: ObjectAddress) => void;
   /** Follows only static links, whose target is fixed by its ETag. */
   readonly staticOnly?: boolean;
 }
@@ -34,13 +34,13 @@ export interface FollowOptions {
 export interface FollowedObject {
   readonly stored: StoredObject;
   /** The final target. Undefined if no link was followed. */
-  readonly at: ObjectPlace | undefined;
+  readonly at: ObjectAddress | undefined;
 }
 
 export const hopsMaxDefault = 2;
 
 /** A link's target. `account` is the link's own. */
-export function linkTarget(system: Fields, account: string): ObjectPlace | undefined {
+export function linkTarget(system: Fields, account: string): ObjectAddress | undefined {
   const target = system[linkTargetField];
   if (target === undefined) return undefined;
   const cut = target.indexOf('/');
@@ -58,7 +58,7 @@ export async function followLinks(
   account: string,
 ): Promise<FollowedObject> {
   let current = stored;
-  let at: ObjectPlace | undefined;
+  let at: ObjectAddress | undefined;
   let expectedEtag = options.etag;
   for (let hops = 0; ; hops++) {
     const { system, etag } = current.info;
@@ -81,14 +81,14 @@ export async function followLinks(
 function checkEtag(
   expectedEtag: string | undefined,
   etag: string,
-  at: ObjectPlace | undefined,
+  at: ObjectAddress | undefined,
 ): void {
   if (expectedEtag === undefined || expectedEtag === etag) return;
   const message = 'The target of the static symlink has changed. Create the link again';
   throw objectFailure('link-changed', message, { facts: { etag, wanted: expectedEtag, ...at } });
 }
 
-async function openTarget(options: FollowOptions, target: ObjectPlace): Promise<StoredObject> {
+async function openTarget(options: FollowOptions, target: ObjectAddress): Promise<StoredObject> {
   const { containers, objects } = options.service;
   const container = await containers.open(target.account, target.container);
   await options.mayRead(container, target.object);

@@ -3,9 +3,9 @@
 import type { RowChange } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';
 import {
-  byPresentContainer,
+  type CurrentContainer,
   containerChanged,
-  type PresentContainer,
+  withCurrentContainer,
 } from './containers/present-container.ts';
 import type { ObjectContext } from './context.ts';
 import { decryptMetadata } from './encryption/encrypted-metadata.ts';
@@ -69,7 +69,7 @@ export async function updateObject(
       blobs: blobs?.to ?? old.blobs,
     };
   };
-  const write = async ({ container, isPresent }: PresentContainer) => {
+  const write = async ({ container, isPresent }: CurrentContainer) => {
     if (versioningOf(container) !== 'off')
       return await changeVersion(context, { container, name: ref.name, versionId, frees }, (old) =>
         decide(old, container),
@@ -94,7 +94,7 @@ export async function updateObject(
     followsName: true,
     needsVersions: versionId !== undefined,
   };
-  await byPresentContainer(context, target, (present) =>
+  await withCurrentContainer(context, target, (present) =>
     context.cache.writing(present.container, () =>
       withCachedKey(context, () => write(present), takeLocked),
     ),

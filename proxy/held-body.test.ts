@@ -14,7 +14,7 @@ import {
   silentLogger,
   systemClock,
 } from '#common';
-import { createAuthority, issueCertificate } from '#wire';
+import { createCa, issueCertificate } from '#wire';
 import type { Exchange } from './exchange.ts';
 import { listenHttp } from './http-server.ts';
 import { AwsChunkedDecoder } from './s3/body/aws-chunked.ts';
@@ -44,7 +44,7 @@ async function receive({ body, headers }: Exchange, into: Received): Promise<voi
 }
 
 const parts = { clock: systemClock, random: seededRandom(1), log: silentLogger };
-const authority = await createAuthority({ ...parts, cluster: 'test' });
+const authority = await createCa({ ...parts, cluster: 'test' });
 const issued = await issueCertificate({ ...parts, authority, name: 'api', hosts: ['127.0.0.1'] });
 const serverTls = new ServerTls({ key: issued.key, cert: issued.certificate });
 

@@ -8,7 +8,7 @@
  * authorization, and after `provenBytesMin` have arrived.
  */
 import { Buffer } from 'node:buffer';
-import { AlignedPool, alignedPool, giveBack, lendForeign, shareLoan, unlent } from '#common';
+import { AlignedPool, alignedPool, copyIfLent, giveBack, lendForeign, shareLoan } from '#common';
 import type { BodyFraming } from '#objects';
 import { objectFailure } from '#objects/failures';
 import { ChunkFiller } from './chunk-filler.ts';
@@ -219,7 +219,7 @@ export abstract class HeldBody implements ExchangeBody {
 }
 
 function ownCopy(chunk: Buffer): Buffer {
-  const own = unlent(chunk);
+  const own = copyIfLent(chunk);
   giveBack(chunk);
   return own;
 }

@@ -22,8 +22,12 @@ import {
 } from '#common';
 import type { ConnectionBalance } from './connection-balance.ts';
 import type { Exchange, Handler, Reply } from './exchange.ts';
-import { type Asked, PlainConnection, type Way } from './plain/plain-connection.ts';
-import { brokenLine, isReencoded, type ParserFailure, reencode } from './raw-targets.ts';
+import {
+  type ParsedRequest,
+  PlainConnection,
+  type ResponseChannel,
+} from './plain/plain-connection.ts';
+import { isReencoded, type ParserFailure, reencode, rejectedRequestLine } from './raw-targets.ts';
 import { RequestBody } from './request-body.ts';
 import { sendReply } from './send-reply.ts';
 import type { ProxySettings } from './settings.ts';
@@ -107,7 +111,7 @@ export async function listenHttp(
     forceCloseConnections: false,
     clientErrorHandler: (error, socket) => {
       if (isReencoded(socket)) return;
-      const line = brokenLine(error);
+      const line = rejectedRequestLine(error);
       if (server === undefined || line === undefined || isAnswering(socket))
         refuseGarbage(error, socket, options);
       else {
@@ -157,7 +161,7 @@ export async function listenHttp(
 
 const expecting = new WeakSet<http.IncomingMessage>();
 
-type Answer = (incoming: Asked, channel: Way) => Promise<void>;
+type Answer = (incoming: ParsedRequest, channel: ResponseChannel) => Promise<void>;
 
 interface Plain {
   readonly answer: Answer;

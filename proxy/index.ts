@@ -2,7 +2,7 @@
 
 export * from './authenticator.ts';
 export type { ListeningServer } from './http-server.ts';
-export { doubtfulS3Documents, type S3Settings, s3Settings } from './s3/index.ts';
+export { type S3Settings, s3Settings, suspectS3Documents } from './s3/index.ts';
 export type { ForeignStores } from './s3/replication/foreign-stores.ts';
 export { defaultEncryptionOf } from './s3/sse.ts';
 export * from './server.ts';
@@ -13,5 +13,5 @@ export {
   type SwiftSettings,
   swiftSettings,
 } from './swift/index.ts';
-export { noteExpiry } from './swift/objects/expirer.ts';
+export { queueExpiry } from './swift/objects/expirer.ts';
 export { type Traffic, type TrafficByContainer, TrafficCounts } from './traffic.ts';

@@ -15,7 +15,7 @@ import {
   systemRandom,
   TrustedProxies,
 } from '#common';
-import { createAuthority, issueCertificate } from '#wire';
+import { createCa, issueCertificate } from '#wire';
 import type { Handler } from './exchange.ts';
 import { listenHttp } from './http-server.ts';
 import { proxySettings } from './settings.ts';
@@ -23,7 +23,7 @@ import { proxySettings } from './settings.ts';
 const parts = { clock: systemClock, random: systemRandom };
 const host = '127.0.0.1';
 const proxyAddress = '127.0.0.2';
-const authority = await createAuthority({ cluster: 'c', ...parts });
+const authority = await createCa({ cluster: 'c', ...parts });
 const pair = await issueCertificate({ authority, name: 'x', hosts: [host], ...parts });
 const largeBytes = 8 << 20;
 

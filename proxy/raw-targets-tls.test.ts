@@ -1,13 +1,13 @@
 import * as tls from 'node:tls';
 import { expect, test } from 'vitest';
 import { defaultsOf, ServerTls, seededRandom, silentLogger, systemClock } from '#common';
-import { createAuthority, issueCertificate } from '#wire';
+import { createCa, issueCertificate } from '#wire';
 import { listenHttp } from './http-server.ts';
 import { proxySettings } from './settings.ts';
 
 test('non-ASCII targets are accepted over TLS, and the connection stays usable', async () => {
   const parts = { clock: systemClock, random: seededRandom(1) };
-  const authority = await createAuthority({ ...parts, cluster: 'test' });
+  const authority = await createCa({ ...parts, cluster: 'test' });
   const issued = await issueCertificate({
     ...parts,
     authority,

@@ -26,7 +26,11 @@ const lineEnd = 0x0a;
 const lineStart = /^(?:GET|HEAD|PUT|POST|DELETE|COPY|OPTIONS) \/[\x21-\x7e]*$/;
 
 /** The packet from the start of the request line; undefined if the error has another cause. */
-export function brokenLine({ code, bytesParsed, rawPacket }: ParserFailure): Buffer | undefined {
+export function rejectedRequestLine({
+  code,
+  bytesParsed,
+  rawPacket,
+}: ParserFailure): Buffer | undefined {
   if (code !== 'HPE_INVALID_URL' || bytesParsed === undefined || !Buffer.isBuffer(rawPacket))
     return undefined;
   if ((rawPacket[bytesParsed] ?? 0) < 0x80) return undefined;

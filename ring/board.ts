@@ -11,7 +11,7 @@ export const locked = 1;
 /** One of its replicas has moved; the others stay. */
 export const moved = 2;
 
-export interface BoardInput {
+export interface RebalanceInput {
   readonly tree: Tree;
   readonly quotas: Int32Array;
   readonly rows: readonly Uint16Array[];
@@ -19,7 +19,7 @@ export interface BoardInput {
   readonly random: Random;
 }
 
-export class Board {
+export class RebalanceState {
   readonly tree: Tree;
   readonly rows: readonly Uint16Array[];
   readonly partitions: number;
@@ -37,7 +37,7 @@ export class Board {
   /** By domain: the replicas of the selected partition. */
   private readonly here: Int32Array;
 
-  constructor(input: BoardInput) {
+  constructor(input: RebalanceInput) {
     this.tree = input.tree;
     this.rows = input.rows;
     this.random = input.random;
@@ -160,7 +160,7 @@ export class Board {
   }
 
   private addNeed(leaf: number, change: number): void {
-    addAlong(this.tree, this.need, leaf, change);
+    addAlongPath(this.tree, this.need, leaf, change);
   }
 
   /**
@@ -273,7 +273,7 @@ export class Board {
 }
 
 /** Adds to a leaf and to all domains above it. */
-export function addAlong(tree: Tree, sums: Int32Array, leaf: number, change: number): void {
+export function addAlongPath(tree: Tree, sums: Int32Array, leaf: number, change: number): void {
   for (let at = leaf; at >= 0; at = tree.parent[at] as number)
     sums[at] = (sums[at] as number) + change;
 }

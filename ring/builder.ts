@@ -10,11 +10,11 @@
  */
 import assert from 'node:assert/strict';
 import { Failure, seededRandom } from '#common';
-import { Board, countHeld, locked } from './board.ts';
-import { allPaid, free, settleByChains } from './chains.ts';
-import { drawAll } from './draw.ts';
+import { countHeld, locked, RebalanceState } from './board.ts';
+import { anyExtraMoves, balanceByChains, noExtraMoves } from './chains.ts';
+import { assignInitial } from './draw.ts';
 import { noDevice } from './limits.ts';
-import { disperse, fillHoles, level } from './passes.ts';
+import { balanceDirectly, disperse, placeUnassigned } from './passes.ts';
 import { Ring } from './placement.ts';
 import { planQuotas } from './quotas.ts';
 import type { RingSpec } from './spec.ts';
@@ -52,14 +52,14 @@ export function buildRing(spec: RingSpec, old?: Ring, times?: BuildTimes): Built
   const state = lockRecent(spec, partitions, times);
   const partitionsLocked = old === undefined ? 0 : state.reduce((sum, one) => sum + one, 0);
   if (old === undefined) {
-    drawAll({ tree, quotas, rows, random });
+    assignInitial({ tree, quotas, rows, random });
   } else {
-    const board = new Board({ tree, quotas, rows, state, random });
-    fillHoles(board, (row, partition) => old.rows[row]?.[partition] === undefined);
+    const board = new RebalanceState({ tree, quotas, rows, state, random });
+    placeUnassigned(board, (row, partition) => old.rows[row]?.[partition] === undefined);
     disperse(board);
-    settleByChains(board, free);
-    level(board);
-    settleByChains(board, allPaid);
+    balanceByChains(board, noExtraMoves);
+    balanceDirectly(board);
+    balanceByChains(board, anyExtraMoves);
   }
   const ring = new Ring({
     partPower: spec.partPower,

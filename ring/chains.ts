@@ -7,7 +7,7 @@
  *
  * Replicas that this build has placed are tried first, because moving them again is free.
  */
-import { addAlong, type Board, locked, untouched } from './board.ts';
+import { addAlongPath, locked, type RebalanceState, untouched } from './board.ts';
 import { noDevice } from './limits.ts';
 
 const roundsMax = 12;
@@ -15,13 +15,13 @@ const roundsMax = 12;
 const linksMax = 6;
 
 /** How many links of a chain, counted from its start, may move a replica that has not moved yet. */
-export const free = 0;
-export const onePaid = 1;
-export const allPaid = linksMax;
+export const noExtraMoves = 0;
+export const oneExtraMove = 1;
+export const anyExtraMoves = linksMax;
 
-/** Tries the cheapest chains first. `paidMax` is `free`, `onePaid` or `allPaid`. */
-export function settleByChains(board: Board, paidMax: number): void {
-  for (const paid of [free, onePaid, allPaid]) {
+/** Tries the cheapest chains first. `paidMax` is `free`, `oneExtraMove` or `anyExtraMoves`. */
+export function balanceByChains(board: RebalanceState, paidMax: number): void {
+  for (const paid of [noExtraMoves, oneExtraMove, anyExtraMoves]) {
     if (paid > paidMax) return;
     for (let round = 0; round < roundsMax; round++) {
       if ((board.need[0] as number) === 0) return;
@@ -37,7 +37,7 @@ interface ChainStep {
 }
 
 class Round {
-  private readonly board: Board;
+  private readonly board: RebalanceState;
   private readonly paid: number;
   /** By leaf: the distance from an overfull device, or -1 if it was not reached. */
   private readonly distance: Int32Array;
@@ -48,7 +48,7 @@ class Round {
   private readonly next: Int32Array;
   private readonly onChain = new Set<number>();
 
-  constructor(board: Board, paid: number) {
+  constructor(board: RebalanceState, paid: number) {
     this.board = board;
     this.paid = paid;
     this.distance = new Int32Array(board.tree.spots).fill(-1);
@@ -84,7 +84,7 @@ class Round {
       if (board.overBy(leaf) > 0) {
         distance[leaf] = 0;
         frontier.push(leaf);
-      } else if ((board.quotas[leaf] as number) > 0) addAlong(board.tree, unseen, leaf, 1);
+      } else if ((board.quotas[leaf] as number) > 0) addAlongPath(board.tree, unseen, leaf, 1);
     }
     for (let links = 1; links <= linksMax && frontier.length > 0; links++) {
       const reached = frontier.flatMap((leaf) => this.explore(leaf, links, unseen));
@@ -108,7 +108,7 @@ class Round {
       board.lift(device);
       for (let to = board.seek(unseen, device); to >= 0; to = board.seek(unseen, device)) {
         this.distance[to] = links;
-        addAlong(board.tree, unseen, to, -1);
+        addAlongPath(board.tree, unseen, to, -1);
         reached.push(to);
       }
       board.unlift(device);
@@ -129,7 +129,7 @@ class Round {
     for (let leaf = 0; leaf < board.tree.spots; leaf++) {
       const links = distance[leaf] as number;
       if (links < 1 || links > nearest || (links === nearest && board.overBy(leaf) >= 0)) continue;
-      addAlong(board.tree, this.levels[links] as Int32Array, leaf, 1);
+      addAlongPath(board.tree, this.levels[links] as Int32Array, leaf, 1);
     }
   }
 
@@ -157,7 +157,7 @@ class Round {
         }
         this.onChain.delete(partition);
         // A dead end, or no longer underfull: skip it for the rest of this round.
-        addAlong(board.tree, level, to, -1);
+        addAlongPath(board.tree, level, to, -1);
       }
     }
     return false;
@@ -183,7 +183,7 @@ class Round {
     const needMet = board.overBy(link.to) === 0;
     const level = this.levels[this.distance[link.to] as number] as Int32Array;
     if (needMet && this.distance[link.to] === this.levels.length - 1) {
-      addAlong(board.tree, level, link.to, -1);
+      addAlongPath(board.tree, level, link.to, -1);
     }
   }
 }
@@ -196,7 +196,7 @@ interface SlotIndex {
   readonly partition: Int32Array;
 }
 
-function indexSlots(board: Board): SlotIndex {
+function indexSlots(board: RebalanceState): SlotIndex {
   const { rows, tree } = board;
   const start = new Int32Array(tree.spots);
   let slots = 0;

@@ -11,7 +11,7 @@ import type { RingDevice } from './device.ts';
 import { largestGroup, machineOf, redundantDomainsMin } from './machines.ts';
 import { Ring } from './placement.ts';
 import type { RingSpec } from './spec.ts';
-import { shareOut } from './targets.ts';
+import { splitByWeight } from './targets.ts';
 
 export interface ClusterRingOptions {
   /** With exactly two machines: the one (`machineOf`) with a majority of every partition. */
@@ -74,7 +74,7 @@ function dispersedShares(machines: readonly Machine[], replicas: number): Map<Ma
     least: Math.min(capacities[at] ?? 0, regionLimit - 1),
     most: Math.min(capacities[at] ?? 0, regionLimit),
   }));
-  const ofRegions = shareOut(claims, replicas);
+  const ofRegions = splitByWeight(claims, replicas);
   return new Map(
     regions.flatMap((region, at) => {
       const machineClaims = region.map((one) => ({
@@ -82,7 +82,7 @@ function dispersedShares(machines: readonly Machine[], replicas: number): Map<Ma
         least: 0,
         most: capacityOf(one),
       }));
-      const shares = shareOut(machineClaims, ofRegions[at] ?? 0);
+      const shares = splitByWeight(machineClaims, ofRegions[at] ?? 0);
       return region.map((machine, index) => [machine, shares[index] ?? 0] as const);
     }),
   );
@@ -111,7 +111,7 @@ function weightedByShares(
     const [first] = machine;
     if (first === undefined) continue;
     const claims = machine.map(({ weight }) => ({ weight, least: 0, most: 1 }));
-    const weights = shareOut(claims, share);
+    const weights = splitByWeight(claims, share);
     // A machine whose devices name several zones becomes a zone of its own.
     const zone = machine.every((one) => one.zone === first.zone) ? first.zone : -1 - first.id;
     const location = { region: first.region, zone, ip: machineOf(first) };

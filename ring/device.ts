@@ -21,18 +21,18 @@ export interface RingDevice {
 export function parseDevice(value: unknown, where: string): RingDevice {
   const row = asRecord(value, where);
   const ip = text(row, 'ip', where);
-  const port = whole(row, 'port', where, portMax);
+  const port = integerField(row, 'port', where, portMax);
   return Object.freeze({
-    id: whole(row, 'id', where, deviceIdMax),
-    region: row.region === undefined ? 1 : whole(row, 'region', where, regionMax),
-    zone: whole(row, 'zone', where, zoneMax),
+    id: integerField(row, 'id', where, deviceIdMax),
+    region: row.region === undefined ? 1 : integerField(row, 'region', where, regionMax),
+    zone: integerField(row, 'zone', where, zoneMax),
     ip,
     port,
     device: text(row, 'device', where),
-    weight: number(row, 'weight', where, weightMax),
+    weight: numberField(row, 'weight', where, weightMax),
     replicationIp: row.replication_ip == null ? ip : text(row, 'replication_ip', where),
     replicationPort:
-      row.replication_port == null ? port : whole(row, 'replication_port', where, portMax),
+      row.replication_port == null ? port : integerField(row, 'replication_port', where, portMax),
     meta: row.meta == null ? '' : text(row, 'meta', where, metaMax),
   });
 }
@@ -46,13 +46,13 @@ export function asRecord(value: unknown, where: string): Fields {
   throw badField(where, 'an object');
 }
 
-export function whole(row: Fields, name: string, where: string, max: number): number {
-  const value = number(row, name, where, max);
+export function integerField(row: Fields, name: string, where: string, max: number): number {
+  const value = numberField(row, name, where, max);
   if (!Number.isInteger(value)) throw badField(`${where}.${name}`, 'a whole number');
   return value;
 }
 
-export function number(row: Fields, name: string, where: string, max: number): number {
+export function numberField(row: Fields, name: string, where: string, max: number): number {
   const value = row[name];
   if (typeof value === 'number' && value >= 0 && value <= max) return value;
   throw badField(`${where}.${name}`, `a number from 0 to ${max}`);

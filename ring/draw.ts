@@ -13,7 +13,7 @@ import assert from 'node:assert/strict';
 import type { Random } from '#common';
 import type { Tree } from './tree.ts';
 
-export interface DrawInput {
+export interface AssignmentInput {
   readonly tree: Tree;
   readonly quotas: Int32Array;
   /** Rows to be filled; the last one may be shorter. */
@@ -21,7 +21,7 @@ export interface DrawInput {
   readonly random: Random;
 }
 
-export function drawAll(input: DrawInput): void {
+export function assignInitial(input: AssignmentInput): void {
   const { rows, random } = input;
   const partitions = (rows[0] as Uint16Array).length;
   const assigner = new Assigner(input, partitions);
@@ -52,7 +52,7 @@ class Assigner {
   private ids: Int32Array = new Int32Array(0);
   private count = 0;
 
-  constructor({ tree, quotas, random }: DrawInput, partitions: number) {
+  constructor({ tree, quotas, random }: AssignmentInput, partitions: number) {
     this.tree = tree;
     this.quotas = quotas;
     this.partitions = partitions;

@@ -3,7 +3,7 @@
  * most one replica of a partition, so that the others keep serving.
  */
 import assert from 'node:assert/strict';
-import type { Board } from './board.ts';
+import type { RebalanceState } from './board.ts';
 import { locked, untouched } from './board.ts';
 import { noDevice } from './limits.ts';
 
@@ -11,7 +11,10 @@ import { noDevice } from './limits.ts';
  * Places added replicas and those of removed devices. A partition that only gains a replica does
  * not count as moved, so one of its old replicas may still move.
  */
-export function fillHoles(board: Board, isNew: (row: number, partition: number) => boolean): void {
+export function placeUnassigned(
+  board: RebalanceState,
+  isNew: (row: number, partition: number) => boolean,
+): void {
   forEachPartition(board, (partition) => {
     if (!hasHole(board, partition)) return;
     const stateBefore = board.state[partition] as number;
@@ -30,13 +33,13 @@ export function fillHoles(board: Board, isNew: (row: number, partition: number) 
   });
 }
 
-function hasHole(board: Board, partition: number): boolean {
+function hasHole(board: RebalanceState, partition: number): boolean {
   for (const row of board.rows) if (row[partition] === noDevice) return true;
   return false;
 }
 
 /** Moves replicas off drained devices and out of domains above their ceiling. */
-export function disperse(board: Board): void {
+export function disperse(board: RebalanceState): void {
   forEachPartition(board, (partition) => {
     board.lay(partition);
     const row = mostCrowded(board, partition);
@@ -46,7 +49,7 @@ export function disperse(board: Board): void {
 }
 
 /** The row to move: the most crowded one, and among those the one on the fullest device. */
-function mostCrowded(board: Board, partition: number): number {
+function mostCrowded(board: RebalanceState, partition: number): number {
   let best = -1;
   let bestCrowding = 0;
   let bestOver = Number.NEGATIVE_INFINITY;
@@ -65,7 +68,7 @@ function mostCrowded(board: Board, partition: number): number {
   return best;
 }
 
-function moveOut(board: Board, row: number, partition: number): void {
+function moveOut(board: RebalanceState, row: number, partition: number): void {
   const device = board.deviceIn(row, partition);
   board.lift(device);
   const needy = board.seekNeediest(device);
@@ -75,7 +78,7 @@ function moveOut(board: Board, row: number, partition: number): void {
 }
 
 /** Moves replicas from devices above their quota straight to devices below theirs. */
-export function level(board: Board): void {
+export function balanceDirectly(board: RebalanceState): void {
   forEachPartition(board, (partition) => {
     if (board.state[partition] !== untouched || !hasFull(board, partition)) return;
     board.lay(partition);
@@ -84,7 +87,7 @@ export function level(board: Board): void {
   });
 }
 
-function hasFull(board: Board, partition: number): boolean {
+function hasFull(board: RebalanceState, partition: number): boolean {
   for (const row of board.rows) {
     const device = row[partition];
     if (device !== undefined && board.overBy(board.leafOf(device)) > 0) return true;
@@ -93,7 +96,7 @@ function hasFull(board: Board, partition: number): boolean {
 }
 
 /** Moves the replica on the relatively fullest device that has a possible destination. */
-function moveOneDown(board: Board, partition: number): void {
+function moveOneDown(board: RebalanceState, partition: number): void {
   const tried = new Set<number>();
   for (;;) {
     let fullest = -1;
@@ -107,7 +110,7 @@ function moveOneDown(board: Board, partition: number): void {
   }
 }
 
-function moveToNeed(board: Board, row: number, partition: number): boolean {
+function moveToNeed(board: RebalanceState, row: number, partition: number): boolean {
   const device = board.deviceIn(row, partition);
   board.lift(device);
   const leaf = board.seekNeediest(device);
@@ -117,7 +120,7 @@ function moveToNeed(board: Board, row: number, partition: number): boolean {
 }
 
 /** Visits all partitions in a scattered order: an odd stride runs through all of a power of two. */
-function forEachPartition(board: Board, visit: (partition: number) => void): void {
+function forEachPartition(board: RebalanceState, visit: (partition: number) => void): void {
   const count = board.partitions;
   const stride = board.random.below(count) | 1;
   let partition = board.random.below(count);

@@ -2,10 +2,15 @@
 import { endianness } from 'node:os';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { Failure } from '#common';
-import { asRecord, parseDevice, type RingDevice, whole } from './device.ts';
+import { asRecord, integerField, parseDevice, type RingDevice } from './device.ts';
 import { deviceIdMax, headerBytesMax, partPowerMax, replicasMax, slotsMax } from './limits.ts';
 import { Ring } from './placement.ts';
-import { badRingFile as corrupt, parseJson, readSections, shortNumbers } from './ring-sections.ts';
+import {
+  badRingFile as corrupt,
+  narrowDeviceIds,
+  parseJson,
+  readSections,
+} from './ring-sections.ts';
 
 const magic = 'R1NG';
 const formatVersion = 1;
@@ -54,9 +59,9 @@ export function decodeRingFile(file: Uint8Array): Ring {
 function decodeSections(raw: Buffer): Ring {
   const section = readSections(raw);
   const fields = asRecord(parseJson(section('swift/ring/metadata')), 'header');
-  const width = whole(fields, 'dev_id_bytes', 'header', 8);
-  const numbers = shortNumbers(section('swift/ring/assignments'), width);
-  const rowBytes = 2 ** (32 - whole(fields, 'part_shift', 'header', 32)) * 2;
+  const width = integerField(fields, 'dev_id_bytes', 'header', 8);
+  const numbers = narrowDeviceIds(section('swift/ring/assignments'), width);
+  const rowBytes = 2 ** (32 - integerField(fields, 'part_shift', 'header', 32)) * 2;
   const header = readHeader({
     ...fields,
     devs: parseJson(section('swift/ring/devices')),
@@ -92,13 +97,13 @@ function readHeader(document: unknown): Header {
   const byteOrder = row.byteorder ?? machineOrder;
   if (byteOrder !== 'little' && byteOrder !== 'big')
     throw corrupt('The ring file has an unknown byte order');
-  const partShift = whole(row, 'part_shift', 'header', 32);
+  const partShift = integerField(row, 'part_shift', 'header', 32);
   if (partShift < 32 - partPowerMax)
     throw corrupt('The part power of the ring file is too large', { partShift });
   return {
     devices: parseDevices(row.devs),
     partPower: 32 - partShift,
-    rowCount: whole(row, 'replica_count', 'header', replicasMax),
+    rowCount: integerField(row, 'replica_count', 'header', replicasMax),
     byteOrder,
     version: optional(row, 'version', Number.MAX_SAFE_INTEGER),
     nextPartPower: optional(row, 'next_part_power', 32),
@@ -106,7 +111,7 @@ function readHeader(document: unknown): Header {
 }
 
 function optional(row: Readonly<Record<string, unknown>>, name: string, max: number) {
-  return row[name] == null ? undefined : whole(row, name, 'header', max);
+  return row[name] == null ? undefined : integerField(row, name, 'header', max);
 }
 
 function parseDevices(value: unknown): (RingDevice | undefined)[] {

@@ -40,7 +40,7 @@ function lengthAt(raw: Buffer, offset: number): number {
 }
 
 /** Narrows device IDs of 2, 4 or 8 bytes to 2 bytes. */
-export function shortNumbers(numbers: Buffer, width: number): Buffer {
+export function narrowDeviceIds(numbers: Buffer, width: number): Buffer {
   if (width === 2) return numbers;
   if ((width !== 4 && width !== 8) || numbers.length % width !== 0)
     throw badRingFile('The ring file has an unsupported device ID width', { bytes: width });

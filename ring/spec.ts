@@ -1,6 +1,6 @@
 /** The ring spec: part power, replica count and weighted devices. */
 import { Failure } from '#common';
-import { asRecord, number, parseDevice, type RingDevice, whole } from './device.ts';
+import { asRecord, integerField, numberField, parseDevice, type RingDevice } from './device.ts';
 import {
   deviceIdMax,
   minPartHoursMax,
@@ -30,8 +30,8 @@ export function parseRingSpec(document: unknown): RingSpec {
   const unknownField = Object.keys(row).find((name) => !known.includes(name));
   if (unknownField !== undefined)
     throw bad(`The ring spec has an unknown field: ${unknownField}. Correct or remove it`);
-  const partPower = whole(row, 'part_power', 'spec', partPowerMax);
-  const replicas = number(row, 'replicas', 'spec', replicasMax);
+  const partPower = integerField(row, 'part_power', 'spec', partPowerMax);
+  const replicas = numberField(row, 'replicas', 'spec', replicasMax);
   if (replicas < 1) throw bad('A ring needs at least one replica', { replicas });
   if (Math.ceil(replicas) * 2 ** partPower > slotsMax) {
     throw bad('The ring would be too large. Lower part_power or replicas', { partPower, replicas });
@@ -41,13 +41,13 @@ export function parseRingSpec(document: unknown): RingSpec {
     replicas,
     overload: optional(row, 'overload', overloadMax),
     minPartHours: optional(row, 'min_part_hours', minPartHoursMax),
-    seed: row.seed === undefined ? 0 : whole(row, 'seed', 'spec', 2 ** 32 - 1),
+    seed: row.seed === undefined ? 0 : integerField(row, 'seed', 'spec', 2 ** 32 - 1),
     devices: parseDevices(row.devices),
   });
 }
 
 function optional(row: Readonly<Record<string, unknown>>, name: string, max: number): number {
-  return row[name] === undefined ? 0 : number(row, name, 'spec', max);
+  return row[name] === undefined ? 0 : numberField(row, name, 'spec', max);
 }
 
 function parseDevices(value: unknown): readonly RingDevice[] {

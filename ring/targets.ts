@@ -52,7 +52,7 @@ export function weightTargets(tree: Tree, replicas: number): Float64Array {
   for (let domain = 0; domain < tree.spots; domain++) {
     if (tree.deviceAt[domain] !== -1 && tree.weighted[domain] === 1) leaves.push(domain);
   }
-  const shares = shareOut(
+  const shares = splitByWeight(
     leaves.map((domain) => ({ weight: tree.weight[domain] as number, least: 0, most: 1 })),
     replicas,
   );
@@ -86,7 +86,7 @@ export function spreadTargets(tree: Tree, replicas: number, byWeight: Float64Arr
     const most = bounds.reduce((sum, bound) => sum + bound.most, 0);
     // Too few devices to keep the ceilings: fill all, and put the rest where there is space.
     const crowded = bounds.map((bound) => ({ ...bound, least: bound.most, most: bound.room }));
-    const shares = shareOut(most < total - epsilon ? crowded : bounds, total);
+    const shares = splitByWeight(most < total - epsilon ? crowded : bounds, total);
     for (const [index, child] of children.entries()) targets[child] = shares[index] as number;
   }
   return targets;
@@ -132,7 +132,7 @@ interface Claim {
  * Splits `total` by weight within each share's bounds: share = clamp(weight × λ). It finds λ by
  * walking the points where a share enters or leaves its bounds.
  */
-export function shareOut(claims: readonly Claim[], total: number): number[] {
+export function splitByWeight(claims: readonly Claim[], total: number): number[] {
   const steps = claims.flatMap((claim) => [
     { at: claim.least / claim.weight, slope: claim.weight, free: 1 },
     { at: claim.most / claim.weight, slope: -claim.weight, free: -1 },

@@ -158,7 +158,7 @@ export const settingsSections = {
 } as const;
 
 /** The most used settings, with which the reference begins. */
-export const firstSettings: readonly string[] = [
+export const mostUsedSettings: readonly string[] = [
   ...['logLevel', 'devices', 'replicas', 'dashboardIdleMs'].map((name) => `cloud.${name}`),
   'storage.reserveBytes',
   ...['copyBytesPerSecond', 'reclaim', 'orphanGraceMs'].map((name) => `replicator.${name}`),

@@ -17,13 +17,13 @@ export function emptySums(): Sums {
   return { rows: 0, bytes: 0, low: 0, high: 0 };
 }
 
-export interface Counted {
+export interface CountedRow {
   readonly deleted: boolean;
   readonly bytes: number;
   readonly version: Version;
 }
 
-export function count(sums: Sums, sort: string, row: Counted, sign: 1 | -1): void {
+export function count(sums: Sums, sort: string, row: CountedRow, sign: 1 | -1): void {
   if (!row.deleted) {
     sums.rows += sign;
     sums.bytes += sign * row.bytes;
@@ -33,12 +33,12 @@ export function count(sums: Sums, sort: string, row: Counted, sign: 1 | -1): voi
   sums.high = (sums.high + sign * high) >>> 0;
 }
 
-export interface Lanes {
+export interface DigestLanes {
   readonly low: number;
   readonly high: number;
 }
 
-export function lanesOfRow(sort: string, version: Version): Lanes {
+export function lanesOfRow(sort: string, version: Version): DigestLanes {
   return {
     low: laneOf(sort, version, 0x9747b28c, murmur1, murmur2),
     high: laneOf(sort, version, 0x5bd1e995, 0x239b961b, 0xab0e9789),
@@ -48,12 +48,12 @@ export function lanesOfRow(sort: string, version: Version): Lanes {
 const blobVersion: Version = { timeUs: 0, coordinator: 0 };
 
 /** Blobs are immutable, so the ID identifies the content. */
-export function lanesOfBlob(id: string): Lanes {
+export function lanesOfBlob(id: string): DigestLanes {
   return lanesOfRow(id, blobVersion);
 }
 
 /** Adds to an encoded digest: low lane, then high lane, little-endian. */
-export function addLanes(to: Buffer, at: number, { low, high }: Lanes): void {
+export function addLanes(to: Buffer, at: number, { low, high }: DigestLanes): void {
   to.writeUInt32LE((to.readUInt32LE(at) + low) >>> 0, at);
   to.writeUInt32LE((to.readUInt32LE(at + 4) + high) >>> 0, at + 4);
 }

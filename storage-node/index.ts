@@ -1,17 +1,17 @@
 /** The storage engine: rows and blobs on one machine's disks. */
 export { ReadCache } from './blobs/read-cache.ts';
 export { DiskCalls } from './health/disk-calls.ts';
-export { type DiskFacts, DiskMonitor, type Quorums } from './health/disk-monitor.ts';
+export { type DiskDetails, DiskMonitor, type Quorums } from './health/disk-monitor.ts';
 export { SharedDisk, sharedDiskWords } from './health/shared-disk.ts';
 export { watchedDisk } from './health/watched-disk.ts';
 export { watchedStore } from './health/watched-store.ts';
-export type { IndexSite } from './index/level-index.ts';
+export type { IndexLocator } from './index/level-index.ts';
 export { createMemoryDevice, type MemoryDevice } from './memory/memory-device.ts';
 export { type StorageNodeSettings, storageNodeSettings } from './settings.ts';
 export { awaitDevices } from './slices/await-devices.ts';
 export { openSlices, type WholeDevice } from './slices/open-slices.ts';
 export { OpeningDevice } from './slices/opening-device.ts';
-export { type DeviceStores, type StorePlace, WorkerStores } from './slices/worker-stores.ts';
+export { type DeviceStores, type StoreOpenSpec, WorkerStores } from './slices/worker-stores.ts';
 export type { DeviceStore } from './store/device-store.ts';
 export type { DeviceIdentity } from './store/identity.ts';
 export { type OpenDeviceOptions, openDevice } from './store/open-device.ts';

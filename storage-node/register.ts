@@ -45,7 +45,7 @@ export function decidePrepare(state: RegisterState, ballot: Version): Version | 
  * An unknown row may have had a tombstone that was purged, no newer than `forgottenUs`. That time
  * acts as a promise. Returns the conflicting version, if any. Callers exempt replicated copies.
  */
-export function forgottenInTheWay(
+export function purgeFenceConflict(
   state: RegisterState,
   version: Version,
   forgottenUs: number,
@@ -62,7 +62,7 @@ export function forgottenInTheWay(
  *
  * A live row that is purged after a ring change may have a promise whose accept never arrived.
  */
-export function decideForget(
+export function decidePurge(
   state: RegisterState,
   version: Version,
   deleted: boolean,

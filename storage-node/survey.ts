@@ -1,16 +1,16 @@
 /** Digests and validation of device scans, shared by disk and in-memory devices. */
 import {
   type BlobKey,
+  type DeviceScanRequest,
+  deviceScanContentBytesMax,
+  deviceScanEntriesMax,
   digestBytes,
   digestsMax,
-  forgottenMax,
-  type SurveyRequest,
-  surveyContentBytesMax,
-  surveyEntriesMax,
+  purgedRowsMax,
   type Version,
 } from '#wire';
 import { checkPartition, checkRowKey, checkVersion, sortBytesMax } from './checks.ts';
-import { addLanes, type Lanes, lanesOfBlob, lanesOfRow } from './digest.ts';
+import { addLanes, type DigestLanes, lanesOfBlob, lanesOfRow } from './digest.ts';
 import { badRequest } from './failures.ts';
 import { finishMix, mixText } from './mixing.ts';
 
@@ -49,7 +49,7 @@ export class DigestTable {
     this.add(share, 0, lanesOfRow(sort, version));
   }
 
-  addRows(share: number, sums: Lanes): void {
+  addRows(share: number, sums: DigestLanes): void {
     this.add(share, 0, sums);
   }
 
@@ -59,13 +59,13 @@ export class DigestTable {
     this.add(share, digestBytes, lanesOfBlob(key.id));
   }
 
-  private add(share: number, skip: number, lanes: Lanes): void {
+  private add(share: number, skip: number, lanes: DigestLanes): void {
     const at = (share - this.first) * this.step + skip;
     if (at >= 0 && at + digestBytes <= this.bytes.length) addLanes(this.bytes, at, lanes);
   }
 }
 
-export function checkSurvey(request: SurveyRequest): void {
+export function checkDeviceScan(request: DeviceScanRequest): void {
   if (request.what === 'digests') {
     checkWhole(request.power, powerMax, 'power');
     checkWhole(request.count, digestsMax, 'count');
@@ -77,7 +77,7 @@ export function checkSurvey(request: SurveyRequest): void {
   if (request.what === 'feed' && !/^[0-9a-f]{1,32}$/.test(request.newId))
     throw badRequest('The feed ID must be 1 to 32 hex digits', { name: 'newId' });
   if (request.what === 'forget') {
-    checkWhole(request.rows.length, forgottenMax, 'rows');
+    checkWhole(request.rows.length, purgedRowsMax, 'rows');
     for (const { key, version } of request.rows) {
       checkRowKey(key);
       checkVersion(version);
@@ -85,7 +85,7 @@ export function checkSurvey(request: SurveyRequest): void {
     return;
   }
   if (request.what === 'scrub') checkWhole(request.bytesMax, scrubBytesMax, 'bytesMax');
-  else checkWhole(request.limit, surveyEntriesMax, 'limit');
+  else checkWhole(request.limit, deviceScanEntriesMax, 'limit');
   if (request.what === 'partitions') {
     checkWhole(request.from, 2 ** 32, 'from');
     checkWhole(request.until, 2 ** 32, 'until');
@@ -97,7 +97,7 @@ export function checkSurvey(request: SurveyRequest): void {
   if (request.what !== 'versions') return;
   checkName(request.of);
   checkWhole(request.power ?? 0, powerMax, 'power');
-  checkWhole(request.contentBytesMax ?? 0, surveyContentBytesMax, 'contentBytesMax');
+  checkWhole(request.contentBytesMax ?? 0, deviceScanContentBytesMax, 'contentBytesMax');
   if ((request.buckets?.length ?? 0) > digestsMax) throw badRequest('Too many survey buckets', {});
 }
 

@@ -36,7 +36,7 @@ async function loadX509(): Promise<typeof import('@peculiar/x509')> {
   return await import('@peculiar/x509');
 }
 
-export async function createAuthority(parts: CaParts): Promise<CertificateAndKey> {
+export async function createCa(parts: CaParts): Promise<CertificateAndKey> {
   const x509 = await loadX509();
   const keys = await makeKeys();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({

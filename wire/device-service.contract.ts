@@ -2,8 +2,16 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { BlobKey, DeviceService, RowKey, RowWrite } from './device-service.ts';
 import { blobReadBytesMax, rowBodyBytesMax } from './device-service.ts';
-import { forgetContract, surveyContract } from './device-surveys.contract.ts';
-import { at, blobOf, gone, keyOf, patterned, refuses, writeOf } from './testing/requests.ts';
+import { deviceScanContract, purgeContract } from './device-surveys.contract.ts';
+import {
+  at,
+  blobOf,
+  keyOf,
+  patterned,
+  refuses,
+  tombstoneFields,
+  writeOf,
+} from './testing/requests.ts';
 
 export interface DeviceUnderTest {
   readonly device: DeviceService;
@@ -28,8 +36,8 @@ export function deviceServiceContract(
     describe('scans', () => scanContract(use));
     describe('blobs', () => blobContract(use));
     describe('fences', () => fenceContract(use));
-    describe('device scans', () => surveyContract(use));
-    describe('purging', () => forgetContract(use));
+    describe('device scans', () => deviceScanContract(use));
+    describe('purging', () => purgeContract(use));
     describe('bad input', () => boundsContract(use));
   });
 }
@@ -88,7 +96,7 @@ function rowContract(use: () => DeviceService): void {
   test('a tombstone is readable, but not counted in the totals', async () => {
     await use().acceptRow(writeOf('a', at(5), { bytes: 100 }));
     await use().acceptRow(writeOf('b', at(5), { bytes: 7 }));
-    await use().acceptRow(writeOf('a', at(6), gone));
+    await use().acceptRow(writeOf('a', at(6), tombstoneFields));
     expect(await use().readRow(keyOf('a'), { body: false })).toMatchObject({
       deleted: true,
       version: at(6),
@@ -156,7 +164,7 @@ function prepareContract(use: () => DeviceService): void {
       outcome: 'promised',
       row: { version: at(3), body },
     });
-    await use().acceptRow(writeOf('a', at(10), gone));
+    await use().acceptRow(writeOf('a', at(10), tombstoneFields));
     expect(await use().prepareRow(keyOf('a'), at(11))).toMatchObject({
       outcome: 'promised',
       row: { version: at(10), deleted: true },
@@ -253,7 +261,7 @@ function scanContract(use: () => DeviceService): void {
 
   test('include tombstones, and omit bodies', async () => {
     await use().acceptRow(writeOf('a', at(3), { body: patterned(50, 1) }));
-    await use().acceptRow(writeOf('b', at(3), gone));
+    await use().acceptRow(writeOf('b', at(3), tombstoneFields));
     const { rows } = await use().scanRows({ ...partition, limit: 5 });
     expect(rows[1]).toEqual({
       sort: 'a',

@@ -14,7 +14,7 @@
  * - `invalid`: bad-request
  */
 import type { DiskStatus } from './disk-status.ts';
-import type { SurveyReply, SurveyRequest } from './survey.ts';
+import type { DeviceScanReply, DeviceScanRequest } from './survey.ts';
 import type { Version } from './versions.ts';
 
 export interface RowKey {
@@ -236,5 +236,5 @@ export interface DeviceService {
   raiseFence(fence: Fence): Promise<number>;
   status(): Promise<DeviceStatus>;
   /** A device scan for the replicator. Also served during a refill, except for the change feed. */
-  survey(request: SurveyRequest): Promise<SurveyReply>;
+  survey(request: DeviceScanRequest): Promise<DeviceScanReply>;
 }

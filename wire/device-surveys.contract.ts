@@ -1,11 +1,19 @@
 /** Contract tests for device scans and purges, which the replicator uses. */
 import { expect, test } from 'vitest';
 import type { DeviceService, RowKey } from './device-service.ts';
-import type { SurveyRequest } from './survey.ts';
-import { at, blobOf, gone, keyOf, patterned, refuses, writeOf } from './testing/requests.ts';
+import type { DeviceScanRequest } from './survey.ts';
+import {
+  at,
+  blobOf,
+  keyOf,
+  patterned,
+  refuses,
+  tombstoneFields,
+  writeOf,
+} from './testing/requests.ts';
 import type { Version } from './versions.ts';
 
-export function surveyContract(use: () => DeviceService): void {
+export function deviceScanContract(use: () => DeviceService): void {
   const halves = { power: 1, first: 0, count: 2 } as const;
   const digests = async () => (await use().survey({ what: 'digests', ...halves })).digests;
   const named = (sort: string, hash: number): RowKey => ({ ...keyOf(sort, `p${hash}`), hash });
@@ -133,7 +141,7 @@ export function surveyContract(use: () => DeviceService): void {
     const sorts = ['a', 'b', 'c', 'd'];
     for (const sort of sorts) await use().acceptRow(writeOf(sort, at(1), { body }));
     await use().acceptRow(writeOf('b', at(2), { body: Buffer.alloc(0) }));
-    await use().acceptRow(writeOf('d', at(2), gone));
+    await use().acceptRow(writeOf('d', at(2), tombstoneFields));
     const { table, partition, hash } = keyOf('a');
     const request = { what: 'versions', of: { table, partition, hash }, limit: 9 } as const;
     const whole = await use().survey({ ...request, contentBytesMax: 1_000_000 });
@@ -167,7 +175,7 @@ export function surveyContract(use: () => DeviceService): void {
   });
 
   test('rejects invalid requests', async () => {
-    const bad = (request: SurveyRequest) =>
+    const bad = (request: DeviceScanRequest) =>
       refuses(use().survey(request), 'invalid', 'bad-request');
     await bad({ what: 'digests', power: 2, first: 3, count: 2 });
     await bad({ what: 'digests', power: 25, first: 0, count: 1 });
@@ -178,7 +186,7 @@ export function surveyContract(use: () => DeviceService): void {
   });
 }
 
-export function forgetContract(use: () => DeviceService): void {
+export function purgeContract(use: () => DeviceService): void {
   const tombstone = { deleted: true, meta: Buffer.alloc(0), bytes: 0, body: Buffer.alloc(0) };
   const { table, partition, hash } = keyOf('a');
   const purge = async (sort: string, version: Version) => {

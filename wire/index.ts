@@ -1,10 +1,10 @@
 /** The protocol between nodes. */
-export { Asking, type AskOptions } from './calls/ask.ts';
-export { type CallContext, type CallHandler, type Serving, serveCalls } from './calls/serve.ts';
+export { type RpcCallOptions, RpcClient } from './calls/ask.ts';
+export { type CallContext, type CallHandler, type RpcServer, serveCalls } from './calls/serve.ts';
 export * from './certificates.ts';
 export {
   connectNode,
-  type Nearby,
+  type LocalNodeSocket,
   type NodeClient,
   type NodeClientParts,
 } from './client/node-client.ts';

@@ -1,16 +1,16 @@
 /** An ordered message transport between two nodes: a gRPC stream or a framed socket. */
 import type { Failure, LentBuffers } from '#common';
 
-export interface LinkEvents {
+export interface NodeTransportEvents {
   /** The receiver owns the message. `payload` is its end, lent from the aligned pool. */
   message(message: Buffer, payload?: Buffer): void;
   /** Called once, at the end. `why` is absent if the peer closed cleanly. */
   ended(why?: unknown): void;
 }
 
-export type Sent = (error?: Error | null) => void;
+export type WriteCallback = (error?: Error | null) => void;
 
-export interface Link {
+export interface NodeTransport {
   /** Blank bytes that each message must start with, for the transport's header. */
   readonly headBytes: number;
   readonly partBytesMax: number;
@@ -18,9 +18,9 @@ export interface Link {
   readonly buffers?: LentBuffers;
   readonly peer: string;
   /** Must be called in the tick in which the transport was created. */
-  start(events: LinkEvents): void;
+  start(events: NodeTransportEvents): void;
   /** Sends one message. `sent` is called once it is written, or with an error if it may not be. */
-  write(pieces: readonly Buffer[], sent: Sent): void;
+  write(pieces: readonly Buffer[], sent: WriteCallback): void;
   /** Stops reading, which applies backpressure to the peer. */
   pause(): void;
   resume(): void;

@@ -1,10 +1,10 @@
 /** Batches the frames of one event loop iteration into a message. A single frame is not delayed. */
 import { Encoder } from './codec/encoder.ts';
 import { writeFrame } from './codec/frames.ts';
-import type { Link } from './link.ts';
+import type { NodeTransport } from './link.ts';
 
 export interface OutboxParts {
-  readonly link: Link;
+  readonly link: NodeTransport;
   readonly batchBytesMax: number;
   /** Whether enough calls are in flight to make waiting for the iteration's end worthwhile. */
   readonly busy: () => boolean;

@@ -12,12 +12,12 @@ export interface PartitionName {
 }
 
 export const digestsMax = 4096;
-export const surveyEntriesMax = 10_000;
-export const surveyContentBytesMax = 4 * 1024 * 1024;
+export const deviceScanEntriesMax = 10_000;
+export const deviceScanContentBytesMax = 4 * 1024 * 1024;
 /** A digest has two lanes of 32 bits, little-endian. */
 export const digestBytes = 8;
 
-export type SurveyRequest =
+export type DeviceScanRequest =
   /**
    * A digest of rows and one of intact blobs for `count` of the 2^`power` ring partitions, from
    * `first`. With `within`: a digest of rows for that partition key's hash buckets instead.
@@ -60,7 +60,7 @@ export type SurveyRequest =
    * writes of unknown rows must be newer, unless they are `copied`. Live rows are purged only from
    * devices that are not their primaries.
    */
-  | { readonly what: 'forget'; readonly rows: readonly ForgottenRow[] }
+  | { readonly what: 'forget'; readonly rows: readonly PurgedRow[] }
   /** Ends the refill of a replaced device, which then serves reads. */
   | { readonly what: 'refilled' }
   /** Reads the change feed, and enables it if it is off. Fails during a refill. */
@@ -92,37 +92,37 @@ export interface FeedPage {
   readonly hasGap: boolean;
 }
 
-export interface SurveyedPartition extends PartitionName {
+export interface ScannedPartition extends PartitionName {
   readonly aggregate: Aggregate;
 }
 
-export interface SurveyedVersion {
+export interface ScannedVersion {
   readonly sort: string;
   readonly version: Version;
   readonly deleted?: true;
   readonly row?: Row;
 }
 
-export interface ForgottenRow {
+export interface PurgedRow {
   readonly key: RowKey;
   readonly version: Version;
 }
 
-export const forgottenMax = 1000;
+export const purgedRowsMax = 1000;
 
 /** The purge fence, whose epoch is the timestamp of the newest purged tombstone. */
-export const forgottenScope = 'rows-forgotten';
+export const purgeFenceScope = 'rows-forgotten';
 
 export type Quarantined =
   | { readonly row: RowKey; readonly blob?: never }
   | { readonly blob: BlobKey; readonly row?: never };
 
 /** Fields that do not belong to the request are empty. */
-export interface SurveyReply {
+export interface DeviceScanReply {
   /** Per partition, the digest of rows and then of blobs. With `within`, one per bucket. */
   readonly digests: Buffer;
-  readonly partitions: readonly SurveyedPartition[];
-  readonly versions: readonly SurveyedVersion[];
+  readonly partitions: readonly ScannedPartition[];
+  readonly versions: readonly ScannedVersion[];
   readonly quarantined: readonly Quarantined[];
   readonly fences: readonly Fence[];
   /** The cursor of the next page. Undefined at the end. */
@@ -137,7 +137,7 @@ export interface SurveyReply {
   readonly feed?: FeedPage;
 }
 
-export const emptySurvey: SurveyReply = Object.freeze({
+export const emptyDeviceScan: DeviceScanReply = Object.freeze({
   digests: Buffer.alloc(0),
   partitions: [],
   versions: [],

@@ -6,7 +6,7 @@ import { Failure, systemCodeOf } from '#common';
 import { watchMachine } from '../processes.ts';
 import type { Row } from '../result.ts';
 import { BOUND_UTILIZATION, machineColumns, operationResult, round } from '../row.ts';
-import { at, keystoneLogin } from '../session.ts';
+import { keystoneLogin, valueAtPath } from '../session.ts';
 import { newTally, recordError } from '../tally.ts';
 import { describeTarget, type Target } from '../target.ts';
 
@@ -42,7 +42,7 @@ export async function openApiBench(target: Target, options: ApiBenchOptions) {
 
   async function run(name: string, url: string, member: string, number: number): Promise<Row> {
     const sample = await fetch(url, { headers, signal: AbortSignal.timeout(60_000) });
-    const expected = sample.ok ? at(await sample.json(), member) : undefined;
+    const expected = sample.ok ? valueAtPath(await sample.json(), member) : undefined;
     if (expected === undefined)
       throw new Failure(
         'invalid',
@@ -106,7 +106,7 @@ function loadAutocannon(): Autocannon {
   try {
     return createRequire(import.meta.url)('autocannon');
   } catch (cause) {
-    if (at(cause, 'code') !== 'MODULE_NOT_FOUND') throw cause;
+    if (valueAtPath(cause, 'code') !== 'MODULE_NOT_FOUND') throw cause;
     const message = 'autocannon is not installed. Run `npm ci` in a source checkout of Pileus';
     throw new Failure('missing', 'bench-api', message, { cause });
   }

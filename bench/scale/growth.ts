@@ -9,7 +9,7 @@ import { median } from '../compare.ts';
 import { ObjectBench } from '../object-bench.ts';
 import { objectPreset } from '../presets.ts';
 import type { Row } from '../result.ts';
-import { renderTable, shown } from '../table.ts';
+import { renderFigure, renderTable } from '../table.ts';
 import type { ObjectWorkload } from '../workload.ts';
 
 const rounds = Number(process.argv[2] ?? 3);
@@ -67,7 +67,9 @@ async function grow(scale: number, cloud: TestCloud): Promise<Grown> {
 function lineOf({ scale, workloads, rows }: Grown): string[] {
   const costs = workloads.map(({ name }) => {
     const own = rows.filter(({ workload }) => workload === name);
-    return shown(median(own.map((row) => row.server_cpu_ms_per_op ?? Number.NaN)) ?? Number.NaN);
+    return renderFigure(
+      median(own.map((row) => row.server_cpu_ms_per_op ?? Number.NaN)) ?? Number.NaN,
+    );
   });
   const errors = rows.reduce((sum, row) => sum + row.total.errors + row.corrupt, 0);
   return [...Object.values(sizeOf(scale)).map(String), ...costs, String(errors)];

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { pollUntil, systemClock } from '#common';
-import { dataFolder, findRunning } from '#membership/folder/data-folder';
+import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { parseTarget } from '../target.ts';
 import { pileus, stopMembers } from './local-members.ts';
@@ -104,7 +104,7 @@ class Members {
 
   async remove(member: number): Promise<void> {
     const [name, first] = [`m${member}`, dataFolder(this.folderOf(1))];
-    const pid = findRunning(dataFolder(this.folderOf(member)));
+    const pid = findRunningPid(dataFolder(this.folderOf(member)));
     if (pid !== undefined) process.kill(pid, 'SIGKILL');
     await this.until(`${name} is down`, async () => {
       const nodes = await call(first, 'node-list');

@@ -1,7 +1,7 @@
 /** Parsers for numeric options. */
 import { InvalidArgumentError } from 'commander';
 
-export function within(min: number, max: number): (text: string) => number {
+export function numberOption(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (text.trim() === '' || !(value >= min && value <= max)) {
@@ -11,9 +11,9 @@ export function within(min: number, max: number): (text: string) => number {
   };
 }
 
-export function whole(min: number, max: number): (text: string) => number {
+export function integerOption(min: number, max: number): (text: string) => number {
   return (text) => {
-    const value = within(min, max)(text);
+    const value = numberOption(min, max)(text);
     if (!Number.isInteger(value)) throw new InvalidArgumentError('Expected an integer.');
     return value;
   };

@@ -6,7 +6,7 @@ import { parseArgs } from 'node:util';
 import { bodyOf } from '../bodies.ts';
 import { median } from '../compare.ts';
 import type { S3Session } from '../session.ts';
-import { renderTable, shown } from '../table.ts';
+import { renderFigure, renderTable } from '../table.ts';
 import { BenchCloud, ownLauncher, sessionOf } from './stores/bench-cloud.ts';
 import { interruptibly } from './stores/interruption.ts';
 import { withLoopDisks } from './stores/loop-disks.ts';
@@ -112,10 +112,10 @@ async function compare(sides: readonly Side[], workload: Workload, signal: Abort
       (rounds.length * workload.count),
   );
   const ratios = rounds.map(([one = 0, other = 0]) => one / other);
-  const range = `${shown(Math.min(...ratios))} to ${shown(Math.max(...ratios))}`;
+  const range = `${renderFigure(Math.min(...ratios))} to ${renderFigure(Math.max(...ratios))}`;
   const isMet = ours / theirs <= ratioMax;
   if (!isMet) process.exitCode = 1;
-  const figures = [ours, theirs, ours / theirs, median(ratios) ?? 0].map(shown);
+  const figures = [ours, theirs, ours / theirs, median(ratios) ?? 0].map(renderFigure);
   return [workload.name, ...figures, range, isMet ? 'met' : 'MISSED'];
 }
 

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import aws4 from 'aws4';
 import { Failure, pollUntil, systemClock, systemCodeOf } from '#common';
 import type { CloudInfo } from '#server/operator/answers';
-import { family, readProcesses, runProgram } from '../processes.ts';
+import { readProcesses, runProgram, withDescendants } from '../processes.ts';
 
 export interface StartBenchOptions {
   readonly only: 'all' | 'storage';
@@ -78,7 +78,7 @@ function renderSeconds(seconds: readonly number[]): string {
 
 /** RSS counts shared pages once per process, and PSS divides them among the processes. */
 function renderMemory(pid: number, idleSeconds: number): string {
-  const texts = [...family(readProcesses(), [pid])].map((one) =>
+  const texts = [...withDescendants(readProcesses(), [pid])].map((one) =>
     fs.readFileSync(`/proc/${one}/smaps_rollup`, 'utf8'),
   );
   const megabytes = (field: RegExp) =>

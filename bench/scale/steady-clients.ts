@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '#common';
 import { NbdClient, withNbd } from '../../test/support/nbd-client.ts';
-import { bodyOf, repeatable } from '../bodies.ts';
+import { bodyOf, seededUnitRandom } from '../bodies.ts';
 import { Connection } from '../connection.ts';
 import { type Dialect, dialectOf, type HttpRequest } from '../dialect.ts';
 import { type ObjectTarget, openSession } from '../session.ts';
@@ -16,7 +16,7 @@ export interface Period {
 }
 
 /** The stored objects, which the clients read and overwrite with the same content. */
-export interface Stock {
+export interface StoredObjectSet {
   readonly small: number;
   readonly large: number;
 }
@@ -87,9 +87,9 @@ function newPeriod() {
 export class StockedContainer {
   private readonly origin: string;
   private readonly dialect: Dialect;
-  private readonly stock: Stock;
+  private readonly stock: StoredObjectSet;
 
-  static async create(target: ObjectTarget, stock: Stock): Promise<StockedContainer> {
+  static async create(target: ObjectTarget, stock: StoredObjectSet): Promise<StockedContainer> {
     const session = await openSession(target);
     const dialect = dialectOf(session, `steady-${target.kind}`);
     const container = new StockedContainer(session.origin, dialect, stock);
@@ -97,7 +97,7 @@ export class StockedContainer {
     return container;
   }
 
-  private constructor(origin: string, dialect: Dialect, stock: Stock) {
+  private constructor(origin: string, dialect: Dialect, stock: StoredObjectSet) {
     this.origin = origin;
     this.dialect = dialect;
     this.stock = stock;
@@ -107,7 +107,7 @@ export class StockedContainer {
   client(seed: number): Client {
     const { small, large } = this.stock;
     const connection = new Connection(this.origin);
-    const random = repeatable(seed);
+    const random = seededUnitRandom(seed);
     const below = (count: number) => Math.floor(random() * count);
     const request = async () => {
       const kind = below(32);
@@ -150,7 +150,7 @@ async function send(connection: Connection, request: HttpRequest): Promise<Buffe
 
 /** Each request writes 4 KiB, flushes, and reads the block back. */
 function writeBlocks(seed: number): (disk: NbdClient) => Promise<void> {
-  const random = repeatable(seed);
+  const random = seededUnitRandom(seed);
   let written = 0;
   return async (disk) => {
     const offset = blockBytes * Math.floor(random() * blocks);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readBackupTargets } from '#common/http/s3-targets';
-import { checkPlace, findPlace } from './backup-targets.ts';
+import { checkBackupBucket, findBackupBucket } from './backup-targets.ts';
 
 let folder = '';
 beforeAll(() => {
@@ -64,20 +64,24 @@ describe('backup destinations', () => {
   const targets = { offsite, all: { ...offsite, projects: ['*'], buckets: ['*'] } };
 
   it('are containers of the project, or buckets of targets', () => {
-    expect(findPlace(targets, 'volumebackups')).toBeUndefined();
-    expect(findPlace(targets, 'offsite:ship')).toEqual({ target: offsite, bucket: 'ship' });
+    expect(findBackupBucket(targets, 'volumebackups')).toBeUndefined();
+    expect(findBackupBucket(targets, 'offsite:ship')).toEqual({ target: offsite, bucket: 'ship' });
     for (const name of ['nowhere:ship', ':ship', 'constructor:ship'])
-      expect(() => findPlace(targets, name)).toThrow(/no backup target/);
+      expect(() => findBackupBucket(targets, name)).toThrow(/no backup target/);
     for (const bucket of ['', '..', 'a..b', '../x', 'UPPER', 'a/b', 'a?acl', '-a-', 'x'.repeat(64)])
-      expect(() => findPlace(targets, `offsite:${bucket}`)).toThrow(/not a valid bucket name/);
+      expect(() => findBackupBucket(targets, `offsite:${bucket}`)).toThrow(
+        /not a valid bucket name/,
+      );
   });
 
   it('are limited to the projects and buckets that the target lists', () => {
     for (const place of ['anything', 'offsite:ship', 'offsite:of-p1'])
-      expect(() => checkPlace(targets, 'p1', place)).not.toThrow();
-    expect(() => checkPlace(targets, 'p1', 'offsite:of-p2')).toThrow(/may not use bucket/);
+      expect(() => checkBackupBucket(targets, 'p1', place)).not.toThrow();
+    expect(() => checkBackupBucket(targets, 'p1', 'offsite:of-p2')).toThrow(/may not use bucket/);
     // The error does not reveal that the target exists for other projects.
-    expect(() => checkPlace(targets, 'p2', 'offsite:ship')).toThrow(/no backup target offsite/);
-    expect(() => checkPlace(targets, 'p2', 'all:whatever')).not.toThrow();
+    expect(() => checkBackupBucket(targets, 'p2', 'offsite:ship')).toThrow(
+      /no backup target offsite/,
+    );
+    expect(() => checkBackupBucket(targets, 'p2', 'all:whatever')).not.toThrow();
   });
 });

@@ -1,17 +1,20 @@
 /** Resolves a backup's container of the form `TARGET:BUCKET`, and checks who may use it. */
 import { Failure } from '#common';
 import {
-  allows,
+  allowsBucket,
+  type BackupBucket,
   type BackupTargets,
   servesProject,
-  type TargetPlace,
 } from '#common/http/s3-targets';
 
 /** Only valid S3 bucket names, so that a signed request cannot reach another path. */
 const bucketName = /^[a-z0-9](?:[a-z0-9-]|\.(?!\.)){1,61}[a-z0-9]$/;
 
 /** Undefined for a plain container name, which has no colon. */
-export function findPlace(targets: BackupTargets, container: string): TargetPlace | undefined {
+export function findBackupBucket(
+  targets: BackupTargets,
+  container: string,
+): BackupBucket | undefined {
   const cut = container.indexOf(':');
   if (cut < 0) return undefined;
   const name = container.slice(0, cut);
@@ -29,15 +32,19 @@ export function findPlace(targets: BackupTargets, container: string): TargetPlac
 }
 
 /** Throws `invalid` if the project may not create a backup there. */
-export function checkPlace(targets: BackupTargets, project: string, container: string): void {
-  const destination = findPlace(targets, container);
+export function checkBackupBucket(
+  targets: BackupTargets,
+  project: string,
+  container: string,
+): void {
+  const destination = findBackupBucket(targets, container);
   if (destination === undefined) return;
   // The message for an unknown target, so that other projects' targets stay hidden.
   if (!servesProject(destination.target, project))
     throw invalidTarget(
       `there is no backup target ${container.slice(0, container.indexOf(':'))}; ask the operator for the configured targets`,
     );
-  if (!allows(destination, project))
+  if (!allowsBucket(destination, project))
     throw invalidTarget(
       `this project may not use bucket ${destination.bucket} of that target; ask the operator for the allowed buckets`,
     );

@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { Agent, type Dispatcher, getGlobalDispatcher, setGlobalDispatcher } from 'undici';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { seededRandom, systemClock } from '#common';
-import type { TargetPlace } from '#common/http/s3-targets';
+import type { BackupBucket } from '#common/http/s3-targets';
 import { s3Backups } from './s3-backups.ts';
 
 const withoutPauses = { clock: { ...systemClock, sleep: async () => {} }, random: seededRandom(1) };
@@ -33,7 +33,7 @@ const server = http.createServer(async (request, response) => {
   else response.writeHead(request.url === '/b/gone' ? 404 : 200).end();
 });
 
-let place: TargetPlace;
+let place: BackupBucket;
 beforeEach(async () => {
   bodies = [];
   received.length = 0;

@@ -14,7 +14,7 @@ import { loadavg } from 'node:os';
 import { stdout } from 'node:process';
 import { parseArgs } from 'node:util';
 import { measureOpening, measurePoints, measureStoredBytes } from './map-figures.ts';
-import { measureBeyond, measureLimits, measureRates, measureReclaim } from './nbd-figures.ts';
+import { measureBeyondMemory, measureLimits, measureRates, measureReclaim } from './nbd-figures.ts';
 
 export interface Figure {
   readonly name: string;
@@ -26,7 +26,7 @@ export interface Figure {
   readonly note?: string;
 }
 
-export interface Wanted {
+export interface FigureOptions {
   readonly folder: string;
   readonly seconds: number;
   readonly rounds: number;
@@ -34,9 +34,9 @@ export interface Wanted {
   readonly writtenBytes: number;
 }
 
-const parts: Readonly<Record<string, (options: Wanted) => AsyncIterable<Figure>>> = {
+const parts: Readonly<Record<string, (options: FigureOptions) => AsyncIterable<Figure>>> = {
   rates: measureRates,
-  beyond: measureBeyond,
+  beyond: measureBeyondMemory,
   reclaim: measureReclaim,
   limits: measureLimits,
   bytes: measureStoredBytes,
@@ -55,7 +55,7 @@ const { values, positionals } = parseArgs({
   },
 });
 const [folder = 'volume-figures-data'] = positionals;
-const wanted: Wanted = {
+const wanted: FigureOptions = {
   folder,
   seconds: Number(values.seconds),
   rounds: Number(values.rounds),

@@ -9,20 +9,20 @@ export interface Job {
   readonly args: readonly string[];
 }
 
-export interface Outcome {
+export interface FioResult {
   readonly iops: number;
   readonly operations: number;
   readonly p99Us: number;
   readonly maxUs: number;
 }
 
-export interface Span {
+export interface FioExtent {
   readonly sizeMib: number;
   /** The default is one pass over the whole area. */
   readonly seconds?: number;
 }
 
-export async function fio(job: Job, uri: string, span: Span): Promise<Outcome> {
+export async function fio(job: Job, uri: string, span: FioExtent): Promise<FioResult> {
   const time = span.seconds === undefined ? [] : ['--time_based', `--runtime=${span.seconds}`];
   const stdout = await runTool(
     [
@@ -47,14 +47,18 @@ export async function fio(job: Job, uri: string, span: Span): Promise<Outcome> {
   };
 }
 
-export interface NbdkitPlace {
+export interface NbdkitAddress {
   readonly folder: string;
   /** A TCP port. The default is a unix socket. */
   readonly port?: number | undefined;
 }
 
 /** nbdkit dies when a client leaves with reads pending, so each run has its own. */
-export async function fioWithNbdkit(job: Job, at: NbdkitPlace, span: Span): Promise<Outcome> {
+export async function fioWithNbdkit(
+  job: Job,
+  at: NbdkitAddress,
+  span: FioExtent,
+): Promise<FioResult> {
   const { folder, port } = at;
   const socket = `${folder}/nbdkit.sock`;
   await rm(socket, { force: true });

@@ -13,7 +13,7 @@ import { stdout } from 'node:process';
 import { parseArgs } from 'node:util';
 import { runTool } from '#common/system/tools';
 import { ChildGateway } from '../testing/child-gateway.ts';
-import { fio, fioWithNbdkit, type Job, type Outcome } from './fio.ts';
+import { type FioResult, fio, fioWithNbdkit, type Job } from './fio.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -55,7 +55,7 @@ function print(line: string): void {
   stdout.write(`${line}\n`);
 }
 
-async function measured(job: Job, uri: string): Promise<Outcome & { readonly text: string }> {
+async function measured(job: Job, uri: string): Promise<FioResult & { readonly text: string }> {
   const before = await gateway.usage();
   const ours = await fio(job, uri, { sizeMib, seconds });
   const after = await gateway.usage();

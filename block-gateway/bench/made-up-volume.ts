@@ -23,14 +23,14 @@ import { createVolumes, type VolumesOfGateway } from '../volumes/volumes.ts';
 const segmentBytes = 8 * 2 ** 20;
 const segmentMagic = 'PVSG';
 
-export interface Written {
+export interface SyntheticSpec {
   readonly virtualBytes: number;
   readonly writtenBytes: number;
   /** The size of the extents, which are scattered over the volume. */
   readonly pieceBytes: number;
 }
 
-export interface MadeUp {
+export interface SyntheticVolume {
   readonly id: string;
   readonly extents: number;
   readonly mapBytes: number;
@@ -96,7 +96,7 @@ export class BenchStore {
     return new BenchStore({ volumes, stored, blobs, cluster, devices });
   }
 
-  async makeUp(name: string, written: Written): Promise<MadeUp> {
+  async makeUp(name: string, written: SyntheticSpec): Promise<SyntheticVolume> {
     const { virtualBytes: sizeBytes, writtenBytes } = written;
     const { id } = await this.volumes.create({ name, project: 'p', sizeBytes, retentionS: 3600 });
     const slots = writtenBytes / segmentBytes;
@@ -127,7 +127,10 @@ export class BenchStore {
 }
 
 /** The map that random writes leave, built in address order, which is ten times faster. */
-function scattered({ virtualBytes, writtenBytes, pieceBytes }: Written, slots: number): ExtentMap {
+function scattered(
+  { virtualBytes, writtenBytes, pieceBytes }: SyntheticSpec,
+  slots: number,
+): ExtentMap {
   const random = seededRandom(1);
   const map = new ExtentMap(() => {});
   const pieces = writtenBytes / pieceBytes;

@@ -1,7 +1,7 @@
 /** In-process benchmarks of the extent map, snapshots and opening a volume. */
 import { rm } from 'node:fs/promises';
 import { seededRandom } from '#common';
-import type { Figure, Wanted } from './figures.ts';
+import type { Figure, FigureOptions } from './figures.ts';
 import { BenchStore } from './made-up-volume.ts';
 
 const kib = 1024;
@@ -16,7 +16,7 @@ async function msOf(work: () => Promise<unknown>): Promise<number> {
 }
 
 /** Writes each 4 KiB block once, in random order, so garbage collection has no work. */
-export async function* measureStoredBytes({ folder }: Wanted): AsyncIterable<Figure> {
+export async function* measureStoredBytes({ folder }: FigureOptions): AsyncIterable<Figure> {
   const store = await BenchStore.open(folder);
   const sizeBytes = 256 * mib;
   const { id } = await store.volumes.create({ name: 'v', project: 'p', sizeBytes });
@@ -41,7 +41,10 @@ export async function* measureStoredBytes({ folder }: Wanted): AsyncIterable<Fig
   };
 }
 
-export async function* measurePoints({ folder, writtenBytes }: Wanted): AsyncIterable<Figure> {
+export async function* measurePoints({
+  folder,
+  writtenBytes,
+}: FigureOptions): AsyncIterable<Figure> {
   const store = await BenchStore.open(folder);
   const { volumes, stored } = store;
   const written = { virtualBytes: tib, writtenBytes, pieceBytes: 4 * kib };
@@ -102,7 +105,7 @@ export async function* measurePoints({ folder, writtenBytes }: Wanted): AsyncIte
 }
 
 /** Measures the first open after a start, with a cold read cache. */
-export async function* measureOpening({ folder }: Wanted): AsyncIterable<Figure> {
+export async function* measureOpening({ folder }: FigureOptions): AsyncIterable<Figure> {
   for (const pieceBytes of [mib, 64 * kib, 4 * kib]) {
     const store = await BenchStore.open(folder);
     const written = { virtualBytes: tib, writtenBytes: 100 * gib, pieceBytes };

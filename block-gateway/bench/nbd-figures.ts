@@ -1,8 +1,8 @@
 /** Benchmarks over NBD: fio against a gateway process with three replicas on this disk. */
 import { truncate, writeFile } from 'node:fs/promises';
 import { ChildGateway } from '../testing/child-gateway.ts';
-import type { Figure, Wanted } from './figures.ts';
-import { fio, fioWithNbdkit, type Job, type Outcome, type Span } from './fio.ts';
+import type { Figure, FigureOptions } from './figures.ts';
+import { type FioExtent, type FioResult, fio, fioWithNbdkit, type Job } from './fio.ts';
 
 const mib = 2 ** 20;
 const cachedMib = 192;
@@ -41,14 +41,18 @@ function median(numbers: readonly number[]): number {
   return numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? 0;
 }
 
-function beside(ours: Outcome, kit: Outcome): string {
+function beside(ours: FioResult, kit: FioResult): string {
   return `${ours.iops.toFixed(0)}/s, nbdkit ${kit.iops.toFixed(0)}/s`;
 }
 
 /** Alternates between the two servers, so that other load affects both. */
-export async function* measureRates({ folder, seconds, rounds }: Wanted): AsyncIterable<Figure> {
+export async function* measureRates({
+  folder,
+  seconds,
+  rounds,
+}: FigureOptions): AsyncIterable<Figure> {
   const gateway = await ChildGateway.start(folder, cachedMib * mib);
-  const span: Span = { sizeMib: cachedMib, seconds };
+  const span: FioExtent = { sizeMib: cachedMib, seconds };
   await emptyFile(folder, cachedMib);
   // Fill both before measuring.
   await fio(write, gateway.uri, { sizeMib: cachedMib });
@@ -68,7 +72,10 @@ export async function* measureRates({ folder, seconds, rounds }: Wanted): AsyncI
 }
 
 /** Writes and flushes four times the buffer memory, then reads it back from the cluster. */
-export async function* measureBeyond({ folder, beyondMib }: Wanted): AsyncIterable<Figure> {
+export async function* measureBeyondMemory({
+  folder,
+  beyondMib,
+}: FigureOptions): AsyncIterable<Figure> {
   const segmentBuffersMax = Math.ceil(beyondMib / 4 / segmentMib);
   const gateway = await ChildGateway.start(folder, beyondMib * mib, { segmentBuffersMax });
   await emptyFile(folder, beyondMib);
@@ -88,7 +95,7 @@ export async function* measureBeyond({ folder, beyondMib }: Wanted): AsyncIterab
  * Measures sequential writes to one half of the volume while garbage collection runs in the other,
  * which was written randomly and then overwritten by three fifths.
  */
-export async function* measureReclaim({ folder, seconds }: Wanted): AsyncIterable<Figure> {
+export async function* measureReclaim({ folder, seconds }: FigureOptions): AsyncIterable<Figure> {
   const halfMib = 512;
   const start = () => ChildGateway.start(folder, 2 * halfMib * mib);
   let gateway = await start();
@@ -117,7 +124,7 @@ export async function* measureReclaim({ folder, seconds }: Wanted): AsyncIterabl
 }
 
 /** Measures how closely QoS limits are met. */
-export async function* measureLimits({ folder, seconds }: Wanted): AsyncIterable<Figure> {
+export async function* measureLimits({ folder, seconds }: FigureOptions): AsyncIterable<Figure> {
   const gateway = await ChildGateway.start(folder, cachedMib * mib);
   const span = { sizeMib: cachedMib, seconds: seconds * 2 };
   const small = { name: 'small', args: ['--rw=randwrite', '--bs=4k', '--iodepth=16'] };

@@ -3,19 +3,19 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { closedHead, decodeHead, encodeHead } from '../volume/head/head.ts';
-import { decodeKept, peekKept } from '../volume/head/kept-record.ts';
-import type { LineCipher } from '../volume/line-cipher.ts';
+import { decodeSharedRecord, peekSharedRecord } from '../volume/head/kept-record.ts';
+import type { SegmentCipher } from '../volume/line-cipher.ts';
 import { decodeLog } from '../volume/log/log-format.ts';
 import { decodeCheckpointPart } from '../volume/map/checkpoint-format.ts';
 import { ExtentMap } from '../volume/map/extent-map.ts';
 import { decodePin, encodePin } from '../volume/points/pin-rows.ts';
 import { decodeBootSet, encodeBootSet } from '../volume/reading/boot-set.ts';
-import { linesFrom } from '../volume/segments/line-memory.ts';
+import { segmentBufferFrom } from '../volume/segments/line-memory.ts';
 import {
+  decodeBlock,
   decodeSegmentHeader,
-  encodeLinesInPlace,
-  openLine,
-  placeOfLine,
+  encodeBlocksInPlace,
+  locateBlock,
 } from '../volume/segments/segment-format.ts';
 import { CacheIds, SegmentTable } from '../volume/segments/segments.ts';
 import { decodeBackupObject, encodeBackupObject } from '../volumes/backups/backup-format.ts';
@@ -26,11 +26,11 @@ const golden = (name: string) => readFileSync(new URL(`./${name}`, import.meta.u
 
 const segmentId = { number: 9, epoch: 3 };
 
-function segmentData(bytes: Buffer, cipher?: LineCipher): Buffer {
+function segmentData(bytes: Buffer, cipher?: SegmentCipher): Buffer {
   const header = decodeSegmentHeader(bytes, samples.volumeId);
   const lines = [0, 1].map((line) => {
-    const place = placeOfLine(header, line);
-    return openLine(bytes.subarray(place.offset), place, { ...segmentId, cipher }, line);
+    const place = locateBlock(header, line);
+    return decodeBlock(bytes.subarray(place.offset), place, { ...segmentId, cipher }, line);
   });
   return Buffer.concat(lines);
 }
@@ -61,7 +61,7 @@ describe('stored formats', () => {
   });
 
   it('a segment that is encoded in its buffer', () => {
-    const stored = encodeLinesInPlace(linesFrom(samples.data), samples.data.length, 9);
+    const stored = encodeBlocksInPlace(segmentBufferFrom(samples.data), samples.data.length, 9);
     expect(stored.equals(golden('volume-segment-4.bin').subarray(4096))).toBe(true);
   });
 
@@ -103,16 +103,16 @@ describe('stored formats', () => {
   it.each([1, 2])('a segment in shared memory, version %i', (version) => {
     const bytes = Buffer.from(gunzipSync(golden(`volume-memory-${version}.bin.gz`)));
     if (version === 2) expect(samples.memory().equals(bytes)).toBe(true);
-    const left = decodeKept(bytes);
-    expect(left?.label).toEqual(peekKept(bytes.subarray(0, 4096)));
+    const left = decodeSharedRecord(bytes);
+    expect(left?.label).toEqual(peekSharedRecord(bytes.subarray(0, 4096)));
     expect(left?.label).toMatchObject({ number: 9, epoch: 3 });
     expect(left?.previous).toEqual({ entries: 7, dataBytes: 4096 });
     expect(left?.entries.count).toBe(5);
     expect(left?.data.equals(samples.data)).toBe(true);
-    expect(() => decodeKept(bytes.subarray(0, bytes.length - 512))).toThrow('is corrupt');
+    expect(() => decodeSharedRecord(bytes.subarray(0, bytes.length - 512))).toThrow('is corrupt');
     // The process died before it marked the record as valid.
     bytes.writeUInt32LE(0, 60);
-    expect(decodeKept(bytes)).toBeUndefined();
+    expect(decodeSharedRecord(bytes)).toBeUndefined();
   });
 
   it.each([1, 2, 3])('a checkpoint of version %i', (version) => {

@@ -2,26 +2,26 @@
 import { zstdCompressSync } from 'node:zlib';
 import { seededRandom } from '#common';
 import { encodeHead, type VolumeHead } from '../volume/head/head.ts';
-import { KeptRecord, keptDataAt } from '../volume/head/kept-record.ts';
-import { LineCipher } from '../volume/line-cipher.ts';
+import { SharedRecord, sharedDataAt } from '../volume/head/kept-record.ts';
+import { SegmentCipher } from '../volume/line-cipher.ts';
 import { type Batch, encodeBatchHeader, encodeJournalRecord } from '../volume/log/log-format.ts';
 import { encodeCheckpoint } from '../volume/map/checkpoint-format.ts';
 import { dataEntry, EntryList, movedEntry, timeEntry, zeroEntry } from '../volume/map/entries.ts';
 import { ExtentMap } from '../volume/map/extent-map.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
-import { linesFrom, memoryBytesFor } from '../volume/segments/line-memory.ts';
+import { memoryBytesFor, segmentBufferFrom } from '../volume/segments/line-memory.ts';
 import {
-  encodeLines,
+  blockEndsOf,
+  encodeBlocks,
   encodeSegmentHeader,
-  lineEndsOf,
-  linesOf,
+  splitIntoBlocks,
 } from '../volume/segments/segment-format.ts';
 import { bytesOf } from '../volume/units.ts';
 import type { BackupObject } from '../volumes/backups/backup-format.ts';
 
 export const volumeId = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
 export const otherId = '11111111-2222-4333-8444-555555555555';
-export const cipher = new LineCipher(seededRandom(7).bytes(64));
+export const cipher = new SegmentCipher(seededRandom(7).bytes(64));
 export const data = seededRandom(42).bytes(70_144);
 export const packedData = Buffer.concat([Buffer.alloc(65_536, 'cold '), data.subarray(0, 4608)]);
 export const identity = { volumeId, epoch: 3, serial: 2 };
@@ -99,7 +99,7 @@ export function entries(): EntryList {
   return list;
 }
 
-export function segment(dataCipher?: LineCipher): Buffer {
+export function segment(dataCipher?: SegmentCipher): Buffer {
   const header = encodeSegmentHeader({
     volumeId,
     number: 9,
@@ -111,15 +111,15 @@ export function segment(dataCipher?: LineCipher): Buffer {
   });
   return Buffer.concat([
     header,
-    ...encodeLines(linesOf(data), { number: 9, epoch: 3 }, dataCipher),
+    ...encodeBlocks(splitIntoBlocks(data), { number: 9, epoch: 3 }, dataCipher),
   ]);
 }
 
 /** A segment of moved data, with one compressible and one incompressible cache block. */
-export function packedSegment(dataCipher?: LineCipher): Buffer {
+export function packedSegment(dataCipher?: SegmentCipher): Buffer {
   const list = new EntryList();
   list.add(8, packedData.length / 512, movedEntry(4));
-  const plain = linesOf(packedData);
+  const plain = splitIntoBlocks(packedData);
   const lines = plain.map((line, at) => (at === 0 ? zstdCompressSync(line) : line));
   const header = encodeSegmentHeader({
     volumeId,
@@ -129,9 +129,9 @@ export function packedSegment(dataCipher?: LineCipher): Buffer {
     previous: { entries: 7, dataBytes: 4096 },
     together: 3,
     entries: list,
-    lineEnds: lineEndsOf(lines),
+    lineEnds: blockEndsOf(lines),
   });
-  return Buffer.concat([header, ...encodeLines(lines, { number: 9, epoch: 3 }, dataCipher)]);
+  return Buffer.concat([header, ...encodeBlocks(lines, { number: 9, epoch: 3 }, dataCipher)]);
 }
 
 function batches(): [Batch, Batch] {
@@ -169,11 +169,11 @@ export const journal = (): Buffer => Buffer.concat(batches().map(encodeJournalRe
 
 /** The shared memory of a segment whose process was killed. */
 export function memory(): Buffer {
-  const bytes = Buffer.from(new ArrayBuffer(keptDataAt + memoryBytesFor(data.length)));
-  const record = new KeptRecord(bytes);
+  const bytes = Buffer.from(new ArrayBuffer(sharedDataAt + memoryBytesFor(data.length)));
+  const record = new SharedRecord(bytes);
   const volume = Buffer.from(volumeId.replaceAll('-', ''), 'hex');
   record.begin({ volume, number: 9, epoch: 3, previous: { entries: 7, dataBytes: 4096 } });
-  linesFrom(data).copy(record.data);
+  segmentBufferFrom(data).copy(record.data);
   const list = entries();
   for (let at = 0; at < list.count; at++)
     record.add(list.start(at), list.sectors(at), list.kind(at));

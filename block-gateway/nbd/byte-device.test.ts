@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { volumeId, World } from '../testing/world.ts';
-import { ByteDevice, within } from './byte-device.ts';
+import { EngineFixture, volumeId } from '../testing/world.ts';
+import { ByteDevice, trimRuns } from './byte-device.ts';
 
 it('concurrent partial writes to one sector all take effect, whether it is cached or not', async () => {
-  const world = new World();
+  const world = new EngineFixture();
   await world.addVolume(64 * 1024);
   const engine = await world.engine();
   const before = await engine.open(volumeId);
@@ -28,6 +28,6 @@ it('concurrent partial writes to one sector all take effect, whether it is cache
 
 it('trims status runs to the requested range', () => {
   const runs = [{ bytes: 512 }, { bytes: 1024 }, { bytes: 512 }];
-  expect(within(runs, 100, 1500)).toEqual([{ bytes: 412 }, { bytes: 1024 }, { bytes: 64 }]);
-  expect(within(runs, 512, 10)).toEqual([{ bytes: 10 }]);
+  expect(trimRuns(runs, 100, 1500)).toEqual([{ bytes: 412 }, { bytes: 1024 }, { bytes: 64 }]);
+  expect(trimRuns(runs, 512, 10)).toEqual([{ bytes: 10 }]);
 });

@@ -84,18 +84,18 @@ export class ByteDevice implements NbdDevice {
   }
 
   prefetch(offset: number, length: number): void {
-    const { start, bytes } = around(offset, length);
+    const { start, bytes } = enclosingSectors(offset, length);
     this.device.prefetch(start, bytes);
   }
 
   isHole(offset: number, length: number): boolean {
-    const { start, bytes } = around(offset, length);
+    const { start, bytes } = enclosingSectors(offset, length);
     return this.device.isHole(start, bytes);
   }
 
   allocation(offset: number, length: number, runsMax: number) {
-    const { start, bytes } = around(offset, length);
-    return within(this.device.allocation(start, bytes, runsMax), offset - start, length);
+    const { start, bytes } = enclosingSectors(offset, length);
+    return trimRuns(this.device.allocation(start, bytes, runsMax), offset - start, length);
   }
 }
 
@@ -104,21 +104,21 @@ function isWhole(offset: number, length: number): boolean {
 }
 
 /** The range, extended to sector boundaries. */
-export function around(offset: number, length: number) {
+export function enclosingSectors(offset: number, length: number) {
   const start = offset - (offset % sectorBytes);
   const end = Math.ceil((offset + length) / sectorBytes) * sectorBytes;
   return { start, bytes: end - start };
 }
 
 /** The whole sectors within a range. `bytes` is 0 if there is none. */
-export function inside(offset: number, length: number) {
+export function containedSectors(offset: number, length: number) {
   const start = Math.ceil(offset / sectorBytes) * sectorBytes;
   const end = offset + length - ((offset + length) % sectorBytes);
   return { start, bytes: Math.max(0, end - start) };
 }
 
 /** Trims the runs to `length` bytes, starting at `skip`. */
-export function within<T extends Run>(runs: readonly T[], skip: number, length: number): T[] {
+export function trimRuns<T extends Run>(runs: readonly T[], skip: number, length: number): T[] {
   const cut: T[] = [];
   let at = -skip;
   for (const run of runs) {

@@ -4,15 +4,15 @@ import { randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type NbdWorld, startNbdWorld } from '../testing/nbd-world.ts';
+import { type NbdFixture, startNbdFixture } from '../testing/nbd-world.ts';
 
 const mib = 1024 * 1024;
 const python = '/usr/bin/python3';
 
 describe('NBD clients', () => {
-  let world: NbdWorld;
+  let world: NbdFixture;
   beforeEach(async () => {
-    world = await startNbdWorld(64 * mib, { listExports: true });
+    world = await startNbdFixture(64 * mib, { listExports: true });
   });
   afterEach(async () => {
     await world.close();

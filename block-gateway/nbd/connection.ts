@@ -6,7 +6,7 @@ import type { NbdExports, NbdOrigin } from './exports.ts';
 import { type Handshake, handshakeBytesMax, type Negotiated } from './handshake.ts';
 import { HandshakeInput } from './input.ts';
 import type { IoCounts } from './io-counts.ts';
-import { Link } from './link.ts';
+import { NbdStream } from './link.ts';
 import { type IoBuffers, ReplyWriter } from './reply-writer.ts';
 import type { NbdTls } from './tls.ts';
 import { Transmission } from './transmission.ts';
@@ -31,7 +31,7 @@ export interface ConnectionOptions {
 export class Connection {
   private readonly options: ConnectionOptions;
   private readonly input = new HandshakeInput(handshakeBytesMax);
-  private readonly link: Link;
+  private readonly link: NbdStream;
   private transmission: Transmission | undefined;
   private attachment: Negotiated['attachment'] | undefined;
   private relay: Duplex | undefined;
@@ -41,7 +41,7 @@ export class Connection {
 
   constructor(options: ConnectionOptions) {
     this.options = options;
-    this.link = new Link(options.socket, {
+    this.link = new NbdStream(options.socket, {
       received: (bytes) => this.receive(bytes),
       isBulk: () => this.transmission?.isBulk === true,
       readable: (read) => this.pull(read),

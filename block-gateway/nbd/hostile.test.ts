@@ -2,21 +2,21 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { seededRandom, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
-import { type NbdWorld, startNbdWorld } from '../testing/nbd-world.ts';
+import { type NbdFixture, startNbdFixture } from '../testing/nbd-world.ts';
 import { Client, command, go, option, request, u32 } from '../testing/raw-nbd-client.ts';
 
 const mib = 1024 * 1024;
 const handshakeTimeoutMs = 300;
 const greetingBytes = 18;
 
-async function expectServed({ uri }: NbdWorld): Promise<void> {
+async function expectServed({ uri }: NbdFixture): Promise<void> {
   const client = await Client.open(uri);
   expect(await client.call({ type: command.read, length: 512 })).toHaveLength(512);
   client.socket.destroy();
 }
 
 describe('hostile NBD clients', () => {
-  let world: NbdWorld;
+  let world: NbdFixture;
   let clock: VirtualClock;
   const clients: Client[] = [];
   const join = () => {
@@ -31,7 +31,7 @@ describe('hostile NBD clients', () => {
   beforeEach(async () => {
     clock = new VirtualClock();
     const settings = { handshakeTimeoutMs, handshakesMax: 20, requestsInFlightMax: 8 };
-    world = await startNbdWorld(16 * mib, settings, { clock });
+    world = await startNbdFixture(16 * mib, settings, { clock });
   });
   afterEach(async () => {
     for (const client of clients.splice(0)) client.socket.destroy();
@@ -181,7 +181,7 @@ describe('hostile NBD clients', () => {
 it('opening a volume does not count against the handshake timeout', async () => {
   const clock = new VirtualClock();
   const opening = () => clock.advance(2 * handshakeTimeoutMs);
-  const world = await startNbdWorld(16 * mib, { handshakeTimeoutMs }, { clock, opening });
+  const world = await startNbdFixture(16 * mib, { handshakeTimeoutMs }, { clock, opening });
   try {
     await expectServed(world);
   } finally {

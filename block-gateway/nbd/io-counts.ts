@@ -1,10 +1,10 @@
 /** Metrics for NBD reads, writes and flushes. A relayed connection counts at the holder. */
-import { type Count, Counts, type Metrics } from '#common';
+import { type CounterSeries, Counts, type Metrics } from '#common';
 import { command } from './protocol.ts';
 
 /** By NBD command. */
 export type IoCounts = Readonly<
-  Record<number, { readonly requests: Count; readonly bytes?: Count }>
+  Record<number, { readonly requests: CounterSeries; readonly bytes?: CounterSeries }>
 >;
 
 export function countIo(registry: Metrics): IoCounts {

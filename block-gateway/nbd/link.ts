@@ -17,7 +17,7 @@ const receiveBytes = 256 * 1024;
 /** The size of Node's reads while long payloads are expected. */
 const bulkReceiveBytes = 4096;
 
-export interface LinkEvents {
+export interface NbdStreamEvents {
   /** `bytes` are valid only during the call. False pauses the socket until `resume`. */
   readonly received: (bytes: Buffer) => boolean;
   /** Whether long payloads are expected. */
@@ -28,13 +28,13 @@ export interface LinkEvents {
   readonly failed: (error: Error) => void;
 }
 
-export class Link {
+export class NbdStream {
   private readonly accepted: Duplex;
-  private readonly events: LinkEvents;
+  private readonly events: NbdStreamEvents;
   private socket: Duplex;
   private over = false;
 
-  constructor(accepted: Duplex, events: LinkEvents) {
+  constructor(accepted: Duplex, events: NbdStreamEvents) {
     this.accepted = accepted;
     this.events = events;
     this.socket = accepted;

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '#common';
 import { until } from '#common/testing/until';
-import { type NbdWorld, startNbdWorld } from '../testing/nbd-world.ts';
+import { type NbdFixture, startNbdFixture } from '../testing/nbd-world.ts';
 import { Client, request } from '../testing/raw-nbd-client.ts';
 import { command } from './protocol.ts';
 
@@ -11,11 +11,11 @@ const [data, other] = [random.bytes(mib), random.bytes(4096)];
 const half = 300_001;
 
 describe('a payload that arrives in pieces', () => {
-  let world: NbdWorld;
+  let world: NbdFixture;
   let client: Client;
   let repliesAt: number;
   beforeEach(async () => {
-    world = await startNbdWorld(16 * mib);
+    world = await startNbdFixture(16 * mib);
     client = new Client(world.socketPath);
     repliesAt = await client.enter();
   });

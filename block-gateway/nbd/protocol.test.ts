@@ -1,7 +1,7 @@
 /** Parts of the NBD protocol that ordinary clients seldom use. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type NbdWorld, startNbdWorld } from '../testing/nbd-world.ts';
+import { type NbdFixture, startNbdFixture } from '../testing/nbd-world.ts';
 import { Client, go, option, request, u32 } from '../testing/raw-nbd-client.ts';
 import { volumeId } from '../testing/world.ts';
 
@@ -19,10 +19,10 @@ function chooseContext(name: string): Buffer {
 }
 
 describe('the NBD protocol', () => {
-  let world: NbdWorld;
+  let world: NbdFixture;
   let client: Client;
   beforeEach(async () => {
-    world = await startNbdWorld(16 * kib * kib, {
+    world = await startNbdFixture(16 * kib * kib, {
       segmentBytes: 64 * kib,
       logFileBytes: 128 * kib,
       segmentBuffersMax: 2,

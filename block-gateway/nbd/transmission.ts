@@ -3,7 +3,7 @@
  * the device need not wait. A payload that arrives in pieces becomes a `Payload`.
  */
 import { isFailure, type Logger } from '#common';
-import { around, ByteDevice, inside, within } from './byte-device.ts';
+import { ByteDevice, containedSectors, enclosingSectors, trimRuns } from './byte-device.ts';
 import type { NbdAttachment, NbdDevice, StatusRun } from './exports.ts';
 import type { IoCounts } from './io-counts.ts';
 import { Payload } from './payload.ts';
@@ -231,7 +231,7 @@ export class Transmission {
         return;
       case command.trim: {
         // TRIM may leave partial sectors unchanged.
-        const { start, bytes } = inside(offset, length);
+        const { start, bytes } = containedSectors(offset, length);
         this.zero({ ...request, offset: start, length: bytes });
         return;
       }
@@ -371,9 +371,9 @@ export class Transmission {
     const { offset, length, flags } = request;
     const runsMax = (flags & commandFlag.requestOne) !== 0 ? 1 : statusRunsMax;
     if (index > 0) {
-      const { start, bytes } = around(offset, length);
+      const { start, bytes } = enclosingSectors(offset, length);
       const statuses = this.options.attachment.status(context, start, bytes, runsMax);
-      return within(statuses, offset - start, length);
+      return trimRuns(statuses, offset - start, length);
     }
     const runs = this.device.allocation(offset, length, runsMax);
     return runs.map(({ bytes, hole }) => ({ bytes, flags: hole ? holeStatus : 0 }));

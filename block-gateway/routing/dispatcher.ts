@@ -11,7 +11,7 @@ import type { Duplex } from 'node:stream';
 import { Failure, isFailure } from '#common';
 import type { VolumeHead } from '../volume/head/head.ts';
 import { findHead, missingVolume } from '../volume/head/head-row.ts';
-import { isElsewhere } from '../volumes/elsewhere.ts';
+import { isOpenElsewhere } from '../volumes/elsewhere.ts';
 import type { HolderCalls } from '../volumes/holder/holder-calls.ts';
 import type { RouterParts } from '../volumes/holder/sole-router.ts';
 import type { Takeovers } from './takeovers.ts';
@@ -64,7 +64,7 @@ export class Dispatcher {
       if (head?.createdUs !== known.createdUs) throw missingVolume(known.id);
       await this.dropIfLost(head);
       try {
-        const result = isElsewhere(head, gateway)
+        const result = isOpenElsewhere(head, gateway)
           ? await this.callHolder(head, steps)
           : await steps.here(head);
         if (result !== moved) return result;

@@ -5,7 +5,7 @@ import type { Attachments } from '../volumes/attachments.ts';
 import { volumeIdOf } from '../volumes/contents/content-row.ts';
 import type { NbdWriter, WriterPolicy } from '../volumes/holder/router.ts';
 import type { RouterParts } from '../volumes/holder/sole-router.ts';
-import { mayPass } from '../volumes/open-volumes.ts';
+import { isBusyOrUnreachable } from '../volumes/open-volumes.ts';
 import { isMemberGuest, WriteBack } from './write-back.ts';
 
 const reviewEveryMs = 10_000;
@@ -31,7 +31,7 @@ export class MemberWriters implements WriterPolicy {
       await state.update();
     } catch (error) {
       // After a transient error the client gets write-through until the next review.
-      if (!mayPass(error) || state.excludes(writer)) throw error;
+      if (!isBusyOrUnreachable(error) || state.excludes(writer)) throw error;
     }
   }
 
@@ -62,7 +62,7 @@ export class MemberWriters implements WriterPolicy {
       try {
         return await read();
       } catch (error) {
-        if (!mayPass(error)) {
+        if (!isBusyOrUnreachable(error)) {
           // A new holder may have deleted the segment. Then this disconnects the client first.
           await lease.verify();
           throw error;

@@ -6,24 +6,28 @@
  *      the last pause.
  */
 import type { Clock, Timer } from '#common';
-import { type GroupCut, Meeting, type Seat } from '../volume/points/meeting.ts';
+import {
+  type BarrierParticipant,
+  type GroupBarrier,
+  LocalBarrier,
+} from '../volume/points/meeting.ts';
 import { contended } from '../volume/points/pinning.ts';
 
 /** Two groups with common volumes could otherwise wait for each other forever. */
 const readyMsMax = 60_000;
 
-export class PausingCut implements GroupCut {
-  private readonly ready: Meeting;
-  private readonly paused: Meeting;
+export class PausingBarrier implements GroupBarrier {
+  private readonly ready: LocalBarrier;
+  private readonly paused: LocalBarrier;
   private readonly clock: Clock;
 
   constructor(count: number, clock: Clock) {
-    this.ready = new Meeting(count);
-    this.paused = new Meeting(count);
+    this.ready = new LocalBarrier(count);
+    this.paused = new LocalBarrier(count);
     this.clock = clock;
   }
 
-  seat(): Seat {
+  seat(): BarrierParticipant {
     let deadline: Timer | undefined;
     return {
       arrive: async () => {

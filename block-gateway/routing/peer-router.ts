@@ -2,10 +2,10 @@
 import { Counter, Failure, isFailure, type Metrics, unlessLate } from '#common';
 import type { ExportRequest, NbdAttachment, NbdRelay } from '../nbd/exports.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
-import type { GroupCut } from '../volume/points/meeting.ts';
+import type { GroupBarrier } from '../volume/points/meeting.ts';
 import { findCurrentHead } from '../volumes/contents/content-row.ts';
-import { checkOurs } from '../volumes/elsewhere.ts';
-import type { Ended } from '../volumes/holder/holder-calls.ts';
+import { checkNotOpenElsewhere } from '../volumes/elsewhere.ts';
+import type { ConnectionFilter } from '../volumes/holder/holder-calls.ts';
 import type { HolderCall, Router } from '../volumes/holder/router.ts';
 import type { RouterParts } from '../volumes/holder/sole-router.ts';
 import { requireHead } from '../volumes/points.ts';
@@ -14,7 +14,7 @@ import type { VolumesOfGateway } from '../volumes/volumes.ts';
 import { Dispatcher, type GatewayPeers, moved } from './dispatcher.ts';
 import { MemberWriters } from './member-writers.ts';
 import { openRelay } from './nbd-relay.ts';
-import { PausingCut } from './pausing-cut.ts';
+import { PausingBarrier } from './pausing-cut.ts';
 import { Takeovers } from './takeovers.ts';
 
 /** Volume listings call every gateway, and must not wait long for one that is down. */
@@ -76,7 +76,7 @@ export class PeerRouter implements Router {
   }
 
   checkRouted(head: VolumeHead): void {
-    checkOurs(head, this.parts.context.gateway);
+    checkNotOpenElsewhere(head, this.parts.context.gateway);
   }
 
   opened(before: VolumeHead): Promise<void> {
@@ -99,7 +99,7 @@ export class PeerRouter implements Router {
   }
 
   /** A gateway that misses the call notices at its next review (`member-writers.ts`). */
-  async disconnect(volume: string, ended: Ended): Promise<void> {
+  async disconnect(volume: string, ended: ConnectionFilter): Promise<void> {
     await this.parts.local.disconnect(volume, ended);
     const notify = async (gateway: string) => {
       try {
@@ -126,8 +126,8 @@ export class PeerRouter implements Router {
     return [...connected];
   }
 
-  groupCut(count: number): GroupCut {
-    return new PausingCut(count, this.parts.context.clock);
+  groupCut(count: number): GroupBarrier {
+    return new PausingBarrier(count, this.parts.context.clock);
   }
 
   async routeNbd(

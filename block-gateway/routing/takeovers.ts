@@ -1,7 +1,7 @@
 /** Takes volumes from unreachable gateways. */
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from '../volume/context.ts';
-import { nobody, type VolumeHead } from '../volume/head/head.ts';
+import { noHolder, type VolumeHead } from '../volume/head/head.ts';
 import { isHeldBy, lostVolume } from '../volume/head/head-row.ts';
 import { raiseEpoch } from '../volume/head/raise-epoch.ts';
 import type { Attachments } from '../volumes/attachments.ts';
@@ -51,7 +51,7 @@ export class Takeovers {
         head.durability === seen.durability &&
         writeBack === seen.writeBack;
       if (!isAsSeen) throw lostVolume(seen.id, seen.epoch, head.epoch);
-      return { ...head, gateway: nobody };
+      return { ...head, gateway: noHolder };
     });
     this.onTaken();
     const fields = { volumeId: volumeIdOf(seen), gateway: seen.gateway };
@@ -60,7 +60,7 @@ export class Takeovers {
 
   /** The old holder serves reads until its lease ends, which matters to a multi-attached volume. */
   async outwaitLease(before: VolumeHead): Promise<void> {
-    if (before.gateway !== nobody) return;
+    if (before.gateway !== noHolder) return;
     const { clock, settings } = this.context;
     const mayBeShared = await this.attachments.list(volumeIdOf(before)).then(
       (all) => all.length > 1,

@@ -11,7 +11,7 @@ import type { BlockGatewaySettings } from '../settings.ts';
 import { singleMachine } from '../volume/head/durability.ts';
 import { createVolumes, type VolumesOfGateway } from '../volumes/volumes.ts';
 import { MemoryStore } from './memory-store.ts';
-import { compressInTurn, untilEnded } from './world.ts';
+import { advanceUntilSettled, compressSync } from './world.ts';
 
 export interface FreezingGateway {
   readonly volumes: VolumesOfGateway;
@@ -61,7 +61,7 @@ export class Gateways {
       clock: this.clock,
       random: seededRandom(this.started),
       metrics: createMetrics(),
-      compress: compressInTurn,
+      compress: compressSync,
     });
     const frozen = Promise.withResolvers<'frozen'>();
     const woken = Promise.withResolvers<void>();
@@ -96,6 +96,6 @@ export class Gateways {
 
   /** Advances the clock until `work` settles. */
   ended<T>(work: Promise<T>): Promise<T> {
-    return untilEnded(this.clock, work);
+    return advanceUntilSettled(this.clock, work);
   }
 }

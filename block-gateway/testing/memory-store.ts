@@ -4,9 +4,9 @@ import type {
   BlobOptions,
   BlobRef,
   Blobs,
+  ChunkRelease,
   ListPage,
   ListRequest,
-  Release,
   RowRef,
   RowValue,
   StoredRow,
@@ -27,7 +27,7 @@ export class MemoryStore {
   fences = new Map<string, number>();
   hook: StoreHook = () => Promise.resolve();
   /** The value that `put` passes to `onReleased`. */
-  release: Release = 'free';
+  release: ChunkRelease = 'free';
   private time = 1;
 
   /** An independent copy of the current state. */

@@ -20,7 +20,7 @@ export const clientOptions = {
   inheritsEnvironment: true,
 };
 
-export interface NbdWorld {
+export interface NbdFixture {
   readonly folder: string;
   readonly socketPath: string;
   /** `nbd+unix:///…` of the volume. */
@@ -34,17 +34,17 @@ export interface NbdWorld {
   close(): Promise<void>;
 }
 
-export interface NbdWorldOptions {
+export interface NbdFixtureOptions {
   readonly clock?: Clock;
   /** Delays each attachment, as the recovery of a volume does. */
   readonly opening?: () => Promise<void>;
 }
 
-export async function startNbdWorld(
+export async function startNbdFixture(
   sizeBytes: number,
   changed: Partial<BlockGatewaySettings> = {},
-  { clock = systemClock, opening }: NbdWorldOptions = {},
-): Promise<NbdWorld> {
+  { clock = systemClock, opening }: NbdFixtureOptions = {},
+): Promise<NbdFixture> {
   const settings = { ...defaultsOf(blockGatewaySettings), handshakeTimeoutMs: 600_000, ...changed };
   const store = new MemoryStore();
   const { tables, blobs } = store;

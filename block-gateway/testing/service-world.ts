@@ -12,7 +12,7 @@ import {
   systemRandom,
 } from '#common';
 import { tryTool } from '#common/system/tools';
-import { createAuthority, issueCertificate } from '#wire';
+import { createCa, issueCertificate } from '#wire';
 import { createNbdServer } from '../nbd/server.ts';
 import { createNbdTls } from '../nbd/tls.ts';
 import { type BlockGatewaySettings, blockGatewaySettings } from '../settings.ts';
@@ -22,7 +22,7 @@ import { createVolumes } from '../volumes/volumes.ts';
 import { MemoryStore } from './memory-store.ts';
 import { clientOptions } from './nbd-world.ts';
 
-export interface Printed {
+export interface NbdClientOutput {
   readonly out: string;
   readonly err: string;
   readonly code: number;
@@ -39,7 +39,7 @@ export const testKeys: KeyStore = {
   },
 };
 
-export async function startServiceWorld(
+export async function startVolumesFixture(
   changed: Partial<BlockGatewaySettings> = {},
   clock = systemClock,
 ) {
@@ -58,7 +58,7 @@ export async function startServiceWorld(
     secret: Buffer.alloc(32, 5),
     keys: testKeys,
   });
-  const authority = await createAuthority({ cluster: 'test', ...shared });
+  const authority = await createCa({ cluster: 'test', ...shared });
   const issued = (name: string) =>
     issueCertificate({ authority, name, hosts: ['127.0.0.1', 'localhost'], ...shared });
   const server = await issued('nbd');
@@ -86,7 +86,7 @@ export async function startServiceWorld(
     issued,
     unix: (name: string) => `nbd+unix:///${name}?socket=${socketPath}`,
     tcp: (name: string) => `nbd://127.0.0.1:${port}/${name}`,
-    run: async (command: string, ...args: string[]): Promise<Printed> => {
+    run: async (command: string, ...args: string[]): Promise<NbdClientOutput> => {
       const { stdout, stderr, status = -1 } = await tryTool([command, ...args], clientOptions);
       return { out: stdout, err: stderr, code: status };
     },
@@ -98,4 +98,4 @@ export async function startServiceWorld(
   };
 }
 
-export type ServiceWorld = Awaited<ReturnType<typeof startServiceWorld>>;
+export type VolumesFixture = Awaited<ReturnType<typeof startVolumesFixture>>;

@@ -39,10 +39,10 @@ export const smallSettings: BlockGatewaySettings = {
 export const volumeId = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
 
 /** Synchronous, because the thread pool's timing is not deterministic. */
-export const compressInTurn: Compress = async (line) => zstdCompressSync(line);
+export const compressSync: Compress = async (line) => zstdCompressSync(line);
 
 /** Advances the clock until `work` settles, by at most 100 seconds. */
-export async function untilEnded<T>(clock: VirtualClock, work: Promise<T>): Promise<T> {
+export async function advanceUntilSettled<T>(clock: VirtualClock, work: Promise<T>): Promise<T> {
   let isOver = false;
   const end = () => {
     isOver = true;
@@ -58,7 +58,7 @@ interface Survivors {
   readonly memory?: MemoryKept;
 }
 
-export class World {
+export class EngineFixture {
   readonly disk: MemoryDisk;
   readonly store: MemoryStore;
   readonly memory: MemoryKept;
@@ -113,7 +113,7 @@ export class World {
     const folder = '/log';
     const compress = (line: Buffer) => {
       this.compressed++;
-      return compressInTurn(line);
+      return compressSync(line);
     };
     return createEngine({
       tables,
@@ -147,7 +147,7 @@ export class World {
 
   /** Advances the clock until `work` settles. Resolves with its error, or `done`. */
   outcomeOf(work: Promise<void>): Promise<unknown> {
-    return untilEnded(this.clock, work).then(
+    return advanceUntilSettled(this.clock, work).then(
       () => 'done',
       (error: unknown) => error,
     );

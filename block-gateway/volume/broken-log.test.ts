@@ -1,7 +1,7 @@
 /** If neither the write log nor the cluster has space, a FLUSH and all later ones must fail. */
 import { expect, it } from 'vitest';
 import { Failure } from '#common';
-import { volumeId, World } from '../testing/world.ts';
+import { EngineFixture, volumeId } from '../testing/world.ts';
 import { changeHead } from './head/head-row.ts';
 
 const full = new Failure('busy', 'device-full', 'The device has no room for more');
@@ -9,7 +9,7 @@ const full = new Failure('busy', 'device-full', 'The device has no room for more
 it.each(['local', 'replicated'] as const)(
   'no FLUSH succeeds before the data is durable (%s log)',
   async (durability) => {
-    const world = new World();
+    const world = new EngineFixture();
     await world.addVolume(2 ** 20);
     await changeHead(world.store.tables, volumeId, (head) => ({ ...head, durability }));
     const engine = await world.engine();

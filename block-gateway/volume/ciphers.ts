@@ -1,7 +1,7 @@
 /** Per-volume data keys, each wrapped by a key from the key store. Rekeying rewrites no data. */
 import { Failure, type Random } from '#common';
 import type { HeadEncryption } from './head/head.ts';
-import { dataKeyBytes, LineCipher } from './line-cipher.ts';
+import { dataKeyBytes, SegmentCipher } from './line-cipher.ts';
 
 /** Holds the keys that must not be stored with the data. */
 export interface KeyStore {
@@ -21,20 +21,20 @@ function missingStore(): Failure {
 }
 
 export class Ciphers {
-  private readonly known: ReadonlyMap<string, LineCipher>;
+  private readonly known: ReadonlyMap<string, SegmentCipher>;
 
-  constructor(known: ReadonlyMap<string, LineCipher> = new Map()) {
+  constructor(known: ReadonlyMap<string, SegmentCipher> = new Map()) {
     this.known = known;
   }
 
   static async open(keys: KeyStore, encryption: HeadEncryption | undefined): Promise<Ciphers> {
-    const known = new Map<string, LineCipher>();
+    const known = new Map<string, SegmentCipher>();
     for (const [owner, wrapped] of Object.entries(encryption?.keys ?? {}))
-      known.set(owner, new LineCipher(await keys.unwrap(encryption?.keyId ?? '', wrapped)));
+      known.set(owner, new SegmentCipher(await keys.unwrap(encryption?.keyId ?? '', wrapped)));
     return new Ciphers(known);
   }
 
-  of(owner: string): LineCipher | undefined {
+  of(owner: string): SegmentCipher | undefined {
     return this.known.get(owner);
   }
 }

@@ -4,12 +4,12 @@ import type { Clock, Gate, Logger } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
 import type { KeyStore } from './ciphers.ts';
 import type { ClusterTraits } from './head/durability.ts';
-import type { OpenNotes } from './head/open-notes.ts';
+import type { OpenMarkers } from './head/open-notes.ts';
 import type { LogFiles } from './log/log-files.ts';
-import type { LineCache } from './reading/line-cache.ts';
-import type { LineFetcher } from './reading/line-fetcher.ts';
+import type { BlockCache } from './reading/line-cache.ts';
+import type { BlockFetcher } from './reading/line-fetcher.ts';
 import type { BufferPool } from './segments/buffers.ts';
-import type { KeptSegments } from './segments/kept-segments.ts';
+import type { SharedSegments } from './segments/kept-segments.ts';
 import type { Compress } from './segments/packing.ts';
 import type { CacheIds } from './segments/segments.ts';
 import type { StoreSpace } from './segments/store-space.ts';
@@ -23,14 +23,14 @@ export interface EngineContext {
   readonly log: Logger;
   readonly buffers: BufferPool;
   readonly storeSpace: StoreSpace;
-  readonly cache: LineCache;
+  readonly cache: BlockCache;
   readonly cacheIds: CacheIds;
-  readonly fetcher: LineFetcher;
+  readonly fetcher: BlockFetcher;
   /** Limits boot prefetch to one volume at a time. */
   readonly boots: Gate;
   readonly logFiles: LogFiles;
-  readonly openNotes: OpenNotes;
-  readonly kept: KeptSegments;
+  readonly openNotes: OpenMarkers;
+  readonly kept: SharedSegments;
   readonly keys: KeyStore;
   readonly compress: Compress;
   /** This gateway's name in head rows. */

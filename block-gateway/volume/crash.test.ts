@@ -7,7 +7,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Random, seededRandom } from '#common';
 import { casesOf } from '../../common/testing/cases.ts';
-import { smallSettings, volumeId, World } from '../testing/world.ts';
+import { EngineFixture, smallSettings, volumeId } from '../testing/world.ts';
 import type { Engine } from './engine.ts';
 import type { Volume } from './volume.ts';
 
@@ -56,7 +56,7 @@ class History {
   }
 }
 
-async function settle(world: World, work: Promise<unknown>): Promise<boolean> {
+async function settle(world: EngineFixture, work: Promise<unknown>): Promise<boolean> {
   let done = false;
   let failed: unknown;
   work.then(
@@ -75,7 +75,7 @@ async function settle(world: World, work: Promise<unknown>): Promise<boolean> {
 }
 
 async function step(
-  world: World,
+  world: EngineFixture,
   volume: Volume,
   history: History,
   random: Random,
@@ -87,7 +87,7 @@ async function step(
 }
 
 async function doSomething(
-  world: World,
+  world: EngineFixture,
   volume: Volume,
   history: History,
   random: Random,
@@ -128,7 +128,7 @@ async function doSomething(
   return settle(world, volume.write(offset, data, 0, data.length));
 }
 
-async function open(world: World): Promise<{ engine: Engine; volume: Volume } | undefined> {
+async function open(world: EngineFixture): Promise<{ engine: Engine; volume: Volume } | undefined> {
   const opening: { engine?: Engine; volume?: Volume } = {};
   const work = (async () => {
     opening.engine = await world.engine();
@@ -140,7 +140,12 @@ async function open(world: World): Promise<{ engine: Engine; volume: Volume } | 
 }
 
 /** Runs the history until it ends or the power fails. */
-async function live(world: World, history: History, random: Random, habit: Habit): Promise<void> {
+async function live(
+  world: EngineFixture,
+  history: History,
+  random: Random,
+  habit: Habit,
+): Promise<void> {
   const steps = 130;
   let opened = await open(world);
   for (let at = 0; at < steps && opened !== undefined; at++) {
@@ -167,12 +172,17 @@ async function contentOf(volume: Volume): Promise<Buffer> {
 }
 
 /** Crashes at `crashAt`, then during and just after recovery, and finally runs to the end. */
-async function lives(seed: number, crashAt: number, habit: Habit, end: End): Promise<World> {
+async function lives(
+  seed: number,
+  crashAt: number,
+  habit: Habit,
+  end: End,
+): Promise<EngineFixture> {
   const settings = habit === 'repeated' ? roomy : smallSettings;
   const random = seededRandom(seed);
   const chance = seededRandom(seed * 1000 + crashAt);
   const history = new History();
-  let world = new World({ settings });
+  let world = new EngineFixture({ settings });
   await world.addVolume(sizeBytes);
   world.events = 0;
   world.delays = seededRandom(seed);
@@ -182,7 +192,7 @@ async function lives(seed: number, crashAt: number, habit: Habit, end: End): Pro
   const first = world;
   for (let life = 0; world.after !== undefined; life++) {
     if (!world.kills) history.acknowledged = history.flushed;
-    world = new World({ ...world.after, settings });
+    world = new EngineFixture({ ...world.after, settings });
     world.delays = chance;
     world.kills = end === 'kill' && chance.below(3) > 0;
     if (life < 4) world.crashOn(1 + chance.below(life % 2 === 0 ? 250 : 40), chance);
@@ -206,7 +216,7 @@ async function lives(seed: number, crashAt: number, habit: Habit, end: End): Pro
 }
 
 async function live2(
-  world: World,
+  world: EngineFixture,
   volume: Volume,
   history: History,
   random: Random,

@@ -5,14 +5,14 @@ import type { BlockGatewaySettings } from '../settings.ts';
 import { type KeyStore, noKeyStore } from './ciphers.ts';
 import type { EngineContext } from './context.ts';
 import { type ClusterTraits, singleMachine } from './head/durability.ts';
-import { OpenNotes } from './head/open-notes.ts';
+import { OpenMarkers } from './head/open-notes.ts';
 import { LogFiles } from './log/log-files.ts';
 import { batchBytes } from './log/log-format.ts';
-import type { MayOpen } from './log/recovery.ts';
-import { LineCache } from './reading/line-cache.ts';
-import { LineFetcher } from './reading/line-fetcher.ts';
+import type { OpenGuard } from './log/recovery.ts';
+import { BlockCache } from './reading/line-cache.ts';
+import { BlockFetcher } from './reading/line-fetcher.ts';
 import { BufferPool } from './segments/buffers.ts';
-import { KeptSegments } from './segments/kept-segments.ts';
+import { SharedSegments } from './segments/kept-segments.ts';
 import { type Compress, zstd } from './segments/packing.ts';
 import { CacheIds } from './segments/segments.ts';
 import { StoreSpace } from './segments/store-space.ts';
@@ -45,7 +45,7 @@ export interface EngineOptions {
 export interface Engine {
   readonly context: EngineContext;
   /** Takes the volume over from any gateway that has it open, unless `mayOpen` throws. */
-  open(volumeId: string, mayOpen?: MayOpen): Promise<Volume>;
+  open(volumeId: string, mayOpen?: OpenGuard): Promise<Volume>;
   /** Close the volumes first. */
   close(): Promise<void>;
 }
@@ -55,7 +55,7 @@ const buffersMin = 8;
 export async function createEngine(options: EngineOptions): Promise<Engine> {
   const { settings, blobs, disk, folder, log } = options;
   checkSettings(settings);
-  const cache = new LineCache(settings.cacheBytes);
+  const cache = new BlockCache(settings.cacheBytes);
   const logFiles = await LogFiles.open({
     disk,
     folder,
@@ -63,7 +63,7 @@ export async function createEngine(options: EngineOptions): Promise<Engine> {
     filesMax: settings.logFilesMax,
     log,
   });
-  const kept = new KeptSegments({
+  const kept = new SharedSegments({
     memory: options.memory,
     segmentBytes: settings.segmentBytes,
     draftBytes: pieceBytesOf(settings),
@@ -93,9 +93,9 @@ export async function createEngine(options: EngineOptions): Promise<Engine> {
       inFlightMax: 1,
       waitingMax: settings.openVolumesMax,
     }),
-    fetcher: new LineFetcher({ blobs, cache, readsMax: settings.storeReadsMax }),
+    fetcher: new BlockFetcher({ blobs, cache, readsMax: settings.storeReadsMax }),
     logFiles,
-    openNotes: await OpenNotes.open({ disk, folder, log }),
+    openNotes: await OpenMarkers.open({ disk, folder, log }),
     kept,
     keys: options.keys ?? noKeyStore,
     compress: options.compress ?? zstd,

@@ -7,8 +7,8 @@
  */
 import { assert, Failure, isFailure } from '#common';
 import type { EngineContext } from './context.ts';
-import type { HeadKeeper } from './head/head-keeper.ts';
-import type { LineCipher } from './line-cipher.ts';
+import type { HeadWriter } from './head/head-keeper.ts';
+import type { SegmentCipher } from './line-cipher.ts';
 import { writeBatchSynced } from './log/batch-writer.ts';
 import {
   type Batch,
@@ -16,7 +16,7 @@ import {
   encodeBatchHeader,
   encodeJournalRecord,
 } from './log/log-format.ts';
-import type { Pending } from './pending.ts';
+import type { PendingSegment } from './pending.ts';
 import { viewsOf } from './segments/line-memory.ts';
 import type { SegmentListener, SegmentQueue } from './segments/segment-queue.ts';
 import { sectorBytes } from './units.ts';
@@ -25,9 +25,9 @@ export interface FlusherOptions {
   readonly context: EngineContext;
   readonly volumeId: string;
   readonly epoch: number;
-  readonly cipher: LineCipher | undefined;
+  readonly cipher: SegmentCipher | undefined;
   readonly queue: SegmentQueue;
-  readonly keeper: HeadKeeper;
+  readonly keeper: HeadWriter;
 }
 
 export class Flusher implements SegmentListener {
@@ -118,7 +118,7 @@ export class Flusher implements SegmentListener {
     return complete;
   }
 
-  private async uploaded({ segment }: Pending): Promise<boolean> {
+  private async uploaded({ segment }: PendingSegment): Promise<boolean> {
     await this.options.queue.durable(segment.number).catch(failReplication);
     return true;
   }
@@ -142,7 +142,7 @@ export class Flusher implements SegmentListener {
   }
 
   /** False if the segment has no usable log. */
-  private async writeBatch(pending: Pending, isPatient: boolean): Promise<boolean> {
+  private async writeBatch(pending: PendingSegment, isPatient: boolean): Promise<boolean> {
     const { context, volumeId, epoch, cipher } = this.options;
     if (pending.isLogBroken) return false;
     pending.logging = true;
@@ -207,7 +207,7 @@ export class Flusher implements SegmentListener {
     }
   }
 
-  private async replicate({ segment }: Pending, batch: Batch): Promise<void> {
+  private async replicate({ segment }: PendingSegment, batch: Batch): Promise<void> {
     const { blobs, log } = this.options.context;
     const { volumeId, epoch, index } = batch;
     try {
@@ -219,12 +219,12 @@ export class Flusher implements SegmentListener {
     }
   }
 
-  onStored(pending: Pending): void {
+  onStored(pending: PendingSegment): void {
     this.releaseLog(pending);
   }
 
   /** Releases the segment's log file or journal once it is stored. */
-  private releaseLog(pending: Pending): void {
+  private releaseLog(pending: PendingSegment): void {
     if (!pending.segment.durable || pending.logging) return;
     if (pending.replicated) this.deleteBatches(pending);
     if (pending.logFile === undefined) return;
@@ -232,7 +232,7 @@ export class Flusher implements SegmentListener {
     pending.logFile = undefined;
   }
 
-  private deleteBatches(pending: Pending): void {
+  private deleteBatches(pending: PendingSegment): void {
     const { context, volumeId } = this.options;
     const count = pending.logBatches;
     if (count === 0) return;
@@ -250,7 +250,12 @@ export class Flusher implements SegmentListener {
 }
 
 /** A sealed segment is about to be uploaded, so journaling most of it would send it twice. */
-function isCheaperToUpload({ replicated, segment, loggedBytes, capacityBytes }: Pending): boolean {
+function isCheaperToUpload({
+  replicated,
+  segment,
+  loggedBytes,
+  capacityBytes,
+}: PendingSegment): boolean {
   const isSealed = segment.headerBytes > 0;
   return replicated && isSealed && segment.dataBytes - loggedBytes > capacityBytes / 2;
 }

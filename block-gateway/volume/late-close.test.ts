@@ -1,15 +1,15 @@
 /** A close that timed out must write nothing when the cluster finally responds. */
 import { expect, it } from 'vitest';
 import { Failure } from '#common';
-import { smallSettings, volumeId, World } from '../testing/world.ts';
-import { lineBytes } from './units.ts';
+import { EngineFixture, smallSettings, volumeId } from '../testing/world.ts';
+import { cacheBlockBytes } from './units.ts';
 import type { Volume } from './volume.ts';
 
 const sizeBytes = 2 ** 22;
 const blockBytes = 4096;
 
 /** Delays the replies to one kind of operation. Returns a function that releases them. */
-function holdBack(world: World, held: string): () => void {
+function holdBack(world: EngineFixture, held: string): () => void {
   const { promise, resolve } = Promise.withResolvers<void>();
   world.store.hook = (operation) => (operation === held ? promise : Promise.resolve());
   return resolve;
@@ -20,8 +20,8 @@ function fill(volume: Volume, block: number, byte: number): Promise<void> {
 }
 
 /** The first byte of each block, read by a gateway without the write log. */
-async function storedBlocks(world: World, blocks: number): Promise<number[]> {
-  const engine = await new World({ store: world.store.survivors() }).engine();
+async function storedBlocks(world: EngineFixture, blocks: number): Promise<number[]> {
+  const engine = await new EngineFixture({ store: world.store.survivors() }).engine();
   const volume = await engine.open(volumeId);
   const content = Buffer.alloc(blocks * blockBytes);
   await volume.read(0, content.length, content, 0);
@@ -31,7 +31,7 @@ async function storedBlocks(world: World, blocks: number): Promise<number[]> {
 }
 
 it('a volume that stayed open and took more writes can be opened again', async () => {
-  const world = new World();
+  const world = new EngineFixture();
   await world.addVolume(sizeBytes);
   const engine = await world.engine();
   const volume = await engine.open(volumeId);
@@ -54,13 +54,13 @@ it('a volume that stayed open and took more writes can be opened again', async (
 });
 
 it('a volume that was closed before its boot set was stored can be opened again', async () => {
-  const world = new World({ settings: { ...smallSettings, bootSetBytes: sizeBytes } });
+  const world = new EngineFixture({ settings: { ...smallSettings, bootSetBytes: sizeBytes } });
   await world.addVolume(sizeBytes);
   const engine = await world.engine();
   const volume = await engine.open(volumeId);
   await fill(volume, 0, 7);
   expect(await world.outcomeOf(volume.settle())).toBe('done');
-  for (let offset = 0; offset < sizeBytes; offset += lineBytes)
+  for (let offset = 0; offset < sizeBytes; offset += cacheBlockBytes)
     volume.readNow(offset, blockBytes, Buffer.alloc(blockBytes), 0);
   const answer = holdBack(world, 'put-row');
   expect(await world.outcomeOf(volume.close())).toBe('done');

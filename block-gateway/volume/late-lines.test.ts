@@ -1,6 +1,6 @@
 /** Fetches that complete after their volume was closed and another was opened. */
 import { describe, expect, it } from 'vitest';
-import { volumeId, World } from '../testing/world.ts';
+import { EngineFixture, volumeId } from '../testing/world.ts';
 import type { Engine } from './engine.ts';
 
 const other = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4c';
@@ -16,7 +16,7 @@ describe('cache blocks that arrive late', () => {
   it.each(['before', 'after'])(
     'are not mistaken for those of a newly opened volume that is read %s',
     async (when) => {
-      const world = new World();
+      const world = new EngineFixture();
       for (const id of [volumeId, other]) await world.addVolume(sizeBytes, id);
       const writer = await world.engine();
       await write(writer, volumeId, 0xaa);

@@ -4,34 +4,34 @@
  * reveal which sectors a guest wrote.
  */
 import { type Cipheriv, createCipheriv, createDecipheriv, type Decipheriv } from 'node:crypto';
-import { lineBytes } from './units.ts';
+import { cacheBlockBytes } from './units.ts';
 
 export const dataKeyBytes = 64;
 const logMark = 0x80000000;
 
-export interface LinePlace {
+export interface BlockTweak {
   readonly number: number;
   readonly epoch: number;
   readonly line: number;
 }
 
-export class LineCipher {
+export class SegmentCipher {
   private readonly key: Buffer;
 
   constructor(key: Buffer) {
     this.key = key;
   }
 
-  encrypt(data: Buffer, position: LinePlace): Buffer {
+  encrypt(data: Buffer, position: BlockTweak): Buffer {
     return whole(createCipheriv('aes-256-xts', this.key, tweakOf(position)), data);
   }
 
-  decrypt(data: Buffer, position: LinePlace): Buffer {
+  decrypt(data: Buffer, position: BlockTweak): Buffer {
     return whole(createDecipheriv('aes-256-xts', this.key, tweakOf(position)), data);
   }
 
   /** A batch of the write log, which begins `sector` sectors into the segment's data. */
-  encryptBatch(data: Buffer, position: Omit<LinePlace, 'line'>, sector: number): Buffer {
+  encryptBatch(data: Buffer, position: Omit<BlockTweak, 'line'>, sector: number): Buffer {
     return this.units(
       data,
       (unit, block) => this.encrypt(unit, { ...position, line: block }),
@@ -39,7 +39,7 @@ export class LineCipher {
     );
   }
 
-  decryptBatch(data: Buffer, position: Omit<LinePlace, 'line'>, sector: number): Buffer {
+  decryptBatch(data: Buffer, position: Omit<BlockTweak, 'line'>, sector: number): Buffer {
     return this.units(
       data,
       (unit, block) => this.decrypt(unit, { ...position, line: block }),
@@ -53,9 +53,9 @@ export class LineCipher {
     sector: number,
   ): Buffer {
     const done: Buffer[] = [];
-    for (let at = 0; at < data.length; at += lineBytes) {
+    for (let at = 0; at < data.length; at += cacheBlockBytes) {
       const block = logMark + sector + at / 512;
-      done.push(change(data.subarray(at, at + lineBytes), block));
+      done.push(change(data.subarray(at, at + cacheBlockBytes), block));
     }
     return Buffer.concat(done);
   }
@@ -68,7 +68,7 @@ function whole(cipher: Cipheriv | Decipheriv, data: Buffer): Buffer {
   return changed;
 }
 
-function tweakOf(position: LinePlace): Buffer {
+function tweakOf(position: BlockTweak): Buffer {
   const tweak = Buffer.alloc(16);
   tweak.writeUInt32LE(position.number % 2 ** 32, 0);
   tweak.writeUInt32LE(Math.floor(position.number / 2 ** 32), 4);

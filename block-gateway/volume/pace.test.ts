@@ -1,6 +1,6 @@
 /** Write throttling for a guest that is faster than the cluster, on virtual time. */
 import { expect, test } from 'vitest';
-import { smallSettings, volumeId, World } from '../testing/world.ts';
+import { EngineFixture, smallSettings, volumeId } from '../testing/world.ts';
 
 const kib = 1024;
 const settings = {
@@ -13,7 +13,7 @@ const settings = {
 };
 
 /** Concurrent uploads share the bandwidth, so those that start together end together. */
-function shareStore(world: World, msAlone: number): { readonly isIdle: () => boolean } {
+function shareStore(world: EngineFixture, msAlone: number): { readonly isIdle: () => boolean } {
   let running = 0;
   world.store.hook = async (operation) => {
     if (operation !== 'put-blob') return;
@@ -25,7 +25,7 @@ function shareStore(world: World, msAlone: number): { readonly isIdle: () => boo
 }
 
 test('writes beyond the buffer memory are throttled evenly to the upload rate', async () => {
-  const world = new World({ settings });
+  const world = new EngineFixture({ settings });
   const sizeBytes = 16 * 1024 * kib;
   await world.addVolume(sizeBytes);
   const engine = await world.engine();
@@ -58,7 +58,7 @@ test('writes beyond the buffer memory are throttled evenly to the upload rate', 
 });
 
 test('the uploader does not pause while a volume is at its memory limit', async () => {
-  const world = new World({
+  const world = new EngineFixture({
     settings: { ...settings, volumeSegmentsMax: 8, checkpointSegments: 1000 },
   });
   const sizeBytes = 100 * settings.segmentBytes;

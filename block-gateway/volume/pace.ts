@@ -10,7 +10,7 @@ const slackMs = 4;
 /** If uploads stall, memory soon fills up and writes wait for buffers instead. */
 const waitMsMax = 1000;
 
-export class Pace {
+export class WriteThrottle {
   private readonly buffers: BufferPool;
   private readonly clock: Clock;
   /** The monotonic time at which the next write may proceed. */

@@ -1,12 +1,12 @@
 /** A segment that is not stored yet: open, or sealed and awaiting upload. */
 
 import { assert } from '#common';
-import type { KeptRecord } from './head/kept-record.ts';
+import type { SharedRecord } from './head/kept-record.ts';
 import type { LogFile } from './log/log-files.ts';
 import { batchBytes } from './log/log-format.ts';
 import { EntryList, entriesMax } from './map/entries.ts';
 import { capacityOf } from './segments/line-memory.ts';
-import { coldLines } from './segments/packing.ts';
+import { findColdBlocks } from './segments/packing.ts';
 import { type SegmentExtent, segmentHeaderBytes } from './segments/segment-format.ts';
 import type { Segment } from './segments/segments.ts';
 
@@ -23,7 +23,7 @@ export interface RecoveredSegment {
   readonly replacesBlob: boolean;
 }
 
-export class Pending {
+export class PendingSegment {
   readonly segment: Segment;
   readonly buffer: Buffer;
   /** The buffer's capacity for data, without trailers. */
@@ -36,7 +36,7 @@ export class Pending {
   /** A copy is stored under an earlier epoch, and is deleted when recovery completes. */
   readonly replacesBlob: boolean;
   /** The copy of the entries in shared memory, for the next process. */
-  private readonly record: KeptRecord | undefined;
+  private readonly record: SharedRecord | undefined;
   /** Its batches go to the storage nodes instead of this host's log. */
   readonly replicated: boolean;
   /** The value of the last timestamp entry. */
@@ -74,7 +74,7 @@ export class Pending {
     options: {
       readonly previous: SegmentExtent;
       readonly replicated: boolean;
-      readonly record: KeptRecord | undefined;
+      readonly record: SharedRecord | undefined;
       readonly isPooled: boolean;
       readonly recovered?: RecoveredSegment;
     },
@@ -111,7 +111,7 @@ export class Pending {
   seal(mayPack: boolean): void {
     const { segment, entries, usedBytes } = this;
     assert(usedBytes <= this.capacityBytes, 'the data of a segment fits its buffer');
-    const cold = mayPack ? coldLines(entries, usedBytes) : [];
+    const cold = mayPack ? findColdBlocks(entries, usedBytes) : [];
     segment.packed = cold.includes(true);
     if (segment.packed) this.coldLines = cold;
     segment.headerBytes = segmentHeaderBytes(entries.count, segment.packed ? usedBytes : 0);

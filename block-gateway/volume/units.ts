@@ -3,11 +3,11 @@ import { Failure } from '#common';
 
 export const sectorBytes = 512;
 /** A cache block is the unit of fetching, checksums, encryption and caching. */
-export const lineBytes = 64 * 1024;
-export const lineTrailerBytes = 16;
+export const cacheBlockBytes = 64 * 1024;
+export const blockTrailerBytes = 16;
 /** A cache block with its trailer. */
-export const storedLineBytes = lineBytes + lineTrailerBytes;
-export const sectorsPerLine = lineBytes / sectorBytes;
+export const storedBlockBytes = cacheBlockBytes + blockTrailerBytes;
+export const sectorsPerBlock = cacheBlockBytes / sectorBytes;
 /** Log batches are page-aligned, so that a later write never tears a synced page. */
 export const pageBytes = 4096;
 

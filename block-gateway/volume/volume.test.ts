@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom, VirtualClock } from '#common';
-import { smallSettings, volumeId, World } from '../testing/world.ts';
+import { EngineFixture, smallSettings, volumeId } from '../testing/world.ts';
 import { createEngine } from './engine.ts';
 import { ReadOnlyVolume } from './reading/read-only-volume.ts';
 import { BufferPool } from './segments/buffers.ts';
@@ -22,7 +22,7 @@ async function readAll(volume: {
 
 describe('a volume', () => {
   it('reads zeros, then its writes, before and after their upload', async () => {
-    const world = new World();
+    const world = new EngineFixture();
     await world.addVolume(mib);
     const engine = await world.engine();
     const volume = await engine.open(volumeId);
@@ -49,7 +49,7 @@ describe('a volume', () => {
   });
 
   it('uses new buffers when replicas became unreachable during uploads', async () => {
-    const world = new World();
+    const world = new EngineFixture();
     world.store.release = 'unknown';
     await world.addVolume(8 * mib);
     const engine = await world.engine();
@@ -69,7 +69,7 @@ describe('a volume', () => {
   });
 
   it('rejects unaligned and out-of-bounds ranges', async () => {
-    const world = new World();
+    const world = new EngineFixture();
     await world.addVolume(mib);
     const volume = await (await world.engine()).open(volumeId);
     const buffer = Buffer.alloc(4096);
@@ -79,7 +79,7 @@ describe('a volume', () => {
   });
 
   it('keeps flushed writes across a power loss, without any upload', async () => {
-    const world = new World();
+    const world = new EngineFixture();
     await world.addVolume(mib);
     const volume = await (await world.engine()).open(volumeId);
     const data = pattern(1, 8192);
@@ -88,14 +88,14 @@ describe('a volume', () => {
     await volume.flush();
     const disk = world.disk.crash(seededRandom(3));
     const store = world.store.survivors();
-    const after = await (await new World({ disk, store }).engine()).open(volumeId);
+    const after = await (await new EngineFixture({ disk, store }).engine()).open(volumeId);
     const seen = Buffer.alloc(8192);
     await after.read(65_536, 8192, seen, 0);
     expect(seen.equals(data)).toBe(true);
   });
 
   it('falls back to uploading when the write log is full', async () => {
-    const world = new World();
+    const world = new EngineFixture();
     world.disk.faults.capacityBytes = 10_000;
     await world.addVolume(mib);
     const volume = await (await world.engine()).open(volumeId);
@@ -103,7 +103,7 @@ describe('a volume', () => {
     await volume.write(0, data, 0, 4096);
     await volume.flush();
     const after = await (
-      await new World({ store: world.store.survivors() }).engine('gateway-2')
+      await new EngineFixture({ store: world.store.survivors() }).engine('gateway-2')
     ).open(volumeId);
     const seen = Buffer.alloc(4096);
     await after.read(0, 4096, seen, 0);
@@ -111,14 +111,14 @@ describe('a volume', () => {
   });
 
   it('is taken over by the next open', async () => {
-    const world = new World();
+    const world = new EngineFixture();
     await world.addVolume(mib);
     const first = await (await world.engine()).open(volumeId);
     await first.write(0, pattern(1, 4096), 0, 4096);
     await first.flush();
     const { tables, blobs } = world.store;
     const { clock, settings, log } = world;
-    const elsewhere = new World();
+    const elsewhere = new EngineFixture();
     const other = await createEngine({
       tables,
       blobs,
@@ -151,7 +151,7 @@ describe('a volume', () => {
 
   it('uploads data that was overwritten in memory once, without changing snapshots', async () => {
     const settings = { ...smallSettings, segmentBuffersMax: 16, volumeSegmentsMax: 12 };
-    const world = new World({ settings });
+    const world = new EngineFixture({ settings });
     await world.addVolume(mib);
     const engine = await world.engine();
     const volume = await engine.open(volumeId);
@@ -211,7 +211,7 @@ describe('a volume', () => {
   });
 
   it('blocks writes while uploads fail, and resumes afterwards', async () => {
-    const world = new World();
+    const world = new EngineFixture();
     await world.addVolume(mib);
     const volume = await (await world.engine()).open(volumeId);
     const { hook } = world.store;
@@ -235,7 +235,7 @@ describe('a volume', () => {
   });
 
   it('frees dead segments', async () => {
-    const world = new World();
+    const world = new EngineFixture();
     await world.addVolume(mib);
     const engine = await world.engine();
     const volume = await engine.open(volumeId);
@@ -256,7 +256,7 @@ describe('a volume', () => {
     // Every blob is a segment of the table or a part of the checkpoint: nothing is left behind.
     const restful = { ...world.settings, reclaimDeadShare: 0.95 };
     const { disk, store } = world;
-    const again = await (await new World({ disk, store, settings: restful }).engine()).open(
+    const again = await (await new EngineFixture({ disk, store, settings: restful }).engine()).open(
       volumeId,
     );
     expect((await readAll(again)).equals(expected)).toBe(true);

@@ -8,14 +8,14 @@ import type { EngineContext } from './context.ts';
 import { withinDeadline } from './deadline.ts';
 import { Flusher } from './flusher.ts';
 import { closedHead, type Durability, type VolumeHead } from './head/head.ts';
-import { HeadKeeper } from './head/head-keeper.ts';
+import { HeadWriter } from './head/head-keeper.ts';
 import { Lease } from './head/lease.ts';
-import { Terms } from './head/terms.ts';
+import { LiveSettings } from './head/terms.ts';
 import { Backlog } from './log/backlog.ts';
-import { type MayOpen, type Opened, openVolume } from './log/recovery.ts';
+import { type OpenGuard, openVolume, type RecoveredVolume } from './log/recovery.ts';
 import { Checkpointer } from './map/checkpointer.ts';
 import { type DifferenceRange, type DifferenceRun, differenceOf } from './map/difference.ts';
-import { Pace } from './pace.ts';
+import { WriteThrottle } from './pace.ts';
 import type { Pin } from './points/pin-rows.ts';
 import { Pinning, type PinRequest } from './points/pinning.ts';
 import type { QosLimits } from './qos.ts';
@@ -39,8 +39,8 @@ export class Volume {
   /** The pins that were ending, or drafts, when it was opened. */
   readonly leftPins: readonly Pin[];
   readonly epoch: number;
-  private readonly keeper: HeadKeeper;
-  private readonly terms: Terms;
+  private readonly keeper: HeadWriter;
+  private readonly terms: LiveSettings;
   private readonly pinning: Pinning;
   private readonly context: EngineContext;
   private readonly state: VolumeState;
@@ -59,26 +59,30 @@ export class Volume {
   private readonly backlog: Backlog;
   private worker: RunningWorker;
   private readonly pieceBytes: number;
-  private readonly pace: Pace;
+  private readonly pace: WriteThrottle;
   private closing: Promise<void> | undefined;
 
-  static async open(context: EngineContext, volumeId: string, mayOpen?: MayOpen): Promise<Volume> {
+  static async open(
+    context: EngineContext,
+    volumeId: string,
+    mayOpen?: OpenGuard,
+  ): Promise<Volume> {
     const sinceMs = context.clock.monotonicMs();
     const volume = new Volume(context, await openVolume(context, volumeId, mayOpen), sinceMs);
     volume.bootSet.start();
     return volume;
   }
 
-  private constructor(context: EngineContext, opened: Opened, sinceMs: number) {
+  private constructor(context: EngineContext, opened: RecoveredVolume, sinceMs: number) {
     const { head, epoch, state, next, pins, ciphers, unfinished } = opened;
     this.id = head.id;
     this.leftPins = pins.where(({ state, isDraft }) => state === 'ending' || isDraft === true);
-    this.keeper = new HeadKeeper(context.tables, pins, head);
+    this.keeper = new HeadWriter(context.tables, pins, head);
     this.epoch = epoch;
     this.context = context;
     this.state = state;
     this.pieceBytes = pieceBytesOf(context.settings);
-    this.pace = new Pace(context.buffers, context.clock);
+    this.pace = new WriteThrottle(context.buffers, context.clock);
     this.reader = new Reader(context, state);
     this.readAhead = new ReadAhead(
       { bytesMax: context.settings.readAheadBytes, sizeBytes: () => this.sizeBytes },
@@ -135,7 +139,7 @@ export class Volume {
     this.backlog = new Backlog({ ...shared, queue, unfinished });
     const { keeper, backlog } = this;
     const check = () => this.check(0, 0);
-    this.terms = new Terms({ clock: context.clock, keeper, queue, backlog, check });
+    this.terms = new LiveSettings({ clock: context.clock, keeper, queue, backlog, check });
     this.worker = this.startReclaim();
     this.freer.wake(this.backlog.isPending ? 0 : undefined);
   }

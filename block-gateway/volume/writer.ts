@@ -2,12 +2,12 @@
 import { assert } from '#common';
 import type { Reservation } from '../nbd/exports.ts';
 import type { EngineContext } from './context.ts';
-import type { KeptRecord } from './head/kept-record.ts';
-import type { NewBytes } from './log/write-group.ts';
+import type { SharedRecord } from './head/kept-record.ts';
+import type { Overwrite } from './log/write-group.ts';
 import { dataEntry, timeEntry, zeroEntry } from './map/entries.ts';
-import type { Pending } from './pending.ts';
+import type { PendingSegment } from './pending.ts';
 import type { VolumeState } from './reading/reader.ts';
-import { copyToLines, viewsOf } from './segments/line-memory.ts';
+import { copyToBlocks, viewsOf } from './segments/line-memory.ts';
 import type { SegmentQueue } from './segments/segment-queue.ts';
 import { sectorBytes } from './units.ts';
 
@@ -54,7 +54,7 @@ export class Writer {
     if (open === undefined) return false;
     // An overwrite of moved data would inherit its birth, and backups would miss the change.
     if (!isGuests) open.segment.absorbs = false;
-    copyToLines(open.buffer, open.usedBytes, { buffer: source, at: from, length });
+    copyToBlocks(open.buffer, open.usedBytes, { buffer: source, at: from, length });
     this.append(open, start, sectors, kind);
     return true;
   }
@@ -90,7 +90,7 @@ export class Writer {
   }
 
   /** Makes the data after `usedBytes` part of the volume. */
-  private append(open: Pending, start: number, sectors: number, kind: number): void {
+  private append(open: PendingSegment, start: number, sectors: number, kind: number): void {
     const { queue, state } = this.options;
     // Invariant: a dead segment never becomes live again. `points/pin-set.ts` relies on this.
     assert(open.segment.death === 0, 'no data is added to a dead segment');
@@ -126,7 +126,7 @@ export class Writer {
   }
 
   /** Overwrites data that is still only in memory, in segment `oldest` and later ones. */
-  private overwrite(bytes: NewBytes, oldest: number): void {
+  private overwrite(bytes: Overwrite, oldest: number): void {
     const { queue } = this.options;
     // Invariant: with retention every write has its own entry, so any time can be recovered.
     assert(!queue.timed, 'retained data is not overwritten in place');
@@ -140,23 +140,23 @@ export class Writer {
   }
 
   /** Stages the bytes in shared memory, in case the process is killed during the overwrite. */
-  private draft({ start, sectors, source, from }: NewBytes): KeptRecord | undefined {
+  private draft({ start, sectors, source, from }: Overwrite): SharedRecord | undefined {
     const { context, queue } = this.options;
     const { draft } = context.kept;
     if (draft === undefined) return undefined;
-    copyToLines(draft.data, 0, { buffer: source, at: from, length: sectors * sectorBytes });
+    copyToBlocks(draft.data, 0, { buffer: source, at: from, length: sectors * sectorBytes });
     draft.hold(queue.following, start, sectors);
     return draft;
   }
 
   /** Adds a timestamp entry if the last one is `instantMs` or more from now. */
-  private noteTime(open: Pending): void {
+  private noteTime(open: PendingSegment): void {
     const { clock, settings } = this.options.context;
     const nowMs = Math.floor(clock.nowUs() / 1000);
     if (Math.abs(nowMs - open.notedMs) >= settings.instantMs) this.addTime(open, nowMs);
   }
 
-  private addTime(open: Pending, nowMs: number): void {
+  private addTime(open: PendingSegment, nowMs: number): void {
     open.notedMs = nowMs;
     open.add(nowMs, 1, timeEntry);
   }

@@ -27,7 +27,7 @@ interface AttachmentRow extends Attachment {
 }
 
 /** An attachment, with the nonce of the credentials that the client presented. */
-export interface Held extends Attachment {
+export interface AuthenticatedAttachment extends Attachment {
   readonly nonce: string;
 }
 
@@ -134,7 +134,7 @@ export class Attachments {
   }
 
   /** The attachment for an export name. Undefined if the name is invalid or revoked. */
-  async authenticate(exportName: string): Promise<Held | undefined> {
+  async authenticate(exportName: string): Promise<AuthenticatedAttachment | undefined> {
     const [volume = '', id = '', tag = '', more] = exportName.split('.');
     if (more !== undefined || !isVolumeId(volume) || !idPattern.test(id)) return undefined;
     const row = await this.find(volume, id);
@@ -149,7 +149,7 @@ export class Attachments {
   }
 
   /** The attachment for an authenticated PSK identity. */
-  async identified(identity: string): Promise<Held | undefined> {
+  async identified(identity: string): Promise<AuthenticatedAttachment | undefined> {
     const [volume = '', id = '', nonce = '', more] = identity.split('.');
     if (more !== undefined || !isVolumeId(volume) || !idPattern.test(id)) return undefined;
     const row = await this.find(volume, id);

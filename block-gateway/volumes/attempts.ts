@@ -10,11 +10,11 @@
  */
 import { Failure, isFailure } from '#common';
 import {
+  type BorrowedData,
   decodeHead,
   encodeHead,
   headRef,
   isVolumeId,
-  type Lent,
   type VolumeHead,
 } from '../volume/head/head.ts';
 import { findHead } from '../volume/head/head-row.ts';
@@ -130,7 +130,7 @@ function beingCreated(volumeId: string): Failure {
   return new Failure('busy', 'volume-being-made', message, { facts: { volumeId } });
 }
 
-function lentTo({ parent, hold, former = [] }: VolumeHead): readonly Lent[] {
+function lentTo({ parent, hold, former = [] }: VolumeHead): readonly BorrowedData[] {
   const own = {
     ...(parent === undefined ? {} : { parent }),
     ...(hold === undefined ? {} : { hold }),

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { type FreezingGateway, Gateways } from '../testing/gateways.ts';
 import { smallSettings } from '../testing/world.ts';
-import { attempt } from './points.ts';
+import { bestEffort } from './points.ts';
 import type { ChangeVolume } from './service.ts';
 
 const id = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
@@ -85,7 +85,7 @@ const steps = (count: number) => Array.from({ length: count }, (_, at) => at + 1
 async function keptAfterChange(scene: Scene, beside?: Promise<unknown>) {
   const { gateways, gateway, volumes, write, read } = scene;
   const terms = { retentionS: 3600, durability: 'replicated' } as const;
-  await gateways.ended(Promise.all([beside, attempt(() => volumes.change(id, terms))]));
+  await gateways.ended(Promise.all([beside, bestEffort(() => volumes.change(id, terms))]));
   gateway.failIn(0);
   if ((await volumes.get(id)).retentionS === 0) await gateways.ended(volumes.change(id, terms));
   const atMs = await write(2);
@@ -105,7 +105,7 @@ it.each([false, true])(
       await scene.write(1);
       scene.gateway.failIn(step);
       const rename = () => scene.volumes.change(id, { name: 'new' });
-      const kept = await keptAfterChange(scene, isBeside ? attempt(rename) : undefined);
+      const kept = await keptAfterChange(scene, isBeside ? bestEffort(rename) : undefined);
       expect(kept, `step ${step}`).toEqual([3, 2]);
     }
   },

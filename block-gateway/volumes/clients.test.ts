@@ -7,16 +7,16 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { systemClock, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
-import { type ServiceWorld, startServiceWorld } from '../testing/service-world.ts';
+import { startVolumesFixture, type VolumesFixture } from '../testing/service-world.ts';
 
 const mib = 1024 * 1024;
 const python = '/usr/bin/python3';
 
 describe('clients of volumes', () => {
-  let world: ServiceWorld;
+  let world: VolumesFixture;
   const clock = new VirtualClock(systemClock.nowUs());
   beforeAll(async () => {
-    world = await startServiceWorld({}, clock);
+    world = await startVolumesFixture({}, clock);
   });
   afterAll(async () => {
     await world.close();

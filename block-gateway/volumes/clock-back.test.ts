@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes } from './volumes.ts';
 
 const bytes = 4096;
@@ -25,7 +25,7 @@ test('a time that the clock passed twice resolves to its second occurrence', asy
     clock,
     gateway: 'one',
     log: silentLogger,
-    compress: compressInTurn,
+    compress: compressSync,
     disk: new MemoryDisk(),
     folder: '/log',
     settings: smallSettings,

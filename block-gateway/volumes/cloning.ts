@@ -7,9 +7,9 @@ import type { Manifest, VolumeHead } from '../volume/head/head.ts';
 import { findPin, missingSnapshot, type Pin } from '../volume/points/pin-rows.ts';
 import { findCurrentHead } from './contents/content-row.ts';
 import { putIndex } from './index-rows.ts';
-import { badVolume, type NewContent, newHead, wholeSize } from './new-volume.ts';
-import { attempt, checkReady, requireHead } from './points.ts';
-import type { MakerParts } from './volume-maker.ts';
+import { badVolume, type NewContent, newHead, sectorAlignedSize } from './new-volume.ts';
+import { bestEffort, checkReady, requireHead } from './points.ts';
+import type { VolumeCreatorParts } from './volume-maker.ts';
 
 /** The ID prefix of the pin that the clones of a read-only volume share. */
 const sealedPin = 'sealed';
@@ -30,9 +30,9 @@ interface Point {
 }
 
 export class Cloning {
-  private readonly parts: MakerParts;
+  private readonly parts: VolumeCreatorParts;
 
-  constructor(parts: MakerParts) {
+  constructor(parts: VolumeCreatorParts) {
     this.parts = parts;
   }
 
@@ -71,7 +71,7 @@ export class Cloning {
     const user = `${id}-${randomHex(random, 8)}`;
     const pinId = pin?.id ?? `${source.sealed === true ? sealedPin : 'clone'}-${user}`;
     // The source may have been smaller when it was pinned.
-    const sizeBytes = wholeSize(request.sizeBytes ?? (pin ?? source).sizeBytes);
+    const sizeBytes = sectorAlignedSize(request.sizeBytes ?? (pin ?? source).sizeBytes);
     const initial = await newHead({
       wanted: { ...request, id },
       sizeBytes,
@@ -89,14 +89,15 @@ export class Cloning {
       return await this.finish(request, head, await points.use(source.id, pinId, user));
     } catch (error) {
       // Another attempt may have purged this one before it began to use the pin.
-      if (await attempts.undo(head)) await attempt(() => points.stopUsing(source.id, pinId, user));
+      if (await attempts.undo(head))
+        await bestEffort(() => points.stopUsing(source.id, pinId, user));
       throw error;
     }
   }
 
   private async finish(request: NewContent, head: VolumeHead, pin: Pin): Promise<VolumeHead> {
     const { options, attempts } = this.parts;
-    const sizeBytes = wholeSize(request.sizeBytes ?? pin.sizeBytes);
+    const sizeBytes = sectorAlignedSize(request.sizeBytes ?? pin.sizeBytes);
     if (sizeBytes < pin.sizeBytes)
       throw badVolume('The volume is smaller than its source. Request a larger size');
     if (sizeBytes !== head.sizeBytes) await putIndex(options.tables, { ...head, sizeBytes });

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { createMetrics, type Random, seededRandom, silentLogger } from '#common';
-import { compressInTurn, smallSettings, World } from '../testing/world.ts';
+import { compressSync, EngineFixture, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const sizeBytes = 96 * 1024;
@@ -19,7 +19,7 @@ interface Known {
   doubtful: Buffer | undefined;
 }
 
-async function settle<T>(world: World, work: Promise<T>): Promise<T | undefined> {
+async function settle<T>(world: EngineFixture, work: Promise<T>): Promise<T | undefined> {
   const outcome: { value?: T; error?: unknown; done: boolean } = { done: false };
   work.then(
     (value) => Object.assign(outcome, { value, done: true }),
@@ -31,7 +31,7 @@ async function settle<T>(world: World, work: Promise<T>): Promise<T | undefined>
   return outcome.value;
 }
 
-function gatewayOf(world: World, life: number): Promise<VolumesOfGateway> {
+function gatewayOf(world: EngineFixture, life: number): Promise<VolumesOfGateway> {
   const { disk, store, clock, log } = world;
   return createVolumes({
     tables: store.tables,
@@ -44,7 +44,7 @@ function gatewayOf(world: World, life: number): Promise<VolumesOfGateway> {
     log: log ?? silentLogger,
     metrics: createMetrics(),
     gateway: 'gateway-1',
-    compress: compressInTurn,
+    compress: compressSync,
   });
 }
 
@@ -72,7 +72,7 @@ class Family {
   }
 
   /** False when the power failed. */
-  async step(world: World, volumes: VolumesOfGateway): Promise<boolean> {
+  async step(world: EngineFixture, volumes: VolumesOfGateway): Promise<boolean> {
     const { random } = this;
     const known = this.members[random.below(this.members.length)];
     if (known === undefined) return true;
@@ -85,7 +85,11 @@ class Family {
     return await this.write(world, volumes, known);
   }
 
-  private async write(world: World, volumes: VolumesOfGateway, known: Known): Promise<boolean> {
+  private async write(
+    world: EngineFixture,
+    volumes: VolumesOfGateway,
+    known: Known,
+  ): Promise<boolean> {
     const opened = await settle(world, volumes.open(known.id));
     if (opened === undefined) return false;
     const sectors = 1 + this.random.below(20);
@@ -102,7 +106,11 @@ class Family {
     return done === true;
   }
 
-  private async flush(world: World, volumes: VolumesOfGateway, known: Known): Promise<boolean> {
+  private async flush(
+    world: EngineFixture,
+    volumes: VolumesOfGateway,
+    known: Known,
+  ): Promise<boolean> {
     const opened = await settle(world, volumes.open(known.id));
     if (opened === undefined) return false;
     const goal = known.states.length - 1;
@@ -115,7 +123,11 @@ class Family {
     return done === true;
   }
 
-  private async snapshot(world: World, volumes: VolumesOfGateway, known: Known): Promise<boolean> {
+  private async snapshot(
+    world: EngineFixture,
+    volumes: VolumesOfGateway,
+    known: Known,
+  ): Promise<boolean> {
     const content = this.latest(known);
     const goal = known.states.length - 1;
     const id = `s${this.turn}`;
@@ -126,7 +138,11 @@ class Family {
     return true;
   }
 
-  private async clone(world: World, volumes: VolumesOfGateway, known: Known): Promise<boolean> {
+  private async clone(
+    world: EngineFixture,
+    volumes: VolumesOfGateway,
+    known: Known,
+  ): Promise<boolean> {
     const content = this.latest(known);
     const from = { volume: known.id };
     const made = await settle(world, volumes.create({ name: `c${this.turn}`, project: 'p', from }));
@@ -135,7 +151,11 @@ class Family {
     return true;
   }
 
-  private async revert(world: World, volumes: VolumesOfGateway, known: Known): Promise<boolean> {
+  private async revert(
+    world: EngineFixture,
+    volumes: VolumesOfGateway,
+    known: Known,
+  ): Promise<boolean> {
     const all = [...known.snapshots];
     const [id, content] = all[this.random.below(all.length)] ?? [];
     if (id === undefined || content === undefined) return true;
@@ -149,7 +169,7 @@ class Family {
   }
 
   /** Verifies all volumes, and adopts their content as the model. False if the power failed. */
-  async check(world: World, volumes: VolumesOfGateway, where: string): Promise<boolean> {
+  async check(world: EngineFixture, volumes: VolumesOfGateway, where: string): Promise<boolean> {
     for (const known of this.members) {
       const opened = await settle(world, volumes.open(known.id));
       if (opened === undefined) return false;
@@ -186,7 +206,7 @@ class Family {
 async function lives(seed: number, durability: 'local' | 'replicated'): Promise<void> {
   const random = seededRandom(seed);
   const family = new Family(random);
-  let world = new World();
+  let world = new EngineFixture();
   let volumes = await gatewayOf(world, 0);
   const made = await volumes.create({
     name: 'first',
@@ -203,7 +223,7 @@ async function lives(seed: number, durability: 'local' | 'replicated'): Promise<
     // If the power has not failed yet, it fails here.
     const after = world.after ?? { disk: world.disk.crash(random), store: world.store.survivors() };
     for (;;) {
-      world = new World(after);
+      world = new EngineFixture(after);
       const opened = await settle(world, gatewayOf(world, life));
       if (opened === undefined) throw new Error('the power failed where it could not');
       volumes = opened;
@@ -213,7 +233,7 @@ async function lives(seed: number, durability: 'local' | 'replicated'): Promise<
     if (random.below(2) === 0) {
       world.crashOn(1 + random.below(80), random);
       if (!(await family.check(world, volumes, `seed ${seed} life ${life} recovery`))) {
-        world = new World(world.after);
+        world = new EngineFixture(world.after);
         const again = await settle(world, gatewayOf(world, life + 500));
         if (again === undefined) throw new Error('the power failed where it could not');
         volumes = again;

@@ -9,7 +9,7 @@ import {
   VirtualClock,
 } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const bytes = 32 * 1024;
@@ -36,7 +36,7 @@ describe('a volume that another gateway has open', () => {
         clock,
         gateway,
         log: silentLogger,
-        compress: compressInTurn,
+        compress: compressSync,
         disk: own,
         folder: '/log',
         settings: smallSettings,

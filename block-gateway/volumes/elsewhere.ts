@@ -4,14 +4,14 @@
  * only by force or, if `replicated`, after that gateway has had time to close it.
  */
 import { type Clock, Failure, pollUntil } from '#common';
-import { nobody, type VolumeHead } from '../volume/head/head.ts';
+import { noHolder, type VolumeHead } from '../volume/head/head.ts';
 
-export function isElsewhere(head: VolumeHead, gateway: string): boolean {
-  return !['', nobody, gateway].includes(head.gateway);
+export function isOpenElsewhere(head: VolumeHead, gateway: string): boolean {
+  return !['', noHolder, gateway].includes(head.gateway);
 }
 
-export function checkOurs(head: VolumeHead, gateway: string): void {
-  if (!isElsewhere(head, gateway)) return;
+export function checkNotOpenElsewhere(head: VolumeHead, gateway: string): void {
+  if (!isOpenElsewhere(head, gateway)) return;
   const message =
     'Another gateway has the volume open. Detach it there, or use `pileus volume detach --force`';
   throw new Failure('conflict', 'volume-open-elsewhere', message, {
@@ -20,12 +20,12 @@ export function checkOurs(head: VolumeHead, gateway: string): void {
 }
 
 /** Fails if opening the volume here could lose flushed writes, or a running guest's. */
-export function checkFlushed(head: VolumeHead, gateway: string): void {
-  if (head.durability === 'local') checkOurs(head, gateway);
-  if (head.writeBack !== undefined) checkOurs(head, gateway);
+export function checkTakeoverSafe(head: VolumeHead, gateway: string): void {
+  if (head.durability === 'local') checkNotOpenElsewhere(head, gateway);
+  if (head.writeBack !== undefined) checkNotOpenElsewhere(head, gateway);
 }
 
-export interface Awaited {
+export interface HolderWait {
   readonly clock: Clock;
   readonly gateway: string;
   readonly head: () => Promise<VolumeHead>;
@@ -35,8 +35,13 @@ export interface Awaited {
 const everyMs = 250;
 
 /** Waits for the holder to close the idle volume, for a client that has just moved here. */
-export async function closedElsewhere({ clock, gateway, head, waitMs }: Awaited): Promise<void> {
-  const isClosed = async () => !isElsewhere(await head(), gateway);
+export async function waitForHolderClose({
+  clock,
+  gateway,
+  head,
+  waitMs,
+}: HolderWait): Promise<void> {
+  const isClosed = async () => !isOpenElsewhere(await head(), gateway);
   if (await pollUntil({ clock, everyMs, limitMs: waitMs }, isClosed)) return;
-  checkFlushed(await head(), gateway);
+  checkTakeoverSafe(await head(), gateway);
 }

@@ -11,7 +11,7 @@ import {
   VirtualClock,
 } from '#common';
 import { createMemoryDevice } from '#storage-node';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes } from './volumes.ts';
 
 const blockBytes = 16 * 1024;
@@ -47,7 +47,7 @@ async function start() {
     folder: '/log',
     settings: smallSettings,
     gateway: 'gateway-1',
-    compress: compressInTurn,
+    compress: compressSync,
   });
   /** Advances the clock until `work` settles. */
   const until = async <T>(work: Promise<T>): Promise<T> => {

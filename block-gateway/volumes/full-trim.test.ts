@@ -12,7 +12,7 @@ import {
 } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { testKeys } from '../testing/service-world.ts';
-import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
+import { advanceUntilSettled, compressSync, smallSettings } from '../testing/world.ts';
 import { findHead } from '../volume/head/head-row.ts';
 import type { CreateVolume } from './service.ts';
 import { createVolumes } from './volumes.ts';
@@ -57,7 +57,7 @@ class Cloud {
   }
 
   until<T>(work: Promise<T>): Promise<T> {
-    return untilEnded(this.clock, work);
+    return advanceUntilSettled(this.clock, work);
   }
 
   async pass(seconds: number): Promise<void> {
@@ -100,7 +100,7 @@ class Cloud {
       keys: testKeys,
       log: silentLogger,
       metrics: createMetrics(),
-      compress: compressInTurn,
+      compress: compressSync,
       folder: '/log',
       gateway: 'gateway-1',
     });

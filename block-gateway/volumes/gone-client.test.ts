@@ -10,7 +10,7 @@ import {
 } from '#common';
 import type { NbdAttachment, NbdClient } from '../nbd/exports.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import { volumeExports } from './nbd-exports.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
@@ -39,7 +39,7 @@ describe('a queued request of a disconnected client', () => {
       log: silentLogger,
       metrics: createMetrics(),
       gateway: 'gateway-1',
-      compress: compressInTurn,
+      compress: compressSync,
     });
   });
   afterEach(async () => {
@@ -119,7 +119,7 @@ describe('a hypervisor that reconnects', () => {
       metrics: createMetrics(),
       gateway: 'gateway-1',
       secret: Buffer.alloc(32, 5),
-      compress: compressInTurn,
+      compress: compressSync,
     });
     const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: mib });
     const mine = await volumes.attach({ volume: id, id: 'mine' });

@@ -11,7 +11,7 @@ import {
   VirtualClock,
 } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import { findHead } from '../volume/head/head-row.ts';
 import { listPins } from '../volume/points/pin-rows.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
@@ -32,7 +32,7 @@ const gateway = (store: MemoryStore, clock: VirtualClock, name = 'g', tables = s
     log: silentLogger,
     metrics: createMetrics(),
     gateway: name,
-    compress: compressInTurn,
+    compress: compressSync,
   });
 
 async function firstByte(volumes: VolumesOfGateway, offset: number): Promise<number | undefined> {

@@ -5,13 +5,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { seededRandom } from '#common';
-import { type ServiceWorld, startServiceWorld } from '../testing/service-world.ts';
+import { startVolumesFixture, type VolumesFixture } from '../testing/service-world.ts';
 
 const mib = 1024 * 1024;
 
-let world: ServiceWorld;
+let world: VolumesFixture;
 beforeEach(async () => {
-  world = await startServiceWorld();
+  world = await startVolumesFixture();
 });
 afterEach(() => world.close());
 

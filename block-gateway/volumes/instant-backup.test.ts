@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import { MemoryBackups } from '../testing/memory-backups.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import type { PointName } from './point-reader.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
@@ -26,7 +26,7 @@ it.each([
       log: silentLogger,
       metrics: createMetrics(),
       gateway: 'gateway-1',
-      compress: compressInTurn,
+      compress: compressSync,
     });
   const volumes = await gateway();
   const elsewhere = await gateway();

@@ -14,7 +14,7 @@ import {
 } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { orphansOf } from '../testing/reclaim.ts';
-import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
+import { advanceUntilSettled, compressSync, smallSettings } from '../testing/world.ts';
 import { listPins } from '../volume/points/pin-rows.ts';
 import { draftLifeMs } from '../volume/points/pinning.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
@@ -57,12 +57,12 @@ class Scene {
       log: silentLogger,
       random: seededRandom(this.gateways),
       metrics: createMetrics(),
-      compress: compressInTurn,
+      compress: compressSync,
     });
   }
 
   ended<T>(work: Promise<T>): Promise<T> {
-    return untilEnded(this.clock, work);
+    return advanceUntilSettled(this.clock, work);
   }
 
   /** Overwrites all of the volume, which stays open until the gateway closes. */

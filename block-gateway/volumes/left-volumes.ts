@@ -4,10 +4,10 @@ import type { EngineContext } from '../volume/context.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
 import { findHead } from '../volume/head/head-row.ts';
 import { volumeIdBytes, volumeIdText } from '../volume/words.ts';
-import { checkFlushed, checkOurs } from './elsewhere.ts';
-import { mayPass, OpenVolumes, type OpenVolumesOptions } from './open-volumes.ts';
+import { checkNotOpenElsewhere, checkTakeoverSafe } from './elsewhere.ts';
+import { isBusyOrUnreachable, OpenVolumes, type OpenVolumesOptions } from './open-volumes.ts';
 
-export class LeftVolumes {
+export class UnclosedVolumes {
   readonly held: OpenVolumes;
   private readonly options: Omit<OpenVolumesOptions, 'onLeft'>;
   private readonly closing = new Set<string>();
@@ -21,8 +21,8 @@ export class LeftVolumes {
 
   /** Fails if this gateway may not open the volume. Opening only to close never takes it over. */
   check(head: VolumeHead, gateway: string): void {
-    if (this.closing.has(head.id)) checkOurs(head, gateway);
-    else checkFlushed(head, gateway);
+    if (this.closing.has(head.id)) checkNotOpenElsewhere(head, gateway);
+    else checkTakeoverSafe(head, gateway);
   }
 
   /** The IDs are in hexadecimal, as in write logs. */
@@ -39,7 +39,7 @@ export class LeftVolumes {
       await held.within(id, async () => {});
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
-      if (mayPass(error)) this.closeLater(id);
+      if (isBusyOrUnreachable(error)) this.closeLater(id);
     } finally {
       this.closing.delete(id);
     }
@@ -62,7 +62,7 @@ export class LeftVolumes {
 }
 
 /** The volumes that the previous process left open, as hexadecimal IDs. */
-export async function leftHere(context: EngineContext): Promise<ReadonlySet<string>> {
+export async function findUnclosedVolumes(context: EngineContext): Promise<ReadonlySet<string>> {
   const { kept, logFiles, openNotes } = context;
   const noted: string[] = [];
   for (const id of openNotes.volumes)

@@ -21,8 +21,8 @@ import type {
 import { dirtyBitmapPrefix, dirtyFlag } from '../nbd/protocol.ts';
 import { missingVolume } from '../volume/head/head-row.ts';
 import type { ReadOnlyVolume } from '../volume/reading/read-only-volume.ts';
-import type { Held } from './attachments.ts';
-import type { Ended } from './holder/holder-calls.ts';
+import type { AuthenticatedAttachment } from './attachments.ts';
+import type { ConnectionFilter } from './holder/holder-calls.ts';
 import type { NbdWriter } from './holder/router.ts';
 import { LimitedDevice } from './limited-device.ts';
 import type { OpenPoint } from './service.ts';
@@ -283,11 +283,11 @@ class VolumeExports implements NbdExports {
   }
 }
 
-function grantOf({ volume, id, nonce, mode }: Held): Granted {
+function grantOf({ volume, id, nonce, mode }: AuthenticatedAttachment): Granted {
   return { volume, attachment: id, nonce, readOnly: mode === 'ro' };
 }
 
-function isOf(by: Granted, { attachment, butNonce }: Ended): boolean {
+function isOf(by: Granted, { attachment, butNonce }: ConnectionFilter): boolean {
   if (attachment === undefined) return true;
   return attachment === by.attachment && (butNonce === undefined || butNonce !== by.nonce);
 }

@@ -4,7 +4,7 @@ import { type KeyStore, newEncryption } from '../volume/ciphers.ts';
 import { isVolumeId, type VolumeHead } from '../volume/head/head.ts';
 import { decodeQos } from '../volume/qos.ts';
 import { sectorBytes, volumeBytesMax } from '../volume/units.ts';
-import { checkOurs } from './elsewhere.ts';
+import { checkNotOpenElsewhere } from './elsewhere.ts';
 import type { ChangeVolume, CreateVolume } from './service.ts';
 
 const nameLengthMax = 255;
@@ -26,7 +26,7 @@ export interface NewHeadParts {
 export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
   const { wanted, sizeBytes, nowUs, random, keys, source } = parts;
   const { name, project, from, sealed, qos, retentionS, durability, contentOf } = wanted;
-  checkWanted(wanted);
+  checkVolumeRequest(wanted);
   const id = wanted.id ?? randomUuid(random);
   const filled = from !== undefined && ('stream' in from || 'file' in from);
   const from_ = source?.encryption;
@@ -62,7 +62,7 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
   };
 }
 
-export function checkWanted(request: Partial<CreateVolume>): void {
+export function checkVolumeRequest(request: Partial<CreateVolume>): void {
   const { id, name, qos, retentionS } = request;
   if (id !== undefined && !isVolumeId(id)) throw badVolume('A volume ID must be a UUID');
   if (name !== undefined && (name.length === 0 || name.length > nameLengthMax))
@@ -83,7 +83,7 @@ export function checkWanted(request: Partial<CreateVolume>): void {
     throw badVolume('The retention period must be a whole number of seconds, at most 366 days');
 }
 
-export function wholeSize(requestedBytes: number | undefined): number {
+export function sectorAlignedSize(requestedBytes: number | undefined): number {
   if (requestedBytes === undefined || !Number.isSafeInteger(requestedBytes) || requestedBytes <= 0)
     throw badVolume('A volume needs a size');
   const sizeBytes = Math.ceil(requestedBytes / sectorBytes) * sectorBytes;
@@ -110,7 +110,7 @@ export function changedHead(
   const { sealed, ...changed } = { ...present, ...change };
   const begins = (present.retentionS ?? 0) === 0 && (changed.retentionS ?? 0) > 0;
   // Another holder would continue without timestamps, or with its old durability.
-  if (begins || changed.durability !== present.durability) checkOurs(present, gateway);
+  if (begins || changed.durability !== present.durability) checkNotOpenElsewhere(present, gateway);
   return {
     ...changed,
     ...(change.durability === undefined ? {} : { durabilityChosen: true }),

@@ -105,7 +105,7 @@ export class OpenVolumes {
   private drop(id: string, held: Held, error: unknown): void {
     if (this.held.get(id) === held) {
       this.held.delete(id);
-      if (!this.closed && mayPass(error)) this.options.onLeft(id);
+      if (!this.closed && isBusyOrUnreachable(error)) this.options.onLeft(id);
     }
     this.leave(held);
   }
@@ -247,6 +247,6 @@ export class OpenVolumes {
 }
 
 /** Whether the error is transient. */
-export function mayPass(error: unknown): boolean {
+export function isBusyOrUnreachable(error: unknown): boolean {
   return isFailure(error, 'busy') || isFailure(error, 'unreachable');
 }

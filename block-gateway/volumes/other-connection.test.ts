@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import type { NbdClient } from '../nbd/exports.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import { volumeExports } from './nbd-exports.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
@@ -21,7 +21,7 @@ test('a FLUSH on one connection makes writes on others survive the loss of power
       clock,
       gateway: 'one',
       log: silentLogger,
-      compress: compressInTurn,
+      compress: compressSync,
       disk,
       folder: '/log',
       settings: smallSettings,

@@ -11,7 +11,7 @@ import {
 } from '#common';
 import { casesOf } from '#common/testing/cases';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
+import { advanceUntilSettled, compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const [a, b] = ['00000000-0000-4000-8000-00000000000a', '00000000-0000-4000-8000-00000000000b'];
@@ -40,7 +40,7 @@ class Scene {
       clock: this.clock,
       random: seededRandom(this.gateways),
       metrics: createMetrics(),
-      compress: compressInTurn,
+      compress: compressSync,
     });
     try {
       return await work(volumes);
@@ -110,7 +110,7 @@ class Scene {
   /** Takes the volume from the stalled gateway by force. */
   async takeAway(): Promise<void> {
     for (const id of [a, b])
-      await untilEnded(
+      await advanceUntilSettled(
         this.clock,
         this.at((volumes) => volumes.detach(id, 'none', { force: true })),
       );

@@ -13,7 +13,7 @@ import {
 } from '#common';
 import { seedsOf } from '#common/testing/cases';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const kib = 1024;
@@ -46,7 +46,7 @@ describe('snapshots, clones and points in time', () => {
       log: silentLogger,
       metrics: createMetrics(),
       gateway: 'gateway-1',
-      compress: compressInTurn,
+      compress: compressSync,
     });
   };
 

@@ -1,7 +1,13 @@
 /** Creates, uses and releases pins, and purges deleted volumes after their last pin. */
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from '../volume/context.ts';
-import { decodeHead, endOf, headRef, type Lent, type VolumeHead } from '../volume/head/head.ts';
+import {
+  type BorrowedData,
+  decodeHead,
+  headRef,
+  nextSegmentOf,
+  type VolumeHead,
+} from '../volume/head/head.ts';
 import {
   changeHead,
   changeThisHead,
@@ -22,16 +28,16 @@ import {
   listPins,
   missingSnapshot,
   type Pin,
+  publishPin,
   stopUsing,
-  takeBackDraft,
-  tellOfPin,
   usePin,
+  withdrawDraft,
 } from '../volume/points/pin-rows.ts';
 import { PinSet } from '../volume/points/pin-set.ts';
 import { contended, type PinRequest, releaseCheckpoint } from '../volume/points/pinning.ts';
 import { deleteBootSet } from '../volume/reading/boot-set.ts';
 import { deleteVolumeBlobs } from '../volume/segments/deletion.ts';
-import { checkOurs } from './elsewhere.ts';
+import { checkNotOpenElsewhere } from './elsewhere.ts';
 import type { Router } from './holder/router.ts';
 import { settleIndex } from './index-rows.ts';
 import type { OpenVolumes } from './open-volumes.ts';
@@ -41,7 +47,7 @@ export interface PointsOptions {
   readonly open: OpenVolumes;
   readonly router: () => Router;
   /** Releases a purged volume's external references. */
-  readonly ended: (lent: Lent) => Promise<void>;
+  readonly ended: (lent: BorrowedData) => Promise<void>;
 }
 
 /** Snapshot IDs by volume. */
@@ -77,7 +83,7 @@ export class Points {
       const pin = await this.pinAtRest(head, request);
       if (pin !== undefined) return pin;
     }
-    checkOurs(head, this.options.context.gateway);
+    checkNotOpenElsewhere(head, this.options.context.gateway);
     return await open.within(head.id, (volume) => volume.pin(request));
   }
 
@@ -145,7 +151,7 @@ export class Points {
     const pins = (await this.findAll(ids)).filter(isSnapshot);
     if (pins.length < ids.size) return undefined;
     for (const pin of pins) {
-      const published = await tellOfPin(this.options.context.tables, pin.volume, pin.id);
+      const published = await publishPin(this.options.context.tables, pin.volume, pin.id);
       if (published === undefined || !isSnapshot(published) || !isSamePin(published, pin))
         return undefined;
     }
@@ -170,13 +176,13 @@ export class Points {
       : await findPin(tables, head.id, request.id);
     if (present === undefined) return undefined;
     if (present.isDraft !== true) {
-      const published = await tellOfPin(tables, head.id, request.id);
+      const published = await publishPin(tables, head.id, request.id);
       return published?.isDraft !== true && (await this.isAtRest(head)) ? published : undefined;
     }
     // Another attempt's draft can be confirmed if it pins the same state.
     if (present.state !== mine?.state || !isSamePoint(present, mine)) return undefined;
     if (await this.isAtRest(head)) return await confirmPin(tables, present);
-    await takeBackDraft(tables, mine);
+    await withdrawDraft(tables, mine);
     return undefined;
   }
 
@@ -193,7 +199,7 @@ export class Points {
   /** The pin for a closed volume's current state. */
   private pinOf(head: VolumeHead, { id, name, state }: PinRequest): Pin {
     const { checkpoint, sizeBytes } = head;
-    const border = endOf(head);
+    const border = nextSegmentOf(head);
     return {
       id,
       volume: head.id,
@@ -409,7 +415,7 @@ export class Points {
 }
 
 /** Best-effort cleanup: ignores expected failures, but not bugs. */
-export async function attempt(work: () => Promise<unknown>): Promise<void> {
+export async function bestEffort(work: () => Promise<unknown>): Promise<void> {
   try {
     await work();
   } catch (error) {

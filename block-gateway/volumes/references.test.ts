@@ -15,7 +15,7 @@ import { seedsOf } from '../../common/testing/cases.ts';
 import { MemoryBackups } from '../testing/memory-backups.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { reclaim } from '../testing/reclaim.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const kib = 1024;
@@ -76,7 +76,7 @@ class Story {
       log: silentLogger,
       metrics: createMetrics(),
       gateway: 'gateway-1',
-      compress: compressInTurn,
+      compress: compressSync,
     });
   }
 

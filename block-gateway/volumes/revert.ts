@@ -3,7 +3,7 @@
  * ordered. Later segments are `abandoned`, and the next open adopts those that pins need.
  */
 import { Failure } from '#common';
-import { endOf, type VolumeHead } from '../volume/head/head.ts';
+import { nextSegmentOf, type VolumeHead } from '../volume/head/head.ts';
 import { isHeldBy } from '../volume/head/head-row.ts';
 import { closeRuns, rebase } from '../volume/points/past.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
@@ -48,7 +48,7 @@ export function revertsOf({ revertedBy, revertedEarlierBy = [] }: VolumeHead): r
 
 /** The volume must be closed. */
 function revertedHead(head: VolumeHead, pin: Pin, nowUs: number): VolumeHead {
-  const end = endOf(head);
+  const end = nextSegmentOf(head);
   const { checkpoint } = head;
   const left = {
     ...(checkpoint === undefined ? {} : { checkpoint }),

@@ -9,7 +9,7 @@ import {
   VirtualClock,
 } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import type { OpenVolume } from './service.ts';
 import { createVolumes } from './volumes.ts';
 
@@ -21,7 +21,7 @@ async function start() {
     blobs,
     gateway: 'one',
     log: silentLogger,
-    compress: compressInTurn,
+    compress: compressSync,
     disk: new MemoryDisk(),
     folder: '/log',
     settings: smallSettings,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '#common';
-import { volumeId, World } from '../testing/world.ts';
+import { EngineFixture, volumeId } from '../testing/world.ts';
 import { changeHead } from '../volume/head/head-row.ts';
 import { LogFiles } from '../volume/log/log-files.ts';
 import { releaseStaleLogs } from './stale-logs.ts';
@@ -11,7 +11,7 @@ describe('log files and memory after a crash', () => {
     ['are let go when the volume was opened elsewhere since', 'elsewhere', 0],
     ['are let go when the volume is deleted', 'delete', 0],
   ])('%s', async (_name, then, kept) => {
-    const world = new World();
+    const world = new EngineFixture();
     await world.addVolume(1024 * 1024);
     const volume = await (await world.engine()).open(volumeId);
     await volume.write(0, Buffer.alloc(4096, 1), 0, 4096);
@@ -32,7 +32,7 @@ describe('log files and memory after a crash', () => {
       log,
     });
     expect(logFiles.claimants().size).toBe(1);
-    const engine = await new World({
+    const engine = await new EngineFixture({
       store: world.store,
       memory: world.memory.survivors(),
     }).engine();

@@ -4,13 +4,13 @@ import type { Tables } from '#cluster';
 import { isFailure, type Logger } from '#common';
 import { findHead } from '../volume/head/head-row.ts';
 import type { LogFile, LogFiles } from '../volume/log/log-files.ts';
-import type { KeptSegments } from '../volume/segments/kept-segments.ts';
+import type { SharedSegments } from '../volume/segments/kept-segments.ts';
 import { volumeIdText } from '../volume/words.ts';
 
 export interface StaleLogsOptions {
   readonly tables: Tables;
   readonly logFiles: LogFiles;
-  readonly kept: KeptSegments;
+  readonly kept: SharedSegments;
   readonly log: Logger;
 }
 

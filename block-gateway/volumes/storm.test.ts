@@ -13,7 +13,7 @@ import {
 } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings, untilEnded } from '../testing/world.ts';
+import { advanceUntilSettled, compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const callsMax = 1000;
@@ -118,18 +118,18 @@ describe('random concurrent calls', () => {
       log: silentLogger,
       metrics: createMetrics(),
       gateway: 'gateway-1',
-      compress: compressInTurn,
+      compress: compressSync,
     });
     const storm = new Storm(volumes, random);
     let calls = 0;
     const worker = async () => {
       while (calls++ < callsMax) await storm.call();
     };
-    await untilEnded(clock, Promise.all(Array.from({ length: atOnce }, worker)));
-    await untilEnded(clock, deleteAll(volumes));
+    await advanceUntilSettled(clock, Promise.all(Array.from({ length: atOnce }, worker)));
+    await advanceUntilSettled(clock, deleteAll(volumes));
     expect((await volumes.list('p')).entries).toEqual([]);
     expect(store.contents.size).toBe(0);
     expect([...store.rows.values()].map(({ ref }) => ref)).toEqual([]);
-    await untilEnded(clock, volumes.close());
+    await advanceUntilSettled(clock, volumes.close());
   });
 });

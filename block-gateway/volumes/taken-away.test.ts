@@ -7,7 +7,7 @@ import { Gateways } from '../testing/gateways.ts';
 import { reclaim } from '../testing/reclaim.ts';
 import { smallSettings } from '../testing/world.ts';
 import { findHead } from '../volume/head/head-row.ts';
-import { attempt } from './points.ts';
+import { bestEffort } from './points.ts';
 import type { OpenVolume } from './service.ts';
 import type { VolumesOfGateway } from './volumes.ts';
 
@@ -32,15 +32,15 @@ function snapshot(name: string): Request {
 
 /** This and the next two fail if the first gateway has deleted or not created the snapshot. */
 function forget(name: string): Request {
-  return (volumes) => attempt(() => volumes.deleteSnapshot(id, name));
+  return (volumes) => bestEffort(() => volumes.deleteSnapshot(id, name));
 }
 
 function revert(name: string): Request {
-  return (volumes) => attempt(() => volumes.revert(id, { snapshot: name }));
+  return (volumes) => bestEffort(() => volumes.revert(id, { snapshot: name }));
 }
 
 const wantedClone = { id: cloneId, name: 'c', project: 'p', from: { volume: id, snapshot: 's' } };
-const clone: Request = (volumes) => attempt(() => volumes.create(wantedClone));
+const clone: Request = (volumes) => bestEffort(() => volumes.create(wantedClone));
 const create: Request = (volumes) => volumes.create({ id, name: 'now', project: 'p', sizeBytes });
 const takeAway: Request = (volumes) => volumes.detach(id, 'none', { force: true });
 const close: Request = (volumes) => volumes.close();
@@ -86,7 +86,7 @@ async function freeze(gateways: Gateways, step: number) {
     wake();
     const outcome = await gateways.ended(working).catch((error: Failure) => error.kind);
     expect([undefined, 'denied', 'conflict', 'missing'], `step ${step}`).toContain(outcome);
-    await gateways.ended(attempt(() => volumes.close()));
+    await gateways.ended(bestEffort(() => volumes.close()));
   };
 }
 
@@ -160,7 +160,7 @@ it('a gateway that froze while it opened the volume acknowledges no write after 
     const told = await gateways.ended(write()).catch(() => 2);
 
     if (told === 2) refused++;
-    await gateways.ended(attempt(() => volumes.close()));
+    await gateways.ended(bestEffort(() => volumes.close()));
     expect(await contents(gateways), `step ${step}`).toEqual({ now: [told] });
   }
   expect(refused).toBeGreaterThan(0);
@@ -176,7 +176,7 @@ it('a deletion that another has overtaken reports no corruption', async () => {
     freezeIn(step);
     const deleting = volumes.delete(id).catch((error: Failure) => error.code);
     if ((await gateways.ended(Promise.race([frozen, deleting]))) !== 'frozen') break;
-    await run(gateways, (next) => attempt(() => next.delete(id)));
+    await run(gateways, (next) => bestEffort(() => next.delete(id)));
 
     wake();
 

@@ -17,7 +17,7 @@ import {
 } from '#common';
 import { casesOf } from '../../common/testing/cases.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import { listPins } from '../volume/points/pin-rows.ts';
 import type { CreateVolume } from './service.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
@@ -188,7 +188,7 @@ class Race {
       settings: smallSettings,
       log: silentLogger,
       metrics: createMetrics(),
-      compress: compressInTurn,
+      compress: compressSync,
     });
   }
 

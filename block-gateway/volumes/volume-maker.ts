@@ -16,12 +16,18 @@ import { Cloning } from './cloning.ts';
 import { fillVolume } from './fill.ts';
 import { type ImageFile, inspectImage, readRaw } from './image-file.ts';
 import { importQcow2 } from './import-qcow2.ts';
-import { badVolume, checkWanted, type NewContent, newHead, wholeSize } from './new-volume.ts';
+import {
+  badVolume,
+  checkVolumeRequest,
+  type NewContent,
+  newHead,
+  sectorAlignedSize,
+} from './new-volume.ts';
 import type { Points } from './points.ts';
 import type { StoredBytes } from './stored-bytes.ts';
 import type { VolumesOptions } from './volumes.ts';
 
-export interface MakerParts {
+export interface VolumeCreatorParts {
   readonly options: VolumesOptions;
   readonly engine: Engine;
   readonly points: Points;
@@ -32,13 +38,13 @@ export interface MakerParts {
 
 type OwnSource = { readonly stream: SparseBytes } | { readonly file: string };
 
-export class VolumeMaker {
+export class VolumeCreator {
   private readonly options: VolumesOptions;
-  private readonly parts: MakerParts;
+  private readonly parts: VolumeCreatorParts;
   private readonly attempts: Attempts;
   private readonly cloning: Cloning;
 
-  constructor(parts: MakerParts) {
+  constructor(parts: VolumeCreatorParts) {
     this.options = parts.options;
     this.parts = parts;
     this.attempts = parts.attempts;
@@ -46,7 +52,7 @@ export class VolumeMaker {
   }
 
   async create(request: NewContent): Promise<VolumeHead> {
-    checkWanted(request);
+    checkVolumeRequest(request);
     const present = await this.attempts.madeBefore(request.id);
     if (present !== undefined) return present;
     const { from } = request;
@@ -61,7 +67,7 @@ export class VolumeMaker {
    */
   private async createOver(request: NewContent, bytes: StoredBytes): Promise<VolumeHead> {
     const { random } = this.options;
-    const sizeBytes = wholeSize(request.sizeBytes ?? bytes.sizeBytes);
+    const sizeBytes = sectorAlignedSize(request.sizeBytes ?? bytes.sizeBytes);
     if (bytes.sizeBytes > sizeBytes)
       throw badVolume('The source is larger than the volume. Request a larger size');
     const initial = await this.newHead(request, sizeBytes);
@@ -118,7 +124,7 @@ export class VolumeMaker {
       from !== undefined && 'file' in from
         ? await inspectImage(disk, from.file, settings)
         : undefined;
-    const sizeBytes = wholeSize(request.sizeBytes ?? image?.virtualBytes);
+    const sizeBytes = sectorAlignedSize(request.sizeBytes ?? image?.virtualBytes);
     if (image !== undefined && image.virtualBytes > sizeBytes)
       throw badVolume('The image is larger than the volume. Request a larger size');
     const head = await this.attempts.begin(await this.newHead(request, sizeBytes));
@@ -144,7 +150,7 @@ export class VolumeMaker {
     if (present !== undefined) return present;
     const { keys } = this.parts.engine.context;
     const manifest = await readManifest(request, record.prefix);
-    const sizeBytes = wholeSize(request.sizeBytes ?? manifest.sizeBytes);
+    const sizeBytes = sectorAlignedSize(request.sizeBytes ?? manifest.sizeBytes);
     if (sizeBytes < manifest.sizeBytes)
       throw badVolume('The volume is smaller than its backup. Restore to a larger volume');
     const { encryption } = manifest;

@@ -13,7 +13,7 @@ import {
 import { MemoryStore } from '../testing/memory-store.ts';
 import { reclaim } from '../testing/reclaim.ts';
 import { smallSettings } from '../testing/world.ts';
-import type { Ended } from './holder/holder-calls.ts';
+import type { ConnectionFilter } from './holder/holder-calls.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const mib = 1024 * 1024;
@@ -208,7 +208,7 @@ describe('the volume service', () => {
     const { id } = await volumes.create({ name: 'moved', project: 'p', sizeBytes: mib });
     await volumes.attach({ volume: id, id: 'm' });
     const { exportName } = await volumes.offerAttachment(id, 'm');
-    const cut: Ended[] = [];
+    const cut: ConnectionFilter[] = [];
     volumes.onDetach((_volume, ended) => cut.push(ended));
     let updates = 0;
     store.hook = async (operation) => {

@@ -17,15 +17,20 @@ import { Replacements } from './contents/replacements.ts';
 import { exposeVolumes } from './gauges.ts';
 import { Connections, connectedFailure } from './holder/connections.ts';
 import { DefaultDurability } from './holder/default-durability.ts';
-import { type Ended, holderCalls } from './holder/holder-calls.ts';
+import { type ConnectionFilter, holderCalls } from './holder/holder-calls.ts';
 import type { HolderCall, NbdWriter, Router } from './holder/router.ts';
 import { type RouterParts, soleRouter } from './holder/sole-router.ts';
 import { idsByName, pageIndex, settleIndex } from './index-rows.ts';
-import { LeftVolumes, leftHere } from './left-volumes.ts';
-import { checkSnapshot, checkWanted, type NewContent, wholeSize } from './new-volume.ts';
+import { findUnclosedVolumes, UnclosedVolumes } from './left-volumes.ts';
+import {
+  checkSnapshot,
+  checkVolumeRequest,
+  type NewContent,
+  sectorAlignedSize,
+} from './new-volume.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 import { type PointName, PointReader } from './point-reader.ts';
-import { attempt, checkReady, Points, requireHead } from './points.ts';
+import { bestEffort, checkReady, Points, requireHead } from './points.ts';
 import type {
   Attachment,
   AttachmentCredentials,
@@ -44,7 +49,7 @@ import type {
 import { releaseStaleLogs } from './stale-logs.ts';
 import type { BlobHolds } from './stored-bytes.ts';
 import { infoOf, snapshotOf } from './views.ts';
-import { VolumeMaker } from './volume-maker.ts';
+import { VolumeCreator } from './volume-maker.ts';
 
 export interface VolumesOptions extends EngineOptions {
   readonly random: Random;
@@ -64,13 +69,13 @@ export async function createVolumes(options: VolumesOptions): Promise<VolumesOfG
   const engine = await createEngine(options);
   await releaseStaleLogs(engine.context);
   const volumes = new VolumesOfGateway(options, engine);
-  await attempt(() => volumes.forgetReaders());
+  await bestEffort(() => volumes.forgetReaders());
   return volumes;
 }
 
 const sparesClients = (how: DeleteVolume) => how.force !== true || how.unlessConnected === true;
 
-type Detached = (volume: string, ended: Ended) => void;
+type Detached = (volume: string, ended: ConnectionFilter) => void;
 
 /** Public methods take volume IDs. Lower layers use content IDs (`contents/content-row.ts`). */
 export class VolumesOfGateway implements Volumes {
@@ -84,11 +89,11 @@ export class VolumesOfGateway implements Volumes {
   private readonly options: VolumesOptions;
   private readonly engine: Engine;
   private readonly held: OpenVolumes;
-  private readonly left: LeftVolumes;
+  private readonly left: UnclosedVolumes;
   private readonly points: Points;
   private readonly heads: ContentHeads;
   private readonly reader: PointReader;
-  private readonly creator: VolumeMaker;
+  private readonly creator: VolumeCreator;
   private readonly replacements: Replacements;
   /** The listeners that close an attachment's connections. */
   private readonly detached = new Set<Detached>();
@@ -100,7 +105,7 @@ export class VolumesOfGateway implements Volumes {
     const { context } = engine;
     const secret = options.secret ?? random.bytes(32);
     this.attachments = new Attachments({ tables, clock, random, secret });
-    this.left = new LeftVolumes({ clock, settings, log, open: (id) => this.openNow(id) });
+    this.left = new UnclosedVolumes({ clock, settings, log, open: (id) => this.openNow(id) });
     this.held = this.left.held;
     this.defaultDurability = new DefaultDurability(context, this.held);
     const router = () => this.router;
@@ -131,7 +136,7 @@ export class VolumesOfGateway implements Volumes {
     this.reader = new PointReader(context, this.points, random);
     const attempts = new Attempts(options, this.points);
     const onLeft = (id: string) => this.left.closeLater(id);
-    this.creator = new VolumeMaker({ options, engine, points: this.points, attempts, onLeft });
+    this.creator = new VolumeCreator({ options, engine, points: this.points, attempts, onLeft });
     this.replacements = new Replacements({
       tables,
       points: this.points,
@@ -263,14 +268,14 @@ export class VolumesOfGateway implements Volumes {
   }
 
   async extend(id: string, requestedBytes: number): Promise<VolumeInfo> {
-    const sizeBytes = wholeSize(requestedBytes);
+    const sizeBytes = sectorAlignedSize(requestedBytes);
     const head = await this.atHolder(id, (holder, now) => holder.extend(now, sizeBytes));
     await settleIndex(this.options.tables, head);
     return this.infoOf(head);
   }
 
   async change(id: string, change: ChangeVolume): Promise<VolumeInfo> {
-    checkWanted(change);
+    checkVolumeRequest(change);
     const before = await this.head(id);
     const head = await this.router.atHolder(before, (holder, now) => holder.change(now, change));
     await settleIndex(this.options.tables, head);
@@ -284,7 +289,7 @@ export class VolumesOfGateway implements Volumes {
 
   /** Closes the volumes that the previous process left open, so other gateways can open them. */
   async closeLeft(): Promise<void> {
-    await this.left.closeAll(await leftHere(this.engine.context));
+    await this.left.closeAll(await findUnclosedVolumes(this.engine.context));
   }
 
   async usage(id: string): Promise<VolumeUsage> {

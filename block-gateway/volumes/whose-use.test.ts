@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/world.ts';
 import { sectorBytes } from '../volume/units.ts';
 import { createVolumes } from './volumes.ts';
 
@@ -13,7 +13,7 @@ test('a revert succeeds while the gateway releases a snapshot, but not while a c
     blobs,
     gateway: 'one',
     log: silentLogger,
-    compress: compressInTurn,
+    compress: compressSync,
     disk: new MemoryDisk(),
     folder: '/log',
     settings: smallSettings,

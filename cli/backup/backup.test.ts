@@ -12,7 +12,7 @@ import { packFolder, unpackInto } from './contents.ts';
 import { emptyDevices } from './device-links.ts';
 import { decrypt, encrypt } from './encrypted-stream.ts';
 import { refuseOwnEndpoint } from './own-endpoint.ts';
-import { replaceWith } from './replace.ts';
+import { replaceDataFolder } from './replace.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-backup-'));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));
@@ -81,7 +81,7 @@ test('a restore recreates the folder, leaves the devices alone and keeps the rep
 
   const restored = dataFolder(fs.mkdtempSync(join(scratch, 'restored-')));
   await unpackInto(restored.root, of(packed));
-  const aside = replaceWith(folder, restored) ?? '';
+  const aside = replaceDataFolder(folder, restored) ?? '';
   expect(fs.readFileSync(folder.path('secrets/salt'), 'utf8')).toBe('one');
   expect(fs.readFileSync(join(aside, 'secrets/salt'), 'utf8')).toBe('lost');
   expect(fs.readFileSync(folder.path('devices/d1/log'), 'utf8')).toBe('more objects');
@@ -105,7 +105,7 @@ test('a restore survives a power loss, and an incomplete one is not a valid data
     renameSync(from, to);
   };
   syncBuiltinESMExports();
-  const aside = replaceWith(folder, madeFolder('kept', 'cluster-1'));
+  const aside = replaceDataFolder(folder, madeFolder('kept', 'cluster-1'));
   Object.assign(builtin, { fsyncSync, renameSync });
   syncBuiltinESMExports();
   const synced = `sync ${folder.root}`;
@@ -116,10 +116,10 @@ test('a restore survives a power loss, and an incomplete one is not a valid data
 test("a restore refuses another cloud's folder and an unrelated folder", () => {
   const backup = madeFolder('backup', 'cluster-1');
   const other = madeFolder('other', 'cluster-2');
-  expect(() => replaceWith(other, backup)).toThrow('different cloud');
+  expect(() => replaceDataFolder(other, backup)).toThrow('different cloud');
   const foreign = dataFolder(fs.mkdtempSync(join(scratch, 'foreign-')));
   fs.writeFileSync(foreign.path('thesis.odt'), '');
-  expect(() => replaceWith(foreign, backup)).toThrow('thesis.odt');
+  expect(() => replaceDataFolder(foreign, backup)).toThrow('thesis.odt');
   expect(fs.readdirSync(foreign.root)).toEqual(['thesis.odt']);
 });
 
@@ -151,11 +151,11 @@ test('a restore links an added disk again, and stops while that disk is missing'
   const fresh = () => fs.mkdtempSync(join(scratch, 'links-'));
   const [restored, target] = [dataFolder(fresh()), dataFolder(fresh())];
   await unpackInto(restored.root, packFolder(folder, fresh()));
-  expect(() => replaceWith(target, restored)).toThrow(`Device d2 was at ${disk}`);
+  expect(() => replaceDataFolder(target, restored)).toThrow(`Device d2 was at ${disk}`);
   expect(fs.readdirSync(target.root)).toEqual([]);
   fs.mkdirSync(disk);
   fs.writeFileSync(join(disk, 'device.json'), '{}');
-  replaceWith(target, restored);
+  replaceDataFolder(target, restored);
   expect(fs.readlinkSync(target.path('devices/d2'))).toBe(disk);
   expect(emptyDevices(target)).toEqual([target.path('devices/d1')]);
 });

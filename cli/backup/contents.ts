@@ -13,7 +13,7 @@ import { call } from '#server/operator/client';
 import { deviceLinksFile, findDeviceLinks } from './device-links.ts';
 
 /** Files that are rebuilt, are stored on the devices, or belong to running guests. */
-export const leftOut =
+export const excludedFromBackup =
   /^(devices|gateway|run|log|kept|guests(-\d+)?|replicator|openrc|clouds\.yaml|lost\+found|before-restore-\d+)$/;
 const database = 'state/pileus.sqlite';
 
@@ -38,7 +38,9 @@ export async function* packFolder(
   else if (fs.existsSync(folder.path(database)))
     await snapshotSqlite({ from: folder.path(database), to: snapshot });
   if (fs.existsSync(snapshot)) files.push({ name: database, path: snapshot });
-  const others = fs.readdirSync(folder.root).filter((one) => one !== 'state' && !leftOut.test(one));
+  const others = fs
+    .readdirSync(folder.root)
+    .filter((one) => one !== 'state' && !excludedFromBackup.test(one));
   for (const name of others) files.push(...filesBelow(folder, folder.path(name)));
   const links = findDeviceLinks(folder);
   if (Object.keys(links).length > 0) {

@@ -6,12 +6,15 @@ import { Failure, systemClock, systemRandom } from '#common';
 import type { S3Endpoint } from '#common/http/s3-client';
 import { BucketBackup } from './bucket-backup.ts';
 
-export interface BackupPlace {
+export interface BackupLocation {
   write(bytes: AsyncIterable<Buffer>): Promise<void>;
   read(): AsyncIterable<Buffer>;
 }
 
-export function backupPlace(address: string, env: NodeJS.ProcessEnv = process.env): BackupPlace {
+export function openBackupLocation(
+  address: string,
+  env: NodeJS.ProcessEnv = process.env,
+): BackupLocation {
   const [, bucket, name] = /^s3:\/\/(\w[\w.:-]*)\/(.+)$/.exec(address) ?? [];
   if (bucket !== undefined && name !== undefined) {
     const store = s3Backups(

@@ -5,15 +5,15 @@ import { Failure } from '#common';
 import { findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, syncFolder, writePrivate } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
-import { markerPathIn } from '#membership/folder/restore-marker';
-import { leftOut } from './contents.ts';
+import { restoreMarkerPath } from '#membership/folder/restore-marker';
+import { excludedFromBackup } from './contents.ts';
 import { restoreDeviceLinks } from './device-links.ts';
 
 /**
  * Moves the current files aside and returns their folder. `pileus.json` is restored last, so an
  * interrupted restore leaves no valid data folder, and repeating the command completes it.
  */
-export function replaceWith(folder: DataFolder, restored: DataFolder): string | undefined {
+export function replaceDataFolder(folder: DataFolder, restored: DataFolder): string | undefined {
   const backupCluster = findCluster(restored);
   if (backupCluster === undefined)
     throw new Failure(
@@ -29,7 +29,7 @@ export function replaceWith(folder: DataFolder, restored: DataFolder): string | 
       `The backup is of a different cloud than the one in ${folder.root}. Restore it into a new folder with --data`,
       { facts: { found: folderCluster.clusterId, backup: backupCluster.clusterId } },
     );
-  const marker = markerPathIn(restored);
+  const marker = restoreMarkerPath(restored);
   fs.mkdirSync(dirname(marker), { recursive: true, mode: 0o700 });
   writePrivate(marker, '');
   if (folderCluster !== undefined && findMemberId(folder) !== undefined)
@@ -38,7 +38,10 @@ export function replaceWith(folder: DataFolder, restored: DataFolder): string | 
   names.push('pileus.json');
   const foreign = fs
     .readdirSync(folder.root)
-    .find((name) => folderCluster === undefined && !names.includes(name) && !leftOut.test(name));
+    .find(
+      (name) =>
+        folderCluster === undefined && !names.includes(name) && !excludedFromBackup.test(name),
+    );
   if (foreign !== undefined)
     throw new Failure(
       'invalid',

@@ -5,17 +5,17 @@ import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { ensureFree, systemNet } from '#common/net';
-import type { Only } from '#membership/endpoints';
-import { dataFolder, findRunning, guestsFolders } from '#membership/folder/data-folder';
+import type { ServiceSet } from '#membership/endpoints';
+import { dataFolder, findRunningPid, guestsFolders } from '#membership/folder/data-folder';
 import { portOf } from '#membership/ports';
-import { giveStorageTour } from '../demo/storage-tour.ts';
-import { giveTour } from '../demo/tour.ts';
+import { runStorageTour } from '../demo/storage-tour.ts';
+import { runDemoTour } from '../demo/tour.ts';
 import { waitFor } from '../wait.ts';
 import { integerArgument, print } from './options.ts';
 
 interface DemoOptions {
   readonly keep?: boolean;
-  readonly only: Only;
+  readonly only: ServiceSet;
   readonly portBase?: number;
 }
 
@@ -43,7 +43,7 @@ export function demoCommand(): Command {
       const data = join(folder, 'data');
       try {
         const portBase = options.portBase ?? (await findPortBase());
-        await (options.only === 'all' ? giveTour : giveStorageTour)({
+        await (options.only === 'all' ? runDemoTour : runStorageTour)({
           folder,
           portBase,
           say: print,
@@ -62,10 +62,10 @@ async function endAll(data: string): Promise<void> {
   const folder = dataFolder(data);
   const { runningGuests } = await import('#compute-hooks');
   for (const pid of guestsFolders(folder).flatMap(runningGuests)) process.kill(pid, 'SIGKILL');
-  const pid = findRunning(folder);
+  const pid = findRunningPid(folder);
   if (pid === undefined) return;
   process.kill(pid, 'SIGTERM');
-  await waitFor(50, () => findRunning(folder) === undefined);
+  await waitFor(50, () => findRunningPid(folder) === undefined);
 }
 
 async function findPortBase(): Promise<number> {

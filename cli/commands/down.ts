@@ -6,9 +6,9 @@ import { commandName } from '#common/system/environment';
 import {
   type DataFolder,
   findOccupant,
-  findRunning,
+  findRunningPid,
   guestsFolders,
-  releaseRunning,
+  releaseDataFolder,
 } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { findPlane, waitsForDisk } from '#server/process/pid-files';
@@ -62,7 +62,7 @@ async function countGuests(folder: DataFolder): Promise<number> {
 
 /** A signal cannot reach a cloud in another PID namespace. */
 async function findStoppable(folder: DataFolder): Promise<number | undefined> {
-  if ((await findOccupant(folder)) !== 'elsewhere') return findRunning(folder);
+  if ((await findOccupant(folder)) !== 'elsewhere') return findRunningPid(folder);
   const message = `The cloud on ${folder.root} runs in another container or PID namespace. Stop that container, or run this command in it`;
   throw new Failure('conflict', 'running-elsewhere', message);
 }
@@ -72,7 +72,7 @@ async function stopCloud(folder: DataFolder): Promise<void> {
   if (pid === undefined) return print(`No cloud runs on ${folder.root}.`);
   const dataPlane = findPlane(folder, 'data-plane');
   process.kill(pid, 'SIGTERM');
-  const hasExited = () => findRunning(folder) === undefined;
+  const hasExited = () => findRunningPid(folder) === undefined;
   if (!(await waitWithin({ everyMs: 50, limitMs: waitMsMax }, hasExited))) {
     const facts = { pid, log: folder.path('log', 'pileus.log') };
     const message = 'The cloud has not stopped within a minute: check its log';
@@ -83,14 +83,14 @@ async function stopCloud(folder: DataFolder): Promise<void> {
       `Stopped, but process ${dataPlane} waits for a hung disk and keeps the data folder locked. It ends when the disk answers or is detached (docs/operator/disks.md).`,
     );
   // A service manager may have started it again already.
-  if ((await findOccupant(folder)) === undefined) releaseRunning(folder);
+  if ((await findOccupant(folder)) === undefined) releaseDataFolder(folder);
   print('Stopped.');
 }
 
 /** Guests go first: they need the cloud's volumes to shut down cleanly. */
 async function stopAll(folder: DataFolder, graceMs: number): Promise<void> {
   const guests = await countGuests(folder);
-  if (guests > 0 && findRunning(folder) !== undefined) {
+  if (guests > 0 && findRunningPid(folder) !== undefined) {
     print(`Shutting down ${counted(guests, 'server')}.`);
     try {
       await call(folder, 'stop-guests', { graceMs });

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { renderBytes } from '#common/amounts';
-import type { ImageLine } from '#server/operator/answers';
+import type { ImageSummary } from '#server/operator/answers';
 import { call } from '#server/operator/client';
 import { progressLine } from '../progress.ts';
 import {
@@ -64,7 +64,7 @@ function createCommand(): Command {
     });
 }
 
-function lineText({ id, name, status, size, format = '', reason }: ImageLine): string {
+function lineText({ id, name, status, size, format = '', reason }: ImageSummary): string {
   const bytes = size === undefined ? '' : renderBytes(size);
   const why = reason === undefined ? '' : `  ${reason}`;
   return `${id.padEnd(36)}  ${status.padEnd(11)} ${format.padEnd(6)} ${bytes.padEnd(9)} ${name}${why}`;

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import type { AuditLine, EventLine } from '#server/operator/answers';
+import type { AuditSummary, EventSummary } from '#server/operator/answers';
 import { call } from '#server/operator/client';
 import {
   type DataOptions,
@@ -50,7 +50,7 @@ export function eventsCommand(): Command {
     });
 }
 
-function lineOf(event: EventLine): string {
+function lineOf(event: EventSummary): string {
   const details = Object.entries(event.payload ?? {}).map(([name, value]) => `${name}=${value}`);
   return [event.at, event.type, event.resource_id ?? '-', event.project_id ?? '-', ...details].join(
     '  ',
@@ -86,7 +86,7 @@ export function auditCommand(): Command {
     });
 }
 
-function renderAudit(records: readonly AuditLine[]): string {
+function renderAudit(records: readonly AuditSummary[]): string {
   return renderTable(
     ['when', 'user', 'project', 'action', 'path', 'status', 'from'],
     records.map((line) => [

@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
-import type { NodeLine } from '#membership/call-table';
+import type { NodeListEntry } from '#membership/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { waitFor } from '../wait.ts';
@@ -100,7 +100,7 @@ function lineOf({
   version,
   epoch,
   refused,
-}: NodeLine): string {
+}: NodeListEntry): string {
   const here =
     since === null ? 'unreachable' : `here since ${since}, version ${version}, epoch ${epoch}`;
   const role = member === undefined ? '' : `  (${member === 'active' ? 'member' : member})`;

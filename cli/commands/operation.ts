@@ -1,7 +1,7 @@
 /** `pileus operation …`: the long-running operations of a cloud. */
 
 import { Command } from 'commander';
-import type { OperationDetail, OperationLine } from '#server/operator/answers';
+import type { OperationDetail, OperationSummary } from '#server/operator/answers';
 import { call } from '#server/operator/client';
 import {
   type DataOptions,
@@ -66,7 +66,7 @@ export function operationCommand(): Command {
   ]).alias('operations');
 }
 
-function renderOperations(result: readonly OperationLine[]): string {
+function renderOperations(result: readonly OperationSummary[]): string {
   if (result.length === 0) return 'There are no operations.';
   return renderTable(
     ['id', 'what', 'state', 'step', 'resource', 'begun'],
@@ -104,9 +104,9 @@ function renderOperation(one: OperationDetail): string {
   return lines.join('\n');
 }
 
-const stateOf = ({ state, held }: OperationLine): string => (held ? `${state} (held)` : state);
+const stateOf = ({ state, held }: OperationSummary): string => (held ? `${state} (held)` : state);
 
-function progressOf({ progress }: OperationLine): string {
+function progressOf({ progress }: OperationSummary): string {
   if (progress === null) return '';
   const { done, total, unit } = progress;
   return total > 0 ? ` (${Math.floor((done / total) * 100)} %)` : ` (${done} ${unit})`;

@@ -27,9 +27,9 @@ export function settingsCommand(): Command {
   const reference = new Command('reference')
     .description('print the reference page of all settings, as Markdown')
     .action(async () => {
-      const { firstSettings, settingsSections } = await import('#server/settings');
+      const { mostUsedSettings, settingsSections } = await import('#server/settings');
       const { renderSettingsReference } = await import('#common/settings-reference');
-      print(renderSettingsReference(settingsSections, firstSettings).trimEnd());
+      print(renderSettingsReference(settingsSections, mostUsedSettings).trimEnd());
     });
   return groupCommand('settings', 'show and explain settings', [show, reference]);
 }

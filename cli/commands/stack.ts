@@ -1,8 +1,8 @@
 /** `pileus stack …`: previews a stack update, and explains what a stack is waiting for. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import type { StackExplanation, StackPlanLine, StackReplay } from '#server/operator/answers';
+import type { StackExplanation, StackPlanEntry, StackReplay } from '#server/operator/answers';
 import { call } from '#server/operator/client';
-import { type StackFileOptions, wantedBy } from '../stack-files.ts';
+import { readStackRequest, type StackFileOptions } from '../stack-files.ts';
 import {
   type DataOptions,
   dataOption,
@@ -33,7 +33,7 @@ export function stackCommand(): Command {
     .action(async (stack: string, options: PlanOptions) => {
       const result = await call(folderOf(options), 'stack-plan', {
         stack,
-        ...(await wantedBy(stack, options)),
+        ...(await readStackRequest(stack, options)),
       });
       print(options.json === true ? result : renderPlan(printable(result)));
     });
@@ -45,7 +45,12 @@ export function stackCommand(): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async (stack: string, group: string, options: ReplayOptions) => {
-      const request = { stack, group, days: options.days, ...(await wantedBy(stack, options)) };
+      const request = {
+        stack,
+        group,
+        days: options.days,
+        ...(await readStackRequest(stack, options)),
+      };
       const result = await call(folderOf(options), 'stack-replay', request);
       print(options.json === true ? result : renderReplay(printable(result)));
     });
@@ -86,7 +91,7 @@ function shown(value: unknown): string {
   return text.length > textMax ? `${text.slice(0, textMax)}…` : text;
 }
 
-function renderPlan(lines: readonly StackPlanLine[]): string {
+function renderPlan(lines: readonly StackPlanEntry[]): string {
   const changed = lines.filter((line) => line.effect !== 'none' || line.loses_data);
   if (changed.length === 0) return 'Nothing would change.';
   const text = changed.map(({ resource, type, effect, reason, changes, refusal, data_loss }) => {
@@ -105,7 +110,7 @@ function renderPlan(lines: readonly StackPlanLine[]): string {
   return text.join('\n');
 }
 
-function renderLoss(loss: StackPlanLine['data_loss'][number]): string {
+function renderLoss(loss: StackPlanEntry['data_loss'][number]): string {
   const { resource, what, certain, restorable_seconds: seconds } = loss;
   const time = seconds % 3_600 === 0 ? `${seconds / 3_600} h` : `${seconds} s`;
   const after = seconds === 0 ? 'cannot be restored' : `restorable for ${time}`;

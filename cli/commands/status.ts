@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { commandName } from '#common/system/environment';
-import type { CloudStatus, CopiesLine, ProcessLine } from '#membership/status/cloud-status';
+import type { CloudStatus, ProcessStatus, RepairSummary } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
 import { renderMachines } from '../doctor/machines.ts';
 import { renderMissing } from '../welcome.ts';
@@ -104,13 +104,13 @@ function renderHosts({ accelerators = {}, datapaths = {} }: CloudStatus): string
   });
 }
 
-function renderProcess({ name, state, pid, restarts, lastEnd }: ProcessLine): string {
+function renderProcess({ name, state, pid, restarts, lastEnd }: ProcessStatus): string {
   const details = [state, ...(pid === undefined ? [] : [`pid ${pid}`])];
   if (restarts > 0) details.push(`restarted ${restarts === 1 ? 'once' : `${restarts} times`}`);
   return `${name}: ${details.join(', ')}${lastEnd === undefined ? '' : `; the last one ${lastEnd}`}`;
 }
 
-function renderCopies(copies: CopiesLine): string {
+function renderCopies(copies: RepairSummary): string {
   const { comparedSecondsAgo: ago, copiedRows, copiedBlobs, copiedBytes, healed } = copies;
   const compared = ago === undefined ? 'not yet compared' : `compared ${ago} s ago`;
   const lines = [
@@ -127,7 +127,7 @@ function renderCopies(copies: CopiesLine): string {
   return lines.join('\n');
 }
 
-function renderReclaim(reclaim: CopiesLine['reclaim']): string {
+function renderReclaim(reclaim: RepairSummary['reclaim']): string {
   const { searchedSecondsAgo: ago, suspects, freedBlobs, freedBytes, forgottenRows } = reclaim;
   if (reclaim.mode === 'off') return 'garbage collection: off (replicator.reclaim)';
   const searched = ago === undefined ? 'no scan yet' : `last scan ${ago} s ago`;

@@ -13,11 +13,11 @@ import { Failure, isFailure } from '#common/failure';
 import { ifThere } from '#common/if-there';
 import { commandName } from '#common/system/environment';
 import type { MemberInvitation } from '#membership/call-table';
-import type { Only } from '#membership/endpoints';
+import type { ServiceSet } from '#membership/endpoints';
 import {
-  claimRunning,
+  claimDataFolder,
   type DataFolder,
-  findRunning,
+  findRunningPid,
   lockUnlessOccupied,
   occupiedFailure,
 } from '#membership/folder/data-folder';
@@ -28,12 +28,12 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import { readFirstStart } from '#server/control-plane/first-start';
 import type { CloudInfo } from '#server/operator/answers';
 import { call } from '#server/operator/client';
-import { becomeSupervisor, supervised, takeSupervisor } from '#server/process/supervisor';
-import { lastStep, tellReady } from '#server/start/start-steps';
+import { becomeSupervisor, supervisedCommand, takeSupervisor } from '#server/process/supervisor';
+import { lastStep, notifySystemdReady } from '#server/start/start-steps';
 import { runDetached } from '../detached.ts';
 import { failureOf } from '../exit-codes.ts';
 import { step } from '../progress.ts';
-import { copiesNote, type FirstStartOptions, ignoredOptions } from '../start-notes.ts';
+import { type FirstStartOptions, ignoredOptions, sharedFileSystemNote } from '../start-notes.ts';
 import { waitWithin } from '../wait.ts';
 import { renderInvitation, renderOutages, renderWelcome } from '../welcome.ts';
 import {
@@ -52,7 +52,7 @@ const startMsMax = 120_000;
 interface UpOptions extends DataOptions {
   readonly portBase?: number;
   readonly host?: string;
-  readonly only?: Only;
+  readonly only?: ServiceSet;
   readonly replicas?: number;
   readonly region?: number;
   readonly device?: readonly string[];
@@ -121,7 +121,7 @@ export function upCommand(): Command {
           const only = await checkStart(folder, choice);
           if (options.foreground === true) {
             if (supervisor === undefined) becomeSupervisor(folder.root, only);
-            claimRunning(folder, supervisor.pid);
+            claimDataFolder(folder, supervisor.pid);
             // Only the process that runs the cloud loads its modules.
             const { runCloud } = await import('#server/start/foreground');
             return runCloud(
@@ -134,7 +134,7 @@ export function upCommand(): Command {
         } else {
           await waitUntilHealthy(folder);
           // A systemd service that finds the cloud already running has not failed.
-          tellReady();
+          notifySystemdReady();
         }
         const info = await call(folder, 'info');
         refuseOtherServices(info, options.only);
@@ -157,7 +157,10 @@ async function invitationFor(folder: DataFolder, { host, foreground }: UpOptions
 }
 
 /** A running cloud keeps its services. A release without `--only` runs all of them. */
-function refuseOtherServices({ only = 'all', data }: CloudInfo, requested: Only | undefined): void {
+function refuseOtherServices(
+  { only = 'all', data }: CloudInfo,
+  requested: ServiceSet | undefined,
+): void {
   if (requested === undefined || requested === only) return;
   const remedy =
     requested === 'all'
@@ -181,7 +184,7 @@ function showing(options: UpOptions, firstStart: FirstStartOptions) {
     } else {
       // A container's terminal is its log, and a user who passed a key already has it.
       const secrets = process.stdout.isTTY === true && firstStart.key === undefined;
-      print(renderWelcome(info, status, { secrets, notes: copiesNote(folder, status) }));
+      print(renderWelcome(info, status, { secrets, notes: sharedFileSystemNote(folder, status) }));
       if (invitation !== undefined) print(`\n${renderInvitation(invitation)}`);
     }
     for (const line of warnings) process.stderr.write(`warning: ${line}\n`);
@@ -191,7 +194,7 @@ function showing(options: UpOptions, firstStart: FirstStartOptions) {
 export async function startDetached(
   folder: DataFolder,
   options: Partial<UpOptions>,
-  only: Only,
+  only: ServiceSet,
 ): Promise<void> {
   fs.mkdirSync(folder.path('log'), { recursive: true, mode: 0o700 });
   const startLog = folder.path('log', 'start.log');
@@ -206,7 +209,7 @@ export async function startDetached(
   if (options.region !== undefined) args.push('--region', String(options.region));
   for (const path of options.device ?? []) args.push('--device', path);
   unlockFolder(folder.root);
-  const child = runDetached(supervised(folder.root, args, only), output);
+  const child = runDetached(supervisedCommand(folder.root, args, only), output);
   fs.closeSync(output);
   await waitUntilHealthy(folder, child);
 }
@@ -217,7 +220,7 @@ export async function waitUntilHealthy(folder: DataFolder, child?: ChildProcess)
   // Of two concurrent starts only one continues, and both commands wait for it.
   const hasEnded = () =>
     (child === undefined || child.exitCode !== null || child.signalCode !== null) &&
-    findRunning(folder) === undefined;
+    findRunningPid(folder) === undefined;
   const hasStarted = await waitWithin({ everyMs: 30, limitMs: startMsMax }, async (line) => {
     if (await isReady(folder)) return true;
     if (hasEnded())

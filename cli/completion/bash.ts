@@ -9,7 +9,7 @@ _pileus() {
     case "$chain \${COMP_WORDS[at]}" in
       ${tree
         .filter((node) => node.words.length > 0)
-        .map(chainOf)
+        .map(commandPathOf)
         .join(' | ')}) chain="$chain \${COMP_WORDS[at]}" ;;
     esac
   done
@@ -18,7 +18,7 @@ _pileus() {
 ${valued.map(valueCase).join('\n')}
   esac
   case "$chain" in
-${tree.map((node) => `    ${chainOf(node)}) words='${wordsOf(node).join(' ')}' ;;`).join('\n')}
+${tree.map((node) => `    ${commandPathOf(node)}) words='${wordsOf(node).join(' ')}' ;;`).join('\n')}
   esac
   COMPREPLY=($(compgen -W "$words" -- "$word"))
 }
@@ -27,7 +27,7 @@ complete -o default -F _pileus pileus
 }
 
 /** Each word has a leading space, as in the generated scripts. */
-export const chainOf = ({ words }: CompletionNode): string =>
+export const commandPathOf = ({ words }: CompletionNode): string =>
   `'${words.map((word) => ` ${word}`).join('')}'`;
 
 const wordsOf = ({ commands, options }: CompletionNode): string[] => [

@@ -1,4 +1,4 @@
-import { chainOf } from './bash.ts';
+import { commandPathOf } from './bash.ts';
 import type { CompletionNode, CompletionOption } from './tree.ts';
 
 export function renderFish(tree: readonly CompletionNode[]): string {
@@ -9,7 +9,7 @@ function __pileus_at --description 'whether the command line has come to this co
         switch "$chain $word"
             case ${tree
               .filter((node) => node.words.length > 0)
-              .map(chainOf)
+              .map(commandPathOf)
               .join(' ')}
                 set chain "$chain $word"
         end
@@ -21,7 +21,7 @@ ${tree.flatMap(linesOf).join('\n')}
 }
 
 function linesOf(node: CompletionNode): string[] {
-  const at = `complete -c pileus -n "__pileus_at ${chainOf(node)}"`;
+  const at = `complete -c pileus -n "__pileus_at ${commandPathOf(node)}"`;
   // Files are offered only for commands without subcommands.
   const only = node.commands.length > 0 ? ' -f' : '';
   return [

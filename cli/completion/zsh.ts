@@ -1,4 +1,4 @@
-import { chainOf, uniqueOptions } from './bash.ts';
+import { commandPathOf, uniqueOptions } from './bash.ts';
 import type { CompletionNode, CompletionOption } from './tree.ts';
 
 export function renderZsh(tree: readonly CompletionNode[]): string {
@@ -12,7 +12,7 @@ _pileus() {
     case "$chain \${words[at]}" in
       (${tree
         .filter((node) => node.words.length > 0)
-        .map(chainOf)
+        .map(commandPathOf)
         .join('|')}) chain="$chain \${words[at]}" ;;
     esac
   done
@@ -44,7 +44,7 @@ function nodeCase(node: CompletionNode): string {
   const options = node.options.flatMap(({ flags, about }) =>
     flags.map((flag) => described(flag, about)),
   );
-  return `    (${chainOf(node)})
+  return `    (${commandPathOf(node)})
       commands=(${commands.join(' ')})
       options=(${options.join(' ')}) ;;`;
 }

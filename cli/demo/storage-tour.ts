@@ -7,7 +7,7 @@ import type { TourOptions } from './tour.ts';
 
 const proof = 'written before the cloud was killed';
 
-export async function giveStorageTour({ folder, portBase, say }: TourOptions): Promise<void> {
+export async function runStorageTour({ folder, portBase, say }: TourOptions): Promise<void> {
   const shell = new Shell({ folder, say });
   const path = `${join(import.meta.dirname, '../..')}:${process.env.PATH}`;
   Object.assign(shell.variables, { PATH: path, PILEUS_DATA: join(folder, 'data') });

@@ -21,7 +21,7 @@ export interface TourOptions {
   readonly say: (line: string) => void;
 }
 
-export async function giveTour(options: TourOptions): Promise<void> {
+export async function runDemoTour(options: TourOptions): Promise<void> {
   const { say, folder } = options;
   const needed = [...packagesFor.demo, ...packagesFor.guest, ...packagesFor.networks];
   ensurePackages(needed, 'the demonstration');

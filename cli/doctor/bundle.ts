@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { messageOf } from '#common';
-import { type DataFolder, findRunning } from '#membership/folder/data-folder';
+import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { version } from '#membership/version';
 import type { CallName } from '#server/operator/call-table';
 import { call } from '#server/operator/client';
@@ -37,7 +37,7 @@ export async function writeBundle(
   ])
     if (fs.existsSync(folder.path(name)))
       texts.set(name, fs.readFileSync(folder.path(name), 'utf8'));
-  if (findRunning(folder) !== undefined)
+  if (findRunningPid(folder) !== undefined)
     for (const name of ['status', 'operation-list', 'network-status', 'ring-status'] as const)
       texts.set(`${name}.json`, await answer(folder, name));
   for (const log of logsBelow(folder)) texts.set(relative(folder.root, log), endOf(log));

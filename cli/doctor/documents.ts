@@ -1,12 +1,12 @@
 /** Findings about stored documents that this version would refuse. */
 import { printable } from '#common/documents/printable';
 import { commandName } from '#common/system/environment';
-import type { DoubtfulDocuments } from '#server/operator/answers';
+import type { InvalidDocumentReport } from '#server/operator/answers';
 import type { Finding } from './findings.ts';
 
 const textMax = 1_000;
 
-export function documentFindings(scans: readonly DoubtfulDocuments[]): Finding[] {
+export function documentFindings(scans: readonly InvalidDocumentReport[]): Finding[] {
   return scans.flatMap(({ kind, documents, incomplete }): Finding[] => {
     const findings = documents.map(({ resource, cause, remedy }) => ({
       what: `${shown(resource)}: ${shown(cause)}`,

@@ -8,7 +8,7 @@ import { findMemberId } from '#membership/folder/member-id';
 import { findRoleFolder, type RoleFolder } from '#membership/folder/role-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { version } from '#membership/version';
-import type { DoubtfulDocuments } from '#server/operator/answers';
+import type { InvalidDocumentReport } from '#server/operator/answers';
 import { call } from '#server/operator/client';
 import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start/start-check';
@@ -155,7 +155,7 @@ async function runningFindings(folder: DataFolder, warn?: Warn): Promise<Finding
   return [...problems, ...documentFindings(await scanDocuments(folder))];
 }
 
-async function scanDocuments(folder: DataFolder): Promise<readonly DoubtfulDocuments[]> {
+async function scanDocuments(folder: DataFolder): Promise<readonly InvalidDocumentReport[]> {
   try {
     return await call(folder, 'doubtful-documents');
   } catch (error) {

@@ -2,7 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { firewallProblems } from '#cloud/network';
-import { networkBar } from '#cloud/network/machine/requirements';
+import { findNetworkObstacle } from '#cloud/network/machine/requirements';
 import { isFailure, systemCodeOf } from '#common';
 import { installAdvice } from '#common/system/distribution';
 import { kvmProblem } from '#compute-hooks';
@@ -10,7 +10,7 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Finding } from './findings.ts';
 
 export async function firewallFindings(role: 'gateway' | 'compute'): Promise<Finding[]> {
-  if (networkBar() !== undefined) return [];
+  if (findNetworkObstacle() !== undefined) return [];
   try {
     return (await firewallProblems())
       .filter(({ gatewayOnly }) => role === 'gateway' || !gatewayOnly)

@@ -1,10 +1,14 @@
 /** Machines, regions and single points of failure, as `status` and `doctor` print them. */
-import type { MachineStatus } from '#membership/status/machine-status';
-import type { LossForecast, MachineLine, RedundancyLine } from '#membership/status/machine-types';
+import type { MachinesSummary } from '#membership/status/machine-status';
+import type {
+  ClusterMachineStatus,
+  LossForecast,
+  RedundancyStatus,
+} from '#membership/status/machine-types';
 import { renderTable } from '../commands/table.ts';
 
 /** An older release, which may still be running, reports none of it. */
-type Reported = Partial<MachineStatus>;
+type Reported = Partial<MachinesSummary>;
 
 export function renderMachines(status: Reported): string[] {
   const { machines = [], regions = [], redundancy } = status;
@@ -56,7 +60,7 @@ function renderLoss(what: string, { survives, consequences }: LossForecast): str
   return [`If ${what} were lost: ${severe.map(({ text }) => text).join('; ')}.${advice}`];
 }
 
-function cellsOf(machine: MachineLine): string[] {
+function cellsOf(machine: ClusterMachineStatus): string[] {
   const { name, address, region, zone, kind, state, controller, roundTripMs, ifLost } = machine;
   const losesData = ifLost.consequences.some(({ severity }) => severity === 'data-loss');
   return [
@@ -71,13 +75,18 @@ function cellsOf(machine: MachineLine): string[] {
   ];
 }
 
-function remarksOn({ maintenance, drain }: MachineLine): string[] {
+function remarksOn({ maintenance, drain }: ClusterMachineStatus): string[] {
   if (maintenance !== undefined)
     return [maintenance.state === 'active' ? 'maintenance' : 'entering maintenance'];
   return drain === undefined || ['scheduled', 'blocked'].includes(drain.state) ? [] : [drain.state];
 }
 
-function renderRedundancy({ partitions, degraded, unavailable, repair }: RedundancyLine): string[] {
+function renderRedundancy({
+  partitions,
+  degraded,
+  unavailable,
+  repair,
+}: RedundancyStatus): string[] {
   if (degraded === 0) return [];
   const progress =
     repair === null ? '' : `; repairing ${repair.devices.join(', ')}: ${repair.done} done`;

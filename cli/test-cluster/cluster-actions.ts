@@ -5,7 +5,7 @@ import { readYamlFile } from '#common/documents/yaml-file';
 import { commandName } from '#common/system/environment';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import { installMemberPrograms } from '#failover/managed/install';
-import { dataFolder, findRunning } from '#membership/folder/data-folder';
+import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { print } from '../commands/options.ts';
 import { MemberCluster } from './member-cluster.ts';
 import * as nodes from './test-cluster.ts';
@@ -81,16 +81,16 @@ const readSettings = ({ settings: file }: UpOptions): unknown =>
 
 export const start = (folder: string, name: string): Promise<void> =>
   MemberCluster.find(folder)?.start(name) ??
-  nodes.startMachine(folder, nodes.machineCalled(folder, name));
+  nodes.startMachine(folder, nodes.getMachineByName(folder, name));
 
 export const stop = (folder: string, name: string): Promise<void> =>
   MemberCluster.find(folder)?.stop(name) ??
-  nodes.stopMachine(folder, nodes.machineCalled(folder, name));
+  nodes.stopMachine(folder, nodes.getMachineByName(folder, name));
 
 export async function kill(folder: string, name: string): Promise<void> {
   const cluster = MemberCluster.find(folder);
   if (cluster !== undefined) return cluster.kill(name);
-  const pid = findRunning(nodes.dataOf(folder, nodes.machineCalled(folder, name)));
+  const pid = findRunningPid(nodes.dataOf(folder, nodes.getMachineByName(folder, name)));
   if (pid !== undefined) process.kill(pid, 'SIGKILL');
 }
 
@@ -98,7 +98,7 @@ export async function restart(folder: string): Promise<void> {
   const cluster = MemberCluster.find(folder);
   if (cluster === undefined) return nodes.restartAll(folder, print);
   for (const { machine, data } of cluster.members) {
-    await nodes.untilSpared(dataFolder(data), machine.name);
+    await nodes.waitUntilSafeToStop(dataFolder(data), machine.name);
     cluster.restart(machine.name);
     print(`${machine.name} was restarted`);
   }

@@ -11,7 +11,7 @@ const unmountMsMax = 10_000;
 /** The kernel flushes the last writes before it releases the loop device. */
 const heldMsMax = 60_000;
 
-export interface Disk {
+export interface DiskImage {
   readonly file: string;
   /** The mount point, which is a device folder. */
   readonly place: string;
@@ -29,7 +29,7 @@ export async function unshareMounts(folder: string): Promise<void> {
 }
 
 /** Creates a new sparse file, so that late writes to a replaced disk cannot reach it. */
-export function makeDisk({ file, place }: Disk, mebibytes: number): void {
+export function createDiskImage({ file, place }: DiskImage, mebibytes: number): void {
   fs.mkdirSync(place, { recursive: true, mode: 0o700 });
   fs.rmSync(file, { force: true });
   fs.closeSync(fs.openSync(file, 'wx', 0o600));
@@ -39,7 +39,7 @@ export function makeDisk({ file, place }: Disk, mebibytes: number): void {
 }
 
 /** Checks and mounts, as at boot. The file system turns read-only after an error. */
-export function mountDisk({ file, place }: Disk): void {
+export function mountDisk({ file, place }: DiskImage): void {
   if (isMounted(place)) return;
   const checked = tryToolSync(['e2fsck', '-p', file], { timeoutMs: Infinity });
   // Status 1 means that errors were corrected.
@@ -52,7 +52,7 @@ export function mountDisk({ file, place }: Disk): void {
  * Waits until the kernel releases the image. That can be later than `umount` returns: the mount
  * namespace of a process that has just exited may still write to the file system.
  */
-export async function unmountDisk({ file, place }: Disk): Promise<void> {
+export async function unmountDisk({ file, place }: DiskImage): Promise<void> {
   if (isMounted(place)) await unmount(place);
   const polling = { clock: systemClock, everyMs: 20, limitMs: heldMsMax };
   if (await pollUntil(polling, () => !isHeld(file))) return;
@@ -87,7 +87,7 @@ async function unmount(mountPoint: string): Promise<void> {
 }
 
 /** The kernel's name of the block device, such as `loop3`. */
-export function kernelNameOf({ place }: Disk): string {
+export function kernelNameOf({ place }: DiskImage): string {
   const source = listMounts().find((one) => one.mountPoint === place)?.source ?? '';
   if (source.startsWith('/dev/')) return source.slice('/dev/'.length);
   throw new Failure(
@@ -97,7 +97,7 @@ export function kernelNameOf({ place }: Disk): string {
   );
 }
 
-export const diskOf = (folder: string, machine: string, device: string): Disk => ({
+export const diskOf = (folder: string, machine: string, device: string): DiskImage => ({
   file: join(folder, `${machine}-${device}.disk`),
   place: join(folder, machine, 'devices', device),
 });

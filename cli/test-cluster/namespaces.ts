@@ -4,7 +4,7 @@ import { Failure } from '#common';
 import { installAdvice } from '#common/system/distribution';
 import { type ToolResult, tryToolSync } from '#common/system/tools';
 
-export interface Namespaces {
+export interface SimulatedNetwork {
   /** Part of every name, so that several clusters can be on one machine. */
   readonly tag: string;
   /** The first three octets of all addresses. */
@@ -13,12 +13,13 @@ export interface Namespaces {
 
 const hostOctet = 1;
 
-export const bridgeOf = ({ tag }: Namespaces): string => `pcb-${tag}`;
-export const namespaceOf = ({ tag }: Namespaces, name: string): string => `pc-${tag}-${name}`;
-export const addressAt = ({ network }: Namespaces, octet: number): string => `${network}.${octet}`;
+export const bridgeOf = ({ tag }: SimulatedNetwork): string => `pcb-${tag}`;
+export const namespaceOf = ({ tag }: SimulatedNetwork, name: string): string => `pc-${tag}-${name}`;
+export const addressAt = ({ network }: SimulatedNetwork, octet: number): string =>
+  `${network}.${octet}`;
 
 /** Creates the bridge on an unused subnet, which its alternative name claims atomically. */
-export function claimNetwork(tag: string): Namespaces {
+export function claimNetwork(tag: string): SimulatedNetwork {
   const taken = run(['-o', '-4', 'addr', 'show']).stdout;
   const bridge = bridgeOf({ tag, network: '' });
   // Without a fixed MAC address, a bridge changes it when a port is removed.
@@ -42,7 +43,7 @@ export function claimNetwork(tag: string): Namespaces {
 }
 
 /** `octet` is the last octet of the address; 1 is this machine. */
-export function makeNamespace(these: Namespaces, name: string, octet: number): void {
+export function makeNamespace(these: SimulatedNetwork, name: string, octet: number): void {
   const namespace = namespaceOf(these, name);
   const inside = ['-n', namespace];
   const wire = `pc${these.tag}${octet}`;
@@ -55,7 +56,7 @@ export function makeNamespace(these: Namespaces, name: string, octet: number): v
   ip(...inside, 'route', 'add', 'default', 'via', addressAt(these, hostOctet));
 }
 
-export function removeNamespaces(these: Namespaces, names: readonly string[]): void {
+export function removeNamespaces(these: SimulatedNetwork, names: readonly string[]): void {
   for (const name of names) remove('netns', 'del', namespaceOf(these, name));
   remove('link', 'del', bridgeOf(these));
 }

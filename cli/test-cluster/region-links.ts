@@ -9,17 +9,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensurePackages } from '#common/system/packages';
 import { runToolSync, tryToolSync } from '#common/system/tools';
-import { bridgeOf, ip, type Namespaces, remove } from './namespaces.ts';
+import { bridgeOf, ip, remove, type SimulatedNetwork } from './namespaces.ts';
 
-export const regionBridge = ({ tag }: Namespaces, region: number): string => `pcr${tag}-${region}`;
+export const regionBridge = ({ tag }: SimulatedNetwork, region: number): string =>
+  `pcr${tag}-${region}`;
 
 /** The interface by which region `from` sends to region `to`. */
-export const linkEnd = ({ tag }: Namespaces, from: number, to: number): string =>
+export const linkEnd = ({ tag }: SimulatedNetwork, from: number, to: number): string =>
   `pcl${tag}-${from}-${to}`;
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 
-export function makeRegions(network: Namespaces, regions: number, roundTripMs: number): void {
+export function makeRegions(network: SimulatedNetwork, regions: number, roundTripMs: number): void {
   ensurePackages(['vde2'], 'delayed links');
   for (const region of numbers(regions)) {
     const bridge = regionBridge(network, region);
@@ -53,7 +54,7 @@ function startFilter(taps: readonly string[], delayMs: number): void {
   }
 }
 
-export function removeRegions(network: Namespaces, regions: number): void {
+export function removeRegions(network: SimulatedNetwork, regions: number): void {
   tryToolSync(['pkill', '--full', `^wirefilter --vde-plug pcl${network.tag}-`]);
   for (const region of numbers(regions)) {
     for (const other of [0, ...numbers(regions)])
@@ -62,7 +63,7 @@ export function removeRegions(network: Namespaces, regions: number): void {
   }
 }
 
-function addTap(network: Namespaces, from: number, to: number): string {
+function addTap(network: SimulatedNetwork, from: number, to: number): string {
   const tap = linkEnd(network, from, to);
   addSilent(tap, ['tuntap', 'add', tap, 'mode', 'tap']);
   // The default of 1,000 frames drops packets as soon as the filter waits for a processor.

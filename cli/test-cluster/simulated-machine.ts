@@ -10,12 +10,12 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure, pollUntil, systemClock } from '#common';
 import { findProcess, recordProcess, signalPid, statFieldsOf } from '#common/system/processes';
-import { addressAt, ip, type Namespaces, remove } from './namespaces.ts';
+import { addressAt, ip, remove, type SimulatedNetwork } from './namespaces.ts';
 
 export interface MachinePlan {
   readonly name: string;
   readonly folder: string;
-  readonly network: Namespaces;
+  readonly network: SimulatedNetwork;
   /** The last octet of its address. */
   readonly place: number;
   readonly bridge: string;
@@ -130,12 +130,12 @@ export class SimulatedMachine {
 }
 
 const namespaceOf = (pid: number): string | undefined =>
-  unlessGone(() => fs.readlinkSync(`/proc/${pid}/ns/uts`));
+  unlessProcessExited(() => fs.readlinkSync(`/proc/${pid}/ns/uts`));
 
 const groupOf = (pid: number): number => Number(statFieldsOf(pid)[2]);
 
 /** Undefined when the process has exited, for which `/proc` has three errors. */
-export function unlessGone<T>(act: () => T): T | undefined {
+export function unlessProcessExited<T>(act: () => T): T | undefined {
   try {
     return act();
   } catch (error) {

@@ -7,18 +7,25 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, isFailure, pollUntil, retry, systemClock, systemRandom } from '#common';
 import { stopProcess } from '#common/system/processes';
-import { dataFolder, findRunning, writePrivate } from '#membership/folder/data-folder';
+import { dataFolder, findRunningPid, writePrivate } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
 import { prepareCluster } from '#membership/nodes/prepare';
 import { call } from '#server/operator/client';
-import { diskOf, makeDisk, mountDisk, shareMounts, unmountDisk, unshareMounts } from './disks.ts';
+import {
+  createDiskImage,
+  diskOf,
+  mountDisk,
+  shareMounts,
+  unmountDisk,
+  unshareMounts,
+} from './disks.ts';
 import {
   addressAt,
   claimNetwork,
   makeNamespace,
-  type Namespaces,
   namespaceOf,
   removeNamespaces,
+  type SimulatedNetwork,
 } from './namespaces.ts';
 
 export interface TestClusterOptions {
@@ -74,7 +81,10 @@ export async function makeCluster(options: TestClusterOptions): Promise<ClusterF
   }
 }
 
-async function writeCluster(options: TestClusterOptions, these: Namespaces): Promise<ClusterFile> {
+async function writeCluster(
+  options: TestClusterOptions,
+  these: SimulatedNetwork,
+): Promise<ClusterFile> {
   const folder = resolve(options.folder);
   const machines = Array.from({ length: options.zones * options.nodes }, (_, at) => {
     const zone = Math.floor(at / options.nodes) + 1;
@@ -116,7 +126,7 @@ async function writeCluster(options: TestClusterOptions, these: Namespaces): Pro
     }),
   };
   for (const { name, disks = [] } of cluster.machines)
-    for (const disk of disks) makeDisk(diskOf(folder, name, disk), options.diskMib ?? 0);
+    for (const disk of disks) createDiskImage(diskOf(folder, name, disk), options.diskMib ?? 0);
   writePrivate(join(folder, 'cluster.json'), `${JSON.stringify(cluster, null, 2)}\n`);
   return cluster;
 }
@@ -138,7 +148,7 @@ export function readCluster(folder: string): ClusterFile {
   );
 }
 
-export function machineCalled(folder: string, name: string): Machine {
+export function getMachineByName(folder: string, name: string): Machine {
   const machine = readCluster(folder).machines.find((one) => one.name === name);
   if (machine !== undefined) return machine;
   throw new Failure(
@@ -154,7 +164,7 @@ export const dataOf = (folder: string, machine: Pick<Machine, 'name'>) =>
 export const disksOf = (folder: string, { name, disks = [] }: Machine) =>
   disks.map((disk) => diskOf(resolve(folder), name, disk));
 
-export interface StartHow {
+export interface MachineStartOptions {
   /** The command that runs Pileus, if it is not this process's program. */
   readonly program?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
@@ -163,10 +173,10 @@ export interface StartHow {
 export async function startMachine(
   folder: string,
   machine: Machine,
-  how: StartHow = {},
+  how: MachineStartOptions = {},
 ): Promise<void> {
   const data = dataOf(folder, machine);
-  if (findRunning(data) !== undefined) return;
+  if (findRunningPid(data) !== undefined) return;
   fs.mkdirSync(data.root, { recursive: true, mode: 0o700 });
   for (const disk of disksOf(folder, machine)) mountDisk(disk);
   const logFile = join(resolve(folder), `${machine.name}.log`);
@@ -196,7 +206,7 @@ export async function startMachine(
 
 export async function stopMachine(folder: string, machine: Machine): Promise<void> {
   const data = dataOf(folder, machine);
-  const pid = findRunning(data);
+  const pid = findRunningPid(data);
   if (pid === undefined) return;
   // It unlocks its folder shortly before it exits, and its disks may be unmounted next.
   await stopProcess(pid, { clock: systemClock, graceMs: stopMsMax, killMs: Infinity });
@@ -217,14 +227,17 @@ export async function restartAll(folder: string, report: (line: string) => void)
   const { machines } = readCluster(folder);
   const front = dataOf(folder, { name: 'front' });
   for (const machine of machines) {
-    if (machine.name !== 'front') await untilSpared(front, machine.name);
+    if (machine.name !== 'front') await waitUntilSafeToStop(front, machine.name);
     await stopMachine(folder, machine);
     await startMachine(folder, machine);
     report(`${machine.name} was restarted`);
   }
 }
 
-export async function untilSpared(front: ReturnType<typeof dataOf>, name: string): Promise<void> {
+export async function waitUntilSafeToStop(
+  front: ReturnType<typeof dataOf>,
+  name: string,
+): Promise<void> {
   const limits = { firstMs: 200, maxMs: 200, attemptsMax: (10 * startMsMax) / 200 };
   const isRetryable = (error: unknown) => isFailure(error, 'busy');
   await retry({ clock: systemClock, ...limits, isRetryable }, () =>

@@ -36,18 +36,18 @@ async function check(name: string, tool: string, args: readonly string[]): Promi
   const pieces: Buffer[] = [];
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', (piece: Buffer) => pieces.push(piece));
-  const { status, description } = await endOf(child);
+  const { status, description } = await waitForProcess(child);
   const output = Buffer.concat(pieces).toString();
   print(`── ${name}: ${status === 0 ? 'passed' : `failed\n${output.trimEnd()}`}`);
   return { name, passed: status === 0, output: `${output}${tool} ${description}` };
 }
 
-export interface End {
+export interface ProcessExit {
   readonly status: number | undefined;
   readonly description: string;
 }
 
-export const endOf = (child: ChildProcess): Promise<End> =>
+export const waitForProcess = (child: ChildProcess): Promise<ProcessExit> =>
   new Promise((resolve) => {
     child.on('error', (error) => resolve({ status: undefined, description: error.message }));
     child.on('close', (status, signal) =>

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { endOf } from './checks.ts';
+import { waitForProcess } from './checks.ts';
 import {
   failedOf,
   folderVariable,
@@ -57,7 +57,7 @@ export async function runVitest(files: readonly TestFile[], options: RunOptions)
       ...(thorough ? { PILEUS_TEST_THOROUGH: '1' } : {}),
     },
   });
-  const { status, description } = await endOf(child);
+  const { status, description } = await waitForProcess(child);
   const outcome = readOutcome(folder);
   fs.rmSync(folder, { recursive: true, force: true });
   if (failedOf(outcome) > 0 || (status === 0 && outcome.files.length === files.length))

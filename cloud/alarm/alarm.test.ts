@@ -7,27 +7,27 @@ import { type Clock, defaultsOf, Failure, systemClock } from '#common';
 import { until } from '#common/testing/until';
 import { memoryDelegations } from '../api/testing/memory-delegations.ts';
 import {
-  personOf,
   projects,
   type ServiceCloud,
   startServiceCloud,
+  testUserOf,
 } from '../api/testing/service-cloud.ts';
 import { engines } from '../state/testing/engines.ts';
 import { type ActionCall, AlarmCore } from './core.ts';
 import { alarmMigrations } from './migrations/index.ts';
-import { doubtfulAlarms } from './rule-problems.ts';
-import { isHit, namesOf } from './rules/events.ts';
-import { judged, see } from './rules/judge.ts';
-import { nextLookUs, type Question, windowsOf } from './rules/question.ts';
+import { invalidStoredAlarms } from './rule-problems.ts';
+import { eventNamesOf, matchesEventRule } from './rules/events.ts';
+import { evaluateThreshold, thresholdTransition } from './rules/judge.ts';
+import { evaluationWindow, type MeasureQuery, nextEvaluationUs } from './rules/question.ts';
 import { ruleOf, type ThresholdRule } from './rules/rule.ts';
-import { isWithin } from './rules/schedule.ts';
+import { isWithinTimeConstraints } from './rules/schedule.ts';
 import { alarmService } from './service.ts';
 import { alarmSettings } from './settings.ts';
-import { actWorkflow } from './watch/act.ts';
+import { alarmActionWorkflow } from './watch/act.ts';
 import { changeState } from './watch/change-state.ts';
-import { eventWatch } from './watch/events.ts';
+import { eventAlarmEvaluator } from './watch/events.ts';
 import { historyExpiry } from './watch/expire-history.ts';
-import { thresholdWatch } from './watch/thresholds.ts';
+import { thresholdAlarmEvaluator } from './watch/thresholds.ts';
 
 const methods = new Set(['mean', 'max', 'rate:mean']);
 const us = (text: string) => Date.parse(`${text}Z`) * 1_000;
@@ -47,7 +47,7 @@ describe('rules', () => {
   it('give the same states and reasons as Aodh', () => {
     const rule = { type: 'gnocchi_resources_threshold', ...cpu } as ThresholdRule;
     const verdict = (state: string, values: readonly number[], repeats = false) =>
-      judged({ state, repeats }, see(rule, values));
+      thresholdTransition({ state, repeats }, evaluateThreshold(rule, values));
     expect(verdict('insufficient data', [1, 90, 91])).toMatchObject({
       state: 'alarm',
       reason: 'Transition to alarm due to 2 samples outside threshold, most recent: 91',
@@ -85,12 +85,12 @@ describe('rules', () => {
 
   it('query whole periods, and are evaluated after the next period ends', () => {
     const now = us('2026-12-01T10:00:30');
-    expect(windowsOf({ granularity: 60, evaluation_periods: 2 }, now)).toEqual({
+    expect(evaluationWindow({ granularity: 60, evaluation_periods: 2 }, now)).toEqual({
       fromUs: us('2026-12-01T09:57:00'),
       toUs: us('2026-12-01T10:00:00'),
     });
-    expect(nextLookUs(60, now, 2_000)).toBe(us('2026-12-01T10:01:02'));
-    expect(nextLookUs(60, us('2026-12-01T10:01:01'), 2_000)).toBe(us('2026-12-01T10:01:02'));
+    expect(nextEvaluationUs(60, now, 2_000)).toBe(us('2026-12-01T10:01:02'));
+    expect(nextEvaluationUs(60, us('2026-12-01T10:01:01'), 2_000)).toBe(us('2026-12-01T10:01:02'));
   });
 
   it('apply only within their time constraints', () => {
@@ -108,11 +108,11 @@ describe('rules', () => {
       ['2026-12-01T21:30:00', false],
       ['2026-12-01T22:30:00', true],
     ] as const)
-      expect([time, isWithin([night], us(time))]).toEqual([time, holds]);
+      expect([time, isWithinTimeConstraints([night], us(time))]).toEqual([time, holds]);
   });
 
   it('match events by their native and their OpenStack names', () => {
-    expect(namesOf('server.create.end')).toEqual([
+    expect(eventNamesOf('server.create.end')).toEqual([
       'server.create.end',
       'compute.instance.create.end',
     ]);
@@ -127,13 +127,17 @@ describe('rules', () => {
     };
     const query = (field: string, op: string, value: string, type = '') =>
       [{ field, op, value, type }] as never;
-    expect(isHit({ event_type: 'compute.instance.*', query: [] }, event)).toBe(true);
-    expect(isHit({ event_type: 'volume.*', query: [] }, event)).toBe(false);
+    expect(matchesEventRule({ event_type: 'compute.instance.*', query: [] }, event)).toBe(true);
+    expect(matchesEventRule({ event_type: 'volume.*', query: [] }, event)).toBe(false);
     const all = '*';
-    expect(isHit({ event_type: all, query: query('traits.name', 'eq', 'web') }, event)).toBe(true);
+    expect(
+      matchesEventRule({ event_type: all, query: query('traits.name', 'eq', 'web') }, event),
+    ).toBe(true);
     const large = query('traits.size', 'gt', '10', 'integer');
-    expect(isHit({ event_type: all, query: large }, event)).toBe(false);
-    expect(isHit({ event_type: all, query: query('traits.none', 'ne', 'x') }, event)).toBe(false);
+    expect(matchesEventRule({ event_type: all, query: large }, event)).toBe(false);
+    expect(
+      matchesEventRule({ event_type: all, query: query('traits.none', 'ne', 'x') }, event),
+    ).toBe(false);
   });
 });
 
@@ -144,7 +148,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
   let core: AlarmCore;
   let nowUs: number;
   let values: readonly number[] | undefined;
-  let queries: Question[];
+  let queries: MeasureQuery[];
   let calls: Omit<ActionCall, 'signal'>[];
   beforeEach(async () => {
     nowUs = us('2026-12-01T10:00:30');
@@ -182,8 +186,8 @@ describe.each(engines)('the alarm service on %s', (engine) => {
           },
           delegations: memoryDelegations(),
         });
-        parts.operations.add([actWorkflow(created)]);
-        const service = alarmService(created, async (token) => personOf(token));
+        parts.operations.add([alarmActionWorkflow(created)]);
+        const service = alarmService(created, async (token) => testUserOf(token));
         return { core: created, events, services: { '': service } };
       },
     });
@@ -207,7 +211,8 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     expect(created.status, JSON.stringify(created.body)).toBe(201);
     return created.body;
   };
-  const runOnce = (watch: typeof thresholdWatch) => watch(core).step(new AbortController().signal);
+  const runOnce = (watch: typeof thresholdAlarmEvaluator) =>
+    watch(core).step(new AbortController().signal);
 
   it('sends an unchanged trust action with no more roles than its author has', async () => {
     const tokenAfter = async (alarm: { alarm_id: string }, change: object) => {
@@ -248,10 +253,10 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     const alarm = await create(actions);
     expect(alarm).toMatchObject({ state: 'insufficient data', state_reason: 'Not evaluated yet' });
     values = [85, 95];
-    await runOnce(thresholdWatch);
+    await runOnce(thresholdAlarmEvaluator);
     expect(queries).toEqual([]);
     nowUs = us('2026-12-01T10:01:02');
-    await runOnce(thresholdWatch);
+    await runOnce(thresholdAlarmEvaluator);
     expect(queries).toMatchObject([{ granularitySeconds: 60, toUs: us('2026-12-01T10:01:00') }]);
     await until(() => expect(calls.length).toBe(1));
     expect(calls[0]).toMatchObject({ url: 'http://heat/signal', token: 'member' });
@@ -263,18 +268,18 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       current: 'alarm',
     });
     // The state changes neither within the same period nor after the next one.
-    await runOnce(thresholdWatch);
+    await runOnce(thresholdAlarmEvaluator);
     nowUs += 60_000_000;
-    await runOnce(thresholdWatch);
+    await runOnce(thresholdAlarmEvaluator);
     expect(queries).toHaveLength(2);
     values = [5, 6];
     nowUs += 60_000_000;
-    await runOnce(thresholdWatch);
+    await runOnce(thresholdAlarmEvaluator);
     await until(() => expect(calls.length).toBe(2));
     expect(calls[1]).toMatchObject({ url: 'http://x/ok', token: undefined });
     values = undefined;
     nowUs += 60_000_000;
-    await runOnce(thresholdWatch);
+    await runOnce(thresholdAlarmEvaluator);
     const { body } = await call('reader', 'GET', `/alarms/${alarm.alarm_id}`);
     expect(body).toMatchObject({
       state: 'insufficient data',
@@ -305,22 +310,22 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       alarm_actions: ['http://x/'],
       gnocchi_resources_threshold_rule: null,
     });
-    await runOnce(eventWatch);
+    await runOnce(eventAlarmEvaluator);
     expect((await call('member', 'GET', `/alarms/${alarm.alarm_id}/state`)).body).toBe(
       'insufficient data',
     );
     await emit('server.create.end', two);
     await emit('server.create.end', one);
     await emit('server.create.end', one);
-    await runOnce(eventWatch);
-    await runOnce(eventWatch);
+    await runOnce(eventAlarmEvaluator);
+    await runOnce(eventAlarmEvaluator);
     expect((await call('member', 'GET', `/alarms/${alarm.alarm_id}/state`)).body).toBe('alarm');
     await until(() => expect(calls.length).toBe(1));
     const { reason_data: data } = JSON.parse(calls[0]?.body ?? '');
     expect(data.event.event_type).toBe('compute.instance.create.end');
     await call('member', 'DELETE', `/alarms/${alarm.alarm_id}`);
     await emit('server.create.end', one);
-    await runOnce(eventWatch);
+    await runOnce(eventAlarmEvaluator);
     expect(await core.db.selectFrom('alarm_feed').selectAll().execute()).toEqual([]);
   });
 
@@ -340,7 +345,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
       for (const projectId of [one, one, two])
         await cloud.made.events.emit(tx, { type: 'volume.create.end', projectId });
     });
-    await runOnce(eventWatch);
+    await runOnce(eventAlarmEvaluator);
     expect(searches).toEqual([one, two]);
     await until(async () => expect(await calls.map(({ projectId }) => projectId)).toEqual([two]));
   });
@@ -355,7 +360,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     });
     values = [50, 50];
     nowUs += 60_000_000;
-    await runOnce(thresholdWatch);
+    await runOnce(thresholdAlarmEvaluator);
     const { body } = await call('member', 'GET', `/alarms/${alarm.alarm_id}`);
     expect([body.state, body.state_reason]).toEqual([
       'ok',
@@ -387,7 +392,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     }
     const path = `/alarms/${(await create()).alarm_id}`;
     const listed = () =>
-      Readable.from(doubtfulAlarms(core, new AbortController().signal)).toArray();
+      Readable.from(invalidStoredAlarms(core, new AbortController().signal)).toArray();
     expect(await listed()).toEqual([]);
     const rule = JSON.stringify(ruleOf('event', { query }, methods));
     await core.db.updateTable('alarm').set({ type: 'event', rule }).execute();
@@ -403,10 +408,10 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     nowUs += yearsUs;
     await expiry.step(new AbortController().signal);
     expect((await call('member', 'GET', path)).body).toHaveLength(1);
-    await runOnce(thresholdWatch);
+    await runOnce(thresholdAlarmEvaluator);
     nowUs -= yearsUs;
-    await runOnce(thresholdWatch);
-    await runOnce(thresholdWatch);
+    await runOnce(thresholdAlarmEvaluator);
+    await runOnce(thresholdAlarmEvaluator);
     expect(queries).toHaveLength(2);
     // A process that starts two years later.
     nowUs += yearsUs;

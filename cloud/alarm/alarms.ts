@@ -1,13 +1,13 @@
 /** Opens the alarm service. */
 import type { MountableService } from '#cloud/api';
-import { type BackgroundWork, type DoubtfulSource, startWorker } from '#common';
+import { type BackgroundWork, type SuspectDocumentSource, startWorker } from '#common';
 import { AlarmCore, type AlarmCoreOptions } from './core.ts';
-import { doubtfulAlarms } from './rule-problems.ts';
+import { invalidStoredAlarms } from './rule-problems.ts';
 import { type Authenticate, alarmService } from './service.ts';
-import { actWorkflow } from './watch/act.ts';
-import { eventWatch } from './watch/events.ts';
+import { alarmActionWorkflow } from './watch/act.ts';
+import { eventAlarmEvaluator } from './watch/events.ts';
 import { historyExpiry } from './watch/expire-history.ts';
-import { thresholdWatch } from './watch/thresholds.ts';
+import { thresholdAlarmEvaluator } from './watch/thresholds.ts';
 
 export interface AlarmsOptions extends AlarmCoreOptions {
   readonly authenticate: Authenticate;
@@ -15,7 +15,7 @@ export interface AlarmsOptions extends AlarmCoreOptions {
 
 export interface Alarms {
   readonly service: MountableService;
-  readonly doubtfulAlarms: DoubtfulSource;
+  readonly doubtfulAlarms: SuspectDocumentSource;
   /** Starts evaluation. Call it once, after the services that alarms read have started. */
   watch(): void;
   close(): Promise<void>;
@@ -26,17 +26,17 @@ const expireEveryMs = 3_600_000;
 
 export function createAlarms({ authenticate, ...options }: AlarmsOptions): Alarms {
   const core = new AlarmCore(options);
-  core.operations.add([actWorkflow(core)]);
+  core.operations.add([alarmActionWorkflow(core)]);
   const running: { stop(): Promise<void> }[] = [];
   const { clock, log } = core;
   const start = (work: BackgroundWork, idleMs: number) =>
     running.push(startWorker(work, { clock, log, restRatio: 1, idleMs }));
   return {
     service: alarmService(core, authenticate),
-    doubtfulAlarms: (signal) => doubtfulAlarms(core, signal),
+    doubtfulAlarms: (signal) => invalidStoredAlarms(core, signal),
     watch: () => {
-      start(thresholdWatch(core), evaluateEveryMs);
-      start(eventWatch(core), evaluateEveryMs);
+      start(thresholdAlarmEvaluator(core), evaluateEveryMs);
+      start(eventAlarmEvaluator(core), evaluateEveryMs);
       start(historyExpiry(core), expireEveryMs);
     },
     close: async () => {

@@ -14,13 +14,13 @@ export const route = routesFor<AlarmCaller>();
 
 export const json = ['application/json'] as const;
 
-export interface Asker {
+export interface AlarmUser {
   readonly userId: string;
   readonly projectId: string;
   readonly token: string;
 }
 
-export function askerOf(request: Pick<Request, 'caller'>): Asker {
+export function alarmUserOf(request: Pick<Request, 'caller'>): AlarmUser {
   const { userId, projectId = '', token } = callerOf(request);
   return { userId, projectId, token };
 }

@@ -5,7 +5,7 @@ import type { CloudEvent, EventFilter, NewEvent } from '#cloud/journal';
 import type { Operations } from '#cloud/operations';
 import type { Quotas } from '#cloud/quotas';
 import type { AnyTransaction } from '#cloud/state';
-import type { Question, Value } from './rules/question.ts';
+import type { MeasureQuery, PeriodValue } from './rules/question.ts';
 import type { AlarmSettings } from './settings.ts';
 import type { AlarmTables } from './tables.ts';
 
@@ -13,10 +13,10 @@ export type Db = Kysely<AlarmTables>;
 export type Tx = Transaction<AlarmTables>;
 
 /** Reads the measures that a project may see. */
-export interface Readings {
+export interface AlarmMeasures {
   readonly methods: ReadonlySet<string>;
   /** Oldest first. Fails with `missing` for an unknown metric, `invalid` for a bad query. */
-  read(projectId: string, question: Question): Promise<readonly Value[]>;
+  read(projectId: string, question: MeasureQuery): Promise<readonly PeriodValue[]>;
   /** Fails with `invalid` if the query is not valid for that resource type. */
   checkSearch(search: { readonly resourceType: string; readonly query: unknown }): Promise<void>;
 }
@@ -54,7 +54,7 @@ export interface AlarmCoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly events: Feed;
-  readonly readings: Readings;
+  readonly readings: AlarmMeasures;
   readonly callAction: CallAction;
   readonly delegations: Delegations;
   readonly settings: AlarmSettings;
@@ -66,7 +66,7 @@ export class AlarmCore extends ServiceCore<AlarmTables> {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly events: Feed;
-  readonly readings: Readings;
+  readonly readings: AlarmMeasures;
   readonly callAction: CallAction;
   readonly delegations: Delegations;
   readonly settings: AlarmSettings;

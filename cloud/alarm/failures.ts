@@ -2,17 +2,17 @@
 import {
   type Dialect,
   type FailureTable,
-  failing,
-  statedFailures,
-  usualFailures,
+  failureFactory,
+  frameworkFailures,
+  genericFailures,
 } from '#cloud/api';
 import type { Failure } from '#common';
 
 export { invalid, missing } from '#cloud/api';
 
 export const alarmFailures = {
-  ...usualFailures,
-  ...statedFailures,
+  ...frameworkFailures,
+  ...genericFailures,
   'forbidden-action': { kind: 'denied', status: 403, say: () => 'RBAC Authorization Failed' },
   'schema-invalid': {
     kind: 'invalid',
@@ -49,5 +49,5 @@ export const alarmDialect: Dialect = {
   }),
 };
 
-export const alarmFailure = failing(alarmFailures);
+export const alarmFailure = failureFactory(alarmFailures);
 export const notImplemented = (why: string): Failure => alarmFailure('not-implemented', { why });

@@ -1,8 +1,8 @@
 /** The alarm service: threshold and event alarms with the Aodh v2 API. */
 export { type Alarms, type AlarmsOptions, createAlarms } from './alarms.ts';
 export type { AlarmCaller } from './caller.ts';
-export type { ActionCall, CallAction, Delegations, Readings } from './core.ts';
+export type { ActionCall, AlarmMeasures, CallAction, Delegations } from './core.ts';
 export { alarmMigrations } from './migrations/index.ts';
-export { type Question, type Value, windowsOf } from './rules/question.ts';
+export { evaluationWindow, type MeasureQuery, type PeriodValue } from './rules/question.ts';
 export { alarmApiRoutes } from './service.ts';
 export { type AlarmSettings, alarmSettings } from './settings.ts';

@@ -1,5 +1,5 @@
 /** Finds rules that can never be evaluated, for validation and for `pileus doctor`. */
-import { type DoubtfulDocument, isFailure } from '#common';
+import { isFailure, type SuspectDocument } from '#common';
 import type { AlarmCore } from './core.ts';
 import { conditionProblem } from './rules/events.ts';
 import { type CompositeRule, type EventRule, queryIn, thresholdsIn } from './rules/rule.ts';
@@ -33,10 +33,10 @@ async function searchProblem(core: AlarmCore, rule: CompositeRule): Promise<stri
   }
 }
 
-export async function* doubtfulAlarms(
+export async function* invalidStoredAlarms(
   core: AlarmCore,
   signal: AbortSignal,
-): AsyncIterable<DoubtfulDocument> {
+): AsyncIterable<SuspectDocument> {
   const alarms = core.db.selectFrom('alarm').select(['id', 'name', 'type', 'rule']).orderBy('id');
   for (let after: string | undefined = ''; after !== undefined && !signal.aborted; ) {
     const rows: Pick<AlarmRow, 'id' | 'name' | 'type' | 'rule'>[] = await alarms

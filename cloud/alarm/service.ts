@@ -10,7 +10,7 @@ import type { AlarmCaller } from './caller.ts';
 import type { AlarmCore } from './core.ts';
 import { alarmDialect } from './failures.ts';
 import { alarmRules } from './policies.ts';
-import { aboutRoutes } from './resources/about.ts';
+import { alarmDiscoveryRoutes } from './resources/about.ts';
 import { alarmRoutes } from './resources/alarms.ts';
 import { historyRoutes } from './resources/history.ts';
 import { quotaRoutes } from './resources/quotas.ts';
@@ -18,7 +18,12 @@ import { quotaRoutes } from './resources/quotas.ts';
 export type Authenticate = (token: string, line: RequestLine) => Promise<AlarmCaller | undefined>;
 
 export function alarmApiRoutes(core: AlarmCore): Route<AlarmCaller>[] {
-  return [...aboutRoutes(), ...alarmRoutes(core), ...historyRoutes(core), ...quotaRoutes(core)];
+  return [
+    ...alarmDiscoveryRoutes(),
+    ...alarmRoutes(core),
+    ...historyRoutes(core),
+    ...quotaRoutes(core),
+  ];
 }
 
 export function alarmService(core: AlarmCore, authenticate: Authenticate): MountableService {

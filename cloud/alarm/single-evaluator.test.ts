@@ -4,13 +4,13 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Events, journalMigrations } from '#cloud/journal';
 import { type Clock, defaultsOf, systemClock } from '#common';
 import { memoryDelegations } from '../api/testing/memory-delegations.ts';
-import { personOf, type ServiceCloud, startServiceCloud } from '../api/testing/service-cloud.ts';
+import { type ServiceCloud, startServiceCloud, testUserOf } from '../api/testing/service-cloud.ts';
 import { AlarmCore } from './core.ts';
 import { alarmMigrations } from './migrations/index.ts';
 import { alarmService } from './service.ts';
 import { alarmSettings } from './settings.ts';
-import { actWorkflow } from './watch/act.ts';
-import { thresholdWatch } from './watch/thresholds.ts';
+import { alarmActionWorkflow } from './watch/act.ts';
+import { thresholdAlarmEvaluator } from './watch/thresholds.ts';
 
 const url = 'http://pager.example/?key=hush';
 let cloud: ServiceCloud<{ readonly core: AlarmCore }>;
@@ -40,8 +40,8 @@ beforeEach(async () => {
         callAction: async (call) => void called.push(call.url),
         delegations: memoryDelegations(),
       });
-      parts.operations.add([actWorkflow(core)]);
-      return { core, services: { '': alarmService(core, async (token) => personOf(token)) } };
+      parts.operations.add([alarmActionWorkflow(core)]);
+      return { core, services: { '': alarmService(core, async (token) => testUserOf(token)) } };
     },
   });
   const rule = {
@@ -67,7 +67,9 @@ afterEach(() => cloud.close());
 it('exactly one process evaluates each period, and no operation stores an action URL', async () => {
   const { core } = cloud.made;
   const all = () =>
-    Promise.all([1, 2, 3].map(() => thresholdWatch(core).step(new AbortController().signal)));
+    Promise.all(
+      [1, 2, 3].map(() => thresholdAlarmEvaluator(core).step(new AbortController().signal)),
+    );
   for (const period of [1, 2]) {
     nowUs += 60_000_000;
     await all();

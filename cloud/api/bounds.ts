@@ -1,8 +1,8 @@
 /** Limits of the API port. The data plane imports this file, and no other of this module. */
 import type { AdmissionBounds } from './admission.ts';
-import type { EdgeBounds } from './edge.ts';
+import type { PipelineBounds } from './edge.ts';
 
-export interface ApiBounds extends EdgeBounds, AdmissionBounds {
+export interface ApiBounds extends PipelineBounds, AdmissionBounds {
   readonly bodyBytesMax: number;
   readonly headerBytesMax: number;
   readonly requestTimeoutMs: number;

@@ -14,7 +14,7 @@ import {
 } from '#common';
 import { type Admission, tenantOf } from './admission.ts';
 import type { Creations } from './creations/creations.ts';
-import { findMade } from './creations/find-made.ts';
+import { findCreated } from './creations/find-made.ts';
 import { commonFailure, type Dialect, failureOf, renderFailure } from './failures.ts';
 import { acceptJson } from './json-body.ts';
 import {
@@ -24,20 +24,20 @@ import {
   type VersionRange,
   versionHeaders,
 } from './microversions.ts';
-import { type AskNeighbour, isFromNeighbour } from './neighbour-calls.ts';
-import { OtherMethods } from './other-methods.ts';
+import { type InProcessCall, isInProcessCall } from './neighbour-calls.ts';
+import { UnsupportedMethods } from './other-methods.ts';
 import type { Policy, PolicyRules, PolicyTarget } from './policy.ts';
 import type { RateLimiter } from './rate-limit.ts';
 import {
   addressOf,
   globalIdOf,
-  headersToAskWith,
-  letIdle,
+  inProcessHeadersOf,
   pathOf,
+  setIdleTimeout,
   untimedOnceRead,
 } from './request-parts.ts';
 import type { ApiReply, ApiRequest, Caller, Method, Route } from './routes.ts';
-import { type BodyCheck, nestsDeeper } from './schema.ts';
+import { type BodyCheck, exceedsDepth } from './schema.ts';
 import { acceptStreams, bytesOf, drain, sendStream } from './streams.ts';
 
 /** What access rules match: the method, and the path after the prefix. */
@@ -81,7 +81,7 @@ export interface AuditRecord {
   readonly globalRequestId: string | undefined;
 }
 
-export interface EdgeBounds {
+export interface PipelineBounds {
   /** A streaming connection is closed after this long without traffic. */
   readonly streamIdleMs: number;
   /** How long an unread body is drained before its connection is closed. */
@@ -97,19 +97,19 @@ export interface ApiServerParts {
   readonly rates: RateLimiter;
   audit(record: AuditRecord): void;
   readonly policies: Readonly<Record<string, PolicyRules>>;
-  readonly bounds: EdgeBounds;
+  readonly bounds: PipelineBounds;
   /** The origin of links; defaults to the scheme and host of the request. */
   readonly publicOrigin: string | undefined;
   /** Without it, `Idempotency-Key` is ignored. */
   readonly creations: Creations | undefined;
-  readonly ask: AskNeighbour;
+  readonly ask: InProcessCall;
 }
 
 type Actor = Pick<Caller, 'userId' | 'projectId'>;
 
 const bodyDepthMax = 32;
 
-export class Edge<C extends Caller> {
+export class RequestPipeline<C extends Caller> {
   private readonly service: ApiService<C>;
   private readonly checks: ReadonlyMap<Route<C>, BodyCheck>;
   private readonly prefix: string;
@@ -131,7 +131,7 @@ export class Edge<C extends Caller> {
 
   register(scope: FastifyInstance): void {
     scope.setErrorHandler((error, request, reply) => this.fail(error, request, reply));
-    const otherMethods = new OtherMethods(this.service.routes);
+    const otherMethods = new UnsupportedMethods(this.service.routes);
     scope.setNotFoundHandler((request, reply) => {
       const path = decodeURI((request.url.split('?', 1)[0] ?? '').slice(this.prefix.length));
       return this.refuse(otherMethods.allowedAt(request.method, path), request, reply);
@@ -207,7 +207,7 @@ export class Edge<C extends Caller> {
     const startedMs = this.parts.clock.monotonicMs();
     let actor: Actor | undefined;
     let leave: (() => void) | undefined;
-    if (route.streams) letIdle(request, this.parts.bounds.streamIdleMs);
+    if (route.streams) setIdleTimeout(request, this.parts.bounds.streamIdleMs);
     try {
       const caller = await this.callerOf(request);
       actor = caller;
@@ -229,7 +229,7 @@ export class Edge<C extends Caller> {
       reply.code(answer.status ?? 200);
       if (answer.headers !== undefined) reply.headers(answer.headers);
       if (answer.stream !== undefined) {
-        letIdle(request, this.parts.bounds.streamIdleMs);
+        setIdleTimeout(request, this.parts.bounds.streamIdleMs);
         await sendStream(reply, answer.stream);
       } else if (answer.body === undefined) await reply.send();
       else await reply.type('application/json').send(jsonBytesOf(answer.body));
@@ -245,13 +245,13 @@ export class Edge<C extends Caller> {
 
   /** In-process calls skip admission: their request was admitted, or their operation has a slot. */
   private async admit(route: Route<C>, tenant: string): Promise<(() => void) | undefined> {
-    if (isFromNeighbour() && !route.streams) return undefined;
+    if (isInProcessCall() && !route.streams) return undefined;
     return await this.parts.admission.enter(tenant, this.service.name, route.queue);
   }
 
   private limitRate(request: FastifyRequest, caller: C | undefined): void {
     // An in-process call was counted with the request that made it.
-    if (isFromNeighbour()) return;
+    if (isInProcessCall()) return;
     const who = caller === undefined ? addressOf(request) : `${caller.userId}/${caller.projectId}`;
     const waitS = this.parts.rates.take(who);
     if (waitS > 0) throw commonFailure('rate-limited', { waitS });
@@ -277,7 +277,7 @@ export class Edge<C extends Caller> {
     const check = this.checks.get(route);
     if (check === undefined) return undefined;
     const { failures } = this.service.dialect;
-    if (nestsDeeper(request.body, bodyDepthMax))
+    if (exceedsDepth(request.body, bodyDepthMax))
       throw failureOf(failures, 'body-invalid', {
         detail: 'it is nested more than 32 levels deep; flatten it',
       });
@@ -328,8 +328,8 @@ export class Edge<C extends Caller> {
       {
         make: async () => route.handle(api),
         find: (inserted) => {
-          const headers = headersToAskWith(request);
-          return findMade({ route, routes: service.routes, path, body, headers, ask }, inserted);
+          const headers = inProcessHeadersOf(request);
+          return findCreated({ route, routes: service.routes, path, body, headers, ask }, inserted);
         },
       },
     );

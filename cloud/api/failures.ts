@@ -22,7 +22,7 @@ export type ApiCode =
 const detail = (facts: Facts) => String(facts.detail);
 
 /** Default entries for the framework's codes; a service's table overrides those that differ. */
-export const usualFailures = {
+export const frameworkFailures = {
   unauthorized: {
     kind: 'denied',
     status: 401,
@@ -50,18 +50,18 @@ export const usualFailures = {
 } as const satisfies Readonly<Record<ApiCode, FailureEntry>>;
 
 /** An entry whose message is supplied by the thrower, as `why`. */
-export const stated = (kind: FailureKind, status: number): FailureEntry => ({
+export const entryWithMessage = (kind: FailureKind, status: number): FailureEntry => ({
   kind,
   status,
   say: (facts) => String(facts.why ?? ''),
 });
 
 /** The entries that `invalid`, `missing` and `conflict` require. */
-export const statedFailures = {
-  invalid: stated('invalid', 400),
-  missing: stated('missing', 404),
-  conflict: stated('conflict', 409),
-  'not-implemented': stated('invalid', 501),
+export const genericFailures = {
+  invalid: entryWithMessage('invalid', 400),
+  missing: entryWithMessage('missing', 404),
+  conflict: entryWithMessage('conflict', 409),
+  'not-implemented': entryWithMessage('invalid', 501),
 } as const;
 
 const statement = (code: 'invalid' | 'missing' | 'conflict') => (why: string) =>
@@ -72,7 +72,7 @@ export const missing = statement('missing');
 export const conflict = statement('conflict');
 
 export const invalidPage = (detail: string): Failure =>
-  failureOf(usualFailures, 'page-invalid', { detail });
+  failureOf(frameworkFailures, 'page-invalid', { detail });
 
 /** Entries that a service may override, but need not. */
 const common = {
@@ -99,10 +99,10 @@ const common = {
     status: 429,
     say: (facts) => `Too many requests. Try again in ${facts.waitS} s.`,
   },
-  'limit-exceeded': stated('invalid', 400),
-  overloaded: stated('busy', 503),
-  'service-not-running': stated('busy', 503),
-  'service-not-enabled': stated('invalid', 400),
+  'limit-exceeded': entryWithMessage('invalid', 400),
+  overloaded: entryWithMessage('busy', 503),
+  'service-not-running': entryWithMessage('busy', 503),
+  'service-not-enabled': entryWithMessage('invalid', 400),
   'over-quota': {
     kind: 'conflict',
     status: 413,
@@ -196,7 +196,7 @@ export function failureOf<T extends FailureTable>(
   return new Failure(entry.kind, code, entry.say(facts), { facts, worded: true, cause });
 }
 
-export const failing =
+export const failureFactory =
   <T extends FailureTable>(table: T) =>
   (code: keyof T & string, facts: Facts = {}, cause?: unknown): Failure =>
     failureOf(table, code, facts, cause);

@@ -8,11 +8,11 @@ export * from './faults.ts';
 export { sourceOfBody } from './json-body.ts';
 export * from './microversions.ts';
 export type {
-  AskForClient,
-  AskNeighbour,
+  CallForClient,
   ClientRequest,
-  NeighbourReply,
-  NeighbourRequest,
+  InProcessCall,
+  InProcessReply,
+  InProcessRequest,
 } from './neighbour-calls.ts';
 export * from './policy.ts';
 export * from './resources/caller.ts';

@@ -8,7 +8,7 @@ import type { FastifyInstance } from 'fastify';
 import { Failure } from '#common';
 import { childKey } from './creations/child-keys.ts';
 
-export interface NeighbourRequest {
+export interface InProcessRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   /** Includes the service's prefix and the query string. */
   readonly path: string;
@@ -16,22 +16,22 @@ export interface NeighbourRequest {
   readonly body?: string | Buffer;
 }
 
-export interface NeighbourReply {
+export interface InProcessReply {
   readonly status: number;
   readonly text: string;
   readonly bytes?: Buffer;
   readonly headers: Readonly<OutgoingHttpHeaders>;
 }
 
-export type AskNeighbour = (request: NeighbourRequest) => Promise<NeighbourReply>;
+export type InProcessCall = (request: InProcessRequest) => Promise<InProcessReply>;
 
 const inProcessCall = new AsyncLocalStorage<true>();
 
 /** Whether the current request was made by another request or operation of this process. */
-export const isFromNeighbour = (): boolean => inProcessCall.getStore() === true;
+export const isInProcessCall = (): boolean => inProcessCall.getStore() === true;
 
 /** Not for streaming routes. */
-export function neighbourCalls(app: FastifyInstance): AskNeighbour {
+export function inProcessCalls(app: FastifyInstance): InProcessCall {
   return (request) => {
     const own = 'idempotency-key' in request.headers || request.method !== 'POST';
     const key = own ? undefined : childKey(request.path, request.body);
@@ -44,22 +44,22 @@ export function neighbourCalls(app: FastifyInstance): AskNeighbour {
 }
 
 /** A request from another listener of this process. All limits for clients apply to it. */
-export interface ClientRequest extends NeighbourRequest {
+export interface ClientRequest extends InProcessRequest {
   readonly from: string;
 }
 
-export type AskForClient = (request: ClientRequest) => Promise<NeighbourReply>;
+export type CallForClient = (request: ClientRequest) => Promise<InProcessReply>;
 
 export const clientCalls =
-  (app: FastifyInstance): AskForClient =>
+  (app: FastifyInstance): CallForClient =>
   (request) =>
     inject(app, request, request.from);
 
 async function inject(
   app: FastifyInstance,
-  { method, path, headers, body }: NeighbourRequest,
+  { method, path, headers, body }: InProcessRequest,
   from?: string,
-): Promise<NeighbourReply> {
+): Promise<InProcessReply> {
   try {
     const reply = await app.inject({
       method,

@@ -7,7 +7,7 @@ interface RoutePath {
   readonly methods: ReadonlySet<Method>;
 }
 
-export interface Refusal {
+export interface MethodRejection {
   readonly path: string;
   readonly methods: Method[];
   readonly allowed: string;
@@ -29,7 +29,7 @@ const meet = (one: readonly string[], other: readonly string[]): boolean =>
     return segment === there || isParameter(segment) || isParameter(there);
   });
 
-export class OtherMethods {
+export class UnsupportedMethods {
   private readonly byLength: ReadonlyMap<number, readonly RoutePath[]>;
 
   constructor(routes: readonly { readonly method: Method; readonly path: string }[]) {
@@ -46,7 +46,7 @@ export class OtherMethods {
    * Unsupported methods that another path would capture, and so need a route that rejects them:
    * `PUT /servers/detail` must not update a server named `detail`.
    */
-  mistakable(): Refusal[] {
+  mistakable(): MethodRejection[] {
     return [...this.byLength.values()].flatMap((paths) =>
       paths.flatMap((routePath) => {
         const others = paths.filter(

@@ -14,7 +14,7 @@ export function pathOf({ url, routeOptions }: FastifyRequest): string {
 }
 
 /** The headers that repeat a request's caller, origin and microversion in an in-process call. */
-export const headersToAskWith = ({ headers }: FastifyRequest): Record<string, string> =>
+export const inProcessHeadersOf = ({ headers }: FastifyRequest): Record<string, string> =>
   Object.fromEntries(
     Object.entries(headers).flatMap(([name, value]): [string, string][] =>
       /^(host|x-auth-token|.*api-version)$/.test(name) && typeof value === 'string'
@@ -32,7 +32,7 @@ export function globalIdOf(request: FastifyRequest): string | undefined {
 }
 
 /** In-process calls have no real socket. */
-export function letIdle({ raw: { socket } }: FastifyRequest, ms: number): void {
+export function setIdleTimeout({ raw: { socket } }: FastifyRequest, ms: number): void {
   if (typeof socket.setTimeout === 'function') socket.setTimeout(ms);
 }
 
@@ -41,7 +41,7 @@ export async function untimedOnceRead<T>(
   request: FastifyRequest,
   work: () => Promise<T>,
 ): Promise<T> {
-  const lift = () => letIdle(request, 0);
+  const lift = () => setIdleTimeout(request, 0);
   request.raw.once('end', lift);
   try {
     return await work();

@@ -3,7 +3,7 @@ import type { Failure } from '#common';
 
 const secondsMax = 30 * 86_400;
 
-export function retirementMs(
+export function requestedSoftDeleteMs(
   query: URLSearchParams,
   refusal: (why: string) => Failure,
 ): number | undefined {

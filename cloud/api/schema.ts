@@ -91,7 +91,7 @@ function valueAt(body: unknown, pointer: string): unknown {
 }
 
 /** Guards recursive code against bodies that nest deeply enough to overflow the stack. */
-export function nestsDeeper(data: unknown, depthMax: number): boolean {
+export function exceedsDepth(data: unknown, depthMax: number): boolean {
   let level: unknown[] = [data];
   for (let depth = 0; level.length > 0; depth++) {
     if (depth > depthMax) return true;

@@ -33,12 +33,12 @@ import { Admission } from './admission.ts';
 import { type ApiBounds, apiBounds, isBelow } from './bounds.ts';
 import { allowOrigins } from './cors.ts';
 import type { Creations } from './creations/creations.ts';
-import { type ApiServerParts, type ApiService, type AuditRecord, Edge } from './edge.ts';
+import { type ApiServerParts, type ApiService, type AuditRecord, RequestPipeline } from './edge.ts';
 import {
-  type AskForClient,
-  type AskNeighbour,
+  type CallForClient,
   clientCalls,
-  neighbourCalls,
+  type InProcessCall,
+  inProcessCalls,
 } from './neighbour-calls.ts';
 import type { Policy, PolicyRules } from './policy.ts';
 import { RateLimiter } from './rate-limit.ts';
@@ -59,11 +59,11 @@ export interface MountableService {
   readonly operations: readonly Operation[];
   /** The defaults, without the operator's overrides. */
   readonly policy: Policy;
-  mount(app: FastifyInstance, prefix: string, parts: ApiServerParts): Refuse;
+  mount(app: FastifyInstance, prefix: string, parts: ApiServerParts): RenderRoutingError;
 }
 
 /** Renders an error from before routing, such as a malformed URL, in a service's format. */
-export type Refuse = (
+export type RenderRoutingError = (
   error: unknown,
   request: FastifyRequest,
   reply: FastifyReply,
@@ -105,9 +105,9 @@ export interface ApiServerOptions {
 export interface ApiServer {
   readonly url: string;
   readonly port: number;
-  readonly ask: AskNeighbour;
+  readonly ask: InProcessCall;
   /** Calls a mounted service on behalf of a client of another listener in this process. */
-  readonly askFor: AskForClient;
+  readonly askFor: CallForClient;
   /** Serves a request that another listener of this process has accepted. */
   serve(request: IncomingMessage, response: ServerResponse): void;
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
@@ -139,7 +139,7 @@ export function apiService<C extends Caller>(service: ApiService<C>): MountableS
     policy: service.policy,
     operations: service.routes.map(({ method, path, policy }) => ({ method, path, policy })),
     mount: (app, prefix, parts) => {
-      const edge = new Edge(service, checks, prefix, parts);
+      const edge = new RequestPipeline(service, checks, prefix, parts);
       void app.register(async (scope) => edge.register(scope), { prefix });
       return (error, request, reply) => edge.fail(error, request, reply);
     },
@@ -150,7 +150,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const { socketPath } = options;
   const bounds = { ...apiBounds, ...options.bounds };
   const settings = options.settings ?? defaultsOf(apiSettings);
-  const refusals: { readonly prefix: string; readonly refuse: Refuse }[] = [];
+  const refusals: { readonly prefix: string; readonly refuse: RenderRoutingError }[] = [];
   const http = {
     maxHeaderSize: bounds.headerBytesMax + (socketPath === undefined ? 0 : forwardedHeaderBytes),
     connectionsCheckingInterval: 2_000,
@@ -190,7 +190,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     bounds,
     publicOrigin: URL.parse(settings.publicUrl)?.origin,
     creations: options.creations,
-    ask: neighbourCalls(app),
+    ask: inProcessCalls(app),
     ...metersOf(options.metrics),
   };
   app.addHook('preClose', async () => {

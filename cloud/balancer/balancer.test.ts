@@ -1,9 +1,16 @@
 /** The API's rules, without a network backend. Traffic is tested in test/functions. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { admin, alice, bob, carol, openWorld, type World } from '../network/testing/world.ts';
+import {
+  admin,
+  alice,
+  bob,
+  carol,
+  openTestNetwork,
+  type TestNetwork,
+} from '../network/testing/world.ts';
 import { startBalancers, type TestBalancers } from './testing/service.ts';
 
-let world: World;
+let world: TestNetwork;
 let api: TestBalancers;
 let own: string;
 let foreign: string;
@@ -22,7 +29,7 @@ async function subnetOf(token: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  world = await openWorld();
+  world = await openTestNetwork();
   api = await startBalancers(world);
   [own, foreign] = [await subnetOf(alice), await subnetOf(bob)];
 });

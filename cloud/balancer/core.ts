@@ -2,8 +2,8 @@
 import type { Kysely, Transaction } from 'kysely';
 import {
   type ApiRequest,
-  type AskNeighbour,
   type Caller,
+  type InProcessCall,
   routesFor,
   ServiceCore,
   type ServiceParts,
@@ -13,7 +13,7 @@ import type { Networks } from '#cloud/network';
 import type { Quotas } from '#cloud/quotas';
 import type { AnyTransaction } from '#cloud/state';
 import type { BalancerTables } from './migrations.ts';
-import type { SealedText } from './model/tree.ts';
+import type { EncryptedText } from './model/tree.ts';
 import { Traffic } from './traffic.ts';
 
 export type Db = Kysely<BalancerTables>;
@@ -22,23 +22,23 @@ export type Request<B = unknown> = ApiRequest<Caller, B>;
 
 export const route = routesFor<Caller>();
 
-export interface Neighbours {
+export interface BalancerDependencies {
   readonly quotas: Quotas;
   readonly networks: Pick<Networks, 'balancing' | 'functions'>;
-  readonly ask: AskNeighbour;
+  readonly ask: InProcessCall;
   /** The key manager's encryption. Fails while that service is down. */
   cipher(): {
-    seal(id: string, text: Buffer): Promise<SealedText>;
-    open(id: string, sealed: SealedText): Promise<Buffer>;
+    seal(id: string, text: Buffer): Promise<EncryptedText>;
+    open(id: string, sealed: EncryptedText): Promise<Buffer>;
   };
   emit(tx: AnyTransaction, event: NewEvent): Promise<void>;
 }
 
 export class BalancerCore extends ServiceCore<BalancerTables> {
-  readonly cloud: Neighbours;
+  readonly cloud: BalancerDependencies;
   readonly traffic: Traffic = new Traffic(this);
 
-  constructor(options: ServiceParts & Neighbours) {
+  constructor(options: ServiceParts & BalancerDependencies) {
     super(options);
     this.cloud = options;
   }

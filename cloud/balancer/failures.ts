@@ -2,11 +2,11 @@
 import {
   type Dialect,
   type FailureTable,
-  failing,
+  failureFactory,
+  frameworkFailures,
+  genericFailures,
   invalid,
   missing,
-  statedFailures,
-  usualFailures,
 } from '#cloud/api';
 import { networkFailures } from '#cloud/network';
 import type { Failure } from '#common';
@@ -14,8 +14,8 @@ import type { Failure } from '#common';
 const balancerFailures = {
   // Allocating addresses fails with the network's codes.
   ...networkFailures,
-  ...usualFailures,
-  ...statedFailures,
+  ...frameworkFailures,
+  ...genericFailures,
   'over-quota': {
     kind: 'denied',
     status: 403,
@@ -33,12 +33,12 @@ export const balancerDialect: Dialect = {
   }),
 };
 
-const fail = failing(balancerFailures);
+const fail = failureFactory(balancerFailures);
 
 export const notImplemented = (why: string): Failure => fail('not-implemented', { why });
 export const notFound = (title: string, id: string): Failure =>
   missing(`${title} ${id.slice(0, 64)} not found.`);
 
-export function demand(holds: unknown, why: string): asserts holds {
+export function ensureValid(holds: unknown, why: string): asserts holds {
   if (!holds) throw invalid(`Validation failure: ${why}`);
 }

@@ -10,7 +10,7 @@ import {
 } from '#cloud/api';
 import { proxyKind } from '#cloud/network';
 import { unlimited } from '#cloud/quotas';
-import { BalancerCore, type Neighbours } from './core.ts';
+import { BalancerCore, type BalancerDependencies } from './core.ts';
 import { balancerDialect } from './failures.ts';
 import { proxyHooks } from './forwarding/declaration.ts';
 import { kinds } from './model/tree.ts';
@@ -25,7 +25,7 @@ import type { BalancerSettings } from './settings.ts';
 
 export interface BalancersOptions
   extends ServiceParts,
-    Neighbours,
+    BalancerDependencies,
     Pick<ApiService<Caller>, 'authenticate'> {
   readonly settings: BalancerSettings;
 }

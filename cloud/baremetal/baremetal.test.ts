@@ -6,7 +6,7 @@ import type { RawHandler } from '#cloud/api';
 import { updateRows } from '#cloud/state';
 import { defaultsOf } from '#common';
 import { until } from '#common/testing/until';
-import { personOf, type ServiceCloud, startServiceCloud } from '../api/testing/service-cloud.ts';
+import { type ServiceCloud, startServiceCloud, testUserOf } from '../api/testing/service-cloud.ts';
 import { type BareMetal, createBareMetal } from './index.ts';
 import { bareMetalMigrations } from './migrations/index.ts';
 import { bareMetalSettings } from './settings.ts';
@@ -60,7 +60,7 @@ beforeAll(async () => {
             release: nothing,
           },
         },
-        async (token) => personOf(token),
+        async (token) => testUserOf(token),
       );
       const boot: RawHandler = (request, response) => {
         request.url = request.url?.replace('/boot', '');

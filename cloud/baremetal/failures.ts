@@ -1,16 +1,16 @@
 /** The failures of the bare-metal API, in Ironic's form. */
 import {
   type Dialect,
+  entryWithMessage,
   type FailureTable,
-  failing,
-  stated,
-  statedFailures,
-  usualFailures,
+  failureFactory,
+  frameworkFailures,
+  genericFailures,
 } from '#cloud/api';
 
 const failures = {
-  ...usualFailures,
-  ...statedFailures,
+  ...frameworkFailures,
+  ...genericFailures,
   // The default messages of these two quote the body, which may contain a BMC password.
   'schema-invalid': {
     kind: 'invalid',
@@ -25,10 +25,10 @@ const failures = {
     status: 400,
     say: () => 'The request body is not valid JSON. Check its syntax.',
   },
-  'node-protected': stated('denied', 403),
-  'bmc-unreachable': stated('unreachable', 503),
-  'bmc-refused': stated('invalid', 400),
-  'link-unusable': stated('invalid', 400),
+  'node-protected': entryWithMessage('denied', 403),
+  'bmc-unreachable': entryWithMessage('unreachable', 503),
+  'bmc-refused': entryWithMessage('invalid', 400),
+  'link-unusable': entryWithMessage('invalid', 400),
 } as const satisfies FailureTable;
 
 export const bareMetalDialect: Dialect = {
@@ -43,4 +43,5 @@ export const bareMetalDialect: Dialect = {
   }),
 };
 
-export const fail = (code: keyof typeof failures, why: string) => failing(failures)(code, { why });
+export const bareMetalFailure = (code: keyof typeof failures, why: string) =>
+  failureFactory(failures)(code, { why });

@@ -37,7 +37,7 @@ export const reportedError = (report: string): string | undefined =>
     ? undefined
     : (valueIn(report, 'error') ?? "it gave no reason. Check the machine's console.");
 
-export function inspected(node: NodeRow, report: string): Partial<NodeRow> {
+export function inspectionColumns(node: NodeRow, report: string): Partial<NodeRow> {
   const count = (name: string): number => {
     const value = valueIn(report, name) ?? '';
     if (/^\d{1,9}$/.test(value)) return Number(value);

@@ -5,8 +5,8 @@ import { invalid } from '#cloud/api';
 import { uuidPattern } from './core.ts';
 import type { NodeRow } from './tables.ts';
 
-export const masked = '******';
-export const closed = { additionalProperties: false } as const;
+export const passwordMask = '******';
+export const noExtraFields = { additionalProperties: false } as const;
 export const Uuid = Type.String({ pattern: uuidPattern.source });
 export const Dictionary = Type.Record(Type.String(), Type.Unknown());
 /** The command-line client sends booleans as text. */
@@ -43,7 +43,7 @@ const DriverInfo = Type.Object(
     redfish_auth_type: oneOf(['auto', 'basic']),
     deploy_iso: text(1024, /^https?:\/\/[^\s@]+$/),
   },
-  closed,
+  noExtraFields,
 );
 
 export const driverProperties: Readonly<Record<keyof Static<typeof DriverInfo>, string>> = {
@@ -75,16 +75,19 @@ export const NodeFields = Type.Object(
     driver_info: DriverInfo,
     properties: Type.Object({
       root_device: Type.Optional(
-        Type.Object({ name: text(64, /^\/dev\/\w+$/), serial: text(128, /^[\w.:-]+$/) }, closed),
+        Type.Object(
+          { name: text(64, /^\/dev\/\w+$/), serial: text(128, /^[\w.:-]+$/) },
+          noExtraFields,
+        ),
       ),
     }),
     instance_info: Type.Object(
       { image_source: Type.Optional(Uuid), display_name: text(255) },
-      closed,
+      noExtraFields,
     ),
     extra: Dictionary,
   },
-  closed,
+  noExtraFields,
 );
 export type NodeFields = Static<typeof NodeFields>;
 

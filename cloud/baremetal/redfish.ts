@@ -4,8 +4,8 @@ import { Value } from 'typebox/value';
 import type { Dispatcher } from 'undici';
 import { dispatcherFor, isFailure, messageOf, pollUntil } from '#common';
 import { type BareMetalCore, labelOf } from './core.ts';
-import { fail } from './failures.ts';
-import { fieldsOf, isTrue, masked } from './node-fields.ts';
+import { bareMetalFailure } from './failures.ts';
+import { fieldsOf, isTrue, passwordMask } from './node-fields.ts';
 import type { NodeRow, PowerState } from './tables.ts';
 
 export const bootTargets = { pxe: 'Pxe', disk: 'Hdd', cdrom: 'Cd', bios: 'BiosSetup' } as const;
@@ -55,7 +55,7 @@ export class Bmc {
     if ((await this.power()) === state) return;
     await this.reset(state === 'power on' ? 'On' : 'ForceOff');
     if (!(await this.reaches(state, powerChangeMs)))
-      throw fail(
+      throw bareMetalFailure(
         'bmc-unreachable',
         `Node ${labelOf(this.node)} did not ${state} in time. Check its BMC.`,
       );
@@ -194,12 +194,14 @@ export class Bmc {
       if (status < 300) return { text, etag: response.headers.etag };
       if (status === 401 || status === 403)
         throw this.refusal('rejected the user name or password');
-      const redacted = text.replaceAll(credentials, masked).replaceAll(password || masked, masked);
+      const redacted = text
+        .replaceAll(credentials, passwordMask)
+        .replaceAll(password || passwordMask, passwordMask);
       const answer = `answered ${status} to ${method} ${path.slice(0, 255)} (${/"message":\s*"([^"]{1,200})/i.exec(redacted)?.[1] ?? 'no message'})`;
       throw status >= 500 || status === 409 ? new Error(`it ${answer}`) : this.refusal(answer);
     } catch (error) {
       if (isFailure(error)) throw error;
-      throw fail(
+      throw bareMetalFailure(
         'bmc-unreachable',
         `The BMC of node ${labelOf(node)} at ${origin} is unavailable: ${messageOf(error)}. Check the BMC and the node's driver_info.`,
       );
@@ -207,7 +209,7 @@ export class Bmc {
   }
 
   private refusal(cause: string): Error {
-    return fail(
+    return bareMetalFailure(
       'bmc-refused',
       `The BMC of node ${labelOf(this.node)} ${cause}. Check the node's driver_info.`,
     );

@@ -2,7 +2,7 @@
 import { conflict, invalid } from '#cloud/api';
 import type { NewOperation } from '#cloud/operations';
 import { type BareMetalCore, type Db, labelOf, portsOf, type Tx } from './core.ts';
-import { fail } from './failures.ts';
+import { bareMetalFailure } from './failures.ts';
 import { fieldsOf, isTrue } from './node-fields.ts';
 import type { NodeRow, ProvisionState } from './tables.ts';
 import { canBoot } from './wiring.ts';
@@ -99,7 +99,7 @@ export const isProtected = (node: NodeRow): boolean => isTrue(fieldsOf(node).pro
 
 export function requireUnprotected(node: NodeRow): void {
   if (isProtected(node))
-    throw fail(
+    throw bareMetalFailure(
       'node-protected',
       `Node ${labelOf(node)} is protected and cannot be undeployed, rebuilt or deleted. Unset protected first.`,
     );

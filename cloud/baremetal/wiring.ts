@@ -35,7 +35,7 @@ function withPorts(
   );
 }
 
-export function wire(
+export function connectNics(
   core: BareMetalCore,
   nodeId: string,
   to: 'provisioning' | 'tenant' | 'nothing',

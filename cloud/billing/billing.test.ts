@@ -28,7 +28,7 @@ import { engines, TestDatabase } from '../state/testing/engines.ts';
 import { budgetWatch } from './budgets.ts';
 import type { BillingCaller } from './caller.ts';
 import { BillingCore } from './core.ts';
-import { doubtfulPriceBooks } from './doubtful-price-books.ts';
+import { invalidPriceBooks } from './doubtful-price-books.ts';
 import { billingMigrations } from './migrations/index.ts';
 import { Bill } from './money/charge.ts';
 import { decimalOf, Sum } from './money/exact.ts';
@@ -416,7 +416,7 @@ describe.each(engines)('the billing service on %s', (engine) => {
     expect((await call('member', 'GET', '/v1/report/total')).body).toBe('24.00000');
     await call('admin', 'POST', '/v1/price_books', { text: book('2026-04-11', '1') });
     const listed = () =>
-      Readable.from(doubtfulPriceBooks(core, new AbortController().signal)).toArray();
+      Readable.from(invalidPriceBooks(core, new AbortController().signal)).toArray();
     expect(await listed()).toMatchObject([
       { resource: 'Price book 1', cause: expect.stringContaining('"size"') },
     ]);

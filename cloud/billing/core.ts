@@ -24,7 +24,7 @@ export interface Costs {
   readonly usageDigest: string;
 }
 
-export interface Counted extends Period {
+export interface CostQuery extends Period {
   readonly projectId: string | undefined;
   /** The newest price book version to use; all by default. */
   readonly version?: number;
@@ -97,7 +97,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
   }
 
   /** For invoices and budgets. It has no request budget, so any amount of usage is invoiced. */
-  async costs({ projectId, version, foresees, fromUs, toUs }: Counted): Promise<Costs> {
+  async costs({ projectId, version, foresees, fromUs, toUs }: CostQuery): Promise<Costs> {
     const period = { fromUs, toUs: foresees === true ? toUs : Math.min(toUs, this.nowUs()) };
     const bill = new Bill(await this.priceBooks(version), period);
     const digest = createHash('sha256');

@@ -1,13 +1,13 @@
 /** Lists stored price books that fail validation, except superseded ones, which cannot be fixed. */
-import type { DoubtfulDocument } from '#common';
+import type { SuspectDocument } from '#common';
 import type { BillingCore } from './core.ts';
 import { priceBookProblems } from './money/check-price-book.ts';
 import { parsePriceBook } from './money/price-book.ts';
 
-export async function* doubtfulPriceBooks(
+export async function* invalidPriceBooks(
   core: BillingCore,
   signal: AbortSignal,
-): AsyncIterable<DoubtfulDocument> {
+): AsyncIterable<SuspectDocument> {
   const books = core.db.selectFrom('billing_price_book').selectAll().orderBy('version', 'desc');
   let row = await books.limit(1).executeTakeFirst();
   while (row !== undefined && !signal.aborted) {

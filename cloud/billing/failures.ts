@@ -2,16 +2,16 @@
 import {
   type Dialect,
   type FailureTable,
-  failing,
-  statedFailures,
-  usualFailures,
+  failureFactory,
+  frameworkFailures,
+  genericFailures,
 } from '#cloud/api';
 
 export { conflict, invalid, missing } from '#cloud/api';
 
 export const billingFailures = {
-  ...usualFailures,
-  ...statedFailures,
+  ...frameworkFailures,
+  ...genericFailures,
   'schema-invalid': {
     kind: 'invalid',
     status: 400,
@@ -38,4 +38,4 @@ export const billingDialect: Dialect = {
   }),
 };
 
-export const billingFailure = failing(billingFailures);
+export const billingFailure = failureFactory(billingFailures);

@@ -2,25 +2,25 @@
 import { callerOf, tenantOf } from '#cloud/api';
 import { Budget, type RepeatableTask, runInlineFirst } from '#common';
 import type { Request } from './caller.ts';
-import type { BillingCore, Counted } from './core.ts';
+import type { BillingCore, CostQuery } from './core.ts';
 import type { Charge } from './money/charge.ts';
 import {
   chargeOf,
   type Filters,
   type PlainCharge,
   priceUsage,
-  type ReportQuestion,
+  type RatingQuery,
   type UsageSource,
 } from './money/report-thread.ts';
 
-export interface Reported extends Pick<Counted, 'projectId' | 'fromUs' | 'toUs'> {
+export interface ChargeQuery extends Pick<CostQuery, 'projectId' | 'fromUs' | 'toUs'> {
   /** Replaces the stored price books. */
-  readonly books?: ReportQuestion['books'];
+  readonly books?: RatingQuery['books'];
   readonly label?: string | undefined;
   readonly filters?: Filters;
 }
 
-const task: RepeatableTask<ReportQuestion, readonly PlainCharge[], UsageSource> = {
+const task: RepeatableTask<RatingQuery, readonly PlainCharge[], UsageSource> = {
   module: new URL('./money/report-thread.ts', import.meta.url),
   name: 'priceUsage',
   run: priceUsage,
@@ -47,7 +47,7 @@ export function reportBudget(request: Pick<Request, 'may'>): Budget {
 export async function reportedCharges(
   core: BillingCore,
   request: Pick<Request, 'caller' | 'may'>,
-  { projectId, fromUs, toUs, books, label, filters = new Map() }: Reported,
+  { projectId, fromUs, toUs, books, label, filters = new Map() }: ChargeQuery,
   budget = reportBudget(request),
 ): Promise<readonly Charge[]> {
   const period = { fromUs, toUs: Math.min(toUs, core.nowUs()) };

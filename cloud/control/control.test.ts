@@ -1,6 +1,12 @@
 import Type from 'typebox';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type ApiServer, type AskNeighbour, type Caller, Policy, startApiServer } from '#cloud/api';
+import {
+  type ApiServer,
+  type Caller,
+  type InProcessCall,
+  Policy,
+  startApiServer,
+} from '#cloud/api';
 import { AuditTrail, Events, journalMigrations, journalSettings } from '#cloud/journal';
 import {
   createOperations,
@@ -22,7 +28,7 @@ import {
 import { request } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { TestDatabase } from '../state/testing/engines.ts';
-import { controlService, type Emptying, type OperatorCall } from './index.ts';
+import { controlService, type HostDrainer, type OperatorCall } from './index.ts';
 
 let database: TestDatabase;
 let server: ApiServer;
@@ -54,7 +60,7 @@ const call: OperatorCall = async (name, args) => {
   if (name === 'host-list') return [{ name: 'rack2', tunnel: '10.9.0.2/24', since: null }];
   return { devices: [], call: name };
 };
-const ask: AskNeighbour = async ({ method, path, body }) => {
+const ask: InProcessCall = async ({ method, path, body }) => {
   asked.push([method, path, body]);
   if (path.startsWith('/identity')) {
     const token = { user: { name: 'ada' }, roles: [{ name: 'reader' }], expires_at: 'soon' };
@@ -67,7 +73,7 @@ const ask: AskNeighbour = async ({ method, path, body }) => {
 };
 
 const leaving = { id: 's', name: 'web', projectId: 'p', status: 'ACTIVE' };
-const emptying: Emptying = {
+const emptying: HostDrainer = {
   plan: async (host) => {
     if (host === 'here') return [{ ...leaving, way: 'live', to: 'there' }];
     throw new Failure('missing', 'missing', 'There is no such host');

@@ -1,11 +1,11 @@
 /** Error responses of the control service. */
-import { type FailureTable, usualFailures } from '#cloud/api';
+import { type FailureTable, frameworkFailures } from '#cloud/api';
 import type { Facts } from '#common';
 
 const detail = (facts: Facts) => String(facts.detail);
 
 export const controlFailures = {
-  ...usualFailures,
+  ...frameworkFailures,
   'forbidden-action': {
     kind: 'denied',
     status: 403,

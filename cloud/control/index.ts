@@ -1,6 +1,6 @@
 /** The control API: operations, events, the audit trail and cluster administration. */
 
-export type { Emptying } from './cloud/hosts.ts';
+export type { HostDrainer } from './cloud/hosts.ts';
 export type { OperatorCall } from './cloud/operator-calls.ts';
 export { auditView, eventView } from './journal.ts';
 export { operationView } from './operations.ts';

@@ -1,20 +1,20 @@
 /** The caller's identity and permissions, so that a client can hide forbidden actions. */
 import {
   type ApiRequest,
-  type AskNeighbour,
   type Caller,
+  type InProcessCall,
   type Policy,
   type PolicyCredentials,
   type PolicyTarget,
   type Route,
   routesFor,
 } from '#cloud/api';
-import { askAs, type Json } from './neighbours.ts';
+import { callAsUser, type Json } from './neighbours.ts';
 
 const route = routesFor<Caller>();
 
 export interface MeParts {
-  readonly ask: AskNeighbour;
+  readonly ask: InProcessCall;
   /** By service, including the operator's overrides. */
   policies(): ReadonlyMap<string, Policy>;
 }
@@ -30,7 +30,7 @@ export function meRoutes(parts: MeParts): Route<Caller>[] {
 
 async function meOf({ ask, policies }: MeParts, request: ApiRequest<Caller, unknown>) {
   const subject = String(request.headers['x-auth-token']);
-  const { token } = await askAs(ask, request, {
+  const { token } = await callAsUser(ask, request, {
     path: '/identity/v3/auth/tokens?nocatalog',
     headers: { 'x-subject-token': subject },
   });

@@ -1,5 +1,5 @@
 /** Calls other services' APIs as the caller, so their policies, messages and audit apply. */
-import type { ApiRequest, AskNeighbour, Caller } from '#cloud/api';
+import type { ApiRequest, Caller, InProcessCall } from '#cloud/api';
 import { Failure, type FailureKind } from '#common';
 
 export interface ServiceRequest {
@@ -15,8 +15,8 @@ export interface ServiceRequest {
 export type Json = Readonly<Record<string, unknown>>;
 
 /** Returns the response body, or fails with the other service's error message. */
-export async function askAs(
-  call: AskNeighbour,
+export async function callAsUser(
+  call: InProcessCall,
   request: Pick<ApiRequest<Caller, unknown>, 'headers' | 'requestId'>,
   { method = 'GET', path, body, version, headers = {} }: ServiceRequest,
 ): Promise<Json> {

@@ -1,7 +1,13 @@
 /** The replication state of a project's buckets and volumes, which S3 and Cinder do not expose. */
-import { type ApiRequest, type AskNeighbour, type Caller, type Route, routesFor } from '#cloud/api';
-import { asked, type OperatorCall } from './cloud/operator-calls.ts';
-import { askAs, type Json } from './neighbours.ts';
+import {
+  type ApiRequest,
+  type Caller,
+  type InProcessCall,
+  type Route,
+  routesFor,
+} from '#cloud/api';
+import { forwardOperatorCall, type OperatorCall } from './cloud/operator-calls.ts';
+import { callAsUser, type Json } from './neighbours.ts';
 
 const route = routesFor<Caller>();
 type Request = ApiRequest<Caller, unknown>;
@@ -31,13 +37,14 @@ export function replicationRoutes({
   ask,
 }: {
   readonly call: OperatorCall;
-  readonly ask: AskNeighbour;
+  readonly ask: InProcessCall;
 }): Route<Caller>[] {
-  const regionLines = async () => (await asked(call, 'region-status')) as readonly RegionLine[];
+  const regionLines = async () =>
+    (await forwardOperatorCall(call, 'region-status')) as readonly RegionLine[];
   return [
     route.get('/v1/replication/policies', {
       policy: 'region:list',
-      handle: async () => ({ body: { policies: await asked(call, 'policy-list') } }),
+      handle: async () => ({ body: { policies: await forwardOperatorCall(call, 'policy-list') } }),
     }),
     route.get('/v1/replication/buckets/:name', {
       policy: 'replication:get',
@@ -46,7 +53,7 @@ export function replicationRoutes({
           account: `AUTH_${request.caller?.projectId}`,
           container: request.params.name,
         };
-        const { policy, home, regions, leaving } = (await asked(
+        const { policy, home, regions, leaving } = (await forwardOperatorCall(
           call,
           'policy-show',
           location,
@@ -63,7 +70,7 @@ export function replicationRoutes({
             }),
             leaving: leaving.includes(line.name),
           }));
-        const rules = (await asked(call, 'replication-backlog', location)) as Backlog;
+        const rules = (await forwardOperatorCall(call, 'replication-backlog', location)) as Backlog;
         return { body: { policy, home, copies, rules: backlogView(request, rules) } };
       },
     }),
@@ -71,7 +78,7 @@ export function replicationRoutes({
       policy: 'replication:get',
       handle: async (request) => {
         const path = `/volume/v3/volumes/${encodeURIComponent(request.params.volume_id ?? '')}`;
-        const { volume } = await askAs(ask, request, { path });
+        const { volume } = await callAsUser(ask, request, { path });
         const resource = { kind: 'volume', name: String((volume as Json | undefined)?.id) };
         const copies = (await regionLines()).flatMap(
           (line) => findCopy(request, line, resource) ?? [],

@@ -2,12 +2,18 @@
  * Searches all services by ID, name, address or request ID. Each service is called with the
  * caller's token, so the results contain only what the caller could list.
  */
-import { type ApiRequest, type AskNeighbour, type Caller, type Route, routesFor } from '#cloud/api';
+import {
+  type ApiRequest,
+  type Caller,
+  type InProcessCall,
+  type Route,
+  routesFor,
+} from '#cloud/api';
 import type { AuditTrail } from '#cloud/journal';
 import type { Operations } from '#cloud/operations';
 import { Failure, isFailure } from '#common';
 import { auditView } from './journal.ts';
-import { askAs, type Json } from './neighbours.ts';
+import { callAsUser, type Json } from './neighbours.ts';
 import { operationView } from './operations.ts';
 
 const route = routesFor<Caller>();
@@ -20,13 +26,13 @@ export type FindContainers = (
 ) => Promise<readonly string[]>;
 
 export interface SearchParts {
-  readonly ask: AskNeighbour;
+  readonly ask: InProcessCall;
   readonly operations: Pick<Operations, 'list'>;
   readonly audit: Pick<AuditTrail, 'list'>;
   readonly findContainers: FindContainers;
 }
 
-export interface Found {
+export interface ControlSearchHit {
   readonly id: string;
   readonly name: string;
   readonly project_id: string | null;
@@ -170,20 +176,20 @@ interface SearchTerms {
 }
 
 async function searchIn(
-  ask: AskNeighbour,
+  ask: InProcessCall,
   request: Request,
   { path: template, member, version, everywhere }: SearchTarget,
   { by, text, isAll }: SearchTerms,
-): Promise<Found[]> {
+): Promise<ControlSearchHit[]> {
   const versioned = version === undefined ? {} : { version };
   const path = template.replace('{project}', request.caller?.projectId ?? '');
   if (by === '/') {
-    const one = await askAs(ask, request, { path: `${path}/${encodeURIComponent(text)}` });
+    const one = await callAsUser(ask, request, { path: `${path}/${encodeURIComponent(text)}` });
     return (refOf in one ? [one] : Object.values(one)).map((hit) => viewOf(hit as Json));
   }
   const query = new URLSearchParams({ [by]: text, limit: String(each) });
   if (isAll && everywhere !== undefined) query.set(everywhere, '1');
-  const answer = await askAs(ask, request, { path: `${path}?${query}`, ...versioned });
+  const answer = await callAsUser(ask, request, { path: `${path}?${query}`, ...versioned });
   return ((answer[member] ?? []) as Json[]).slice(0, each).map(viewOf);
 }
 
@@ -193,7 +199,7 @@ const projectNames = [
   ...['project_id', 'tenant_id', 'os-vol-tenant-attr:tenant_id', 'owner', 'stack_user_project_id'],
 ];
 
-function viewOf(hit: Json): Found {
+function viewOf(hit: Json): ControlSearchHit {
   const text = (...names: string[]) =>
     names.map((name) => hit[name]).find((value) => typeof value === 'string' && value !== '');
   return {
@@ -221,7 +227,7 @@ async function containersBy(
   { findContainers }: SearchParts,
   { caller, headers }: Request,
   text: string,
-): Promise<Found[]> {
+): Promise<ControlSearchHit[]> {
   const projectId = caller?.projectId;
   if (projectId === undefined) return [];
   const token = String(headers['x-auth-token']);

@@ -1,8 +1,8 @@
 /** The control service's HTTP API. */
 import {
-  type AskNeighbour,
   apiService,
   type Caller,
+  type InProcessCall,
   type MountableService,
   Policy,
   type Route,
@@ -10,7 +10,7 @@ import {
 } from '#cloud/api';
 import type { AuditTrail, Events } from '#cloud/journal';
 import type { Operations } from '#cloud/operations';
-import { type Emptying, hostRoutes } from './cloud/hosts.ts';
+import { type HostDrainer, hostRoutes } from './cloud/hosts.ts';
 import type { OperatorCall } from './cloud/operator-calls.ts';
 import { cloudRoutes } from './cloud/routes.ts';
 import { controlFailures } from './failures.ts';
@@ -27,10 +27,10 @@ export interface ControlParts {
   readonly events: Events;
   readonly audit: AuditTrail;
   readonly call: OperatorCall;
-  readonly emptying: Emptying;
+  readonly emptying: HostDrainer;
   readonly findContainers: FindContainers;
   readonly listUsage: ListUsage;
-  readonly ask: AskNeighbour;
+  readonly ask: InProcessCall;
   /** By service, including the operator's overrides. */
   policies(): ReadonlyMap<string, Policy>;
   authenticate(token: string): Promise<Caller | undefined>;

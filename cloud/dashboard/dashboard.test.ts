@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { authenticatorFor, Sealer } from '#cloud/identity';
+import { AtRestCipher, authenticatorFor } from '#cloud/identity';
 import { Events, journalMigrations } from '#cloud/journal';
 import { originOf, seededRandom, silentLogger, systemClock, systemRandom } from '#common';
 import { request } from '#common/testing/http';
@@ -11,7 +11,7 @@ import { TestDatabase } from '../state/testing/engines.ts';
 import { Bundler } from './bundle.ts';
 import { Downloads } from './downloads.ts';
 import { type DashboardListener, listenDashboard } from './listener.ts';
-import { Live } from './live.ts';
+import { LiveUpdates } from './live.ts';
 import { SessionCookies } from './session.ts';
 import { type SignOns, SingleSignOn } from './single-sign-on.ts';
 
@@ -22,7 +22,7 @@ let cloud: TestCloud;
 let journal: TestDatabase;
 let events: Events;
 let emit: (projectId: string | undefined, id: string) => Promise<void>;
-let live: Live;
+let live: LiveUpdates;
 let dashboard: DashboardListener;
 let url: string;
 
@@ -40,7 +40,7 @@ beforeAll(async () => {
       });
     });
   const authenticate = authenticatorFor(cloud.identity);
-  live = new Live({ events, authenticate, clock: systemClock, log: silentLogger });
+  live = new LiveUpdates({ events, authenticate, clock: systemClock, log: silentLogger });
   dashboard = await listenDashboard({
     only: 'all',
     originOf,
@@ -79,7 +79,7 @@ const signOnBy = (signOns: SignOns) =>
     port: 11,
   });
 
-const sealer = new Sealer(seededRandom(1).bytes(32), systemRandom);
+const sealer = new AtRestCipher(seededRandom(1).bytes(32), systemRandom);
 const cookiesAt = (nowUs: () => number) =>
   new SessionCookies({
     sealer,

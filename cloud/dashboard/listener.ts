@@ -30,7 +30,7 @@ import {
 } from '#common';
 import type { Bundler } from './bundle.ts';
 import type { Downloads } from './downloads.ts';
-import type { Live } from './live.ts';
+import type { LiveUpdates } from './live.ts';
 import { Accounts, LogIn } from './log-in.ts';
 import { refuse, send, sendPage, setSecurityHeaders } from './responses.ts';
 import type { Session, SessionCookies } from './session.ts';
@@ -51,7 +51,7 @@ export interface DashboardParts {
   readonly identity: Pick<Identity, 'endLogIn'>;
   readonly cookies: SessionCookies;
   readonly bundler: Bundler;
-  readonly live: Live;
+  readonly live: LiveUpdates;
   readonly downloads: Downloads;
   readonly singleSignOn: SingleSignOn;
   readonly clock: Clock;

@@ -10,14 +10,14 @@ import type { Events } from '#cloud/journal';
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
 import { UserShares } from './user-shares.ts';
 
-export interface LiveParts {
+export interface LiveUpdatesParts {
   readonly events: Pick<Events, 'list' | 'end'>;
   readonly authenticate: (token: string) => Promise<Caller | undefined>;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-export type Told =
+export type LiveMessage =
   | { readonly event: string; readonly resource: string | null; readonly id: string | null }
   | { readonly changed: string; readonly path?: string };
 
@@ -38,8 +38,8 @@ const storedMs = 500;
 /** The interval for detecting invalid tokens and dead connections. */
 const checkMs = 20_000;
 
-export class Live {
-  private readonly parts: LiveParts;
+export class LiveUpdates {
+  private readonly parts: LiveUpdatesParts;
   private readonly websockets = new WebSocketServer({ noServer: true, maxPayload: 1_024 });
   private readonly pages = new Set<Page>();
   private readonly shares = new UserShares(limits);
@@ -51,7 +51,7 @@ export class Live {
   private times = 0;
   private closed = false;
 
-  constructor(parts: LiveParts) {
+  constructor(parts: LiveUpdatesParts) {
     this.parts = parts;
   }
 
@@ -103,7 +103,7 @@ export class Live {
   }
 
   /** Details go only to the same project. Without a project, all pages get the service name. */
-  private broadcast(message: Told, projectId: string | undefined): void {
+  private broadcast(message: LiveMessage, projectId: string | undefined): void {
     const whole = JSON.stringify(message);
     const hint = JSON.stringify({ changed: 'changed' in message ? message.changed : 'cloud' });
     for (const { socket, projectId: own } of this.pages)

@@ -1,8 +1,8 @@
 /** Dashboard login and logout through the identity API, so that MFA and lockout apply. */
 import { type Static, Type } from 'typebox';
-import type { AskForClient, NeighbourReply } from '#cloud/api';
+import type { CallForClient, InProcessReply } from '#cloud/api';
 import { Failure } from '#common';
-import type { Arrived } from './single-sign-on.ts';
+import type { SignOnResult } from './single-sign-on.ts';
 
 export const LogIn = Type.Object(
   {
@@ -32,7 +32,7 @@ interface TokenBody {
   };
 }
 
-export interface Who {
+export interface SessionUser {
   readonly user: Named & { readonly domain: Named };
   readonly project: Named | null;
   readonly roles: readonly string[];
@@ -44,10 +44,10 @@ export interface Who {
 }
 
 export class Accounts {
-  private readonly ask: AskForClient;
+  private readonly ask: CallForClient;
   private readonly only: 'all' | 'storage';
 
-  constructor(ask: AskForClient, only: 'all' | 'storage') {
+  constructor(ask: CallForClient, only: 'all' | 'storage') {
     this.ask = ask;
     this.only = only;
   }
@@ -64,7 +64,7 @@ export class Accounts {
     return this.settle(await this.post({ identity }, from), input.project_id, from);
   }
 
-  async signOn({ signOn, bearer }: Arrived, from: string): Promise<string> {
+  async signOn({ signOn, bearer }: SignOnResult, from: string): Promise<string> {
     const provider = `identity_providers/${encodeURIComponent(signOn.identityProvider)}`;
     const protocol = `protocols/${encodeURIComponent(signOn.protocol ?? 'openid')}`;
     const path = `/identity/v3/OS-FEDERATION/${provider}/${protocol}/auth`;
@@ -74,7 +74,7 @@ export class Accounts {
 
   /** Scopes the token to the requested project, or else to a default one. */
   private async settle(
-    reply: NeighbourReply,
+    reply: InProcessReply,
     projectId: string | undefined,
     from: string,
   ): Promise<string> {
@@ -95,7 +95,7 @@ export class Accounts {
     return tokenOf(await this.post({ identity, scope: { project: { id: projectId } } }, from));
   }
 
-  async who(token: string, from: string): Promise<Who | undefined> {
+  async who(token: string, from: string): Promise<SessionUser | undefined> {
     const headers = { 'x-auth-token': token, 'x-subject-token': token };
     const path = '/identity/v3/auth/tokens';
     const reply = await this.ask({ method: 'GET', path, headers, from });
@@ -143,14 +143,14 @@ export class Accounts {
       .toSorted((a, b) => a.name.localeCompare(b.name));
   }
 
-  private post(auth: object, from: string): Promise<NeighbourReply> {
+  private post(auth: object, from: string): Promise<InProcessReply> {
     const headers = { 'content-type': 'application/json' };
     const body = JSON.stringify({ auth });
     return this.ask({ method: 'POST', path: '/identity/v3/auth/tokens', headers, body, from });
   }
 }
 
-function tokenOf(reply: NeighbourReply): string {
+function tokenOf(reply: InProcessReply): string {
   const token = reply.headers['x-subject-token'];
   if (reply.status === 201 && typeof token === 'string') return token;
   if (reply.status === 401 && reply.headers['openstack-auth-receipt'] !== undefined)
@@ -162,7 +162,7 @@ function tokenOf(reply: NeighbourReply): string {
   throw refusal(reply);
 }
 
-function refusal({ status, text }: NeighbourReply): Failure {
+function refusal({ status, text }: InProcessReply): Failure {
   const { error } = JSON.parse(text) as { readonly error?: { readonly message?: string } };
   const kind = status === 401 ? 'denied' : status === 429 || status >= 500 ? 'busy' : 'invalid';
   return new Failure(

@@ -5,7 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { Sealer } from '#cloud/identity/follower';
+import { AtRestCipher } from '#cloud/identity/follower';
 import { type Clock, isFailure, type Random } from '#common';
 
 export interface Session {
@@ -15,7 +15,7 @@ export interface Session {
 }
 
 export interface CookieOptions {
-  readonly sealer: Sealer;
+  readonly sealer: AtRestCipher;
   readonly clock: Clock;
   readonly port: number;
   readonly isSecure: (request: IncomingMessage) => boolean;
@@ -72,8 +72,8 @@ export class SessionCookies {
 type Opening = Pick<CookieOptions, 'sealer' | 'clock' | 'idleMs'>;
 
 /** `salt` is the same in the whole cluster, so that every node can decrypt every cookie. */
-export const sessionSealer = (salt: Buffer, random: Random): Sealer =>
-  new Sealer(
+export const sessionCipher = (salt: Buffer, random: Random): AtRestCipher =>
+  new AtRestCipher(
     createHash('sha256').update('pileus dashboard sessions').update(salt).digest(),
     random,
   );

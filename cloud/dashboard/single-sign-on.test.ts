@@ -8,7 +8,7 @@ import { decodeJwt, SignJWT } from 'jose';
 import { type ClientMetadata, type Configuration, Provider } from 'oidc-provider';
 import { pino } from 'pino';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { Sealer } from '#cloud/identity';
+import { AtRestCipher } from '#cloud/identity';
 import { type Clock, systemClock, systemRandom } from '#common';
 import { fetch } from '#common/testing/http';
 import { adminToken, call } from '../identity/testing/client.ts';
@@ -122,7 +122,7 @@ async function signOn(changes: Partial<SignOn> = {}): Promise<string | undefined
     ...changes,
   };
   const { identity } = cloud;
-  const sealer = new Sealer(systemRandom.bytes(32), systemRandom);
+  const sealer = new AtRestCipher(systemRandom.bytes(32), systemRandom);
   const flow = new SingleSignOn({
     signOns: () => ({ acme }),
     identity,

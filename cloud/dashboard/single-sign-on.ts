@@ -8,7 +8,7 @@
 import { hash } from 'node:crypto';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { askProvider, discover, type Identity, type Sealer } from '#cloud/identity';
+import { type AtRestCipher, discover, type Identity, requestFromProvider } from '#cloud/identity';
 import { type Clock, Failure, isFailure, type Random } from '#common';
 import { cookieIn } from './session.ts';
 import type { SignOn, SignOns } from './sign-ons.ts';
@@ -18,7 +18,7 @@ export type { SignOns };
 export interface SingleSignOnOptions {
   readonly signOns: () => SignOns;
   readonly identity: Pick<Identity, 'signOn'>;
-  readonly sealer: Sealer;
+  readonly sealer: AtRestCipher;
   readonly clock: Clock;
   readonly random: Random;
   readonly port: number;
@@ -37,7 +37,7 @@ const purpose = 'dashboard sign-on';
 /** The time that a user has to log in at the provider. */
 const lastsMs = 600_000;
 
-export interface Arrived {
+export interface SignOnResult {
   readonly signOn: SignOn;
   readonly bearer: string;
 }
@@ -98,7 +98,7 @@ export class SingleSignOn {
     return this.write(origin, '', '; Max-Age=0');
   }
 
-  async end(query: URLSearchParams, cookies: string, origin: string): Promise<Arrived> {
+  async end(query: URLSearchParams, cookies: string, origin: string): Promise<SignOnResult> {
     const begun = this.begun(cookies);
     const signOn = begun && this.find(begun.name);
     const code = query.get('code');
@@ -143,7 +143,7 @@ export class SingleSignOn {
       else
         headers.authorization = `Basic ${btoa([clientId, clientSecret].map(encodeURIComponent).join(':'))}`;
     }
-    const { status, body = {} } = await askProvider(clock, endpoint, { headers, form });
+    const { status, body = {} } = await requestFromProvider(clock, endpoint, { headers, form });
     if (status !== 200) throw unusable(`its token endpoint answered ${status} ${errorIn(body)}`);
     return body;
   }

@@ -2,7 +2,7 @@
 
 import { deleteRows, findRow, insertRows } from '#cloud/state';
 import { isFailure } from '#common';
-import type { Authenticator, Issued } from './authenticate/authenticator.ts';
+import type { Authenticator, IssuedToken } from './authenticate/authenticator.ts';
 import type { Db, IdentityCore, Tx } from './core.ts';
 import { identityFailure, notFound } from './failures.ts';
 import { passwordsOf, setPassword } from './resources/actors/user-passwords.ts';
@@ -55,7 +55,7 @@ export class Accounts {
   }
 
   /** TempAuth login by `project:user` in the default domain; undefined for bad credentials. */
-  async logIn(projectUser: string, password: string): Promise<Issued | undefined> {
+  async logIn(projectUser: string, password: string): Promise<IssuedToken | undefined> {
     const colon = projectUser.indexOf(':');
     const domain = { id: defaultDomainId };
     const name = projectUser.slice(colon + 1);

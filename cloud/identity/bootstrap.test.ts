@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { MemoryDisk, seededRandom } from '#common';
 import { ensureAdminCredentials } from './bootstrap.ts';
-import { ensureSealingKey } from './sealing.ts';
+import { ensureEncryptionKey } from './sealing.ts';
 
 test.each([
-  ['the sealing key', ensureSealingKey],
+  ['the sealing key', ensureEncryptionKey],
   ["the administrator's credentials", ensureAdminCredentials],
 ])(
   'a file left by a killed first start survives a power loss after the next start: %s',

@@ -2,12 +2,7 @@
 import { LRUCache } from 'lru-cache';
 import type { IdentityCore } from './core.ts';
 import type { Facts } from './facts/facts.ts';
-import {
-  type Context,
-  type ContextQuestion,
-  type Resolver,
-  resolveContext,
-} from './rules/context.ts';
+import { type Context, type ContextQuery, type Resolver, resolveContext } from './rules/context.ts';
 
 interface Remembered {
   readonly epoch: number;
@@ -24,7 +19,7 @@ export class Contexts implements Resolver {
     this.known = new LRUCache({ max: core.settings.contextsMax });
   }
 
-  async resolve(question: ContextQuestion): Promise<Context | undefined> {
+  async resolve(question: ContextQuery): Promise<Context | undefined> {
     const { epoch, facts, clock } = this.core;
     const nowUs = clock.nowUs();
     // Not cached, because a federated token's groups are not part of the cache key.
@@ -51,7 +46,7 @@ export class Contexts implements Resolver {
   }
 }
 
-function keyOf(question: ContextQuestion): string {
+function keyOf(question: ContextQuery): string {
   const { scope } = question;
   const where =
     scope.kind === 'project' ? scope.projectId : scope.kind === 'domain' ? scope.domainId : '';

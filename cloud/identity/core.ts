@@ -22,7 +22,7 @@ import type { Facts } from './facts/facts.ts';
 import { factsIn, storedEpoch, trimChanges } from './facts/stored-facts.ts';
 import { Passwords } from './passwords.ts';
 import { FormerNames } from './regions/former-names.ts';
-import { Sealer } from './sealing.ts';
+import { AtRestCipher } from './sealing.ts';
 import type { IdentitySettings } from './settings.ts';
 import type { Db, IdentityTables } from './tables.ts';
 import { Keyring } from './tokens/keyring.ts';
@@ -65,7 +65,7 @@ export class IdentityCore {
   readonly random: Random;
   readonly log: Logger;
   readonly passwords: Passwords;
-  readonly sealer: Sealer;
+  readonly sealer: AtRestCipher;
   readonly keyring: Keyring;
   readonly revocations = new Revocations();
   readonly notify: (transaction: Tx, event: IdentityEvent) => Promise<void>;
@@ -98,7 +98,7 @@ export class IdentityCore {
     this.random = options.random;
     this.log = options.log;
     this.passwords = new Passwords(options.settings, options.random);
-    this.sealer = new Sealer(options.sealingKey, options.random);
+    this.sealer = new AtRestCipher(options.sealingKey, options.random);
     this.keyring = new Keyring({
       db: this.db,
       sealer: this.sealer,

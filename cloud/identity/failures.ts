@@ -1,10 +1,10 @@
 /** Error responses of identity, with Keystone's messages and status codes. */
 
-import { type FailureTable, failing, usualFailures } from '#cloud/api';
+import { type FailureTable, failureFactory, frameworkFailures } from '#cloud/api';
 import type { Failure } from '#common';
 
 export const identityFailures = {
-  ...usualFailures,
+  ...frameworkFailures,
   'password-expired': {
     kind: 'denied',
     status: 401,
@@ -15,7 +15,7 @@ export const identityFailures = {
     status: 401,
     say: () => 'Attempted to authenticate with an unsupported method.',
   },
-  'application-credential-denied': usualFailures.unauthorized,
+  'application-credential-denied': frameworkFailures.unauthorized,
   'forbidden-action': {
     kind: 'denied',
     status: 403,
@@ -118,7 +118,7 @@ export const identityFailures = {
   conflict: { kind: 'conflict', status: 409, say: (facts) => String(facts.why) },
 } as const satisfies FailureTable;
 
-export const identityFailure = failing(identityFailures);
+export const identityFailure = failureFactory(identityFailures);
 
 export const notFound = (what: string, id: string): Failure =>
   identityFailure('not-found', { what, id });

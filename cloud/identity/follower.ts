@@ -7,4 +7,4 @@ export {
 export type { IdentitySource } from './identity.ts';
 export { mayRequest } from './rules/access-rules.ts';
 export type { Context } from './rules/context.ts';
-export { Sealer } from './sealing.ts';
+export { AtRestCipher } from './sealing.ts';

@@ -2,7 +2,7 @@
 import type { RequestLine } from '#cloud/api';
 import { credentialsOf } from './caller.ts';
 import type { Identity } from './identity.ts';
-import { standingOf } from './standing.ts';
+import { authorizationSnapshotOf } from './standing.ts';
 
 /** Access rules are matched against the service type; without one, tokens with rules fail. */
 export const authenticatorFor =
@@ -21,7 +21,7 @@ export const authenticatorFor =
       credentials: credentialsOf(info),
       /** A snapshot of the caller's authorization, for work that outlives the request. */
       get standing() {
-        return standingOf(info);
+        return authorizationSnapshotOf(info);
       },
     };
   };

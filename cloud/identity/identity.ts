@@ -1,7 +1,7 @@
 /** The interface of identity for other modules. */
 import type { MountableService, PolicyRules } from '#cloud/api';
 import { type Account, type AccountSummary, Accounts, type NewAccount } from './accounts.ts';
-import { Authenticator, type Issued } from './authenticate/authenticator.ts';
+import { Authenticator, type IssuedToken } from './authenticate/authenticator.ts';
 import {
   type AdminCredentials,
   bootstrap,
@@ -22,10 +22,10 @@ import { isProjectOpen } from './rules/context.ts';
 import { findS3Access, type KeyPair, type S3Access } from './rules/s3-keys.ts';
 import { identityService } from './service.ts';
 import {
+  authorizationSnapshotOf,
+  isStillAuthorized,
   limitDelegation,
   memberDelegation,
-  standingOf,
-  stands,
   userOfDelegation,
 } from './standing.ts';
 import type { TokenInfo } from './tokens/signed-tokens.ts';
@@ -39,7 +39,7 @@ export interface IdentityOptions extends CoreOptions {
 export interface IdentitySource {
   /** Brings the copy's file up to date; `repair` if it is missing or damaged. */
   publishIdentity(how: 'update' | 'repair'): Promise<void>;
-  logIn(projectUser: string, password: string): Promise<Issued | undefined>;
+  logIn(projectUser: string, password: string): Promise<IssuedToken | undefined>;
   /** Validates a delegation token, which exists only in the control plane's memory. */
   validateLentToken(token: string): Promise<TokenInfo | undefined>;
 }
@@ -50,7 +50,7 @@ export interface Identity {
   /** Call at every start. Initializes an empty database (true), and publishes the endpoints. */
   bootstrap(admin: AdminCredentials, endpoints: readonly CatalogEntry[]): Promise<boolean>;
   /** TempAuth login by `project:user`; undefined for bad credentials. */
-  authenticatePassword(projectUser: string, password: string): Promise<Issued | undefined>;
+  authenticatePassword(projectUser: string, password: string): Promise<IssuedToken | undefined>;
   /**
    * Local. Undefined if the token is invalid, or has access rules that `request` does not match.
    */
@@ -136,7 +136,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     delegate: async (token) => {
       const info = await tokens.validate(token);
       if (info === undefined) throw identityFailure('unauthorized');
-      return standingOf(info);
+      return authorizationSnapshotOf(info);
     },
     tokenOf: (delegation) => tokens.lent.tokenOf(current(delegation)),
     limitDelegation: (delegation, bound) => limitDelegation(current(delegation), current(bound)),
@@ -154,7 +154,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     setPassword: (userName, password) => accounts.setPassword(userName, password),
     hasPassword: (userName, password) => accounts.hasPassword(userName, password),
     removeUser: (userName) => accounts.remove(userName),
-    stands: (authorization) => stands(core, contexts, current(authorization)),
+    stands: (authorization) => isStillAuthorized(core, contexts, current(authorization)),
     signOn: (signedOn) => providers.signOn(signedOn),
     endLogIn: async (token) => {
       const auditChainId = (await core.keyring.verify(token))?.auditIds[1];

@@ -6,14 +6,14 @@ export {
   startApiServer,
 } from '#cloud/api';
 export type { Account, AccountSummary, NewAccount } from './accounts.ts';
-export type { Issued } from './authenticate/authenticator.ts';
+export type { IssuedToken } from './authenticate/authenticator.ts';
 export {
   type AdminCredentials,
   type CatalogEntry,
   ensureAdminCredentials,
   writeAdminCredentials,
 } from './bootstrap.ts';
-export { askProvider, discover } from './federation/provider-requests.ts';
+export { discover, requestFromProvider } from './federation/provider-requests.ts';
 export { authenticatorFor } from './for-services.ts';
 export { createIdentity, type Identity, type IdentityOptions } from './identity.ts';
 export { identityMigrations } from './migrations/index.ts';
@@ -23,8 +23,8 @@ export type { IdentityReplication } from './regions/replication.ts';
 export { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
 export type { Context, DomainRef, ScopeInfo, UserRef } from './rules/context.ts';
 export type { KeyPair, S3Access } from './rules/s3-keys.ts';
-export { ensureSealingKey, Sealer } from './sealing.ts';
+export { AtRestCipher, ensureEncryptionKey } from './sealing.ts';
 export { type IdentitySettings, identitySettings } from './settings.ts';
-export { standingOf } from './standing.ts';
+export { authorizationSnapshotOf } from './standing.ts';
 export type { FormerName } from './tables.ts';
 export type { TokenInfo } from './tokens/signed-tokens.ts';

@@ -4,7 +4,7 @@ import { execFile, spawn } from 'node:child_process';
 import { createServer, type Server } from 'node:http';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { quickly } from '../../common/testing/python-programs.ts';
+import { preloadedClient } from '../../common/testing/python-programs.ts';
 import { startTestCloud, type TestCloud } from './testing/cloud.ts';
 
 let cloud: TestCloud;
@@ -48,7 +48,7 @@ const environment = () => ({
 
 /** Runs all commands in one interactive `openstack`, because its startup is slow. */
 async function openstack(commands: readonly string[], extra: Record<string, string> = {}) {
-  const program = await quickly('openstack');
+  const program = await preloadedClient('openstack');
   return await new Promise<{ out: string; errors: string }>((resolve, reject) => {
     const child = spawn(program, [], { env: { ...environment(), ...extra } });
     let out = '';

@@ -1,7 +1,7 @@
 /** The project hierarchy in the database: ancestors, descendants, and where a user holds roles. */
 import type { Db } from './core.ts';
 import { factsIn } from './facts/stored-facts.ts';
-import { type ActorsBeside, ancestorsOf, assignmentsOfUser } from './rules/roles.ts';
+import { ancestorsOf, assignmentsOfUser, type EffectiveRoleOptions } from './rules/roles.ts';
 import type { ProjectRow } from './tables.ts';
 
 /** A project's ancestors, nearest first, its domain last. */
@@ -15,7 +15,7 @@ export async function targetsOfUser(
   db: Db,
   userId: string,
   type: 'project' | 'domain',
-  also: ActorsBeside = {},
+  also: EffectiveRoleOptions = {},
 ): Promise<ProjectRow[]> {
   const assignments = await assignmentsOfUser(factsIn(db), userId, also);
   const direct = assignments

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { isFailure, MemoryDisk, seededRandom } from '#common';
-import { ensureSealingKey, Sealer } from './sealing.ts';
+import { AtRestCipher, ensureEncryptionKey } from './sealing.ts';
 
 const codeOf = (work: () => unknown): string => {
   try {
@@ -13,14 +13,14 @@ const codeOf = (work: () => unknown): string => {
 
 describe('encrypted secrets', () => {
   const random = seededRandom(7);
-  const sealer = new Sealer(random.bytes(32), random);
+  const sealer = new AtRestCipher(random.bytes(32), random);
 
   it('decrypt only for their purpose, and only if unmodified', () => {
     const sealed = sealer.seal('credential a', 'sesame');
     expect(sealed).not.toContain('sesame');
     expect(sealer.open('credential a', sealed)).toBe('sesame');
     expect(codeOf(() => sealer.open('credential b', sealed))).toBe('sealed-secret-damaged');
-    const other = new Sealer(random.bytes(32), random);
+    const other = new AtRestCipher(random.bytes(32), random);
     expect(codeOf(() => other.open('credential a', sealed))).toBe('sealed-secret-damaged');
     for (let at = 0; at < sealed.length; at++) {
       const flipped = sealed.slice(0, at) + (sealed[at] === 'A' ? 'B' : 'A') + sealed.slice(at + 1);
@@ -32,11 +32,11 @@ describe('encrypted secrets', () => {
 
   it('use one key file, which is never replaced', async () => {
     const disk = new MemoryDisk();
-    const key = await ensureSealingKey(disk, '/keys/sealing.key', random);
-    expect(await ensureSealingKey(disk, '/keys/sealing.key', random)).toEqual(key);
+    const key = await ensureEncryptionKey(disk, '/keys/sealing.key', random);
+    expect(await ensureEncryptionKey(disk, '/keys/sealing.key', random)).toEqual(key);
     const file = await disk.open('/keys/sealing.key', 'write');
     await file.truncate(31);
     await file.close();
-    await expect(ensureSealingKey(disk, '/keys/sealing.key', random)).rejects.toThrow('damaged');
+    await expect(ensureEncryptionKey(disk, '/keys/sealing.key', random)).rejects.toThrow('damaged');
   });
 });

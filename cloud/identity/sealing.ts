@@ -18,11 +18,15 @@ const keyBytes = 32;
 const prefix = 'v1.';
 
 /** Creates the key at the first start. A file of the wrong length is rejected, never replaced. */
-export async function ensureSealingKey(disk: Disk, path: string, random: Random): Promise<Buffer> {
+export async function ensureEncryptionKey(
+  disk: Disk,
+  path: string,
+  random: Random,
+): Promise<Buffer> {
   if (await disk.exists(path)) {
     // The process that wrote it may have been killed before syncing the directory.
     await disk.syncDirectory(dirname(path));
-    return readSealingKey(disk, path);
+    return readEncryptionKey(disk, path);
   }
   const key = random.bytes(keyBytes);
   await disk.makeDirectory(dirname(path));
@@ -30,7 +34,7 @@ export async function ensureSealingKey(disk: Disk, path: string, random: Random)
   return key;
 }
 
-export async function readSealingKey(disk: Disk, path: string): Promise<Buffer> {
+export async function readEncryptionKey(disk: Disk, path: string): Promise<Buffer> {
   const key = await readWhole(disk, path, 1024);
   if (key.length === keyBytes) return key;
   throw new Failure(
@@ -43,7 +47,7 @@ export async function readSealingKey(disk: Disk, path: string): Promise<Buffer> 
   );
 }
 
-export class Sealer {
+export class AtRestCipher {
   private readonly key: Uint8Array;
   private readonly random: Random;
 

@@ -34,14 +34,14 @@ const AuthorizationSchema = Type.Object({
   asMember: Type.Optional(Type.Literal(true)),
 });
 
-export type Standing = Static<typeof AuthorizationSchema>;
+export type AuthorizationSnapshot = Static<typeof AuthorizationSchema>;
 
-export const readStanding = (text: string): Standing =>
+export const parseAuthorizationSnapshot = (text: string): AuthorizationSnapshot =>
   Value.Parse(AuthorizationSchema, JSON.parse(text));
 
-export function standingOf(info: TokenInfo): string {
+export function authorizationSnapshotOf(info: TokenInfo): string {
   const { user, auditIds, issuedAtUs, applicationCredential, trust, federated, roles } = info;
-  const authorization: Standing = {
+  const authorization: AuthorizationSnapshot = {
     userId: user.id,
     scope: scopeOf(info.scope),
     auditIds: [...auditIds],
@@ -55,7 +55,7 @@ export function standingOf(info: TokenInfo): string {
 }
 
 export function limitDelegation(delegation: string, bound: string): string {
-  const [own, other] = [readStanding(delegation), readStanding(bound)];
+  const [own, other] = [parseAuthorizationSnapshot(delegation), parseAuthorizationSnapshot(bound)];
   const roleIds = own.roleIds.filter((id) => other.roleIds.includes(id));
   const asMember = own.asMember ?? other.asMember;
   const isSame = roleIds.length === own.roleIds.length && asMember === own.asMember;
@@ -63,9 +63,10 @@ export function limitDelegation(delegation: string, bound: string): string {
 }
 
 export const memberDelegation = (delegation: string): string =>
-  JSON.stringify({ ...readStanding(delegation), asMember: true });
+  JSON.stringify({ ...parseAuthorizationSnapshot(delegation), asMember: true });
 
-export const userOfDelegation = (delegation: string): string => readStanding(delegation).userId;
+export const userOfDelegation = (delegation: string): string =>
+  parseAuthorizationSnapshot(delegation).userId;
 
 function scopeOf(scope: ScopeInfo): TokenScope {
   if (scope.kind === 'project') return { kind: 'project', projectId: scope.id };
@@ -73,12 +74,12 @@ function scopeOf(scope: ScopeInfo): TokenScope {
 }
 
 /** Whether the user and the scope are still valid, with every role of the snapshot. */
-export async function stands(
+export async function isStillAuthorized(
   core: IdentityCore,
   contexts: Contexts,
   text: string,
 ): Promise<boolean> {
-  const authorization = readStanding(text);
+  const authorization = parseAuthorizationSnapshot(text);
   if (core.revocations.covers(authorization)) return false;
   const context = await contexts.resolve(authorization);
   const held = new Set(context?.roles.map(({ id }) => id));

@@ -1,7 +1,13 @@
 /** Tenant isolation: another project's image is indistinguishable from a missing one. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Answer, newImage, patch } from './testing/client.ts';
-import { newRemains, openWorld, type Remains, removeRemains, type World } from './testing/world.ts';
+import { type ImageApiResponse, newImage, patch } from './testing/client.ts';
+import {
+  type ImageTestService,
+  type ImageTestStorage,
+  newImageTestStorage,
+  removeImageTestStorage,
+  startImageTestService,
+} from './testing/world.ts';
 
 const owner = 'alpha/member,reader/ann';
 const reader = 'alpha/reader/rob';
@@ -10,8 +16,8 @@ const member = 'gamma/member,reader/mia';
 const admin = 'admins/admin,member,reader/root';
 const nowhere = '00000000-0000-4000-8000-000000000000';
 
-let remains: Remains;
-let world: World;
+let remains: ImageTestStorage;
+let world: ImageTestService;
 const ids: Record<'secret' | 'shared' | 'community' | 'public', string> = {
   secret: '',
   shared: '',
@@ -20,8 +26,8 @@ const ids: Record<'secret' | 'shared' | 'community' | 'public', string> = {
 };
 
 beforeAll(async () => {
-  remains = await newRemains();
-  world = await openWorld(remains);
+  remains = await newImageTestStorage();
+  world = await startImageTestService(remains);
   const data = Buffer.from('secret bytes of alpha');
   const fields = { name: 'crown jewels', tags: ['jewel'], colour: 'gold' };
   ids.secret = await newImage(world, owner, { ...fields, visibility: 'private' }, data);
@@ -34,13 +40,13 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await world.close();
-  await removeRemains(remains);
+  await removeImageTestStorage(remains);
 });
 
-const call: World['call'] = (...args) => world.call(...args);
+const call: ImageTestService['call'] = (...args) => world.call(...args);
 const replace = (path: string, value: unknown) => [{ op: 'replace', path, value }];
 
-const attempts: Record<string, (id: string) => Promise<Answer>> = {
+const attempts: Record<string, (id: string) => Promise<ImageApiResponse>> = {
   'show it': (id) => call(mallory, 'GET', `/v2/images/${id}`),
   'show it in capital letters': (id) => call(mallory, 'GET', `/v2/images/${id.toUpperCase()}`),
   'download it': (id) => call(mallory, 'GET', `/v2/images/${id}/file`),
@@ -87,7 +93,7 @@ describe('an image of another project', () => {
       for (const id of [ids.secret, ids.shared]) {
         const there = await attempt(id);
         expect(there.status).toBe(none.status);
-        const words = (answer: Answer, of: string) =>
+        const words = (answer: ImageApiResponse, of: string) =>
           answer.bytes.toString('utf8').toLowerCase().replaceAll(of.toLowerCase(), 'ID');
         expect(words(there, id)).toBe(words(none, nowhere));
       }

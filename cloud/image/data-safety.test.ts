@@ -4,20 +4,25 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Failure } from '#common';
 import { newImage } from './testing/client.ts';
-import { newRemains, openWorld, type Remains, removeRemains } from './testing/world.ts';
+import {
+  type ImageTestStorage,
+  newImageTestStorage,
+  removeImageTestStorage,
+  startImageTestService,
+} from './testing/world.ts';
 
 const owner = 'alpha/member,reader/ann';
 const data = Buffer.from('the bytes of an image');
 
-let remains: Remains;
+let remains: ImageTestStorage;
 beforeEach(async () => {
-  remains = await newRemains();
+  remains = await newImageTestStorage();
 });
-afterEach(() => removeRemains(remains));
+afterEach(() => removeImageTestStorage(remains));
 
 it('staged data survives an import that fails for an unrelated reason', async () => {
   let isDown = true;
-  const world = await openWorld(remains, {
+  const world = await startImageTestService(remains, {
     settings: { decompress: true },
     hook: async (what) => {
       if (what === 'open' && isDown) throw new Failure('unreachable', 'no-quorum', 'No quorum');
@@ -46,7 +51,7 @@ it.each([
 ])(
   'a conversion that is replayed after its object was deleted $outcome',
   async ({ cancelAsked }) => {
-    const first = await openWorld(remains);
+    const first = await startImageTestService(remains);
     const path = `/v2/images/${await newImage(first, owner)}`;
     await first.call(owner, 'PUT', `${path}/file`, { raw: data });
     await first.settled();
@@ -58,7 +63,7 @@ it.each([
     update operation set state = 'waiting', step = 0, ended_at_us = null, due_at_us = 0, cancel_asked = ${cancelAsked}`);
     database.close();
 
-    const second = await openWorld(remains);
+    const second = await startImageTestService(remains);
     await second.settled();
     expect([...remains.volumes.values()]).toEqual([data]);
     if (cancelAsked === 0)

@@ -1,18 +1,24 @@
 /** The image API's failures, with Glance's messages and status codes. */
-import { type FailureTable, failing, stated, statedFailures, usualFailures } from '#cloud/api';
+import {
+  entryWithMessage,
+  type FailureTable,
+  failureFactory,
+  frameworkFailures,
+  genericFailures,
+} from '#cloud/api';
 import type { Failure } from '#common';
 
 export { conflict, invalid, missing } from '#cloud/api';
 
 export const imageFailures = {
-  ...usualFailures,
-  ...statedFailures,
+  ...frameworkFailures,
+  ...genericFailures,
   'forbidden-action': {
     kind: 'denied',
     status: 403,
     say: (facts) => `You are not authorized to complete ${facts.action} action.`,
   },
-  forbidden: stated('denied', 403),
+  forbidden: entryWithMessage('denied', 403),
   'schema-invalid': {
     kind: 'invalid',
     status: 400,
@@ -28,8 +34,8 @@ export const imageFailures = {
     status: 404,
     say: (facts) => `No image found with ID ${facts.id}`,
   },
-  gone: stated('conflict', 410),
-  'limit-exceeded': stated('denied', 413),
+  gone: entryWithMessage('conflict', 410),
+  'limit-exceeded': entryWithMessage('denied', 413),
   'media-type-unsupported': {
     kind: 'invalid',
     status: 415,
@@ -57,7 +63,7 @@ export const imageFailures = {
   },
 } as const satisfies FailureTable;
 
-export const imageFailure = failing(imageFailures);
+export const imageFailure = failureFactory(imageFailures);
 
 export const imageMissing = (id: string): Failure =>
   imageFailure('image-missing', { id: id.slice(0, 255) });

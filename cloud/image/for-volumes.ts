@@ -6,7 +6,7 @@
 import type { ImageSource, NewImage, Policy } from '#cloud/api';
 import { Failure } from '#common';
 import { type FillOptions, fillFromVolume, type VolumeSnapshot } from './content/from-volume.ts';
-import { type Converter, tools } from './content/qemu-img.ts';
+import { type Converter, qemuFormats } from './content/qemu-img.ts';
 import type { ImageCore } from './core.ts';
 import { imageFailure, imageMissing } from './failures.ts';
 import { checkCounts, insertImage, writeParts } from './images/changing.ts';
@@ -14,7 +14,7 @@ import { reserve } from './images/quotas.ts';
 import { findImage, type ImageRecord } from './images/records.ts';
 import type { Authenticate } from './service.ts';
 import type { ContentRow } from './tables.ts';
-import { wantVolume } from './tasks/volume-operation.ts';
+import { requestImageVolume } from './tasks/volume-operation.ts';
 
 export interface BootableImage extends ImageSource {
   /** The read-only volume with the image's disk. Undefined while it is being created. */
@@ -128,7 +128,7 @@ async function contentOf(core: ImageCore, image: ImageRecord): Promise<ContentRo
       `Image ${image.id} could not be converted to a volume: ${content.volume_reason}`,
     );
   if (content.volume_state === 'none')
-    await core.change((tx) => wantVolume(core, tx, content, image.owner));
+    await core.change((tx) => requestImageVolume(core, tx, content, image.owner));
   return content;
 }
 
@@ -163,7 +163,7 @@ async function createQueued(
     throw imageFailure('invalid', {
       why: 'An image of a volume must have the container format bare.',
     });
-  const formats = ['raw', ...Object.keys(tools)];
+  const formats = ['raw', ...Object.keys(qemuFormats)];
   if (!formats.includes(spec.diskFormat))
     throw imageFailure('invalid', {
       why: `An image of a volume must have one of these disk formats: ${formats.join(', ')}.`,

@@ -8,9 +8,9 @@ export type {
   StoredContent,
   UserObjects,
 } from './content/interfaces.ts';
-export { type Download, download, postOut } from './content/web-download.ts';
+export { type Download, download, postToAllowedHost } from './content/web-download.ts';
 export { createImages, type Images, type ImagesOptions } from './images.ts';
 export type { ImageVolume, LocalImage, LocalImages, NewLocalImage } from './local.ts';
 export { imageMigrations } from './migrations/index.ts';
 export { type ImageSettings, imageSettings } from './settings.ts';
-export { imagesNow } from './usage.ts';
+export { currentImageUsage } from './usage.ts';

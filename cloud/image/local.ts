@@ -2,8 +2,14 @@
 
 import { updateRows } from '#cloud/state';
 import { Failure, type FailureKind } from '#common';
-import { takeIn } from './content/intake.ts';
-import { activate, beginTransfer, carry, renewal, settleTransfer } from './content/transfers.ts';
+import { ingestImageData } from './content/intake.ts';
+import {
+  activate,
+  beginTransfer,
+  completeTransfer,
+  runTransfer,
+  transferLeaseRenewer,
+} from './content/transfers.ts';
 import type { ImageCore } from './core.ts';
 import { imageMissing } from './failures.ts';
 import type { ContentFormat } from './formats/inspection.ts';
@@ -11,7 +17,7 @@ import { insertImage, writeParts } from './images/changing.ts';
 import { quotaLeft, reserve } from './images/quotas.ts';
 import { findImage, type ImageRecord, selectImages, withParts } from './images/records.ts';
 import { startTask } from './tasks/task-rows.ts';
-import { follow } from './usage.ts';
+import { recordImageUsage } from './usage.ts';
 
 export interface NewLocalImage {
   /** Repeating an ID returns the existing image. */
@@ -78,7 +84,7 @@ export function localImages(core: ImageCore): LocalImages {
           .where('id', '=', id)
           .where('owner', 'is', null)
           .execute();
-        await follow(core, tx, id);
+        await recordImageUsage(core, tx, id);
       });
     },
     download: async (image, uri, diskFormat) => {
@@ -182,16 +188,16 @@ async function createLocal(
   if (image.content_id !== null) return viewOf(image);
   const transfer = await beginTransfer(core, image, 'saving', { again: true });
   const { body, lengthBytes } = received;
-  await carry(core, transfer, async () => {
-    const taken = await takeIn(core, {
+  await runTransfer(core, transfer, async () => {
+    const taken = await ingestImageData(core, {
       contentId: transfer.contentId,
       body,
       ...(lengthBytes === undefined ? {} : { lengthBytes }),
-      onProgress: renewal(core, transfer),
+      onProgress: transferLeaseRenewer(core, transfer),
       bytesMax: await quotaLeft(core, image.owner, 'size_total'),
     });
     await core.change(async (tx) => {
-      await settleTransfer(core, tx, transfer);
+      await completeTransfer(core, tx, transfer);
       await activate(core, tx, { imageId: image.id, contentId: transfer.contentId, taken });
       await updateRows(tx, 'image_image', { id: image.id }, declaredAs(taken.inspection.format));
     });

@@ -3,19 +3,25 @@ import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { ImageSettings } from './settings.ts';
 import { qcow2 } from './testing/samples.ts';
-import { newRemains, openWorld, type Remains, removeRemains, type World } from './testing/world.ts';
+import {
+  type ImageTestService,
+  type ImageTestStorage,
+  newImageTestStorage,
+  removeImageTestStorage,
+  startImageTestService,
+} from './testing/world.ts';
 
 const ann = 'alpha/member,reader/ann';
 
-let remains: Remains;
-let world: World | undefined;
+let remains: ImageTestStorage;
+let world: ImageTestService | undefined;
 beforeEach(async () => {
-  remains = await newRemains();
+  remains = await newImageTestStorage();
 });
 afterEach(async () => {
   await world?.close();
   world = undefined;
-  await removeRemains(remains);
+  await removeImageTestStorage(remains);
 });
 
 interface Image {
@@ -30,7 +36,7 @@ async function imported(
   given: { readonly who?: string; readonly container?: string } = {},
 ) {
   const { who = ann, container = 'bare' } = given;
-  world ??= await openWorld(remains, { settings: { volumes: false, ...settings } });
+  world ??= await startImageTestService(remains, { settings: { volumes: false, ...settings } });
   const body = { disk_format: 'qcow2', container_format: container, os_distro: 'mine' };
   const made = await world.call(who, 'POST', '/v2/images', { body });
   const { id } = made.json as Image;
@@ -81,7 +87,9 @@ it('properties are injected, but not for exempt roles', async () => {
 
 it('injecting a read-only property prevents startup', async () => {
   for (const injectProperties of ['status=active', 'os_glance_x=1', 'novalue'])
-    await expect(openWorld(remains, { settings: { injectProperties } })).rejects.toMatchObject({
+    await expect(
+      startImageTestService(remains, { settings: { injectProperties } }),
+    ).rejects.toMatchObject({
       code: 'bad-injection',
     });
 });

@@ -7,9 +7,15 @@ import { sql } from 'kysely';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
-import { examineWorkflow } from '../operations/testing/examine.ts';
+import { crashTestWorkflow } from '../operations/testing/examine.ts';
 import { newImage, patch, textOf } from './testing/client.ts';
-import { newRemains, openWorld, type Remains, removeRemains, type World } from './testing/world.ts';
+import {
+  type ImageTestService,
+  type ImageTestStorage,
+  newImageTestStorage,
+  removeImageTestStorage,
+  startImageTestService,
+} from './testing/world.ts';
 
 const owner = 'alpha/member,reader/ann';
 const data = Buffer.from('the bytes of an image');
@@ -26,11 +32,11 @@ afterAll(() => web.close());
 const settings = { webDownloadHosts: '127.0.0.1', webDownloadPorts: '*' };
 
 describe('an upload', () => {
-  let remains: Remains;
+  let remains: ImageTestStorage;
   beforeEach(async () => {
-    remains = await newRemains();
+    remains = await newImageTestStorage();
   });
-  afterEach(() => removeRemains(remains));
+  afterEach(() => removeImageTestStorage(remains));
 
   it('ends with its process: the next process resets the image, and the old one is fenced', async () => {
     let goOn: () => void = () => undefined;
@@ -42,7 +48,7 @@ describe('an upload', () => {
       reached = resolve;
     });
     // The first process hangs after storing the data, before the image refers to it.
-    const first = await openWorld(remains, {
+    const first = await startImageTestService(remains, {
       hook: async (what) => {
         if (what !== 'put') return;
         reached();
@@ -56,7 +62,7 @@ describe('an upload', () => {
     expect((await first.call(owner, 'GET', path)).json.status).toBe('saving');
     expect((await first.call(owner, 'PUT', `${path}/file`, { raw: data })).status).toBe(409);
 
-    const second = await openWorld(remains);
+    const second = await startImageTestService(remains);
     expect((await second.call(owner, 'GET', path)).json.status).toBe('queued');
     expect((await second.call(owner, 'PUT', `${path}/file`, { raw: data })).status).toBe(204);
     goOn();
@@ -72,7 +78,7 @@ describe('an upload', () => {
   });
 
   it('that is interrupted leaves no data, and the image unchanged', async () => {
-    const world = await openWorld(remains);
+    const world = await startImageTestService(remains);
     const id = await newImage(world, owner);
     const broken = Readable.from(
       (async function* () {
@@ -94,7 +100,7 @@ describe('an upload', () => {
   });
 
   it('ends when its image is deleted', async () => {
-    const world = await openWorld(remains, {
+    const world = await startImageTestService(remains, {
       hook: async (what) => {
         if (what === 'put') await world.call(owner, 'DELETE', `/v2/images/${id}`);
       },
@@ -110,11 +116,11 @@ describe('an upload', () => {
 });
 
 /** Where the data is stored. A raw image ends up only in its volume. */
-const kept = ({ files, volumes }: Remains): string =>
+const kept = ({ files, volumes }: ImageTestStorage): string =>
   [...Array(files.size).fill('file'), ...Array(volumes.size).fill('volume')].join(' ');
 
 /** Simulates a process that was paused for longer than the lease. */
-async function outliveTransfer({ state: { db } }: World): Promise<void> {
+async function outliveTransfer({ state: { db } }: ImageTestService): Promise<void> {
   await sql`update image_transfer set lease_until_us = 0`.execute(db);
   await until(async () => (await sql`select 1 from image_transfer`.execute(db)).rows.length === 0);
 }
@@ -127,9 +133,9 @@ describe('an import', () => {
       make: () => Promise.reject(new Failure('conflict', 'update-contended', 'Nobody knows')),
     },
   ])('restarts when $trouble', async ({ make }) => {
-    const remains = await newRemains();
+    const remains = await newImageTestStorage();
     let puts = 0;
-    const world: World = await openWorld(remains, {
+    const world: ImageTestService = await startImageTestService(remains, {
       settings,
       hook: async (what) => {
         if (what === 'put' && puts++ === 0) await make(world);
@@ -141,7 +147,7 @@ describe('an import', () => {
     await world.settled();
     const { json } = await world.call(owner, 'GET', `/v2/images/${id}`);
     await world.close();
-    await removeRemains(remains);
+    await removeImageTestStorage(remains);
     expect([json.status, json.os_glance_failed_reason]).toEqual(['active', undefined]);
   });
 
@@ -154,13 +160,13 @@ describe('an import', () => {
     const byReference = source === 'an object, by reference';
     // Data that is shared by reference gets its volume at first use.
     const stored = status !== 'active' ? '' : byReference ? 'file' : 'volume';
-    const { points } = await examineWorkflow(async () => {
-      const remains = await newRemains();
+    const { points } = await crashTestWorkflow(async () => {
+      const remains = await newImageTestStorage();
       let id = '';
-      let world: World;
+      let world: ImageTestService;
       return {
         open: async (reached) => {
-          world = await openWorld(remains, { settings, reached, object: data });
+          world = await startImageTestService(remains, { settings, reached, object: data });
           return world;
         },
         start: async (operations) => {
@@ -176,7 +182,7 @@ describe('an import', () => {
           return (await operations.findLatest({ type: 'image', id }))?.id ?? '';
         },
         check: async (_operation, diedAt) => {
-          world = await openWorld(remains, { settings, object: data });
+          world = await startImageTestService(remains, { settings, object: data });
           await world.settled();
           const shown = await world.call(owner, 'GET', `/v2/images/${id}`);
           expect([diedAt, shown.json.status]).toEqual([diedAt, status]);
@@ -194,7 +200,7 @@ describe('an import', () => {
           await until(() => remains.files.size === 0 && remains.volumes.size === 0);
           await world.close();
         },
-        remove: () => removeRemains(remains),
+        remove: () => removeImageTestStorage(remains),
       };
     });
     expect(points.length).toBeGreaterThanOrEqual(4);

@@ -4,19 +4,25 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { until } from '#common/testing/until';
 import { newImage } from './testing/client.ts';
 import { qcow2 } from './testing/samples.ts';
-import { newRemains, openWorld, type Remains, removeRemains, type World } from './testing/world.ts';
+import {
+  type ImageTestService,
+  type ImageTestStorage,
+  newImageTestStorage,
+  removeImageTestStorage,
+  startImageTestService,
+} from './testing/world.ts';
 
 const ann = 'alpha/member,reader/ann';
 
-let remains: Remains;
-let world: World;
+let remains: ImageTestStorage;
+let world: ImageTestService;
 beforeEach(async () => {
-  remains = await newRemains();
-  world = await openWorld(remains);
+  remains = await newImageTestStorage();
+  world = await startImageTestService(remains);
 });
 afterEach(async () => {
   await world.close();
-  await removeRemains(remains);
+  await removeImageTestStorage(remains);
 });
 
 const download = async (who: string, id: string) =>

@@ -5,20 +5,26 @@ import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { until } from '#common/testing/until';
 import { newImage, patch } from './testing/client.ts';
-import { newRemains, openWorld, type Remains, removeRemains, type World } from './testing/world.ts';
+import {
+  type ImageTestService,
+  type ImageTestStorage,
+  newImageTestStorage,
+  removeImageTestStorage,
+  startImageTestService,
+} from './testing/world.ts';
 
 const ann = 'alpha/member,reader/ann';
 const bob = 'beta/member,reader/bob';
 
-let remains: Remains;
-let world: World;
+let remains: ImageTestStorage;
+let world: ImageTestService;
 beforeEach(async () => {
-  remains = await newRemains();
-  world = await openWorld(remains);
+  remains = await newImageTestStorage();
+  world = await startImageTestService(remains);
 });
 afterEach(async () => {
   await world.close();
-  await removeRemains(remains);
+  await removeImageTestStorage(remains);
 });
 
 const download = async (who: string, id: string, range?: string) => {

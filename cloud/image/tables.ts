@@ -1,7 +1,7 @@
 /** The image tables. Times are microseconds since 1970, flags 0 or 1, and documents JSON. */
 
 /** The stored state. Transient statuses derive from the transfer, task and staged content. */
-export type SettledState = 'queued' | 'active' | 'deactivated' | 'killed';
+export type StoredImageState = 'queued' | 'active' | 'deactivated' | 'killed';
 
 export type ImageRow = {
   id: string;
@@ -14,7 +14,7 @@ export type ImageRow = {
   os_hidden: number;
   min_disk: number;
   min_ram: number;
-  state: SettledState;
+  state: StoredImageState;
   /** Why the last upload or import failed, or empty. */
   reason: string;
   size: number | null;
@@ -30,7 +30,7 @@ export type ImageRow = {
 export type PropertyRow = { image_id: string; name: string; value: string };
 export type TagRow = { image_id: string; value: string };
 
-export type MemberRow = {
+export type ImageMemberRow = {
   image_id: string;
   member_id: string;
   status: string;
@@ -115,7 +115,7 @@ export type ImageTables = {
   image_image: ImageRow;
   image_property: PropertyRow;
   image_tag: TagRow;
-  image_member: MemberRow;
+  image_member: ImageMemberRow;
   image_content: ContentRow;
   image_transfer: TransferRow;
   image_task: TaskRow;

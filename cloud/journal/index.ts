@@ -2,5 +2,5 @@
 export { type AuditFilter, type AuditRecord, AuditTrail } from './audit.ts';
 export { type CloudEvent, type EventFilter, Events, type NewEvent } from './events.ts';
 export { journalMigrations } from './migrations.ts';
-export { keepJournal } from './pruning.ts';
+export { startJournalPruning } from './pruning.ts';
 export { type JournalSettings, journalSettings } from './settings.ts';

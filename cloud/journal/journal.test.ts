@@ -11,7 +11,7 @@ import {
   Events,
   journalMigrations,
   journalSettings,
-  keepJournal,
+  startJournalPruning,
 } from './index.ts';
 
 const settings = defaultsOf(journalSettings);
@@ -170,7 +170,7 @@ describe.each(engines)('the journal on %s', (engine) => {
         return isRecovery;
       };
       // Stopping waits for the first step.
-      await keepJournal({ state, settings, clock, log: silentLogger, isHeld }).stop();
+      await startJournalPruning({ state, settings, clock, log: silentLogger, isHeld }).stop();
       expect(await events.list({ limit: 10 })).toHaveLength(1);
     },
   );
@@ -190,7 +190,7 @@ describe.each(engines)('the journal on %s', (engine) => {
     audit.record(record({ atUs: 0 }));
     audit.record(record({ atUs: clock.nowUs() }));
     await audit.close();
-    const keeping = keepJournal({ state, settings, clock, log: silentLogger });
+    const keeping = startJournalPruning({ state, settings, clock, log: silentLogger });
     const events = new Events(state, clock, systemRandom);
     await until(async () =>
       expect((await events.list({ limit: 10 })).map(({ type }) => type)).toEqual(['new']),

@@ -8,7 +8,7 @@ const groupMax = 500;
 const idleMs = 600_000;
 const dayUs = 86_400_000_000;
 
-export function keepJournal(options: {
+export function startJournalPruning(options: {
   readonly state: State;
   readonly settings: JournalSettings;
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 /** HTTP authentication by bearer token, or by an application credential as user and password. */
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import type { AskForClient } from '#cloud/api';
+import type { CallForClient } from '#cloud/api';
 
 const tokensMax = 1_000;
 /** How long a token is cached. It is still validated on every request. */
@@ -9,7 +9,7 @@ const tokenMs = 300_000;
 
 export type TokenFor = (authorization: string, from: string) => Promise<string | undefined>;
 
-export function tokensByCredential(ask: AskForClient): TokenFor {
+export function tokensByCredential(ask: CallForClient): TokenFor {
   const tokens = new LRUCache<string, string>({ max: tokensMax, ttl: tokenMs });
   return async (authorization, from) => {
     const [, scheme = '', given = ''] = /^(\w+) +(\S+)$/.exec(authorization) ?? [];

@@ -16,7 +16,7 @@ export type MeteringCaller = Caller;
 export type Request<B = unknown> = ApiRequest<MeteringCaller, B>;
 
 /** The part of a request that reads need; in-process callers supply it too. */
-export type Asking = Pick<Request, 'caller' | 'params' | 'query' | 'may'> &
+export type ReadRequest = Pick<Request, 'caller' | 'params' | 'query' | 'may'> &
   Partial<Pick<Request, 'hasLeft'>>;
 
 export const route = routesFor<MeteringCaller>();

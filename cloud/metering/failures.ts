@@ -1,12 +1,17 @@
 /** Error responses of the metering service, with Gnocchi's messages and status codes. */
-import { type FailureTable, failing, statedFailures, usualFailures } from '#cloud/api/failures';
+import {
+  type FailureTable,
+  failureFactory,
+  frameworkFailures,
+  genericFailures,
+} from '#cloud/api/failures';
 import { Failure } from '#common';
 
 export { conflict, invalid, missing } from '#cloud/api/failures';
 
 export const meteringFailures = {
-  ...usualFailures,
-  ...statedFailures,
+  ...frameworkFailures,
+  ...genericFailures,
   unauthorized: {
     kind: 'denied',
     status: 401,
@@ -38,7 +43,7 @@ export const meteringFailures = {
   },
 } as const satisfies FailureTable;
 
-export const meteringFailure = failing(meteringFailures);
+export const meteringFailure = failureFactory(meteringFailures);
 
 /** Gnocchi's structured error. Clients such as Ceilometer act on its cause and detail. */
 export interface Explanation {
@@ -47,7 +52,7 @@ export interface Explanation {
   readonly detail: unknown;
 }
 
-export function explained(kind: 'invalid' | 'missing', explanation: Explanation): Failure {
+export function structuredFailure(kind: 'invalid' | 'missing', explanation: Explanation): Failure {
   const { cause, reason } = explanation;
   const detail = JSON.stringify(explanation.detail);
   const why = `${cause}: ${reason ?? detail}`;
@@ -55,14 +60,18 @@ export function explained(kind: 'invalid' | 'missing', explanation: Explanation)
 }
 
 export const invalidInput = (why: string, ...at: readonly string[]): Failure =>
-  explained('invalid', inputProblem(why, at));
+  structuredFailure('invalid', inputProblem(why, at));
 
 export const invalidArgument = (name: string, reason: string): Failure =>
-  explained('invalid', { cause: 'Argument value error', reason, detail: name });
+  structuredFailure('invalid', { cause: 'Argument value error', reason, detail: name });
 
 /** `references` are metrics with their aggregation methods. */
 export const notAggregable = (reason: string, references: unknown): Failure =>
-  explained('invalid', { cause: "Metrics can't being aggregated", reason, detail: references });
+  structuredFailure('invalid', {
+    cause: "Metrics can't being aggregated",
+    reason,
+    detail: references,
+  });
 
 export function inputProblem(why: string, at: readonly string[]): Explanation {
   const location = at.map((part) =>

@@ -8,17 +8,17 @@ import type { MeteringCore } from './core.ts';
 
 const pollMs = 30_000;
 
-export function startForgetting(core: MeteringCore): RunningWorker {
+export function startPurging(core: MeteringCore): RunningWorker {
   return startWorker(
     {
       name: 'forget-measures',
-      step: async () => ((await forgetOne(core)) ? 'busy' : 'idle'),
+      step: async () => ((await purgeNextGroup(core)) ? 'busy' : 'idle'),
     },
     { clock: core.clock, log: core.log, restRatio: 1, idleMs: pollMs },
   );
 }
 
-export async function forgetOne(core: MeteringCore): Promise<boolean> {
+export async function purgeNextGroup(core: MeteringCore): Promise<boolean> {
   if (await core.holdsDeletions()) return false;
   const next = await core.db
     .selectFrom('metering_forgotten')

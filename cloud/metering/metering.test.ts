@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Policy } from '#cloud/api';
 import { engines } from '../state/testing/engines.ts';
-import { forgetOne } from './forget.ts';
+import { purgeNextGroup } from './forget.ts';
 import { meteringRules } from './policies.ts';
 import { Readings } from './readings.ts';
 import { type MeteringCloud, projects, startMeteringCloud } from './testing/cloud.ts';
@@ -376,7 +376,7 @@ describe.each(engines)('the metering service on %s', (engine) => {
     expect(cloud.cluster.rows.get(`measure/${id}`)?.size).toBe(1);
     expect((await cloud.call('member', 'DELETE', `/metric/${id}`)).status).toBe(204);
     expect((await cloud.call('member', 'DELETE', `/metric/${id}`)).status).toBe(404);
-    while (await forgetOne(cloud.core));
+    while (await purgeNextGroup(cloud.core));
     expect(cloud.cluster.rows.get(`measure/${id}`)?.size).toBe(0);
   });
 

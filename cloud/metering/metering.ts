@@ -1,7 +1,7 @@
 /** Opens the metering service. */
 import { type MountableService, Policy } from '#cloud/api';
 import { MeteringCore, type MeteringCoreOptions } from './core.ts';
-import { startForgetting } from './forget.ts';
+import { startPurging } from './forget.ts';
 import type { Monitor } from './monitors/monitor.ts';
 import { startMonitors } from './monitors/sweeps.ts';
 import { meteringRules } from './policies.ts';
@@ -23,7 +23,7 @@ export interface Metering {
 
 export function createMetering({ authenticate, logIn, ...options }: MeteringOptions): Metering {
   const core = new MeteringCore(options);
-  const running: { stop(): Promise<void> }[] = [startForgetting(core)];
+  const running: { stop(): Promise<void> }[] = [startPurging(core)];
   return {
     service: meteringService(core, authenticate, logIn),
     readings: new Readings(core, new Policy(meteringRules)),

@@ -10,9 +10,9 @@ import {
   aggregatesOf,
   counters,
   gauges,
+  jsonPostRequest,
   type MeteringRequest,
   oversizedMeasures,
-  posted,
   rangeQuery,
   storedCounters,
 } from './testing/oversized.ts';
@@ -118,7 +118,7 @@ test('an administrator has a larger budget', async () => {
 });
 
 test('a metric may be called __proto__', async () => {
-  await cloud.send('member', posted('/v1/resource/generic', { id: 'odd' }));
+  await cloud.send('member', jsonPostRequest('/v1/resource/generic', { id: 'odd' }));
   const metric = { archive_policy_name: 'high', measures: [{ timestamp: 1, value: 2 }] };
   const made = await cloud.call('member', 'POST', '/metric', {
     name: '__proto__',

@@ -2,15 +2,15 @@
 import { LRUCache } from 'lru-cache';
 import type { Policy } from '#cloud/api';
 import { isFailure } from '#common';
-import type { Asking } from './caller.ts';
+import type { ReadRequest } from './caller.ts';
 import type { MeteringCore } from './core.ts';
 import { aggregates } from './resources/aggregates.ts';
-import { searched } from './resources/list-resources.ts';
-import { seriesWanted } from './resources/measures.ts';
+import { searchCondition } from './resources/list-resources.ts';
+import { requestedSeries } from './resources/measures.ts';
 import { metricOf } from './resources/metric-rows.ts';
 import { resourceTypeOf } from './search/resource-types.ts';
 import { methods } from './series/aggregate.ts';
-import { acrossMethods } from './series/operations.ts';
+import { reaggregationMethods } from './series/operations.ts';
 import type { ReadOptions } from './series/read.ts';
 import { RequestWork } from './work/request-work.ts';
 import { tasks } from './work/tasks.ts';
@@ -21,7 +21,7 @@ export interface Reading {
   readonly value: number;
 }
 
-export interface WantedSpan {
+export interface ReadingRange {
   readonly method: string;
   readonly granularitySeconds: number;
   readonly fromUs: number;
@@ -71,13 +71,18 @@ export class Readings {
       { method: '', granularitySeconds: 0, fromUs: 0, toUs: 0 },
       {},
     );
-    searched(this.core, request, { type, rule: 'search resource', history: false, filter: query });
+    searchCondition(this.core, request, {
+      type,
+      rule: 'search resource',
+      history: false,
+      filter: query,
+    });
   }
 
   async ofResource(
     projectId: string,
     resource: MetricOfResource,
-    span: WantedSpan,
+    span: ReadingRange,
   ): Promise<readonly Reading[]> {
     const { fromUs, toUs } = span;
     const question = {
@@ -97,7 +102,7 @@ export class Readings {
   private async resolve(
     projectId: string,
     { type, id, metric }: MetricOfResource,
-    span: WantedSpan,
+    span: ReadingRange,
   ): Promise<ResolvedMetric> {
     const { method, granularitySeconds } = span;
     const key = JSON.stringify([projectId, type, id, metric, method, granularitySeconds]);
@@ -107,7 +112,7 @@ export class Readings {
     const { row } = await metricOf(this.core, this.requestFor(projectId, span, params));
     const entry = {
       place: { group: row.series_group, series: row.series },
-      wanted: await seriesWanted(this.core, row, method, [granularitySeconds * secondUs]),
+      wanted: await requestedSeries(this.core, row, method, [granularitySeconds * secondUs]),
     };
     this.resolved.set(key, entry);
     return entry;
@@ -117,14 +122,14 @@ export class Readings {
   async across(
     projectId: string,
     names: readonly string[],
-    span: WantedSpan,
+    span: ReadingRange,
     search?: Search,
   ): Promise<readonly Reading[]> {
     const request = this.requestFor(projectId, span, {});
     request.query.set('needed_overlap', '0');
     const { method } = span;
     // The rate is taken of each series, and the method after `rate:` then combines them.
-    const usual = acrossMethods.has(method) ? method.replace(/^rate:/, '') : 'mean';
+    const usual = reaggregationMethods.has(method) ? method.replace(/^rate:/, '') : 'mean';
     const together = span.together ?? usual;
     const text = await aggregates(this.core, request, {
       operations: ['aggregate', together, ['metric', ...names.map((name) => [name, method])]],
@@ -141,9 +146,9 @@ export class Readings {
 
   private requestFor(
     projectId: string,
-    { granularitySeconds, fromUs, toUs }: WantedSpan,
+    { granularitySeconds, fromUs, toUs }: ReadingRange,
     params: Readonly<Record<string, string>>,
-  ): Asking {
+  ): ReadRequest {
     const credentials = { roles: ['reader'], project_id: projectId };
     return {
       caller: { userId: '', projectId, credentials },

@@ -55,7 +55,7 @@ export type MetricRow = {
   readonly created_at_us: number;
 };
 
-export type ForgottenRow = {
+export type PurgeQueueRow = {
   readonly series_group: string;
 };
 
@@ -65,5 +65,5 @@ export type MeteringTables = {
   readonly metering_resource_type: ResourceTypeRow;
   readonly metering_resource: ResourceRow;
   readonly metering_metric: MetricRow;
-  readonly metering_forgotten: ForgottenRow;
+  readonly metering_forgotten: PurgeQueueRow;
 };

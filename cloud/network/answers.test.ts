@@ -1,17 +1,17 @@
 /** Response details and request variants that Neutron clients rely on. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { dhcpOption } from './ovn/dhcp-options.ts';
-import { admin, alice, type Json, openWorld, type World } from './testing/world.ts';
+import { admin, alice, type Json, openTestNetwork, type TestNetwork } from './testing/world.ts';
 
-let world: World;
+let world: TestNetwork;
 let net: Json;
 let subnet: Json;
-const call = (...args: Parameters<World['call']>) => world.call(...args);
-const make = (...args: Parameters<World['make']>) => world.make(...args);
+const call = (...args: Parameters<TestNetwork['call']>) => world.call(...args);
+const make = (...args: Parameters<TestNetwork['make']>) => world.make(...args);
 const typeOf = (json: Json) => String(json.NeutronError?.type);
 
 beforeAll(async () => {
-  world = await openWorld('sqlite', { limitMax: 3 });
+  world = await openTestNetwork('sqlite', { limitMax: 3 });
   net = await make(alice, 'networks', 'network', { name: 'red' });
   const cidr = '10.0.0.0/28';
   subnet = await make(alice, 'subnets', 'subnet', { network_id: net.id, ip_version: 4, cidr });

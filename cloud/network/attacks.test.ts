@@ -4,9 +4,17 @@
  */
 // @slow
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { admin, alice, bob, carol, type Json, openWorld, type World } from './testing/world.ts';
+import {
+  admin,
+  alice,
+  bob,
+  carol,
+  type Json,
+  openTestNetwork,
+  type TestNetwork,
+} from './testing/world.ts';
 
-let world: World;
+let world: TestNetwork;
 /** Resources of Alice, Bob and the cloud, by name. */
 const of: Record<string, Json | undefined> = {};
 const id = (name: string) => String(of[name]?.id);
@@ -67,7 +75,7 @@ async function seen(): Promise<string> {
 }
 
 beforeAll(async () => {
-  world = await openWorld();
+  world = await openTestNetwork();
   const external = await world.call(admin, 'GET', '/v2.0/networks?router:external=true');
   of.external = external.json.networks?.[0];
   await fill(alice, 'alice');

@@ -7,7 +7,7 @@ export const route = routesFor<Caller>();
 export type Request = ApiRequest<Caller, unknown>;
 
 /** The user of an API request, or an internal caller with full rights. */
-export interface Asker {
+export interface Actor {
   readonly projectId: string | undefined;
   readonly userId: string | undefined;
   readonly requestId: string | undefined;
@@ -15,7 +15,7 @@ export interface Asker {
   may(rule: string, target?: Readonly<Record<string, unknown>>): boolean;
 }
 
-export function askerOf(request: Request): Asker {
+export function actorOf(request: Request): Actor {
   const { caller, requestId } = request;
   if (caller === undefined) throw fail('http-bad-request', 'No caller');
   return {
@@ -28,6 +28,6 @@ export function askerOf(request: Request): Asker {
 }
 
 /** An internal caller that bypasses policy and creates resources for the given project. */
-export function programFor(projectId: string | undefined): Asker {
+export function systemActor(projectId: string | undefined): Actor {
   return { projectId, userId: undefined, requestId: undefined, isAdmin: true, may: () => true };
 }

@@ -33,7 +33,7 @@ export interface CoreOptions extends ServiceParts {
 }
 
 /** The network's actual state, as last observed by this process. */
-export interface Observed {
+export interface ObservedState {
   isUp(portId: string): boolean;
   readonly available: boolean;
   refusalOf(kind: Kind, id: string): string | undefined;
@@ -46,7 +46,7 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
   readonly cipher: Cipher | undefined;
   readonly emit: CoreOptions['emit'];
   /** Replaced when OVN is connected. */
-  observed: Observed = { isUp: () => false, available: false, refusalOf: () => undefined };
+  observed: ObservedState = { isUp: () => false, available: false, refusalOf: () => undefined };
   agents: () => readonly Readonly<Record<string, unknown>>[] = () => [];
   readonly functions: Declarations = new Declarations(this);
   private readonly changed: (() => void)[] = [];

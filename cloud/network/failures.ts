@@ -1,5 +1,11 @@
 /** The network API's errors: Neutron's exception names and their status codes. */
-import { type FailureEntry, type FailureTable, failureOf, stated, usualFailures } from '#cloud/api';
+import {
+  entryWithMessage,
+  type FailureEntry,
+  type FailureTable,
+  failureOf,
+  frameworkFailures,
+} from '#cloud/api';
 import type { Facts, Failure, FailureKind } from '#common';
 
 const kinds: Readonly<Record<number, FailureKind>> = {
@@ -14,12 +20,12 @@ const kinds: Readonly<Record<number, FailureKind>> = {
 
 /** Declares codes that share a status. The message is supplied where the error is thrown. */
 function all<const C extends string>(status: number, codes: readonly C[]) {
-  const entry = stated(kinds[status] ?? 'bug', status);
+  const entry = entryWithMessage(kinds[status] ?? 'bug', status);
   return Object.fromEntries(codes.map((code) => [code, entry])) as Record<C, FailureEntry>;
 }
 
 export const networkFailures = {
-  ...usualFailures,
+  ...frameworkFailures,
   'forbidden-action': {
     kind: 'denied',
     status: 403,

@@ -20,13 +20,13 @@ import {
   tagged,
   udp,
 } from './testing/frames.ts';
-import { ask, Guest } from './testing/lab.ts';
-import { addressOf, type Plugged, TwoHosts } from './testing/two-hosts.ts';
+import { Guest, readOverTcp } from './testing/lab.ts';
+import { addressOf, type PluggedGuest, TwoHosts } from './testing/two-hosts.ts';
 import { admin, alice, bob, type Json } from './testing/world.ts';
 
 let cloud: TwoHosts;
-const guests: Record<string, Plugged> = {};
-const at = (name: string): Plugged => {
+const guests: Record<string, PluggedGuest> = {};
+const at = (name: string): PluggedGuest => {
   const found = guests[name];
   if (found === undefined) throw new Error(`no guest ${name}`);
   return found;
@@ -39,7 +39,7 @@ interface End {
   readonly ip: string;
   readonly ip6: string;
 }
-const endOf = ({ port }: Plugged): End => ({
+const endOf = ({ port }: PluggedGuest): End => ({
   mac: port.macAddress,
   ip: addressOf(port),
   ip6: addressOf(port, 1),
@@ -254,11 +254,11 @@ async function reachOut(): Promise<void> {
   });
   expect(led.status).toBe(200);
   const from = `ip netns exec ${at('mallory').guest.namespace}`;
-  await until(async () => (await ask(from, floatingOf('shop'), 80)) !== undefined);
+  await until(async () => (await readOverTcp(from, floatingOf('shop'), 80)) !== undefined);
   await at('mallory').guest.run(`ip route add 127.0.0.1 via ${gateway.ip}; ip route flush cache`);
   await Promise.all(
     Object.entries(attempts).map(async ([name, target]) =>
-      answers.set(name, await ask(from, ...target())),
+      answers.set(name, await readOverTcp(from, ...target())),
     ),
   );
 }

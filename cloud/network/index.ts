@@ -3,7 +3,7 @@
 export { firstFreeRange } from './addresses/free-range.ts';
 export { canonicalIp, parseCidr, parseIp, renderCidr, versionOf } from './addresses/ip.ts';
 export * from './balancing/interface.ts';
-export { holds } from './balancing/topology.ts';
+export { containsIp } from './balancing/topology.ts';
 export { networkFailures } from './failures.ts';
 export type * from './functions/interface.ts';
 export type { HostPlan } from './host/backend.ts';
@@ -17,13 +17,13 @@ export {
 export type {
   HostNetwork,
   HostNetworkStatus,
-  Plugged,
+  PluggedDevice,
   PluggedPort,
   PlugPort,
 } from './host/host-network.ts';
-export type { MetadataQuestion } from './host/host-shapes.ts';
+export type { MetadataRequest } from './host/host-shapes.ts';
 export { meshOverhead } from './host/members/mesh.ts';
-export type { MetadataAsker, MetadataHandler } from './host/metadata.ts';
+export type { MetadataClient, MetadataHandler } from './host/metadata.ts';
 export { physicalNetworksOf } from './host/physical.ts';
 export { type NetworkHost, type NetworkHostParts, openNetworkHost } from './host/serve-host.ts';
 export type { Uplink } from './host/switch.ts';
@@ -36,9 +36,9 @@ export {
   type Networks,
   type NetworksOptions,
 } from './networks.ts';
-export type { OutsideTraffic } from './outside-traffic.ts';
-export { OutsideWatch } from './outside-watch.ts';
+export type { ExternalTraffic } from './outside-traffic.ts';
+export { ExternalTrafficMeter } from './outside-watch.ts';
 export type { ServerAddress, ServerPort } from './server-ports.ts';
 export type { AdoptedPort, NewServerPort, ServerPorts } from './servers.ts';
 export { type NetworkSettings, networkSettings } from './settings.ts';
-export { floatingNow } from './usage.ts';
+export { currentFloatingUsage } from './usage.ts';

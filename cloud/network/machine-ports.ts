@@ -1,15 +1,15 @@
 /** Ports of bare-metal nodes, whose NICs a host bridges into OVN. All calls are idempotent. */
 import { Failure, isFailure } from '#common';
-import { programFor } from './caller.ts';
+import { systemActor } from './caller.ts';
 import type { NetworkCore, Tx } from './core.ts';
 import type { HostNetwork } from './host/host-network.ts';
 import { readBody } from './model/attributes.ts';
 import type { Network, Port } from './model/documents.ts';
-import type { Change } from './model/resource.ts';
+import type { WriteContext } from './model/resource.ts';
 import { unclaim } from './model/store.ts';
 import { addEgress } from './resources/default-group.ts';
 import { networks } from './resources/networks.ts';
-import { makePort, takeMac } from './resources/ports/making.ts';
+import { allocateMac, insertPort } from './resources/ports/making.ts';
 import { serviceOwner } from './resources/ports/service-port.ts';
 import { subnets } from './resources/subnets.ts';
 import type { ServerPorts } from './servers.ts';
@@ -105,7 +105,13 @@ function bind(core: NetworkCore, portId: string, link: Link | undefined): Promis
   return core.change(async (tx) => {
     const port = await core.get(tx, 'port', portId);
     await unclaim(tx, `mac ${port.network_id}`, port.mac_address, port.id);
-    const mac_address = await takeMac(core, tx, { id: port.network_id }, link?.macAddress, port.id);
+    const mac_address = await allocateMac(
+      core,
+      tx,
+      { id: port.network_id },
+      link?.macAddress,
+      port.id,
+    );
     return core.update(tx, 'port', port, { mac_address, 'binding:host_id': link?.host ?? '' });
   });
 }
@@ -122,7 +128,7 @@ async function createBootPort(core: NetworkCore, tx: Tx, link: Link): Promise<vo
       'invalid',
       `The network ${provisioning.name} has no subnet with DHCP. Delete the network, so that it is created again.`,
     );
-  await makePort(core, tx, network, {
+  await insertPort(core, tx, network, {
     id: link.portId,
     project_id: '',
     device_id: link.deviceId,
@@ -144,7 +150,7 @@ const isProvisioning = ({ name, project_id }: typeof provisioning) =>
 async function ensureNetwork(core: NetworkCore, tx: Tx): Promise<Network> {
   const existing = (await core.list(tx, 'network', { projectId: '' })).find(isProvisioning);
   if (existing !== undefined) return existing;
-  const change: Change = { asker: programFor(''), explicit: new Set() };
+  const change: WriteContext = { asker: systemActor(''), explicit: new Set() };
   const [network, subnet] = [networks(core), subnets(core)];
   const created = await network.create?.(
     tx,

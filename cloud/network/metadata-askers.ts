@@ -2,10 +2,10 @@
 
 import type { NetworkCore } from './core.ts';
 import { functionOwner } from './functions/declarations.ts';
-import type { MetadataAsker, MetadataPlace } from './host/metadata.ts';
+import type { MetadataClient, MetadataEndpoint } from './host/metadata.ts';
 import type { Model } from './ovn/model.ts';
 
-export function metadataPlacesOf(model: Model, hostname: string): MetadataPlace[] {
+export function metadataNetworksOf(model: Model, hostname: string): MetadataEndpoint[] {
   const needed = new Set<string>();
   for (const port of model.port.values())
     if (
@@ -13,7 +13,7 @@ export function metadataPlacesOf(model: Model, hostname: string): MetadataPlace[
       (port['binding:host_id'] === hostname || port.nextHost === hostname)
     )
       needed.add(port.network_id);
-  const endpoints: MetadataPlace[] = [];
+  const endpoints: MetadataEndpoint[] = [];
   for (const port of model.port.values()) {
     if (port.device_owner !== 'network:distributed' || !needed.has(port.network_id)) continue;
     const network = model.network.get(port.network_id);
@@ -24,13 +24,13 @@ export function metadataPlacesOf(model: Model, hostname: string): MetadataPlace[
   return endpoints;
 }
 
-export async function whoIs(
+export async function identifyGuest(
   core: NetworkCore,
   networkId: string,
   address: string,
   /** If set, the port must be bound to this host or migrating to it. */
   host?: string,
-): Promise<MetadataAsker | undefined> {
+): Promise<MetadataClient | undefined> {
   const ports = await core.list(core.db, 'port', {
     by: { network_id: networkId, fixed_ip: address },
   });

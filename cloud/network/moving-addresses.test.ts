@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { arp, ethernet, tagged } from './testing/frames.ts';
-import { ask, sh } from './testing/lab.ts';
-import { type Plugged, TwoHosts } from './testing/two-hosts.ts';
+import { readOverTcp, sh } from './testing/lab.ts';
+import { type PluggedGuest, TwoHosts } from './testing/two-hosts.ts';
 import { admin, alice } from './testing/world.ts';
 
 let cloud: TwoHosts;
@@ -39,7 +39,7 @@ beforeAll(async () => {
 });
 afterAll(() => cloud?.close());
 
-const server = async (name: string, at: 0 | 1, values: object = {}): Promise<Plugged> => {
+const server = async (name: string, at: 0 | 1, values: object = {}): Promise<PluggedGuest> => {
   const plugged = await cloud.server(alice, name, 'in', cloud.hosts[at], {
     security_groups: [group],
     ...values,
@@ -88,7 +88,7 @@ test('a virtual IP reaches its current holder, directly and through its floating
     ] as const)
       await until(async () => {
         await announce();
-        return Boolean((await ask(from, to, 80))?.startsWith(`member${at} `));
+        return Boolean((await readOverTcp(from, to, 80))?.startsWith(`member${at} `));
       });
   }
 });
@@ -115,7 +115,7 @@ test('a virtual IP with its own MAC reaches the port that holds both', async () 
       await guest.forge(
         arp({ fromMac: groupMac, toMac: everyMac }, 1, { mac: groupMac, ip: address }, address),
       );
-      const answer = await ask(`ip netns exec ${client.guest.namespace}`, address, 80);
+      const answer = await readOverTcp(`ip netns exec ${client.guest.namespace}`, address, 80);
       return Boolean(answer?.startsWith(`member${at} `));
     });
   }

@@ -2,18 +2,26 @@
 // @also postgresql
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { engines } from '../state/testing/engines.ts';
-import { admin, alice, bob, carol, type Json, openWorld, type World } from './testing/world.ts';
+import {
+  admin,
+  alice,
+  bob,
+  carol,
+  type Json,
+  openTestNetwork,
+  type TestNetwork,
+} from './testing/world.ts';
 
 describe.each(engines)('networks on %s', (engine) => {
-  let world: World;
+  let world: TestNetwork;
   let net: Json;
   let subnet: Json;
-  const call = (...args: Parameters<World['call']>) => world.call(...args);
-  const make = (...args: Parameters<World['make']>) => world.make(...args);
+  const call = (...args: Parameters<TestNetwork['call']>) => world.call(...args);
+  const make = (...args: Parameters<TestNetwork['make']>) => world.make(...args);
   const typeOf = (json: Json) => String(json.NeutronError?.type);
 
   beforeAll(async () => {
-    world = await openWorld(engine);
+    world = await openTestNetwork(engine);
     net = await make(alice, 'networks', 'network', { name: 'red' });
     subnet = await make(alice, 'subnets', 'subnet', {
       network_id: net.id,

@@ -8,17 +8,17 @@ import { balancingOf } from './balancing/balancing.ts';
 import type { Balancing } from './balancing/interface.ts';
 import { type CoreOptions, NetworkCore } from './core.ts';
 import type { FunctionKey, FunctionStatus, NetworkFunctions } from './functions/interface.ts';
-import { Backend, type BackendOptions, type HostPlan } from './host/backend.ts';
+import { type BackendOptions, type HostPlan, NetworkBackend } from './host/backend.ts';
 import type { HostProblem } from './host/host-end.ts';
 import type { HostNetwork, HostNetworkStatus } from './host/host-network.ts';
-import type { MetadataQuestionOf } from './host/host-shapes.ts';
+import type { HostMetadataRequest } from './host/host-shapes.ts';
 import type { MetadataHandler } from './host/metadata.ts';
 import { RemoteHost, type RemoteHostParts } from './host/remote-host.ts';
 import type { Uplink } from './host/switch.ts';
-import { UpWatch } from './host/up-watch.ts';
+import { PortStatusWatch } from './host/up-watch.ts';
 import { machinePorts } from './machine-ports.ts';
-import { whoIs } from './metadata-askers.ts';
-import { type OutsideTraffic, outsideTraffic } from './outside-traffic.ts';
+import { identifyGuest } from './metadata-askers.ts';
+import { type ExternalTraffic, externalTraffic } from './outside-traffic.ts';
 import type { Drift } from './ovn/reconciler.ts';
 import { ensurePublic, hostAddress } from './resources/public-network.ts';
 import { declareQuotas } from './resources/quotas.ts';
@@ -49,7 +49,7 @@ export interface Networks {
   readonly hosts: {
     get(name: string): HostNetwork | undefined;
     names(): readonly string[];
-    datapaths: Backend['datapaths'];
+    datapaths: NetworkBackend['datapaths'];
     /** Prepares for remote hosts by giving this machine a tunnel address. */
     expectOthers(uplink: Uplink): Promise<void>;
     /** Registers a connected host. Returns a function that unregisters it. */
@@ -62,7 +62,7 @@ export interface Networks {
     serve(handler: MetadataHandler): void;
     /** Serves a metadata request that a remote host forwarded for one of its guests. */
     answer(
-      question: MetadataQuestionOf,
+      question: HostMetadataRequest,
       request: IncomingMessage,
       response: ServerResponse,
     ): Promise<void>;
@@ -74,7 +74,7 @@ export interface Networks {
   foreignInterfaces(portIds?: readonly string[]): ReturnType<typeof findForeignInterfaces>;
   /** Connects the service to OVN, whose daemons start on demand. */
   connect(options: ConnectOptions): Promise<void>;
-  outsideTraffic(): Promise<readonly OutsideTraffic[]>;
+  outsideTraffic(): Promise<readonly ExternalTraffic[]>;
   status(): HostNetworkStatus & {
     readonly drift?: Drift & { readonly restarts: number };
     readonly hosts?: readonly HostProblem[];
@@ -90,9 +90,9 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
   core.functions.register(relayKind, {});
   for (const kind of detectors) core.functions.register(kind, detectorHooks(core));
   declareQuotas(core);
-  let backend: Backend | undefined;
+  let backend: NetworkBackend | undefined;
   let handler: MetadataHandler | undefined;
-  const up = new UpWatch();
+  const up = new PortStatusWatch();
   return {
     service: networkService(core, options.authenticate),
     servers: serverPorts(core, up),
@@ -121,7 +121,7 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
         if (backend !== undefined) backend.handler = input;
       },
       answer: async ({ networkId, address, host }, request, response) => {
-        const who = await whoIs(core, networkId, address, host);
+        const who = await identifyGuest(core, networkId, address, host);
         if (who === undefined) response.writeHead(404).end('404 Not Found\n');
         else if (handler === undefined)
           response.writeHead(503).end('The metadata service is starting. Try again shortly.\n');
@@ -133,12 +133,12 @@ export async function createNetworks(options: NetworksOptions): Promise<Networks
     foreignInterfaces: (portIds) => findForeignInterfaces(core, portIds),
     connect: async (connection) => {
       const { clock, log } = core;
-      backend = new Backend({ ...connection, core, clock, log, up });
+      backend = new NetworkBackend({ ...connection, core, clock, log, up });
       backend.handler = handler;
       await backend.open();
     },
     outsideTraffic: async () =>
-      await outsideTraffic(core, (await backend?.crossings()) ?? new Map()),
+      await externalTraffic(core, (await backend?.crossings()) ?? new Map()),
     status: () => {
       const drift = backend?.drift;
       return {

@@ -1,8 +1,8 @@
 /** Attributes the hosts' external traffic counters to floating IPs and routers. */
 import type { NetworkCore } from './core.ts';
-import type { Crossing } from './host/flows/outside.ts';
+import type { TrafficCount } from './host/flows/outside.ts';
 
-export interface OutsideTraffic extends Omit<Crossing, 'who'> {
+export interface ExternalTraffic extends Omit<TrafficCount, 'who'> {
   readonly host: string;
   /** A router accounts for all guests behind it that have no floating IP. */
   readonly by: 'floating-ip' | 'router';
@@ -10,10 +10,10 @@ export interface OutsideTraffic extends Omit<Crossing, 'who'> {
   readonly projectId: string;
 }
 
-export async function outsideTraffic(
+export async function externalTraffic(
   core: NetworkCore,
-  byHost: ReadonlyMap<string, readonly Crossing[]>,
-): Promise<readonly OutsideTraffic[]> {
+  byHost: ReadonlyMap<string, readonly TrafficCount[]>,
+): Promise<readonly ExternalTraffic[]> {
   if ([...byHost.values()].every((crossings) => crossings.length === 0)) return [];
   const owners = await ownersOf(core);
   return [...byHost].flatMap(([host, crossings]) =>
@@ -24,7 +24,7 @@ export async function outsideTraffic(
   );
 }
 
-type Owner = Pick<OutsideTraffic, 'by' | 'id' | 'projectId'>;
+type Owner = Pick<ExternalTraffic, 'by' | 'id' | 'projectId'>;
 
 async function ownersOf(core: NetworkCore): Promise<ReadonlyMap<string, Owner>> {
   const owners = new Map<string, Owner>();

@@ -7,9 +7,9 @@ import type { State } from '#cloud/state';
 import { addUsage } from '#cloud/usage';
 import { type Clock, isFailure, type Logger, startWorker, type Undo } from '#common';
 import type { Networks } from './networks.ts';
-import type { OutsideTraffic } from './outside-traffic.ts';
+import type { ExternalTraffic } from './outside-traffic.ts';
 
-export interface OutsideParts {
+export interface ExternalTrafficParts {
   readonly state: State;
   /** Whether the metering service calls `take`. */
   readonly isMeasured: boolean;
@@ -18,18 +18,18 @@ export interface OutsideParts {
   readonly log: Logger;
 }
 
-export type Crossed = Omit<OutsideTraffic, 'host'>;
+export type ExternalTrafficTotal = Omit<ExternalTraffic, 'host'>;
 
 const writeEveryMs = 60_000;
-const keyOf = ({ host, id }: OutsideTraffic) => `${host} ${id}`;
+const keyOf = ({ host, id }: ExternalTraffic) => `${host} ${id}`;
 
-export class OutsideWatch {
-  private readonly parts: OutsideParts;
+export class ExternalTrafficMeter {
+  private readonly parts: ExternalTrafficParts;
   /** The counters of each host at the last poll. */
-  private before: ReadonlyMap<string, OutsideTraffic> = new Map();
-  private readonly unreported = new Map<string, Crossed>();
+  private before: ReadonlyMap<string, ExternalTraffic> = new Map();
+  private readonly unreported = new Map<string, ExternalTrafficTotal>();
 
-  constructor(parts: OutsideParts) {
+  constructor(parts: ExternalTrafficParts) {
     this.parts = parts;
   }
 
@@ -53,7 +53,7 @@ export class OutsideWatch {
     this.before = new Map([...silent, ...seen.map((one) => [keyOf(one), one] as const)]);
     // A host's first poll is only a baseline: an earlier process may have billed those bytes.
     const known = new Set([...before.values()].map(({ host }) => host));
-    const grown = new Map<string, Crossed>();
+    const grown = new Map<string, ExternalTrafficTotal>();
     for (const one of seen) if (known.has(one.host)) add(grown, since(before.get(keyOf(one)), one));
     const uses = [...grown.values()].filter(isSome).map((one) => ({
       kind: 'network-traffic' as const,
@@ -72,7 +72,7 @@ export class OutsideWatch {
   }
 
   /** The traffic recorded since the last call, by resource ID. Idle resources have zeros. */
-  take(): ReadonlyMap<string, Crossed> {
+  take(): ReadonlyMap<string, ExternalTrafficTotal> {
     const taken = new Map(this.unreported);
     for (const one of this.before.values())
       add(taken, { ...one, incomingBytes: 0, outgoingBytes: 0 });
@@ -81,10 +81,14 @@ export class OutsideWatch {
   }
 }
 
-const isSome = ({ incomingBytes, outgoingBytes }: Crossed) => incomingBytes + outgoingBytes > 0;
+const isSome = ({ incomingBytes, outgoingBytes }: ExternalTrafficTotal) =>
+  incomingBytes + outgoingBytes > 0;
 
 /** A counter that has decreased was reset by a restart of the switch. */
-function since(last: OutsideTraffic | undefined, { host: _, ...now }: OutsideTraffic): Crossed {
+function since(
+  last: ExternalTraffic | undefined,
+  { host: _, ...now }: ExternalTraffic,
+): ExternalTrafficTotal {
   const isNew =
     last === undefined ||
     now.incomingBytes < last.incomingBytes ||
@@ -98,7 +102,7 @@ function since(last: OutsideTraffic | undefined, { host: _, ...now }: OutsideTra
       };
 }
 
-function add(sums: Map<string, Crossed>, more: Crossed): void {
+function add(sums: Map<string, ExternalTrafficTotal>, more: ExternalTrafficTotal): void {
   const { id, by, projectId, incomingBytes, outgoingBytes } = more;
   const sum = sums.get(id);
   sums.set(id, {

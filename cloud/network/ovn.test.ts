@@ -6,18 +6,18 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { deviceNames, tapOf } from './host/names.ts';
-import { ask, attempt, type Guest, type Lab, sh } from './testing/lab.ts';
-import { addressOf, type Plugged, TwoHosts } from './testing/two-hosts.ts';
-import { admin, alice, bob, type Json, type World } from './testing/world.ts';
+import { type Guest, type Lab, readOverTcp, sh, tryCommand } from './testing/lab.ts';
+import { addressOf, type PluggedGuest, TwoHosts } from './testing/two-hosts.ts';
+import { admin, alice, bob, type Json, type TestNetwork } from './testing/world.ts';
 
 let cloud: TwoHosts;
 let lab: Lab;
-let world: World;
+let world: TestNetwork;
 let hosts: readonly [string, string];
 let created: Record<string, Json>;
 const id = (name: string) => cloud.id(name);
 
-const guests: Record<string, Plugged> = {};
+const guests: Record<string, PluggedGuest> = {};
 const guest = (name: string) => {
   const found = guests[name];
   if (found === undefined) throw new Error(`no guest ${name}`);
@@ -75,7 +75,7 @@ describe('in one network', () => {
     b.guest.serve(81, 'b');
     const end = JSON.stringify(addressOf(b.port));
     await until(async () => {
-      const answer = await ask(`ip netns exec ${a.guest.namespace}`, addressOf(b.port), 81);
+      const answer = await readOverTcp(`ip netns exec ${a.guest.namespace}`, addressOf(b.port), 81);
       return answer !== undefined;
     });
     const text = `
@@ -101,7 +101,7 @@ for _ in range(20):
       const text =
         'import urllib.request; print(urllib.request.urlopen("http://169.254.169.254/x", timeout=4).read().decode())';
       await until(async () => {
-        const { out } = await attempt(
+        const { out } = await tryCommand(
           `ip netns exec ${guest(name).guest.namespace} /usr/bin/python3 -c '${text}'`,
         );
         return out.trim() === `server-${name} ${project}`;
@@ -195,11 +195,12 @@ describe('external connectivity', () => {
     b.serve(80, 'b');
     // No security group rule allows it yet.
     await until(
-      async () => (await ask(`ip netns exec ${b.namespace}`, '127.0.0.1', 80)) !== undefined,
+      async () =>
+        (await readOverTcp(`ip netns exec ${b.namespace}`, '127.0.0.1', 80)) !== undefined,
     );
     await until(() => nb('show').includes(String(created.floating?.floating_ip_address)));
     expect(
-      await ask(fromHost(), String(created.floating?.floating_ip_address), 80),
+      await readOverTcp(fromHost(), String(created.floating?.floating_ip_address), 80),
     ).toBeUndefined();
   });
 
@@ -248,7 +249,7 @@ describe('external connectivity', () => {
     const address = String(created.floating?.floating_ip_address);
     let answer: string | undefined;
     await until(async () => {
-      answer = await ask(fromHost(), address, 80);
+      answer = await readOverTcp(fromHost(), address, 80);
       return answer !== undefined;
     });
     expect(answer).toBe('b 172.24.4.1');
@@ -374,8 +375,9 @@ except OSError: print("silent", flush=True)
     });
     await until(
       async () =>
-        (await ask(fromHost(), String(floating.floating_ip_address), 2_222))?.startsWith('a ') ===
-        true,
+        (await readOverTcp(fromHost(), String(floating.floating_ip_address), 2_222))?.startsWith(
+          'a ',
+        ) === true,
     );
   });
 });

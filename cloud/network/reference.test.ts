@@ -1,11 +1,18 @@
 /** Behavior that neutron-tempest-plugin expects and Neutron's API reference omits. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { admin, alice, bob, type Json, openWorld, type World } from './testing/world.ts';
+import {
+  admin,
+  alice,
+  bob,
+  type Json,
+  openTestNetwork,
+  type TestNetwork,
+} from './testing/world.ts';
 
-let world: World;
+let world: TestNetwork;
 let external: Json;
 beforeAll(async () => {
-  world = await openWorld();
+  world = await openTestNetwork();
   external = await created(admin, 'networks', 'network', { 'router:external': true });
   await subnet(admin, external, '172.30.0.0/24');
 });

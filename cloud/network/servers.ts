@@ -10,7 +10,7 @@ import { sharedWith } from './model/sharing.ts';
 import type { Db } from './model/store.ts';
 import { ensureTopology } from './resources/auto-topology.ts';
 import { ensureDefaultGroup } from './resources/default-group.ts';
-import { makePort } from './resources/ports/making.ts';
+import { insertPort } from './resources/ports/making.ts';
 import { deletePort } from './resources/ports/ports.ts';
 import { type ServerPort, serverPortsOf } from './server-ports.ts';
 
@@ -155,7 +155,7 @@ async function createPort(core: NetworkCore, tx: Tx, spec: NewServerPort): Promi
   const network = await visible(core, tx, spec.networkId, spec.projectId);
   if (network.project_id !== spec.projectId) await refuseGatewayIp(core, tx, spec);
   const groups = network.port_security_enabled ? await groupsOf(core, tx, spec) : [];
-  return await makePort(core, tx, network, {
+  return await insertPort(core, tx, network, {
     ...(spec.id === undefined ? {} : { id: spec.id }),
     project_id: spec.projectId,
     mac_address: spec.macAddress,

@@ -18,7 +18,7 @@ import type { Resource } from './model/resource.ts';
 import { resourceRoutes } from './model/routes.ts';
 import { tagRoutes } from './model/tags.ts';
 import { networkRules } from './policies.ts';
-import { absentRoutes } from './resources/absent.ts';
+import { unimplementedRoutes } from './resources/absent.ts';
 import { addressGroupActions, addressGroups } from './resources/address-groups.ts';
 import { topologyRoutes } from './resources/auto-topology.ts';
 import { discoveryRoutes } from './resources/discovery.ts';
@@ -34,7 +34,7 @@ import { routerActions } from './resources/routers/actions.ts';
 import { routers } from './resources/routers/routers.ts';
 import { securityGroupRules } from './resources/security-group-rules.ts';
 import { securityGroups } from './resources/security-groups.ts';
-import { situationRoutes } from './resources/situation.ts';
+import { availabilityRoutes } from './resources/situation.ts';
 import { onboardRoute } from './resources/subnet-onboarding.ts';
 import { addressScopes, subnetPoolActions, subnetPools } from './resources/subnet-pools.ts';
 import { subnets } from './resources/subnets.ts';
@@ -49,10 +49,10 @@ import { tapFlows, tapServices } from './taps/resources.ts';
 
 export type Authenticate = (token: string, line: RequestLine) => Promise<Caller | undefined>;
 
-export type Declared = Pick<Resource, 'path' | 'member' | 'attributes'>;
+export type ResourceSummary = Pick<Resource, 'path' | 'member' | 'attributes'>;
 
-export function networkResources(core: NetworkCore): readonly Declared[] {
-  const resources: Declared[] = [];
+export function networkResources(core: NetworkCore): readonly ResourceSummary[] {
+  const resources: ResourceSummary[] = [];
   eachResource(
     core,
     (resource) => resources.push(resource),
@@ -115,9 +115,9 @@ export function networkRoutes(core: NetworkCore): Route<Caller>[] {
     ...trunkActions(core),
     ...qosRoutes(core),
     ...quotaRoutes(core),
-    ...situationRoutes(core),
+    ...availabilityRoutes(core),
     ...topologyRoutes(core),
-    ...absentRoutes(),
+    ...unimplementedRoutes(),
   ];
 }
 

@@ -1,10 +1,10 @@
 /** Sharing by RBAC policies, and what the target project may do. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { admin, alice, bob, openWorld, type World } from './testing/world.ts';
+import { admin, alice, bob, openTestNetwork, type TestNetwork } from './testing/world.ts';
 
-let world: World;
+let world: TestNetwork;
 beforeAll(async () => {
-  world = await openWorld('sqlite');
+  world = await openTestNetwork('sqlite');
 });
 afterAll(() => world.close());
 

@@ -1,5 +1,10 @@
 /** Usage records of floating IPs, which are charged from creation to deletion. */
-import { endUsage, type PageOfUsed, setUsage, type UsedNow } from '#cloud/usage';
+import {
+  type ExistingResource,
+  endUsage,
+  type ListExistingResources,
+  setUsage,
+} from '#cloud/usage';
 import type { NetworkCore } from './core.ts';
 import type { NetworkTables } from './migrations.ts';
 import type { FloatingIp } from './model/documents.ts';
@@ -14,12 +19,12 @@ export const endFloating = (core: NetworkCore, tx: store.Tx, { id }: FloatingIp)
   endUsage(tx, { kind: 'floating-ip', id }, core.nowUs());
 
 /** Backfills usage for existing floating IPs. They are few, so one page holds them all. */
-export const floatingNow: PageOfUsed = async (db, afterId) =>
+export const currentFloatingUsage: ListExistingResources = async (db, afterId) =>
   afterId === ''
     ? (await store.list(db.$extendTables<NetworkTables>(), 'floatingip')).map(usedOf)
     : [];
 
-const usedOf = (floating: FloatingIp): UsedNow => ({
+const usedOf = (floating: FloatingIp): ExistingResource => ({
   id: floating.id,
   projectId: floating.project_id,
   facts: { network: floating.floating_network_id },

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import { operationMigrations } from './index.ts';
-import { examineWorkflow } from './testing/examine.ts';
+import { crashTestWorkflow } from './testing/examine.ts';
 import { openSample } from './testing/sample.ts';
 
 describe.each(engines)('simulated crashes of a workflow on %s', (engine) => {
@@ -12,7 +12,7 @@ describe.each(engines)('simulated crashes of a workflow on %s', (engine) => {
     { fails: false, state: 'succeeded', made: ['child.made', 'first.made', 'third.made'] },
     { fails: true, state: 'failed', made: [] },
   ])('never stop the sample workflow from ending as $state', async ({ fails, state, made }) => {
-    const { points } = await examineWorkflow(async () => {
+    const { points } = await crashTestWorkflow(async () => {
       const database = new TestDatabase(engine);
       const { folder } = database;
       const shared = await database.open([operationMigrations]);

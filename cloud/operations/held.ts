@@ -16,7 +16,7 @@ export async function releaseHeld(tx: Tx, row: OperationRow, nowUs: number): Pro
     .executeTakeFirstOrThrow();
 }
 
-export interface Dropping {
+export interface DropHeldParts {
   readonly store: OperationStore;
   readonly workflows: ReadonlyMap<string, Workflow>;
   readonly observe: Observe;
@@ -26,7 +26,7 @@ export interface Dropping {
 }
 
 /** Cancels without running undo steps, since what the operation created may be in use. */
-export async function dropHeld(parts: Dropping, row: OperationRow): Promise<OperationRow> {
+export async function dropHeld(parts: DropHeldParts, row: OperationRow): Promise<OperationRow> {
   const { store, tx, untyped, nowUs } = parts;
   for (const child of await heldChildren(tx, row.id)) await dropHeld(parts, child);
   const ended = await tx

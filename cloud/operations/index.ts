@@ -23,11 +23,11 @@ export { hasEnded, type Operation, type OperationError, type OperationState } fr
 export type { OpenRecovery, RestoreCause, RestoreState } from './restore-state.ts';
 export { type OperationSettings, operationSettings } from './settings.ts';
 export {
-  askAgain,
   type ChildStart,
   declareWorkflow,
-  type Memory,
   type Outcome,
+  rerunLater,
+  type SavedState,
   type Step,
   type StepContext,
   type StepResult,

@@ -15,17 +15,17 @@ import {
   type Workflow,
 } from './index.ts';
 import type { OperationTables } from './record.ts';
-import { openSample, type SampleRoom } from './testing/sample.ts';
+import { openSample, type SampleFixture } from './testing/sample.ts';
 
 let database: TestDatabase;
 let folder: string;
-let rooms: SampleRoom[];
+let rooms: SampleFixture[];
 afterEach(async () => {
   for (const room of rooms.reverse()) await room.close();
   await database.remove();
 });
 
-async function open(options: Parameters<typeof openSample>[1] = {}): Promise<SampleRoom> {
+async function open(options: Parameters<typeof openSample>[1] = {}): Promise<SampleFixture> {
   const state = options.state ?? (await database.open([operationMigrations]));
   const room = await openSample(folder, { ...options, state });
   rooms.push(room);
@@ -43,7 +43,7 @@ const codeOf = (promise: Promise<unknown>) =>
     () => 'no failure',
     (error: unknown) => (isFailure(error) ? `${error.kind} ${error.code}` : String(error)),
   );
-const outcome = (room: SampleRoom, { id }: Operation) => room.operations.outcome(id);
+const outcome = (room: SampleFixture, { id }: Operation) => room.operations.outcome(id);
 /** Waits until it is aborted, like a well-behaved step. */
 const untilStopped = (signal: AbortSignal) =>
   new Promise<never>((_resolve, reject) => {

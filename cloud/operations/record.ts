@@ -1,6 +1,6 @@
 /** The stored rows and the public view of operations. */
 import type { FailureKind } from '#common';
-import type { Memory } from './workflow.ts';
+import type { SavedState } from './workflow.ts';
 
 /** `succeeded`, `failed` and `cancelled` are final; the last two follow a rollback. */
 export type OperationState =
@@ -43,7 +43,7 @@ export interface Operation {
   readonly held: boolean;
   readonly error: OperationError | undefined;
   readonly nextTryAtUs: number;
-  readonly memory: Memory;
+  readonly memory: SavedState;
   readonly createdAtUs: number;
   readonly updatedAtUs: number;
   readonly endedAtUs: number | undefined;
@@ -151,7 +151,7 @@ export function operationOf(row: OperationRow): Operation {
     held: row.held === holds.held,
     error: row.error === null ? undefined : (JSON.parse(row.error) as OperationError),
     nextTryAtUs: row.due_at_us,
-    memory: JSON.parse(row.memory) as Memory,
+    memory: JSON.parse(row.memory) as SavedState,
     createdAtUs: row.created_at_us,
     updatedAtUs: row.updated_at_us,
     endedAtUs: optional(row.ended_at_us),

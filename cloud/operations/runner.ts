@@ -27,7 +27,7 @@ import type { Observe } from './operations.ts';
 import { Progress } from './progress.ts';
 import { hasEnded, holds, type OperationError, type OperationRow, operationOf } from './record.ts';
 import type { OperationSettings } from './settings.ts';
-import { leaseOf, notAsked, type OperationStore } from './store.ts';
+import { leaseOf, noWakeUp, type OperationStore } from './store.ts';
 import type { Step, StepContext, StepResult, Workflow } from './workflow.ts';
 
 export interface RunnerParts {
@@ -178,7 +178,7 @@ export class Runner {
         starts: this.row.starts + 1,
         step_name: step.name,
         // Clears earlier wake-ups; a later one may concern a change that this run does not see.
-        due_at_us: notAsked,
+        due_at_us: noWakeUp,
         updated_at_us: nowUs,
       });
       await this.parts.store.writeStep(tx, this.stepRow(step, 'running', nowUs, undefined));

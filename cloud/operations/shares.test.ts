@@ -6,7 +6,7 @@ import { until } from '#common/testing/until';
 import { engines, TestDatabase } from '../state/testing/engines.ts';
 import { declareWorkflow, type OperationSettings, operationMigrations } from './index.ts';
 import { type PoolName, planStarts } from './pools.ts';
-import { openSample, type SampleRoom } from './testing/sample.ts';
+import { openSample, type SampleFixture } from './testing/sample.ts';
 
 describe('slot allocation', () => {
   const due = (projectId: string, count: number, workflow = 'w') => ({
@@ -44,7 +44,7 @@ describe('slot allocation', () => {
 
 describe.each(engines)('shares of operations on %s', (engine) => {
   let database: TestDatabase;
-  let room: SampleRoom;
+  let room: SampleFixture;
   let hanging = 0;
   beforeEach(() => {
     database = new TestDatabase(engine);

@@ -18,7 +18,7 @@ export interface Lease {
 }
 
 /** `due_at_us` of a running operation without a wake-up: it is due as soon as its owner dies. */
-export const notAsked = 0;
+export const noWakeUp = 0;
 
 export interface DueFilter {
   readonly workflows: readonly string[];
@@ -104,7 +104,7 @@ export class OperationStore {
           lease_epoch: lease_epoch + 1,
           lease_until_us: options.leaseUntilUs,
           state: undoing === 1 ? 'undoing' : 'running',
-          due_at_us: notAsked,
+          due_at_us: noWakeUp,
           updated_at_us: options.nowUs,
         })
         .where('id', '=', id)
@@ -172,7 +172,7 @@ export class OperationStore {
     return this.update(this.db, lease, set, (row) =>
       row
         .case()
-        .when(row.and([row('due_at_us', '>', notAsked), row('due_at_us', '<', dueUs)]))
+        .when(row.and([row('due_at_us', '>', noWakeUp), row('due_at_us', '<', dueUs)]))
         .then(row.ref('due_at_us'))
         .else(row.cast<number>(row.val(dueUs), 'bigint'))
         .end(),

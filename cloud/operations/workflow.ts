@@ -6,13 +6,13 @@ import type { PoolName } from './pools.ts';
 import type { Operation } from './record.ts';
 
 /** State that steps save for later ones, stored as JSON. Must not contain secrets. */
-export type Memory = Readonly<Record<string, unknown>>;
+export type SavedState = Readonly<Record<string, unknown>>;
 
 /** A step must pass its abort signal on to everything that it waits for. */
 export interface StepContext<I> {
   readonly operation: Operation;
   readonly input: I;
-  readonly memory: Memory;
+  readonly memory: SavedState;
   readonly signal: AbortSignal;
   /** Counts from 1. A retry may find what an earlier attempt created. */
   readonly attempt: number;
@@ -31,7 +31,7 @@ export interface ChildStart {
 }
 
 export interface StepResult {
-  readonly remember?: Memory;
+  readonly remember?: SavedState;
   /** Runs in the transaction that records the step as done. */
   commit?(transaction: Transaction<unknown>): Promise<void>;
   /** The step is unfinished: run it again after this delay, or when a child ends. */
@@ -41,7 +41,7 @@ export interface StepResult {
 const pollDelayMs = { min: 50, max: 5_000 };
 
 /** Frees a waiting step's slot, and reruns it after a twentieth of the operation's age. */
-export function askAgain({ createdAtUs }: Operation, clock: Clock): StepResult {
+export function rerunLater({ createdAtUs }: Operation, clock: Clock): StepResult {
   const lastedMs = (clock.nowUs() - createdAtUs) / 1000;
   return { againAfterMs: Math.max(pollDelayMs.min, Math.min(lastedMs / 20, pollDelayMs.max)) };
 }
@@ -49,7 +49,7 @@ export function askAgain({ createdAtUs }: Operation, clock: Clock): StepResult {
 /**
  * Invariant: `run` and `undo` are idempotent, since another process may repeat them. They name what
  * they create after `operation.id`. To wait for another operation, a step frees its slot with
- * `askAgain` or `operations.outcome`, but never uses `outcome` for its own workflow.
+ * `rerunLater` or `operations.outcome`, but never uses `outcome` for its own workflow.
  */
 export interface Step<I> {
   readonly name: string;

@@ -71,7 +71,7 @@ const booleans: Readonly<Record<string, boolean>> = {
   no: false,
 };
 
-export function isAsked(request: Pick<Request, 'query'>, name: string): boolean {
+export function queryFlag(request: Pick<Request, 'query'>, name: string): boolean {
   const value = request.query.get(name);
   if (value === null) return false;
   const flag = booleans[value.toLowerCase()];
@@ -81,7 +81,7 @@ export function isAsked(request: Pick<Request, 'query'>, name: string): boolean 
   });
 }
 
-export function countAsked(request: Pick<Request, 'query'>, name: string): number | undefined {
+export function queryCount(request: Pick<Request, 'query'>, name: string): number | undefined {
   const value = request.query.get(name);
   if (value === null || value === '') return undefined;
   if (/^\d{1,9}$/.test(value)) return Number(value);

@@ -4,9 +4,9 @@ import { LRUCache } from 'lru-cache';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import type { TaskPool } from '#common';
-import type { Hidden } from './jobs/mask.ts';
+import type { HiddenParameters } from './jobs/mask.ts';
 import type { OrchestrationSettings } from './settings.ts';
-import type { Surroundings } from './stack-resources/live-resource.ts';
+import type { StackContext } from './stack-resources/live-resource.ts';
 import type { ResourceRecord } from './stack-resources/state.ts';
 import type { Content } from './stacks/content.ts';
 import type { TemplateStore } from './stacks/fetched.ts';
@@ -95,7 +95,7 @@ export interface CoreOptions extends ServiceParts {
 }
 
 export type NestedFactory = (
-  around: Surroundings,
+  around: StackContext,
   record: ResourceRecord,
   name: string,
 ) => NestedStacks;
@@ -127,7 +127,7 @@ export class StackCore extends ServiceCore<StackTables> {
     sizeCalculation: ({ size }) => size,
   });
   /** The hidden parameters of revisions, by the same key. */
-  readonly hidden = new LRUCache<string, Hidden>({
+  readonly hidden = new LRUCache<string, HiddenParameters>({
     max: 5_000,
     maxSize: 8 * 2 ** 20,
     sizeCalculation: (hidden) => JSON.stringify(hidden).length,

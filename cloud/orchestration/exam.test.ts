@@ -1,7 +1,7 @@
 /** Crashes stack operations at every step; nothing may be duplicated, leaked or stuck. */
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '#cloud/operations';
-import { examineWorkflow } from '../operations/testing/examine.ts';
+import { crashTestWorkflow } from '../operations/testing/examine.ts';
 import { TestDatabase } from '../state/testing/engines.ts';
 import type { StackTables } from './tables.ts';
 import { openOrchestration, stackMigrations } from './testing/cloud.ts';
@@ -22,7 +22,7 @@ describe('a stack operation that crashes at every step', () => {
   ] as const)(
     'completes $change without duplicated or leaked resources',
     async ({ change, template, left }) => {
-      const { points } = await examineWorkflow(async () => {
+      const { points } = await crashTestWorkflow(async () => {
         const database = new TestDatabase('sqlite');
         const state = await database.open(stackMigrations);
         const services = memoryServices();

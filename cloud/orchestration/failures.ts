@@ -1,12 +1,18 @@
 /** The service's errors, with Heat's messages, types and status codes. Clients print them. */
-import { type Dialect, type FailureTable, failing, stated, usualFailures } from '#cloud/api';
+import {
+  type Dialect,
+  entryWithMessage,
+  type FailureTable,
+  failureFactory,
+  frameworkFailures,
+} from '#cloud/api';
 import { type Failure, isFailure } from '#common';
 import type { ProblemCode } from './template/problem.ts';
 
-const refused = stated('invalid', 400);
+const refused = entryWithMessage('invalid', 400);
 
 export const stackFailures = {
-  ...usualFailures,
+  ...frameworkFailures,
   'forbidden-action': {
     kind: 'denied',
     status: 403,
@@ -35,7 +41,7 @@ export const stackFailures = {
     status: 404,
     say: (facts) => `The ${facts.entity} (${facts.name}) could not be found.`,
   },
-  'page-missing': stated('missing', 404),
+  'page-missing': entryWithMessage('missing', 404),
   'stack-exists': {
     kind: 'conflict',
     status: 409,
@@ -51,7 +57,7 @@ export const stackFailures = {
     status: 400,
     say: (facts) => `${facts.feature} is not supported.`,
   },
-  'not-implemented': stated('invalid', 501),
+  'not-implemented': entryWithMessage('invalid', 501),
   'stack-validation': refused,
   'template-version': refused,
   'template-reference': refused,
@@ -106,7 +112,7 @@ export const stackDialect: Dialect = {
   }),
 };
 
-export const stackFailure = failing(stackFailures);
+export const stackFailure = failureFactory(stackFailures);
 
 export { badRequest } from './template/problem.ts';
 
@@ -114,5 +120,5 @@ export const notFound = (entity: string, name: string): Failure =>
   stackFailure('not-found', { entity, name });
 
 /** Whether a service was busy or unreachable, so that the call can be retried. */
-export const isPassing = (error: unknown): boolean =>
+export const isTransientFailure = (error: unknown): boolean =>
   isFailure(error) && ['busy', 'unreachable', 'closed'].includes(error.kind);

@@ -20,4 +20,4 @@ export type { ReplayView } from './resources/replay.ts';
 export { type OrchestrationSettings, orchestrationSettings } from './settings.ts';
 export type { TemplateReader, TemplateStore } from './stacks/fetched.ts';
 export { collectLocalFiles } from './stacks/local-files.ts';
-export { harmView } from './stacks/losses.ts';
+export { dataLossView } from './stacks/losses.ts';

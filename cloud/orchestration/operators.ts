@@ -10,7 +10,7 @@ import { maskedChanges } from './stacks/masked.ts';
 import { type PlannedChange, planChanges } from './stacks/plan.ts';
 import { replay } from './stacks/replay.ts';
 import type { StackRequest } from './stacks/request.ts';
-import { numbered, type StackView, viewOf } from './stacks/view.ts';
+import { normalizedStackRow, type StackView, viewOf } from './stacks/view.ts';
 
 export interface StackOperators {
   /** `stack` is a name, or an id if the name is ambiguous. What `body` omits is unchanged. */
@@ -24,7 +24,7 @@ export interface StackOperators {
 export const stackOperators = (core: StackCore): StackOperators => ({
   plan: async (stack, body) => {
     const view = await find(core, stack);
-    return await planned(view, body, await tokenFor(core, authorOf(view), view.stack));
+    return await maskedPlan(view, body, await tokenFor(core, authorOf(view), view.stack));
   },
   fileNames: async (stack) => Object.keys((await find(core, stack)).content.files),
   explain: async (stack) => await explainStack(await find(core, stack)),
@@ -36,7 +36,7 @@ export const stackOperators = (core: StackCore): StackOperators => ({
 });
 
 /** Masks the values of hidden parameters. */
-export async function planned(
+export async function maskedPlan(
   view: StackView,
   body: StackRequest,
   token: string,
@@ -69,5 +69,5 @@ async function find(core: StackCore, named: string): Promise<StackView> {
     throw stackFailure('bad-request', {
       why: `Several projects have a stack ${named}. Use its id: ${rows.map(({ id }) => id).join(' or ')}`,
     });
-  return await viewOf(core, numbered(row));
+  return await viewOf(core, normalizedStackRow(row));
 }

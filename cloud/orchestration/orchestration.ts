@@ -1,14 +1,14 @@
 /** Creates the orchestration service, to be mounted on an API server. */
 import type { MountableService } from '#cloud/api';
-import type { BackgroundWork, DoubtfulSource } from '#common';
+import type { BackgroundWork, SuspectDocumentSource } from '#common';
 import { type CoreOptions, StackCore } from './core.ts';
-import { documentFor, type Guest } from './deployments/guests.ts';
+import { type Guest, guestDeploymentDocument } from './deployments/guests.ts';
 import { type StackOperators, stackOperators } from './operators.ts';
 import { type Authenticate, stackService } from './service.ts';
 import { type GuestSignal, takeGuestSignal } from './signals/guests.ts';
 import { scheduleWork } from './signals/schedules.ts';
 import { nestedStacks } from './stack-resources/nested.ts';
-import { doubtfulStacks } from './stacks/doubtful.ts';
+import { invalidStoredStacks } from './stacks/doubtful.ts';
 import { convergeWorkflow } from './workflows/converge.ts';
 import { expireWorkflow } from './workflows/expire.ts';
 
@@ -19,7 +19,7 @@ export interface OrchestrationOptions extends CoreOptions {
 export interface Orchestration {
   readonly service: MountableService;
   readonly operators: StackOperators;
-  readonly doubtfulStacks: DoubtfulSource;
+  readonly doubtfulStacks: SuspectDocumentSource;
   readonly schedules: BackgroundWork;
   /** Handles a guest's signal at the metadata address. Returns whether it was for a stack. */
   takeSignal(signal: GuestSignal): Promise<boolean>;
@@ -36,9 +36,9 @@ export function createOrchestration({
   return {
     service: stackService(core, authenticate),
     operators: stackOperators(core),
-    doubtfulStacks: doubtfulStacks(core),
+    doubtfulStacks: invalidStoredStacks(core),
     schedules: scheduleWork(core),
     takeSignal: (signal) => takeGuestSignal(core, signal),
-    deploymentsFor: (guest) => documentFor(core, guest),
+    deploymentsFor: (guest) => guestDeploymentDocument(core, guest),
   };
 }

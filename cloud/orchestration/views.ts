@@ -9,10 +9,10 @@ import type { StackView } from './stacks/view.ts';
 import type { StackEventRow, StackRow } from './tables.ts';
 import type { OutputDefinition, ResourceDefinition } from './template/definition.ts';
 import type { Environment } from './template/environment.ts';
-import { Unknown } from './template/language.ts';
-import { shownParameter } from './template/parameters.ts';
+import { UnknownValue } from './template/language.ts';
+import { parameterText } from './template/parameters.ts';
 import { textOf, type Value, type ValueMap } from './template/value.ts';
-import { shownOf } from './workflows/hooks.ts';
+import { displayedStatus } from './workflows/hooks.ts';
 
 type Base = Pick<Request, 'baseUrl'>;
 
@@ -61,7 +61,7 @@ export const stackDetail = (
   const { template, parameters } = definition;
   const shown = [...parameters].map(([name, value]) => {
     const declared = template.parameters.get(name);
-    return [name, declared === undefined ? textOf(value) : shownParameter(declared, value)];
+    return [name, declared === undefined ? textOf(value) : parameterText(declared, value)];
   });
   const hidden = new Set(['OS::region']);
   return {
@@ -95,7 +95,7 @@ export async function outputOf(values: StackValues, output: OutputDefinition): P
     return {
       ...summary,
       output_value: null,
-      ...(error instanceof Unknown ? {} : { output_error: messageOf(error) }),
+      ...(error instanceof UnknownValue ? {} : { output_error: messageOf(error) }),
     };
   }
 }
@@ -116,10 +116,10 @@ export const resourceView = (
   stack: StackRow,
   resource: ResourceRecord,
   parts: ResourceParts,
-) => resourceFields(request, stack, resource.row, shownOf(resource), parts);
+) => resourceFields(request, stack, resource.row, displayedStatus(resource), parts);
 
 /** A resource that has not started, because it waits for its dependencies. */
-export const awaitedView = (
+export const pendingResourceView = (
   request: Base,
   stack: StackRow,
   { name, type, description }: ResourceDefinition,

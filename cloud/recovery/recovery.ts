@@ -5,10 +5,10 @@ import type { State } from '#cloud/state';
 import { Failure, isFailure, messageOf } from '#common';
 import { commandName } from '#common/system/environment';
 import {
-  type ActionLine,
-  type DifferenceLine,
-  type HeldLine,
-  lineOf,
+  type ActionResult,
+  type DifferenceEntry,
+  differenceEntryOf,
+  type HeldOperation,
   problem,
   problemsOf,
   type RecoveryReport,
@@ -27,7 +27,7 @@ const pageRows = 1_000;
 export class Recovery {
   private readonly parts: RecoveryParts;
   /** From the last comparison, so that `status` need not read the whole store. */
-  private differences: readonly DifferenceLine[] = [];
+  private differences: readonly DifferenceEntry[] = [];
 
   constructor(parts: RecoveryParts) {
     this.parts = parts;
@@ -67,9 +67,9 @@ export class Recovery {
   }
 
   /** Runs every repair that deletes no data. A failed repair remains a difference. */
-  async repair(signal?: AbortSignal): Promise<ActionLine[]> {
+  async repair(signal?: AbortSignal): Promise<ActionResult[]> {
     const { state, events } = this.parts;
-    const done: ActionLine[] = [];
+    const done: ActionResult[] = [];
     for await (const difference of this.parts.compare()) {
       if (signal?.aborted === true) return done;
       const { resource, id, projectId, detail, repair } = difference;
@@ -92,7 +92,7 @@ export class Recovery {
   async decide(
     action: 'release' | 'cancel',
     ids: readonly string[] | undefined,
-  ): Promise<ActionLine[]> {
+  ): Promise<ActionResult[]> {
     const { operations } = this.parts;
     const held = new Set((await this.held()).map(({ id }) => id));
     const unknownId = ids?.find((id) => !held.has(id));
@@ -102,7 +102,7 @@ export class Recovery {
         'operation-not-held',
         `No held operation has the id ${unknownId}: see ${commandName} recovery list`,
       );
-    const done: ActionLine[] = [];
+    const done: ActionResult[] = [];
     for (const id of ids ?? held) {
       const line = await attempt({ resource: 'operation', id }, async () => {
         // The action on its parent may already have included it.
@@ -114,9 +114,9 @@ export class Recovery {
     return action === 'cancel' ? [...done, ...(await this.repair())] : done;
   }
 
-  async adopt(ids: readonly string[], adoption: Adoption): Promise<ActionLine[]> {
+  async adopt(ids: readonly string[], adoption: Adoption): Promise<ActionResult[]> {
     const chosen = await this.choose('adopt', ids);
-    const done: ActionLine[] = [];
+    const done: ActionResult[] = [];
     for (const { difference, act } of chosen)
       done.push(await attempt(difference, () => act(adoption)));
     // The repair then restores the snapshots and attachments of an adopted volume.
@@ -124,15 +124,15 @@ export class Recovery {
   }
 
   /** Without `ids`, deletes every record whose data is missing. */
-  async delete(ids: readonly string[] | undefined): Promise<ActionLine[]> {
-    const done: ActionLine[] = [];
+  async delete(ids: readonly string[] | undefined): Promise<ActionResult[]> {
+    const done: ActionResult[] = [];
     for (const { difference, act } of await this.choose('delete', ids))
       done.push(await attempt(difference, act));
     await this.compare();
     return done;
   }
 
-  async finish({ force }: { readonly force: boolean }): Promise<readonly DifferenceLine[]> {
+  async finish({ force }: { readonly force: boolean }): Promise<readonly DifferenceEntry[]> {
     const { restore } = this.parts.operations;
     if ((await restore.recovery()) === undefined)
       throw new Failure(
@@ -179,14 +179,14 @@ export class Recovery {
     });
   }
 
-  private async compare(): Promise<readonly DifferenceLine[]> {
-    const lines: DifferenceLine[] = [];
-    for await (const difference of this.parts.compare()) lines.push(lineOf(difference));
+  private async compare(): Promise<readonly DifferenceEntry[]> {
+    const lines: DifferenceEntry[] = [];
+    for await (const difference of this.parts.compare()) lines.push(differenceEntryOf(difference));
     this.differences = lines;
     return lines;
   }
 
-  private async held(): Promise<HeldLine[]> {
+  private async held(): Promise<HeldOperation[]> {
     const held: Operation[] = [];
     const query = new URLSearchParams({ limit: String(pageRows) });
     for (;;) {
@@ -201,8 +201,8 @@ export class Recovery {
     }
   }
 
-  private async repairedSince(sinceUs: number): Promise<ActionLine[]> {
-    const lines: ActionLine[] = [];
+  private async repairedSince(sinceUs: number): Promise<ActionResult[]> {
+    const lines: ActionResult[] = [];
     for (let after: string | undefined; ; ) {
       const events = await this.parts.events.list({ type: repairEvent, after, limit: pageRows });
       for (const { atUs, resource, payload } of events)
@@ -221,7 +221,7 @@ export class Recovery {
 
 const timeOf = (us: number): string => new Date(us / 1000).toISOString();
 
-function heldLine(operation: Operation): HeldLine {
+function heldLine(operation: Operation): HeldOperation {
   const { id, workflow, resource, projectId, step } = operation;
   return {
     id,
@@ -238,7 +238,7 @@ function heldLine(operation: Operation): HeldLine {
 async function attempt(
   { resource, id }: Pick<Difference, 'resource' | 'id'>,
   act: () => Promise<string>,
-): Promise<ActionLine> {
+): Promise<ActionResult> {
   try {
     return { resource, id, ok: true, result: await act() };
   } catch (error) {

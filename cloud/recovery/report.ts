@@ -4,7 +4,7 @@ import { commandName } from '#common/system/environment';
 
 export type RecoveryAction = 'repair' | 'adopt' | 'delete';
 
-export interface DifferenceLine {
+export interface DifferenceEntry {
   readonly resource: string;
   readonly id: string;
   readonly kind: Difference['kind'];
@@ -15,7 +15,7 @@ export interface DifferenceLine {
   readonly actions: readonly RecoveryAction[];
 }
 
-export interface HeldLine {
+export interface HeldOperation {
   readonly id: string;
   readonly workflow: string;
   readonly resource_type: string | null;
@@ -27,7 +27,7 @@ export interface HeldLine {
   readonly created_at: string;
 }
 
-export interface ActionLine {
+export interface ActionResult {
   readonly resource: string;
   readonly id: string;
   readonly ok: boolean;
@@ -38,12 +38,12 @@ export interface RecoveryReport {
   /** Both are null when no recovery is open. */
   readonly since: string | null;
   readonly cause: 'command' | 'generation' | null;
-  readonly held: readonly HeldLine[];
-  readonly differences: readonly DifferenceLine[];
-  readonly repaired: readonly ActionLine[];
+  readonly held: readonly HeldOperation[];
+  readonly differences: readonly DifferenceEntry[];
+  readonly repaired: readonly ActionResult[];
 }
 
-export function lineOf(difference: Difference): DifferenceLine {
+export function differenceEntryOf(difference: Difference): DifferenceEntry {
   const { resource, id, kind, detail } = difference;
   const actions = (['repair', 'adopt', 'delete'] as const).filter(
     (one) => difference[one] !== undefined,

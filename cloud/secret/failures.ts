@@ -1,25 +1,25 @@
 /** The key manager's failures, with Barbican's messages and status codes. */
 import {
   type Dialect,
+  entryWithMessage,
   type FailureTable,
-  failing,
-  stated,
-  statedFailures,
-  usualFailures,
+  failureFactory,
+  frameworkFailures,
+  genericFailures,
 } from '#cloud/api';
 
 export { conflict, invalid, missing } from '#cloud/api';
 
 export const secretFailures = {
-  ...usualFailures,
-  ...statedFailures,
+  ...frameworkFailures,
+  ...genericFailures,
   'forbidden-action': {
     kind: 'denied',
     status: 403,
     say: (facts) =>
       `${facts.action} attempt not allowed - please review your user/project privileges`,
   },
-  forbidden: stated('denied', 403),
+  forbidden: entryWithMessage('denied', 403),
   'schema-invalid': {
     kind: 'invalid',
     status: 400,
@@ -41,8 +41,8 @@ export const secretFailures = {
     status: 403,
     say: () => 'Creation not allowed because a quota has been reached',
   },
-  'not-acceptable': stated('invalid', 406),
-  'too-large': stated('invalid', 413),
+  'not-acceptable': entryWithMessage('invalid', 406),
+  'too-large': entryWithMessage('invalid', 413),
 } as const satisfies FailureTable;
 
 export const secretDialect: Dialect = {
@@ -50,4 +50,4 @@ export const secretDialect: Dialect = {
   body: ({ status, title, message }) => ({ code: status, title, description: message }),
 };
 
-export const secretFailure = failing(secretFailures);
+export const secretFailure = failureFactory(secretFailures);

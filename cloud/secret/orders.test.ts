@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { type State, tablesOf } from '#cloud/state';
 import { defaultsOf, systemClock } from '#common';
 import { startServiceCloud } from '../api/testing/service-cloud.ts';
-import { examineWorkflow } from '../operations/testing/examine.ts';
+import { crashTestWorkflow } from '../operations/testing/examine.ts';
 import { TestDatabase } from '../state/testing/engines.ts';
 import { secretMigrations } from './migrations/index.ts';
 import { createSecrets } from './secrets.ts';
@@ -14,7 +14,7 @@ import { memoryCopies, memoryKeys } from './testing/cloud.ts';
 const id = '00000000-0000-4000-8000-000000000001';
 
 it('completes exactly once after a crash at any point', async () => {
-  const { points } = await examineWorkflow(async () => {
+  const { points } = await crashTestWorkflow(async () => {
     const database = new TestDatabase('sqlite');
     const masterKeys = memoryKeys();
     let state: State;

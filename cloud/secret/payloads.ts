@@ -13,7 +13,7 @@ export function normalizedType(input: string): string | undefined {
   return parameters.length === 0 && binary.includes(type) ? type : undefined;
 }
 
-export interface GivenPayload {
+export interface PayloadFields {
   readonly payload?: string;
   readonly payload_content_type?: string | null;
   readonly payload_content_encoding?: string;
@@ -27,7 +27,7 @@ export interface Payload {
 const mismatch = (why: string) => invalid(`Provided object does not match schema 'Secret': ${why}`);
 
 /** The payload in a JSON body. Undefined if it is to follow by PUT. */
-export function payloadOfBody(input: GivenPayload, bytesMax: number): Payload | undefined {
+export function payloadOfBody(input: PayloadFields, bytesMax: number): Payload | undefined {
   const { payload_content_type: type, payload_content_encoding: encoding } = input;
   if (input.payload === undefined) {
     if (type !== undefined)
@@ -93,7 +93,7 @@ function fromBase64(input: string): Buffer {
 }
 
 /** Chooses the response's content type. A payload that is not UTF-8 cannot be sent as text. */
-export function answerType(
+export function negotiatePayloadType(
   accept: string | undefined,
   stored: { readonly contentType: string; readonly bytes: Buffer },
 ): string {

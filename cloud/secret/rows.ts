@@ -7,8 +7,8 @@ import { missing } from './failures.ts';
 import type {
   AclRow,
   ConsumerRow,
+  ContainerMemberRow,
   ContainerRow,
-  MemberRow,
   OrderRow,
   SecretRow,
 } from './tables.ts';
@@ -36,7 +36,7 @@ export async function consumersOf(db: Reader, ownerId: string): Promise<Consumer
   return await sortedRows(db, 'secret_consumer', { owner_id: ownerId }, ['created_at_us', 'id']);
 }
 
-export async function membersOf(db: Reader, containerId: string): Promise<MemberRow[]> {
+export async function membersOf(db: Reader, containerId: string): Promise<ContainerMemberRow[]> {
   return await sortedRows(db, 'secret_container_member', { container_id: containerId }, [
     'name',
     'secret_id',

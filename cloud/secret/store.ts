@@ -2,7 +2,7 @@
 import type { SecretCore, Tx } from './core.ts';
 import { markCopyStale } from './key-copies.ts';
 import type { Payload } from './payloads.ts';
-import { hold } from './quotas.ts';
+import { reserveSecretQuota } from './quotas.ts';
 import type { SecretRow } from './tables.ts';
 
 export interface NewSecretRow {
@@ -50,7 +50,7 @@ export async function encryptedRow(core: SecretCore, spec: NewSecretRow): Promis
 }
 
 export async function insertRow(core: SecretCore, tx: Tx, row: SecretRow): Promise<void> {
-  await hold(core, tx, row.project_id, 'secrets', row.id);
+  await reserveSecretQuota(core, tx, row.project_id, 'secrets', row.id);
   await tx.insertInto('secret').values(row).execute();
 }
 
@@ -72,14 +72,18 @@ export async function storePayload(
 
 /** Also deletes its ACL, metadata and consumers. Call `tryUpdateCopy` after the commit. */
 export async function deleteSecret(core: SecretCore, tx: Tx, row: SecretRow): Promise<void> {
-  await forgetOwned(core, tx, row.id);
+  await deleteAclAndConsumers(core, tx, row.id);
   await tx.deleteFrom('secret').where('id', '=', row.id).execute();
   await core.quotas.release(tx, row.id);
   await markCopyStale(core, tx, row.id);
 }
 
 /** Deletes the ACL and the consumers of a secret or container. */
-export async function forgetOwned(core: SecretCore, tx: Tx, ownerId: string): Promise<void> {
+export async function deleteAclAndConsumers(
+  core: SecretCore,
+  tx: Tx,
+  ownerId: string,
+): Promise<void> {
   await tx.deleteFrom('secret_acl').where('owner_id', '=', ownerId).execute();
   const consumers = await tx
     .deleteFrom('secret_consumer')

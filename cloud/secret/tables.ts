@@ -60,7 +60,7 @@ export type ContainerRow = {
   readonly updated_at_us: number;
 };
 
-export type MemberRow = {
+export type ContainerMemberRow = {
   readonly container_id: string;
   readonly secret_id: string;
   /** Empty if it has no name. */
@@ -98,7 +98,7 @@ export type SecretTables = {
   readonly secret_acl: AclRow;
   readonly secret_consumer: ConsumerRow;
   readonly secret_container: ContainerRow;
-  readonly secret_container_member: MemberRow;
+  readonly secret_container_member: ContainerMemberRow;
   readonly secret_order: OrderRow;
   /** Secrets whose copy in the store has to be updated or deleted (`key-copies.ts`). */
   readonly secret_stale_copy: { readonly id: string; readonly secret_id: string };

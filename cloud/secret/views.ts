@@ -1,7 +1,13 @@
 /** API views. As in Barbican, references are URLs and times are ISO 8601 without a zone. */
 
 import { isoMicros } from '#common';
-import type { ConsumerRow, ContainerRow, MemberRow, OrderRow, SecretRow } from './tables.ts';
+import type {
+  ConsumerRow,
+  ContainerMemberRow,
+  ContainerRow,
+  OrderRow,
+  SecretRow,
+} from './tables.ts';
 
 interface At {
   readonly baseUrl: string;
@@ -56,7 +62,7 @@ export const containerConsumerView = (row: ConsumerRow) => ({
 export function containerView(
   at: At,
   row: ContainerRow,
-  members: readonly MemberRow[],
+  members: readonly ContainerMemberRow[],
   consumers: readonly ConsumerRow[],
 ) {
   return {

@@ -14,7 +14,12 @@ export {
   tablesOf,
 } from './state.ts';
 export { addColumns, createIndex, createTable, type MigrationDb } from './table-builder.ts';
-export { type InsertedRow, unwitnessed, type Witness, witnessed } from './witness.ts';
+export {
+  type InsertedRow,
+  type InsertObserver,
+  observeInserts,
+  withoutInsertObserver,
+} from './witness.ts';
 
 /** Loaded lazily, because it imports PostgreSQL's client. */
 export const loadCopier = () => import('./copy/copy-database.ts');

@@ -7,7 +7,7 @@ import { type ModuleMigrations, migrate } from './migrations.ts';
 import type { StateSettings } from './settings.ts';
 import type { CommitLog } from './sqlite/commit-log.ts';
 import { sqliteEngine } from './sqlite/engine.ts';
-import { witnessing } from './witness.ts';
+import { withInsertReporting } from './witness.ts';
 
 export interface StateOptions {
   /** The SQLite file. Its folder is created if necessary. */
@@ -83,7 +83,7 @@ export async function openState(options: StateOptions): Promise<State> {
   return {
     db: engine.db,
     transaction: (work, { lock } = {}) =>
-      commits.around((listen) => engine.transaction(listen(witnessing(work)), lock)),
+      commits.around((listen) => engine.transaction(listen(withInsertReporting(work)), lock)),
     afterCommit: (transaction, run) => commits.add(transaction, run),
     close: () => engine.close(),
   };

@@ -15,20 +15,23 @@ import {
 export type InsertedRow = Readonly<Record<string, string>>;
 
 /** Called before a transaction with inserts commits. If it fails, so does the transaction. */
-export type Witness = (
+export type InsertObserver = (
   transaction: Transaction<unknown>,
   rows: readonly InsertedRow[],
 ) => Promise<void>;
 
 interface Watch {
-  witness: Witness | undefined;
+  witness: InsertObserver | undefined;
 }
 
 const watches = new AsyncLocalStorage<Watch>();
 const inserted = new AsyncLocalStorage<InsertedRow[]>();
 
 /** Runs `work`, and reports the inserts of its transactions to the observer until it ends. */
-export async function witnessed<T>(witness: Witness, work: () => Promise<T>): Promise<T> {
+export async function observeInserts<T>(
+  witness: InsertObserver,
+  work: () => Promise<T>,
+): Promise<T> {
   const watch: Watch = { witness };
   try {
     return await watches.run(watch, work);
@@ -39,10 +42,10 @@ export async function witnessed<T>(witness: Witness, work: () => Promise<T>): Pr
 }
 
 /** Runs bookkeeping whose own inserts must not be reported. */
-export const unwitnessed = <T>(work: () => Promise<T>): Promise<T> =>
+export const withoutInsertObserver = <T>(work: () => Promise<T>): Promise<T> =>
   watches.run({ witness: undefined }, work);
 
-export const witnessing =
+export const withInsertReporting =
   <T>(work: (transaction: Transaction<unknown>) => Promise<T>) =>
   async (transaction: Transaction<unknown>): Promise<T> => {
     const watch = watches.getStore();
@@ -54,7 +57,7 @@ export const witnessing =
   };
 
 /** Sees every statement. Without an observer it costs one `AsyncLocalStorage` lookup. */
-export const witnessPlugin: KyselyPlugin = {
+export const insertObserverPlugin: KyselyPlugin = {
   transformQuery: ({ node }) => {
     if (InsertQueryNode.is(node)) inserted.getStore()?.push(...rowsOf(node));
     return node;

@@ -5,7 +5,7 @@ import { type Labels, labelUsage } from './labels.ts';
 import type { UsageTables } from './migrations.ts';
 import { setUsage, type UsageFacts, type UsageKind } from './spans.ts';
 
-export interface UsedNow {
+export interface ExistingResource {
   readonly id: string;
   readonly projectId: string;
   readonly facts: UsageFacts;
@@ -13,14 +13,17 @@ export interface UsedNow {
 }
 
 /** Returns the resources after `afterId` in ID order; an empty page ends the listing. */
-export type PageOfUsed = (db: Kysely<unknown>, afterId: string) => Promise<readonly UsedNow[]>;
+export type ListExistingResources = (
+  db: Kysely<unknown>,
+  afterId: string,
+) => Promise<readonly ExistingResource[]>;
 
 /** Safe to repeat after an interruption. Call it before this process changes any resource. */
 export async function beginUsage(
   state: State,
   kind: UsageKind,
   nowUs: number,
-  page: PageOfUsed,
+  page: ListExistingResources,
 ): Promise<void> {
   await once(state, kind, nowUs, page, async (tx, { facts, id, projectId }) => {
     await setUsage(tx, { kind, id, projectId }, facts, nowUs);
@@ -42,8 +45,8 @@ async function once(
   state: State,
   what: string,
   nowUs: number,
-  page: PageOfUsed,
-  write: (transaction: Transaction<unknown>, resource: UsedNow) => Promise<void>,
+  page: ListExistingResources,
+  write: (transaction: Transaction<unknown>, resource: ExistingResource) => Promise<void>,
 ): Promise<void> {
   const tables = state.db.$extendTables<UsageTables>();
   const known = tables.selectFrom('usage_kind').select('kind').where('kind', '=', what);

@@ -1,5 +1,5 @@
 /** Usage records of resources, from which invoices and reports are computed. */
-export { beginUsage, type PageOfUsed, type UsedNow } from './beginning.ts';
+export { beginUsage, type ExistingResource, type ListExistingResources } from './beginning.ts';
 export { addUsage, type CountedUse, countUsage } from './counted.ts';
 export {
   type Labelled,

@@ -12,8 +12,8 @@ import { parseMap } from './fields.ts';
 import { chooseProtocol, iscsiData } from './iscsi/connections.ts';
 import { refuseMirror, refuseMirrorById } from './mirrors/mirror-rules.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
-import { factsOf } from './volume-facts.ts';
-import { missingIsDone } from './workflows/missing.ts';
+import { volumeDetailsOf } from './volume-facts.ts';
+import { ignoreMissingResource } from './workflows/missing.ts';
 
 export interface Connector {
   readonly host?: string | undefined;
@@ -39,7 +39,7 @@ export async function reserve(
   reservation: Reservation,
 ): Promise<AttachmentRow> {
   refuseMirror(volume);
-  const { status, attachments } = await factsOf(transaction, volume);
+  const { status, attachments } = await volumeDetailsOf(transaction, volume);
   const shared =
     volume.multiattach === 1 &&
     (status === 'in-use' || status === 'reserved' || status === 'attaching');
@@ -112,7 +112,7 @@ export async function connect(
     .executeTakeFirst();
   if (written.numUpdatedRows === 1n) return after;
   // The row was deleted meanwhile, so revoke the new credentials.
-  await missingIsDone(() => core.engine.detach(row.volume_id, row.id, { force: true }));
+  await ignoreMissingResource(() => core.engine.detach(row.volume_id, row.id, { force: true }));
   throw volumeFailure('not-found', { what: 'Volume attachment', id: row.id });
 }
 
@@ -218,7 +218,7 @@ export async function endConnection(
   row: AttachmentRow,
   options: { readonly force?: boolean } = {},
 ): Promise<void> {
-  await missingIsDone(() => core.engine.detach(row.volume_id, row.id, options));
+  await ignoreMissingResource(() => core.engine.detach(row.volume_id, row.id, options));
 }
 
 export async function setStage(

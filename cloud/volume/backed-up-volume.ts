@@ -20,7 +20,7 @@ export const backedUpVolume = closedObject({
 });
 type BackedUp = Static<typeof backedUpVolume>;
 
-export function keptOf(volume: VolumeRow): string {
+export function backupAttributesOf(volume: VolumeRow): string {
   const attributes: BackedUp = {
     name: volume.name,
     description: volume.description,

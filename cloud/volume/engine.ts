@@ -33,7 +33,7 @@ export type EngineSource =
   | { readonly bytes: EngineBytes };
 
 /** The settings of a volume type that the gateway enforces. */
-export interface EngineTerms {
+export interface EngineTypeSettings {
   readonly qos: EngineQos;
   /** How far back point-in-time reads go. 0 disables them. */
   readonly retentionS: number;
@@ -57,7 +57,7 @@ export interface EngineVolume {
   readonly oldestMs?: number;
 }
 
-export interface EngineListed {
+export interface EngineVolumeEntry {
   readonly id: string;
 }
 
@@ -122,7 +122,7 @@ export interface VolumeEngine {
   list(
     project: string,
     page: { readonly marker?: string },
-  ): Promise<{ readonly entries: readonly EngineListed[]; readonly next: string | undefined }>;
+  ): Promise<{ readonly entries: readonly EngineVolumeEntry[]; readonly next: string | undefined }>;
   create(spec: {
     readonly id: string;
     readonly name: string;
@@ -152,7 +152,7 @@ export interface VolumeEngine {
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   change(
     id: string,
-    change: Partial<EngineTerms> & {
+    change: Partial<EngineTypeSettings> & {
       readonly name?: string;
       readonly project?: string;
       readonly mirror?: boolean;

@@ -1,12 +1,18 @@
 /** The volume API's failures, with Cinder's messages and status codes. */
 
-import { type FailureTable, failing, faultDialect, stated, usualFailures } from '#cloud/api';
+import {
+  entryWithMessage,
+  type FailureTable,
+  failureFactory,
+  faultDialect,
+  frameworkFailures,
+} from '#cloud/api';
 import type { Facts, Failure } from '#common';
 
 const reason = (facts: Facts) => String(facts.why ?? '');
 
 export const volumeFailures = {
-  ...usualFailures,
+  ...frameworkFailures,
   unauthorized: { kind: 'denied', status: 401, say: () => 'Authentication required' },
   // Cinder's router returns 404 for an unsupported method.
   'method-not-allowed': {
@@ -30,7 +36,7 @@ export const volumeFailures = {
     status: 400,
     say: (facts) => `Invalid input received: ${reason(facts)}`,
   },
-  refused: stated('invalid', 400),
+  refused: entryWithMessage('invalid', 400),
   'invalid-volume': {
     kind: 'invalid',
     status: 400,
@@ -46,9 +52,9 @@ export const volumeFailures = {
     status: 400,
     say: (facts) => `Invalid backup: ${reason(facts)}`,
   },
-  unavailable: stated('busy', 503),
-  'refused-conflict': stated('conflict', 409),
-  'over-quota': stated('busy', 413),
+  unavailable: entryWithMessage('busy', 503),
+  'refused-conflict': entryWithMessage('conflict', 409),
+  'over-quota': entryWithMessage('busy', 413),
   'not-implemented': {
     kind: 'invalid',
     status: 501,
@@ -56,7 +62,7 @@ export const volumeFailures = {
   },
 } as const satisfies FailureTable;
 
-export const volumeFailure = failing(volumeFailures);
+export const volumeFailure = failureFactory(volumeFailures);
 
 export const notFound = (what: string, id: string): Failure =>
   volumeFailure('not-found', { what, id });

@@ -5,11 +5,11 @@ import { volumeFailure } from './failures.ts';
 
 export {
   flag,
+  microsTimestamp as timeOf,
   nullable,
   optional,
   parseList,
   parseMap,
-  stampOf as timeOf,
   uuid,
   uuidPattern,
 } from '#cloud/api';

@@ -7,9 +7,9 @@ import { notFound } from './failures.ts';
 import { parseMap } from './fields.ts';
 import { refuseReimage, reimageForServer } from './reimage.ts';
 import { findRow } from './rows.ts';
-import { take } from './status/operations.ts';
+import { lockRowForOperation } from './status/operations.ts';
 import type { AttachmentRow, VolumeRow, VolumeTables } from './tables.ts';
-import { factsOf } from './volume-facts.ts';
+import { volumeDetailsOf } from './volume-facts.ts';
 
 export function volumesForServers(core: VolumeCore): ServerVolumes {
   return {
@@ -69,7 +69,7 @@ async function attachmentOf(core: VolumeCore, id: string): Promise<AttachmentRow
 }
 
 async function viewOf(core: VolumeCore, row: VolumeRow): Promise<VolumeForServer> {
-  const { status } = await factsOf(core.db, row);
+  const { status } = await volumeDetailsOf(core.db, row);
   return {
     id: row.id,
     sizeGib: row.size_gib,
@@ -108,7 +108,7 @@ function isUnused(row: VolumeRow, { projectId, unusedSinceUs }: VolumeTerminatio
 }
 
 async function whyNeeded(transaction: Tx, row: VolumeRow): Promise<string | undefined> {
-  const { attachments, status } = await factsOf(transaction, row);
+  const { attachments, status } = await volumeDetailsOf(transaction, row);
   if (row.operation_id !== null || row.mirror_of || status === 'awaiting-transfer')
     return `it is ${status}`;
   if (attachments.length > 0) return 'it has other attachments';
@@ -130,5 +130,5 @@ async function beginDelete(core: VolumeCore, transaction: Tx, row: VolumeRow): P
     },
     transaction,
   );
-  await take(transaction, 'volume', row.id, operation.id, 'volume.delete');
+  await lockRowForOperation(transaction, 'volume', row.id, operation.id, 'volume.delete');
 }

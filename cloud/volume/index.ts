@@ -14,7 +14,7 @@ export type { MirrorLink, MirrorPeer, VolumeMirrors } from './mirrors/mirror-lin
 export { type BackupCatalog, cataloguedBackup } from './recovery/backup-catalog.ts';
 export type { VolumeRecovery } from './recovery/volume-recovery.ts';
 export { type VolumeSettings, volumeSettings } from './settings.ts';
-export { volumesNow } from './status/usage.ts';
+export { currentVolumeUsage } from './status/usage.ts';
 export {
   type BlockStorage,
   type BlockStorageOptions,

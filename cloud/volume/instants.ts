@@ -17,7 +17,7 @@ export function parseInstant(text: string): number {
 }
 
 /** Rejects a time outside the retention period. The engine checks it again later. */
-export async function keptInstant(
+export async function retainedInstant(
   core: VolumeCore,
   volumeId: string,
   text: string,

@@ -1,6 +1,6 @@
 /** Each feature appears exactly at the microversion that Cinder's version history gives. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type Answer, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
+import { type ServiceResponse, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
 import { versionMax } from './versions.ts';
 
 let cloud: VolumeCloud;
@@ -36,7 +36,9 @@ beforeAll(async () => {
 });
 afterAll(() => cloud.close());
 
-type Seen = (call: (method: string, path: string, body?: object) => Promise<Answer>) => unknown;
+type Seen = (
+  call: (method: string, path: string, body?: object) => Promise<ServiceResponse>,
+) => unknown;
 
 /** Checks that the route exists. */
 const there =

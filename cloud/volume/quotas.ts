@@ -5,7 +5,7 @@ import { volumeFailure } from './failures.ts';
 import type { VolumeSettings } from './settings.ts';
 
 /** Amounts by quota name. */
-export type Amounts = Readonly<Record<string, number>>;
+export type VolumeQuotaAmounts = Readonly<Record<string, number>>;
 
 const service = 'volume';
 
@@ -33,7 +33,7 @@ export function typeQuotas(typeName: string): readonly string[] {
 }
 
 /** A volume counts against both the overall quotas and those of its type. */
-export function volumeAmounts(typeName: string, gib: number): Amounts {
+export function volumeAmounts(typeName: string, gib: number): VolumeQuotaAmounts {
   return {
     volumes: 1,
     gigabytes: gib,
@@ -42,7 +42,7 @@ export function volumeAmounts(typeName: string, gib: number): Amounts {
   };
 }
 
-export function snapshotAmounts(typeName: string, gib: number): Amounts {
+export function snapshotAmounts(typeName: string, gib: number): VolumeQuotaAmounts {
   return {
     snapshots: 1,
     gigabytes: gib,
@@ -51,17 +51,17 @@ export function snapshotAmounts(typeName: string, gib: number): Amounts {
   };
 }
 
-export function backupAmounts(gib: number): Amounts {
+export function backupAmounts(gib: number): VolumeQuotaAmounts {
   return { backups: 1, backup_gigabytes: gib };
 }
 
 /** Sets the amounts reserved for `holder`. Fails with Cinder's message above the quota. */
-export async function hold(
+export async function reserveVolumeQuota(
   core: VolumeCore,
   transaction: Tx,
   projectId: string,
   holder: string,
-  amounts: Amounts,
+  amounts: VolumeQuotaAmounts,
 ): Promise<void> {
   await withCinderMessage(
     core.quotas.reserve(transaction, { scope: projectId, holder }, declared(core, amounts)),
@@ -69,10 +69,15 @@ export async function hold(
 }
 
 /** Like `hold`, for a resource that exists already. It may exceed the quota. */
-export const countExisting: typeof hold = (core, transaction, projectId, holder, amounts) =>
-  core.quotas.record(transaction, { scope: projectId, holder }, declared(core, amounts));
+export const countExisting: typeof reserveVolumeQuota = (
+  core,
+  transaction,
+  projectId,
+  holder,
+  amounts,
+) => core.quotas.record(transaction, { scope: projectId, holder }, declared(core, amounts));
 
-function declared(core: VolumeCore, amounts: Amounts): Amounts {
+function declared(core: VolumeCore, amounts: VolumeQuotaAmounts): VolumeQuotaAmounts {
   for (const name of Object.keys(amounts)) core.declareQuota(name);
   return Object.fromEntries(
     Object.entries(amounts).map(([name, amount]) => [resourceOf(name), amount]),
@@ -80,8 +85,11 @@ function declared(core: VolumeCore, amounts: Amounts): Amounts {
 }
 
 /** Counts a retired volume again. */
-export const holdAgain = (core: VolumeCore, transaction: Tx, holder: string): Promise<void> =>
-  withCinderMessage(core.quotas.reinstate(transaction, holder));
+export const reinstateVolumeQuota = (
+  core: VolumeCore,
+  transaction: Tx,
+  holder: string,
+): Promise<void> => withCinderMessage(core.quotas.reinstate(transaction, holder));
 
 async function withCinderMessage(reserving: Promise<void>): Promise<void> {
   try {

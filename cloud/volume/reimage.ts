@@ -3,10 +3,10 @@ import type { ImageSource, ReimageOptions } from '#cloud/api';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
-import { refuseCopied } from './resources/volumes.ts';
+import { refuseWhileCloning } from './resources/volumes.ts';
 import { findRow } from './rows.ts';
 import { failureMessage } from './status/operation-failure.ts';
-import { take } from './status/operations.ts';
+import { lockRowForOperation } from './status/operations.ts';
 import type { VolumeRow } from './tables.ts';
 
 /** The `volume_image_metadata` of a volume that is created from the image. */
@@ -39,7 +39,7 @@ export async function refuseReimage(
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} has snapshots. Delete them before reimaging the volume.`,
     });
-  await refuseCopied(transaction, 'source_volid', volume.id);
+  await refuseWhileCloning(transaction, 'source_volid', volume.id);
   if (Math.max(Math.ceil(image.virtualBytes / 2 ** 30), image.minDiskGib) > volume.size_gib)
     throw volumeFailure('refused', {
       why: `Image ${image.id} does not fit into volume ${volume.id}. Extend the volume first.`,
@@ -74,7 +74,7 @@ export async function reimageForServer(
       },
       transaction,
     );
-    await take(transaction, 'volume', volumeId, operation.id, 'volume.reimage');
+    await lockRowForOperation(transaction, 'volume', volumeId, operation.id, 'volume.reimage');
     return operation.id;
   });
   const operation = await core.operations.outcome(id, signal);

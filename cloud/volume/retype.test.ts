@@ -1,8 +1,8 @@
 /** Retype and key rotation: refusals, results, and a crash at each point. */
 // @slow
 import { expect, it } from 'vitest';
-import { examineWorkflow } from '../operations/testing/examine.ts';
-import { newRemains, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
+import { crashTestWorkflow } from '../operations/testing/examine.ts';
+import { newVolumeTestStorage, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
 
 it('encrypts a volume, rotates its key, and decrypts it', async () => {
   const cloud = await startVolumeCloud();
@@ -67,8 +67,8 @@ it.each([
     action: { 'pileus:rotate-key': {} },
   },
 ])('$what survives a crash with one copy and one key', async ({ before, action }) => {
-  const { points } = await examineWorkflow(async () => {
-    const remains = newRemains();
+  const { points } = await crashTestWorkflow(async () => {
+    const remains = newVolumeTestStorage();
     let volume = '';
     let keysBefore: string[] = [];
     let cloud: VolumeCloud;

@@ -66,7 +66,7 @@ export function targetOf<T extends keyof Owned>(db: Db, table: T, name: string) 
   };
 }
 
-export type WorkedTable =
+export type OperatedTable =
   | 'volume'
   | 'volume_snapshot'
   | 'volume_backup'
@@ -74,9 +74,9 @@ export type WorkedTable =
   | 'volume_group_snapshot';
 
 /** Updates the operation columns. With `operationId`, only if that operation holds the row. */
-export async function setWorked(
+export async function setOperationColumns(
   transaction: Tx,
-  table: WorkedTable,
+  table: OperatedTable,
   id: string,
   change: Partial<
     Pick<

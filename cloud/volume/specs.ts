@@ -1,5 +1,5 @@
 /** Translates a volume type's extra specs and QoS specs for the engine. */
-import type { EngineQos, EngineTerms } from './engine.ts';
+import type { EngineQos, EngineTypeSettings } from './engine.ts';
 import { volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
 import type { QosRow, TypeRow } from './tables.ts';
@@ -79,7 +79,7 @@ export function refuseBadSpecs(specs: Readonly<Record<string, string | null>>): 
   }
 }
 
-export function engineTerms(specsJson: string): Omit<EngineTerms, 'qos'> {
+export function engineTypeSettings(specsJson: string): Omit<EngineTypeSettings, 'qos'> {
   const specs = parseMap(specsJson);
   const durability = specs[durabilitySpec] ?? '';
   return {
@@ -105,7 +105,7 @@ export const capabilities: Readonly<Record<string, string>> = {
 };
 
 /** The first extra spec that the backend does not meet. `canReplicate` meets replication specs. */
-export function unfitSpec(specsJson: string, canReplicate = false): string | undefined {
+export function findUnmetSpec(specsJson: string, canReplicate = false): string | undefined {
   for (const [name, requirement] of Object.entries(parseMap(specsJson))) {
     const key = name.startsWith('capabilities:') ? name.slice('capabilities:'.length) : name;
     if (key.includes(':') || !Object.hasOwn(capabilities, key)) continue;

@@ -6,7 +6,7 @@
  */
 
 /** The columns of every row that operations act on. */
-export type Worked = {
+export type OperationColumns = {
   readonly id: string;
   /** 1 once the resource exists, and 0 until its first operation has finished. */
   readonly made: number;
@@ -19,7 +19,7 @@ export type Worked = {
   readonly said_status?: string | null | undefined;
 };
 
-export type VolumeRow = Worked & {
+export type VolumeRow = OperationColumns & {
   readonly project_id: string;
   readonly user_id: string;
   readonly name: string | null;
@@ -45,7 +45,7 @@ export type VolumeRow = Worked & {
   readonly updated_at_us: number;
 };
 
-export type SnapshotRow = Worked & {
+export type SnapshotRow = OperationColumns & {
   readonly volume_id: string;
   readonly project_id: string;
   readonly user_id: string;
@@ -78,7 +78,7 @@ export type AttachmentRow = {
   readonly attached_at_us: number | null;
 };
 
-export type BackupRow = Worked & {
+export type BackupRow = OperationColumns & {
   readonly volume_id: string;
   readonly project_id: string;
   readonly user_id: string;
@@ -155,7 +155,7 @@ export type GroupTypeRow = {
   readonly specs_json: string;
 };
 
-export type GroupRow = Worked & {
+export type GroupRow = OperationColumns & {
   readonly project_id: string;
   readonly user_id: string;
   readonly name: string | null;
@@ -170,7 +170,7 @@ export type GroupRow = Worked & {
   readonly created_at_us: number;
 };
 
-export type GroupSnapshotRow = Worked & {
+export type GroupSnapshotRow = OperationColumns & {
   readonly group_id: string;
   readonly group_type_id: string;
   readonly project_id: string;

@@ -6,7 +6,7 @@ import type { AttachmentRow, TypeRow, VolumeRow } from './tables.ts';
 /** Cinder's name for the group type of consistency groups. */
 export const consistentType = 'default_cgsnapshot_type';
 
-export interface VolumeFacts {
+export interface VolumeDetails {
   readonly row: VolumeRow;
   readonly attachments: readonly AttachmentRow[];
   readonly type: TypeRow | undefined;
@@ -17,10 +17,10 @@ export interface VolumeFacts {
 }
 
 /** The number of queries is independent of the number of volumes. */
-export async function volumeFacts(
+export async function readVolumeDetails(
   db: Db | Tx,
   rows: readonly VolumeRow[],
-): Promise<readonly VolumeFacts[]> {
+): Promise<readonly VolumeDetails[]> {
   if (rows.length === 0) return [];
   const ids = rows.map((row) => row.id);
   const groupIds = rows.flatMap((row) => row.group_id ?? []);
@@ -65,8 +65,8 @@ const consistentAmong = (db: Db | Tx, groupIds: readonly string[]) =>
     .where('volume_group_type.name', '=', consistentType)
     .execute();
 
-export async function factsOf(db: Db | Tx, row: VolumeRow): Promise<VolumeFacts> {
-  const [details] = await volumeFacts(db, [row]);
+export async function volumeDetailsOf(db: Db | Tx, row: VolumeRow): Promise<VolumeDetails> {
+  const [details] = await readVolumeDetails(db, [row]);
   if (details === undefined) throw new Error('every volume row has a status');
   return details;
 }

@@ -3,11 +3,11 @@ import { Failure, giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax, type DeviceService } from '#wire';
 import type { Core } from '../core.ts';
 import {
-  askHedged,
   type HedgedOutcome,
   type HedgedRequest,
   type ReplicaSet,
   readOrder,
+  sendHedged,
 } from '../gather.ts';
 import { searchedHandoffs } from '../handoff.ts';
 import { quorumFailure, type ReplicaFailure, thresholdsOf } from '../quorum.ts';
@@ -50,7 +50,7 @@ export class BlobReader {
     const primaries = this.core.ownersOf(key.hash);
     const isLacking = (failures: readonly ReplicaFailure[]) =>
       failures.filter(({ error }) => isFailure(error, 'missing')).length >=
-      lackingNeeded(primaries);
+      absenceQuorum(primaries);
     const near = await this.hedge(readOrder(primaries, key.hash, 'blob'), run, {
       late,
       isConclusive: isLacking,
@@ -61,7 +61,7 @@ export class BlobReader {
     const far = await this.hedge(searchedHandoffs(this.core, key.hash), run, { late });
     const handoffAnswer = far.answers[0];
     if (handoffAnswer !== undefined) return handoffAnswer.value;
-    throw verdictOf(key, lackingNeeded(primaries), near.failures, far.failures);
+    throw verdictOf(key, absenceQuorum(primaries), near.failures, far.failures);
   }
 
   private hedge<T>(
@@ -70,7 +70,7 @@ export class BlobReader {
     options: Pick<HedgedRequest<T>, 'late' | 'isConclusive'>,
   ): Promise<HedgedOutcome<T>> {
     const send = (replica: Replica) => replica.call('blob', 0, run);
-    return askHedged<T>({
+    return sendHedged<T>({
       wheel: this.core.wheel,
       kind: 'blob',
       candidates,
@@ -89,7 +89,7 @@ export class BlobReader {
 }
 
 /** How many primaries must lack a blob to prove it absent. The old ring has one fewer. */
-export function lackingNeeded(primaries: ReplicaSet): number {
+export function absenceQuorum(primaries: ReplicaSet): number {
   const { length, newcomers } = primaries;
   const smallest = newcomers === undefined ? length : length - 1;
   return length - thresholdsOf(smallest).majority + 1;

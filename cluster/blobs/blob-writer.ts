@@ -3,8 +3,8 @@ import { Failure } from '#common';
 import type { BlobKey, BlobWriteOptions } from '#wire';
 import type { BlobRef, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
-import { handoffSpare } from '../handoff.ts';
-import { afterCalls, Lanes } from '../lanes.ts';
+import { replaceWithHandoffs } from '../handoff.ts';
+import { afterCalls, ReplicaStreams } from '../lanes.ts';
 import type { Placement } from '../placement.ts';
 import { thresholdsOf } from '../quorum.ts';
 import { bytesOf, checkBlobBytes } from './blob-key.ts';
@@ -16,7 +16,7 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
   private readonly repair: BlobRepair;
   private readonly key: BlobKey;
   private readonly placement: Placement;
-  private readonly lanes: Lanes;
+  private readonly lanes: ReplicaStreams;
   private length = 0;
   private over = false;
 
@@ -32,9 +32,9 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
     const primaries = hasOthers ? core.ownersOf(key.hash) : voting;
     // A fenced blob goes only to primaries, since fences are counted over sets of primaries.
     const spare =
-      options.fence === undefined ? handoffSpare(core, key.hash, 'blob') : () => undefined;
+      options.fence === undefined ? replaceWithHandoffs(core, key.hash, 'blob') : () => undefined;
     const lanes = primaries.map((replica) => ({ replica, key, options, spare }));
-    this.lanes = new Lanes(core, lanes, thresholdsOf(primaries.length).majority);
+    this.lanes = new ReplicaStreams(core, lanes, thresholdsOf(primaries.length).majority);
   }
 
   opened(): Promise<void> {

@@ -1,17 +1,17 @@
 /** Counts the users of a put's chunks: the put itself, and every device that received them. */
 import { isFailure } from '#common';
-import type { Release } from '../blobs.ts';
+import type { ChunkRelease } from '../blobs.ts';
 import { afterGrace, type Replica } from '../replica.ts';
 import type { Deadline } from '../timer-wheel.ts';
 
 export class ChunkReaders {
-  private onReleased: ((how: Release) => void) | undefined;
+  private onReleased: ((how: ChunkRelease) => void) | undefined;
   private reading = 1;
   private readonly remote = new Set<Replica>();
   private grace: Deadline | undefined;
-  private how: Release = 'free';
+  private how: ChunkRelease = 'free';
 
-  constructor(onReleased: ((how: Release) => void) | undefined) {
+  constructor(onReleased: ((how: ChunkRelease) => void) | undefined) {
     this.onReleased = onReleased;
   }
 
@@ -46,7 +46,7 @@ export class ChunkReaders {
     });
   }
 
-  private release(how: Release): void {
+  private release(how: ChunkRelease): void {
     const { onReleased } = this;
     this.onReleased = undefined;
     this.grace?.cancel();

@@ -12,7 +12,7 @@ import { shortestLimitMs } from '../gather.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import type { Deadline } from '../timer-wheel.ts';
-import { lackingNeeded } from './blob-reader.ts';
+import { absenceQuorum } from './blob-reader.ts';
 
 export interface Lookup<T> {
   readonly hash: number;
@@ -22,7 +22,7 @@ export interface Lookup<T> {
 
 export function lookUpFenced<T>(core: Core, { hash, fence, ask }: Lookup<T>): Promise<T[]> {
   const primaries = core.primariesOf(hash);
-  const needed = lackingNeeded(primaries);
+  const needed = absenceQuorum(primaries);
   const answers: T[] = [];
   const failures: ReplicaFailure[] = [];
   const waiting = new Set(primaries);

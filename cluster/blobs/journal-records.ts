@@ -8,7 +8,7 @@ const stemDigits = 26;
 const indexDigits = 6;
 const pageRecords = 4096;
 /** Requests that are sent together share a message, and deletions also share a sync. */
-export const recordsAtOnce = 128;
+export const recordBatchMax = 128;
 
 /** Flips a bit, so that the blob that names the journal is not trimmed with the records. */
 function stemOf(id: string): string {

@@ -5,7 +5,7 @@ import type { Core } from '../core.ts';
 import { gather } from '../gather.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import { listRecords, recordKey, recordsAtOnce } from './journal-records.ts';
+import { listRecords, recordBatchMax, recordKey } from './journal-records.ts';
 
 const retryMs = 10_000;
 /** Keeps the oldest, since a failed device lacks later ones. Garbage collection does the rest. */
@@ -79,7 +79,7 @@ async function trimOn(replica: Replica, journal: BlobKey, count?: number): Promi
       ? await replica.call('scan', 0, (device) => listRecords(device, journal))
       : Array.from({ length: count }, (_, index) => recordKey(journal, index));
   while (records.length > 0) {
-    const keys = records.splice(0, recordsAtOnce);
+    const keys = records.splice(0, recordBatchMax);
     await replica.call('blob', 0, (device) =>
       Promise.all(keys.map((key) => device.deleteBlob(key))),
     );

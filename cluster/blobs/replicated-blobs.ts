@@ -6,7 +6,7 @@ import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter } from '../blobs.ts
 import type { Core } from '../core.ts';
 import { Fences } from '../fences.ts';
 import { gather } from '../gather.ts';
-import { deviceSuspended, handoffSpare } from '../handoff.ts';
+import { deviceSuspended, replaceWithHandoffs } from '../handoff.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import { blobKeyOf, bytesOf, checkBlobBytes, newBlobId } from './blob-key.ts';
@@ -65,7 +65,7 @@ export class ReplicatedBlobs implements Blobs {
         holders.push(replica);
         quorum.yes(replica.device, undefined);
       },
-      ...(mayHandOff ? { spare: handoffSpare(this.core, key.hash, 'blob') } : {}),
+      ...(mayHandOff ? { spare: replaceWithHandoffs(this.core, key.hash, 'blob') } : {}),
     });
     readers.end();
     // Invariant: a fenced blob is stored only on primaries, since handoffs may lack the fence.

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { KeyHasher } from '../key-hash.ts';
-import { salt, World } from '../testing/world.ts';
+import { salt, TestReplicas } from '../testing/world.ts';
 import { recordKey } from './journal-records.ts';
 
 const journal = '0123456789abcdef0123456789abcdef';
@@ -8,7 +8,7 @@ const writer = { scope: 'volume', epoch: 1 };
 const reader = { scope: 'volume', epoch: 2 };
 
 function start() {
-  const world = new World({ devices: 6 });
+  const world = new TestReplicas({ devices: 6 });
   const { blobs } = world.cluster();
   const { fenced } = blobs;
   return {

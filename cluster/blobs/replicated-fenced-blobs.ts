@@ -3,14 +3,14 @@ import { giveBack } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax, type Fence } from '#wire';
 import type { FencedBlobs } from '../blobs.ts';
 import type { Core } from '../core.ts';
-import { askHedged, gather, readOrder } from '../gather.ts';
+import { gather, readOrder, sendHedged } from '../gather.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import { AppendWindow } from './append-window.ts';
 import { blobKeyOf } from './blob-key.ts';
 import type { BlobRepair } from './blob-repair.ts';
 import { type Lookup, lookUpFenced } from './fenced-lookup.ts';
-import { listAllRecords, recordKey, recordsAtOnce } from './journal-records.ts';
+import { listAllRecords, recordBatchMax, recordKey } from './journal-records.ts';
 import { JournalTrimmer } from './journal-trimmer.ts';
 
 export class ReplicatedFencedBlobs implements FencedBlobs {
@@ -61,7 +61,7 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
     const prefix = await this.longestPrefix(this.keyOf(journal), fence);
     const records: Buffer[] = [];
     while (prefix.length > 0) {
-      const reads = prefix.splice(0, recordsAtOnce).map((record) => this.read(record));
+      const reads = prefix.splice(0, recordBatchMax).map((record) => this.read(record));
       records.push(...(await Promise.all(reads)));
     }
     return records;
@@ -106,7 +106,7 @@ export class ReplicatedFencedBlobs implements FencedBlobs {
     const whole = Buffer.alloc(length);
     for (let offset = 0; offset < length; offset += blobReadBytesMax) {
       const readBytes = Math.min(blobReadBytesMax, length - offset);
-      const { answers, failures } = await askHedged<Buffer>({
+      const { answers, failures } = await sendHedged<Buffer>({
         wheel: this.core.wheel,
         kind: 'blob',
         candidates: readOrder(this.core.primariesOf(hash), hash, 'blob'),

@@ -2,14 +2,14 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '#common';
 import type { Blobs } from '../blobs.ts';
-import { thrownBy, World, type WorldDevice } from '../testing/world.ts';
+import { type TestReplica, TestReplicas, thrownBy } from '../testing/world.ts';
 import { codedId, fragmentId } from './code.ts';
 
 const mebibyte = 1_048_576;
 const code = { k: 4, m: 2 };
 
-function worldOf(devices = 8): World {
-  return new World({ devices, fragments: 6, settings: { suspendMs: 10, suspendMsMax: 10 } });
+function worldOf(devices = 8): TestReplicas {
+  return new TestReplicas({ devices, fragments: 6, settings: { suspendMs: 10, suspendMsMax: 10 } });
 }
 
 async function streamed(blobs: Blobs, data: Buffer, step: number): Promise<string> {
@@ -25,11 +25,11 @@ async function readAll(blobs: Blobs, id: string, offset: number, length: number)
   return Buffer.concat(parts);
 }
 
-async function fragmentsOn({ memory }: WorldDevice): Promise<number> {
+async function fragmentsOn({ memory }: TestReplica): Promise<number> {
   return (await memory.status()).blobs;
 }
 
-function take(world: World, down: readonly number[]): void {
+function take(world: TestReplicas, down: readonly number[]): void {
   for (const [at, device] of world.devices.entries()) device.faults.down = down.includes(at);
 }
 
@@ -133,7 +133,7 @@ describe('erasure-coded blobs over devices', () => {
   });
 
   it('are replicated instead when the code needs a device that is down', async () => {
-    const world = new World({ devices: 4, fragments: 4 });
+    const world = new TestReplicas({ devices: 4, fragments: 4 });
     const { blobs } = world.cluster();
     const [data, options] = [seededRandom(5).bytes(100_000), { code: { k: 3, m: 1 } }];
     const stream = async () => {

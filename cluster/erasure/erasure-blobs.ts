@@ -8,18 +8,23 @@ import { crc32c, Failure, isFailure } from '#common';
 import { blobReadBytesMax } from '#wire';
 import { bytesOf, checkBlobBytes, newBlobId } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
-import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter, Release } from '../blobs.ts';
+import type { BlobOptions, BlobRef, Blobs, ChunkRelease, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
-import { askHedged, type HedgedOutcome, readOrder } from '../gather.ts';
+import { type HedgedOutcome, readOrder, sendHedged } from '../gather.ts';
 import { deviceSuspended } from '../handoff.ts';
 import { afterCalls } from '../lanes.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import { codedId, codeOfId, fragmentsToWrite, stemOf } from './code.ts';
 import { ErasureBlobWriter, type ErasureWriterParts } from './erasure-writer.ts';
-import { type CodedKey, type FragmentPlaces, fragmentKey, type Place } from './fragment-places.ts';
+import {
+  type CodedKey,
+  type FragmentLocation,
+  type FragmentLocator,
+  fragmentKey,
+} from './fragment-places.ts';
 import { FragmentTargets } from './fragment-targets.ts';
-import { runsWithin, stepFrom } from './layout.ts';
+import { bytesToSegmentEnd, runsWithin } from './layout.ts';
 import { putFragments } from './put-fragments.ts';
 import { readSegment } from './segment-read.ts';
 import { encodeSegment, segmentsOf } from './segments.ts';
@@ -34,7 +39,7 @@ interface ErasureParts extends Pick<ErasureWriterParts, 'core' | 'places' | 'rep
 
 export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
   readonly core: Core;
-  readonly places: FragmentPlaces;
+  readonly places: FragmentLocator;
   readonly repair: BlobRepair;
   private readonly replicated: ErasureParts['replicated'];
   private readonly lengths = new LRUCache<string, number>({ max: lengthsMax });
@@ -115,7 +120,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     let ahead = this.readAhead(key, blobLength, at, end);
     while (ahead !== undefined) {
       const pieces = await ahead;
-      at += stepFrom(at, end);
+      at += bytesToSegmentEnd(at, end);
       ahead = this.readAhead(key, blobLength, at, end);
       yield* pieces;
     }
@@ -199,7 +204,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
       owners: this.places.owners(key),
       elsewhere: () => this.places.elsewhere(key),
       wheel: this.core.wheel,
-      runs: runsWithin(key.code, blobLength, at, stepFrom(at, end)),
+      runs: runsWithin(key.code, blobLength, at, bytesToSegmentEnd(at, end)),
     }).then(({ pieces, way }) => {
       this.core.counters.codedReads.inc({ way });
       return pieces;
@@ -225,12 +230,15 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
     throw verdictOf(key, failures);
   }
 
-  private *likelyLocations(key: CodedKey): Generator<readonly Place[], void, undefined> {
+  private *likelyLocations(key: CodedKey): Generator<readonly FragmentLocation[], void, undefined> {
     yield this.places.owners(key).map((replica, index) => ({ replica, index }));
     yield* this.places.elsewhere(key);
   }
 
-  private readLength(key: CodedKey, locations: readonly Place[]): Promise<HedgedOutcome<number>> {
+  private readLength(
+    key: CodedKey,
+    locations: readonly FragmentLocation[],
+  ): Promise<HedgedOutcome<number>> {
     const candidates = readOrder(
       [...new Set(locations.map(({ replica }) => replica))],
       key.hash,
@@ -242,12 +250,12 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
         replica,
         locations.flatMap((location) => (location.replica === replica ? location.index : [])),
       );
-    return askHedged({ wheel: this.core.wheel, kind: 'blob', candidates, needed: 1, send });
+    return sendHedged({ wheel: this.core.wheel, kind: 'blob', candidates, needed: 1, send });
   }
 }
 
-function afterTwoReleases(onReleased: BlobOptions['onReleased']): (how: Release) => void {
-  let worst: Release = 'free';
+function afterTwoReleases(onReleased: BlobOptions['onReleased']): (how: ChunkRelease) => void {
+  let worst: ChunkRelease = 'free';
   const released = afterCalls(2, () => onReleased?.(worst));
   return (how) => {
     if (how === 'unknown') worst = how;

@@ -4,10 +4,10 @@ import { bytesOf, checkBlobBytes } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
 import type { BlobOptions, BlobRef, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
-import { afterCalls, Lanes } from '../lanes.ts';
+import { afterCalls, ReplicaStreams } from '../lanes.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import { type CodedKey, type FragmentPlaces, fragmentKey } from './fragment-places.ts';
+import { type CodedKey, type FragmentLocator, fragmentKey } from './fragment-places.ts';
 import type { FragmentTargets } from './fragment-targets.ts';
 import { segmentBytes } from './layout.ts';
 import { encodeSegment } from './segments.ts';
@@ -15,7 +15,7 @@ import { encodeTrailer, fragmentBytes } from './trailer.ts';
 
 export interface ErasureWriterParts {
   readonly core: Core;
-  readonly places: FragmentPlaces;
+  readonly places: FragmentLocator;
   readonly repair: BlobRepair;
   readonly targets: FragmentTargets;
   /** Rewrites as replicas a blob whose fragments are readable but do not form a quorum. */
@@ -28,7 +28,7 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
   private readonly key: CodedKey;
   /** The ring generation for which the lanes were opened. */
   private readonly generation: number;
-  private readonly lanes: Lanes;
+  private readonly lanes: ReplicaStreams;
   private pending: Buffer[] = [];
   private pendingBytes = 0;
   private releases: (() => void)[] = [];
@@ -53,7 +53,7 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
       options,
       spare,
     }));
-    this.lanes = new Lanes(core, lanes, needed);
+    this.lanes = new ReplicaStreams(core, lanes, needed);
   }
 
   opened(): Promise<void> {

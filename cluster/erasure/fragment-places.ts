@@ -7,20 +7,20 @@ import type { Replica } from '../replica.ts';
 import { type Code, fragmentId } from './code.ts';
 import { type FragmentRing, fragmentPlacement } from './fragment-ring.ts';
 
-export type PlaceFragments = (width: number) => FragmentPlacement;
+export type FragmentPlacementOf = (width: number) => FragmentPlacement;
 
 export interface FragmentPlacement extends Placement {
   /** During a ring change: the previous owner of each fragment. */
   formerOf?(hash: number): readonly number[];
 }
 
-export interface Place {
+export interface FragmentLocation {
   readonly replica: Replica;
   readonly index: number;
 }
 
 /** Derives the placement from a ring's devices. Its result throws for a ring without devices. */
-export function fragmentsOver(ring: object): PlaceFragments {
+export function fragmentPlacementOfRing(ring: object): FragmentPlacementOf {
   return (width) => {
     if (isFragmentRing(ring)) {
       const now = fragmentPlacement(ring, width);
@@ -52,21 +52,21 @@ export interface CodedKey {
   readonly hash: number;
 }
 
-export class FragmentPlaces {
+export class FragmentLocator {
   private readonly core: Core;
-  private placementOf: PlaceFragments;
+  private placementOf: FragmentPlacementOf;
   /** Increases with every ring change. */
   generation = 0;
   private rings = new Map<number, FragmentPlacement>();
   // Caches one array for each set of owners.
   private known = new Map<number, WeakMap<readonly number[], readonly Replica[]>>();
 
-  constructor(core: Core, placementOf: PlaceFragments) {
+  constructor(core: Core, placementOf: FragmentPlacementOf) {
     this.core = core;
     this.placementOf = placementOf;
   }
 
-  follow(placementOf: PlaceFragments): void {
+  follow(placementOf: FragmentPlacementOf): void {
     this.placementOf = placementOf;
     this.generation += 1;
     this.rings = new Map();
@@ -104,7 +104,7 @@ export class FragmentPlaces {
    * change, and then all devices. A change of weights alone reassigns fragments among the same
    * devices.
    */
-  *elsewhere(key: CodedKey): Generator<readonly Place[], void, undefined> {
+  *elsewhere(key: CodedKey): Generator<readonly FragmentLocation[], void, undefined> {
     const owners = this.owners(key);
     const former = this.formerOwners(key);
     const moved = former.flatMap((replica, index) =>

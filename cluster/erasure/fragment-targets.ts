@@ -2,14 +2,19 @@
 import { largestGroup } from '#ring';
 import type { Core } from '../core.ts';
 import { type Dispersion, isFragmentQuorum } from '../failure-domains.ts';
-import { chooseHandoffs, counted, type HandoffChoice, type Spare } from '../handoff.ts';
+import {
+  chooseHandoffs,
+  countingHandoffs,
+  type HandoffChoice,
+  type ReplaceFailed,
+} from '../handoff.ts';
 import type { Replica } from '../replica.ts';
 import { type Code, fragmentsToWrite } from './code.ts';
-import type { CodedKey, FragmentPlaces } from './fragment-places.ts';
+import type { CodedKey, FragmentLocator } from './fragment-places.ts';
 
 export class FragmentTargets {
   readonly owners: readonly Replica[];
-  readonly spare: Spare;
+  readonly spare: ReplaceFailed;
   /** With fewer fragments the write fails. With these but no quorum, the blob is replicated. */
   readonly needed: number;
   private readonly code: Code;
@@ -17,7 +22,7 @@ export class FragmentTargets {
   private readonly mayReplicate: boolean;
   private readonly choice: HandoffChoice;
 
-  constructor(core: Core, places: FragmentPlaces, key: CodedKey) {
+  constructor(core: Core, places: FragmentLocator, key: CodedKey) {
     const { code, hash } = key;
     this.code = code;
     this.owners = places.owners(key);
@@ -31,7 +36,7 @@ export class FragmentTargets {
     this.mayReplicate = dispersion !== undefined || (hasReplicas && needsEveryDevice);
     this.needed = this.mayReplicate ? code.k : fragmentsToWrite(code);
     this.choice = { targets: this.owners, dispersion, candidates: () => places.handoffs(key) };
-    this.spare = counted(core, 'blob', chooseHandoffs(this.choice));
+    this.spare = countingHandoffs(core, 'blob', chooseHandoffs(this.choice));
   }
 
   isQuorum(holders: readonly Replica[]): boolean {

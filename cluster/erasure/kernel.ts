@@ -3,7 +3,7 @@ import { loadWasm, wasmMemory, wasmPageBytes } from '#common/webassembly';
 import { multiply } from './field.ts';
 import { kernelModule, strideBytes } from './kernel-module.ts';
 
-export type Pieces = readonly Buffer[];
+export type BufferList = readonly Buffer[];
 
 type Sum = (input: number, output: number, tables: number, length: number) => void;
 
@@ -20,7 +20,7 @@ const compiled = new Map<string, Sum>();
  * ms.
  */
 export function sumFragments(
-  inputs: readonly Pieces[],
+  inputs: readonly BufferList[],
   factors: readonly Uint8Array[],
   outputs: readonly Buffer[],
 ): void {
@@ -31,7 +31,7 @@ export function sumFragments(
 }
 
 function sumGroup(
-  inputs: readonly Pieces[],
+  inputs: readonly BufferList[],
   factors: readonly Uint8Array[],
   outputs: readonly Buffer[],
 ): void {
@@ -87,11 +87,11 @@ function writeTables(at: number, factors: readonly Uint8Array[]): void {
 }
 
 class PieceReader {
-  private readonly pieces: Pieces;
+  private readonly pieces: BufferList;
   private piece = 0;
   private offset = 0;
 
-  constructor(pieces: Pieces) {
+  constructor(pieces: BufferList) {
     this.pieces = pieces;
   }
 

@@ -1,7 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { codedId, codeOfId, fragmentId, fragmentOf, fragmentsToWrite } from './code.ts';
-import { fragmentDataBytes, runBytes, runsWithin, segmentBytes, stepFrom } from './layout.ts';
+import {
+  bytesToSegmentEnd,
+  fragmentDataBytes,
+  runBytes,
+  runsWithin,
+  segmentBytes,
+} from './layout.ts';
 import { decodeTrailer, encodeTrailer } from './trailer.ts';
 
 const stem = '00112233445566778899aabbccddeeff';
@@ -20,7 +26,7 @@ describe('the layout of a coded blob', () => {
           const end = offset + Math.max(1, Math.floor(share * (blobLength - offset)));
           let at = offset;
           while (at < end) {
-            const length = stepFrom(at, end);
+            const length = bytesToSegmentEnd(at, end);
             for (const run of runsWithin(code, blobLength, at, length)) {
               const segment = Math.floor(at / segmentBytes);
               const bytes = runBytes(

@@ -53,6 +53,6 @@ export function runsWithin(
 }
 
 /** Bytes from `offset` up to the end of its segment, or of the range. */
-export function stepFrom(offset: number, end: number): number {
+export function bytesToSegmentEnd(offset: number, end: number): number {
   return Math.min(end - offset, segmentBytes - (offset % segmentBytes));
 }

@@ -1,26 +1,26 @@
 /** Stores each fragment of a blob with one call, and waits for a quorum. */
 import { isFailure } from '#common';
 import { bytesOf } from '../blobs/blob-key.ts';
-import type { BlobOptions, Release } from '../blobs.ts';
+import type { BlobOptions, ChunkRelease } from '../blobs.ts';
 import { deviceSuspended } from '../handoff.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import { afterGrace, type Replica } from '../replica.ts';
 import type { Deadline } from '../timer-wheel.ts';
 import { type CodedKey, fragmentKey } from './fragment-places.ts';
 import type { FragmentTargets } from './fragment-targets.ts';
-import type { Pieces } from './kernel.ts';
+import type { BufferList } from './kernel.ts';
 
 /** Resolves to whether the stored fragments are a quorum. Fails below `targets.needed`. */
 export function putFragments(
   targets: FragmentTargets,
   key: CodedKey,
-  fragments: readonly Pieces[],
+  fragments: readonly BufferList[],
   { onReleased, frees }: BlobOptions,
 ): Promise<boolean> {
   const holders: Replica[] = [];
   const failures: ReplicaFailure[] = [];
   const open = new Map(targets.owners.entries());
-  let how: Release = 'free';
+  let how: ChunkRelease = 'free';
   let grace: Deadline | undefined;
   return new Promise((resolve, reject) => {
     const giveUp = () => {

@@ -1,6 +1,6 @@
 /** A systematic Reed–Solomon code: k data and m parity fragments, all recoverable from any k. */
 import { Failure } from '#common';
-import { type Pieces, sumFragments } from './kernel.ts';
+import { type BufferList, sumFragments } from './kernel.ts';
 import { parityRows, recoveryRows } from './matrix.ts';
 
 /** Cached decoding matrices, of k bytes for each lost fragment. */
@@ -23,7 +23,7 @@ export class ReedSolomon {
   }
 
   /** Computes the parity. Data fragments shorter than `length` are zero-padded. */
-  encode(data: readonly Pieces[], length: number): Buffer[] {
+  encode(data: readonly BufferList[], length: number): Buffer[] {
     const parity = this.parity.map(() => Buffer.allocUnsafeSlow(length));
     sumFragments(data, this.parity, parity);
     return parity;
@@ -31,7 +31,7 @@ export class ReedSolomon {
 
   /** Reconstructs a range of the target fragments from the same range of `k` others. */
   recover(
-    present: ReadonlyMap<number, Pieces>,
+    present: ReadonlyMap<number, BufferList>,
     targets: readonly number[],
     length: number,
   ): Buffer[] {

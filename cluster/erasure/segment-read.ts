@@ -12,14 +12,14 @@ import { shortestLimitMs } from '../gather.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import type { Deadline, TimerWheel } from '../timer-wheel.ts';
-import { type CodedKey, fragmentKey, type Place } from './fragment-places.ts';
+import { type CodedKey, type FragmentLocation, fragmentKey } from './fragment-places.ts';
 import type { Run } from './layout.ts';
 import { coderOf } from './segments.ts';
 
 export interface SegmentReadParts {
   readonly key: CodedKey;
   readonly owners: readonly Replica[];
-  readonly elsewhere: () => Iterator<readonly Place[], void, undefined>;
+  readonly elsewhere: () => Iterator<readonly FragmentLocation[], void, undefined>;
   readonly wheel: TimerWheel;
   readonly runs: readonly Run[];
 }
@@ -49,7 +49,7 @@ class SegmentRead {
   private readonly failures: ReplicaFailure[] = [];
   private waiting = 0;
   private isDegraded = false;
-  private others: Iterator<readonly Place[], void, undefined> | undefined;
+  private others: Iterator<readonly FragmentLocation[], void, undefined> | undefined;
   private hedge: Deadline | undefined;
   private done = false;
 

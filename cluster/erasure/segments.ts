@@ -1,7 +1,7 @@
 /** Splits data into segments and runs, and computes the parity, without copying the data. */
 import { bytesOf } from '../blobs/blob-key.ts';
 import type { Code } from './code.ts';
-import type { Pieces } from './kernel.ts';
+import type { BufferList } from './kernel.ts';
 import { runBytes, segmentBytes } from './layout.ts';
 import { ReedSolomon } from './reed-solomon.ts';
 
@@ -16,9 +16,9 @@ export function coderOf({ k, m }: Code): ReedSolomon {
 
 const zeroes = Buffer.alloc(4096);
 
-export function encodeSegment(code: Code, segment: Pieces): Pieces[] {
+export function encodeSegment(code: Code, segment: BufferList): BufferList[] {
   const run = runBytes(code, bytesOf(segment));
-  const cutter = new Cutter(segment);
+  const cutter = new ChunkSplitter(segment);
   const data = Array.from({ length: code.k }, () => cutter.take(run));
   const parity = coderOf(code).encode(data, run);
   return [
@@ -27,18 +27,18 @@ export function encodeSegment(code: Code, segment: Pieces): Pieces[] {
   ];
 }
 
-function padded(pieces: Buffer[], missing: number): Pieces {
+function padded(pieces: Buffer[], missing: number): BufferList {
   for (let left = missing; left > 0; left -= zeroes.length)
     pieces.push(zeroes.subarray(0, Math.min(left, zeroes.length)));
   return pieces;
 }
 
-export class Cutter {
-  private readonly chunks: Pieces;
+export class ChunkSplitter {
+  private readonly chunks: BufferList;
   private chunk = 0;
   private offset = 0;
 
-  constructor(chunks: Pieces) {
+  constructor(chunks: BufferList) {
     this.chunks = chunks;
   }
 
@@ -60,7 +60,7 @@ export class Cutter {
   }
 }
 
-export function* segmentsOf(chunks: Pieces): Generator<Pieces> {
-  const cutter = new Cutter(chunks);
+export function* segmentsOf(chunks: BufferList): Generator<BufferList> {
+  const cutter = new ChunkSplitter(chunks);
   for (let left = bytesOf(chunks); left > 0; left -= segmentBytes) yield cutter.take(segmentBytes);
 }

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { KeyHasher } from '../key-hash.ts';
 import { fixedPlacement } from '../placement.ts';
-import { salt, World } from '../testing/world.ts';
+import { salt, TestReplicas } from '../testing/world.ts';
 
 const value = { meta: Buffer.from('m'), bytes: 0, body: Buffer.alloc(0) };
 const rowOf = (sort: string) => ({ table: 'object', partition: 'c/0', sort });
 
 async function follow(devices = 3) {
-  const world = new World({ devices });
+  const world = new TestReplicas({ devices });
   const cluster = world.cluster();
   const read = async (from = reader) => {
     const pass = await world.run(from.read(() => true));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { giveBack, lendFor } from '#common';
 import { KeyHasher } from '../key-hash.ts';
-import { salt, World } from '../testing/world.ts';
+import { salt, TestReplicas } from '../testing/world.ts';
 
 const ref = { table: 'objects', partition: 'p', sort: 'a' };
 const content = Buffer.alloc(1_000, 'b');
@@ -17,7 +17,7 @@ function lentValue() {
   return { loan, value: { meta: Buffer.from('m'), bytes: body.length, body } };
 }
 
-async function storedOn(world: World, device: number): Promise<Buffer | undefined> {
+async function storedOn(world: TestReplicas, device: number): Promise<Buffer | undefined> {
   const hasher = new KeyHasher(salt);
   const key = { ...ref, hash: hasher.ofPartition(ref.table, ref.partition) };
   return (await world.device(device).memory.readRow(key, { body: true }))?.body;
@@ -27,7 +27,7 @@ test.each([
   ['a straggler', 500],
   ['a call past its deadline', 1_000_000],
 ])('a lent body stays intact for %s, and then returns', async (_name, delayMsMax) => {
-  const world = new World();
+  const world = new TestReplicas();
   world.device(2).faults.delayMsMax = delayMsMax;
   const { loan, value } = lentValue();
   await world.run(world.cluster().tables.put(ref, value));
@@ -39,7 +39,7 @@ test.each([
 });
 
 test('a lent body is not reused after a call with an unknown outcome', async () => {
-  const world = new World({ devices: 4 });
+  const world = new TestReplicas({ devices: 4 });
   Object.assign(world.device(2).faults, { delayMsMax: 500, answerLoss: 1 });
   const { loan, value } = lentValue();
   await world.run(world.cluster().tables.put(ref, value, { mode: 'available' }));
@@ -50,7 +50,7 @@ test('a lent body is not reused after a call with an unknown outcome', async () 
 });
 
 test('an update gives its stragglers a copy of the body', async () => {
-  const world = new World();
+  const world = new TestReplicas();
   world.device(2).faults.delayMsMax = 500;
   const { loan, value } = lentValue();
   await world.run(world.cluster().tables.update(ref, () => value));

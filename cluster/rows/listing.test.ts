@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { compareUtf8 } from '#common';
 import type { Cluster } from '../cluster.ts';
 import type { ListPage, ListRequest } from '../tables.ts';
-import { World } from '../testing/world.ts';
+import { TestReplicas } from '../testing/world.ts';
 
 const none = Buffer.alloc(0);
 const where = { table: 'objects', partition: 'c' };
@@ -63,7 +63,7 @@ describe('list', () => {
         sets,
         fc.array(requestArb, { minLength: 4, maxLength: 8 }),
         async (sorts, requests) => {
-          const cluster = new World().cluster();
+          const cluster = new TestReplicas().cluster();
           await fill(cluster, sorts);
           for (const wanted of requests) {
             const request = { ...where, ...wanted };
@@ -77,7 +77,7 @@ describe('list', () => {
   });
 
   it('pages by marker through every row and common prefix exactly once', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const cluster = world.cluster();
     const sorts = Array.from({ length: 300 }, (_, n) => `d${n % 20}/x${n}`).concat(['e', 'f', 'g']);
     await fill(cluster, sorts);
@@ -101,7 +101,7 @@ describe('list', () => {
   });
 
   it('scans one device only while digests agree', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const cluster = world.cluster();
     await fill(cluster, ['a', 'b', 'c']);
     for (const { calls } of world.devices) calls.clear();
@@ -111,7 +111,7 @@ describe('list', () => {
   });
 
   it('scans a majority in parallel after a merged page, until the digests agree again', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const cluster = world.cluster();
     for (let away = 0; away < 3; away++) {
       world.device(away).faults.down = true;
@@ -131,7 +131,7 @@ describe('list', () => {
   });
 
   it('lists rows that only a majority has, hides deleted ones, and repairs stale replicas', async () => {
-    const world = new World();
+    const world = new TestReplicas();
     const cluster = world.cluster();
     const sorts = Array.from({ length: 60 }, (_, n) => `k${String(n).padStart(3, '0')}`);
     await fill(cluster, sorts.slice(0, 20));
@@ -158,7 +158,7 @@ describe('list', () => {
   });
 
   it('never misses an acknowledged row while others are being written', async () => {
-    const world = new World({ seed: 7 });
+    const world = new TestReplicas({ seed: 7 });
     for (const { faults } of world.devices) faults.delayMsMax = 4;
     const clusters = [world.cluster(), world.cluster(2000)];
     const acknowledged = new Map<string, boolean>();
@@ -203,7 +203,7 @@ describe('after deletions', () => {
   const deleted = Array.from({ length: 2_000 }, (_, at) => `day/${String(at).padStart(4, '0')}`);
 
   async function withTombstones(live: readonly string[]) {
-    const world = new World({ replicas: 1, devices: 1 });
+    const world = new TestReplicas({ replicas: 1, devices: 1 });
     const cluster = world.cluster();
     for (const sort of deleted) await cluster.tables.delete({ ...where, sort });
     await fill(cluster, live);

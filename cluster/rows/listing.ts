@@ -7,9 +7,9 @@
 import { afterPrefix, compareUtf8 } from '#common';
 import { type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { ListEntry, ListPage, ListRequest } from '../tables.ts';
-import type { SettledPage } from './settled-scan.ts';
+import type { QuorumPage } from './settled-scan.ts';
 
-export type ScanPages = (request: ScanRequest) => Promise<SettledPage>;
+export type ScanPages = (request: ScanRequest) => Promise<QuorumPage>;
 
 // With a delimiter a whole page may collapse into one prefix, so pages start small and grow.
 const groupedRowsMin = 64;

@@ -2,21 +2,21 @@
 import { Failure, KeyedLocks } from '#common';
 import { type Fence, type Row, type RowKey, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';
-import { carryRows } from '../spread/carry-rows.ts';
+import { moveRows } from '../spread/carry-rows.ts';
 import { isMoved, rowMoved } from '../spread/moved-mark.ts';
-import { Passages, type Way } from '../spread/passages.ts';
-import { scanSpread } from '../spread/spread-scan.ts';
+import { type MovingRowKeys, RowMover } from '../spread/passages.ts';
+import { scanShards } from '../spread/spread-scan.ts';
 import type {
-  Carried,
-  CarryRequest,
-  FoundRow,
   ListPage,
   ListRequest,
+  MovedRowsPage,
+  MoveRowsRequest,
   PartitionTotals,
-  Passage,
-  PutAt,
+  PutAtOptions,
   RaisedFence,
   RowChange,
+  RowLookup,
+  RowMove,
   RowRef,
   RowValue,
   StoredRow,
@@ -33,7 +33,7 @@ import { RowReader } from './row-reader.ts';
 import { decide, RowRegister } from './row-register.ts';
 import { RowRepair } from './row-repair.ts';
 import { RowWriter } from './row-writer.ts';
-import { SettledScan } from './settled-scan.ts';
+import { QuorumScan } from './settled-scan.ts';
 import { Totals } from './totals.ts';
 
 export class ReplicatedTables implements Tables {
@@ -42,10 +42,10 @@ export class ReplicatedTables implements Tables {
   private readonly register: RowRegister;
   private readonly reader: RowReader;
   private readonly writer: RowWriter;
-  private readonly scan: SettledScan;
+  private readonly scan: QuorumScan;
   private readonly counts: Totals;
   private readonly locks: KeyedLocks;
-  private readonly passages: Passages;
+  private readonly passages: RowMover;
 
   constructor(core: Core) {
     this.core = core;
@@ -53,11 +53,11 @@ export class ReplicatedTables implements Tables {
     this.register = new RowRegister(core);
     this.reader = new RowReader(core, this.register, this.repair);
     this.writer = new RowWriter(core, this.register);
-    this.scan = new SettledScan(core, this.reader, this.repair);
+    this.scan = new QuorumScan(core, this.reader, this.repair);
     this.counts = new Totals(core, (request) => this.scan.page(request));
     this.locks = new KeyedLocks(core.settings.updatesWaitingMax);
     const { register, reader, writer, locks } = this;
-    this.passages = new Passages({
+    this.passages = new RowMover({
       core,
       register,
       reader,
@@ -71,7 +71,7 @@ export class ReplicatedTables implements Tables {
     return liveRow(await this.newest(ref, want?.body === true));
   }
 
-  async lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<FoundRow> {
+  async lookUp(ref: RowRef, want?: { readonly body?: boolean }): Promise<RowLookup> {
     const newest = await this.newest(ref, want?.body === true);
     const row = liveRow(newest);
     return { row, deletedAs: row === undefined ? newest?.version : undefined };
@@ -91,7 +91,7 @@ export class ReplicatedTables implements Tables {
     return this.write(ref, undefined, options);
   }
 
-  async putAt(ref: RowRef, value: RowValue | undefined, options: PutAt): Promise<boolean> {
+  async putAt(ref: RowRef, value: RowValue | undefined, options: PutAtOptions): Promise<boolean> {
     if (ref.passage !== undefined) return false;
     const key = keyOf(this.core.hasher, ref);
     return await this.core.epochs.within(() => this.writer.writeAt(key, value, options));
@@ -165,15 +165,15 @@ export class ReplicatedTables implements Tables {
       return page.isEmpty && spread?.leaving === undefined ? { rows: [], more: false } : page;
     };
     if (spread === undefined) return listRows(scan, hash, request);
-    return listRows((one) => scanSpread(scan, hasher, spread, one), hash, request);
+    return listRows((one) => scanShards(scan, hasher, spread, one), hash, request);
   }
 
-  async carry(request: CarryRequest): Promise<Carried> {
+  async carry(request: MoveRowsRequest): Promise<MovedRowsPage> {
     const { epochs, hasher } = this.core;
     const scan = (one: ScanRequest) => this.scan.page(one);
     const spread = { partitions: request.leaving };
     return epochs.within(() =>
-      carryRows((one) => scanSpread(scan, hasher, spread, one), this.core, this.passages, request),
+      moveRows((one) => scanShards(scan, hasher, spread, one), this.core, this.passages, request),
     );
   }
 
@@ -191,7 +191,7 @@ export class ReplicatedTables implements Tables {
     return epochs.within(() => raiseRowFence(this.core, fence, hashes));
   }
 
-  private wayOf(ref: RowRef, { to, step, epoch }: Passage): Way {
+  private wayOf(ref: RowRef, { to, step, epoch }: RowMove): MovingRowKeys {
     const { hasher } = this.core;
     return { from: keyOf(hasher, ref), to: keyOf(hasher, { ...ref, partition: to, epoch }), step };
   }

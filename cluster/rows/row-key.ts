@@ -1,5 +1,5 @@
 /** Converts between the callers' row references and values and the devices' keys and writes. */
-import { Failure, unlent } from '#common';
+import { copyIfLent, Failure } from '#common';
 import {
   compareVersions,
   type Row,
@@ -49,7 +49,7 @@ export function newestOf(rows: Iterable<Row | undefined>): Row | undefined {
 /** An undefined value is a tombstone. A lent body is copied, as a straggler may read it later. */
 export function writeOf(key: RowKey, version: Version, value: RowValue | undefined): RowWrite {
   const write = uncopiedWriteOf(key, version, value);
-  return { ...write, body: unlent(write.body) };
+  return { ...write, body: copyIfLent(write.body) };
 }
 
 /** For a sender that tracks the readers of the body (`BodyReaders`). */
@@ -66,7 +66,7 @@ export function uncopiedWriteOf(
 
 /** The write that replicates a row, which must have been read with its body. */
 export function copyOf(key: RowKey, row: Row, version: Version): RowWrite {
-  const body = unlent(row.body ?? noBytes);
+  const body = copyIfLent(row.body ?? noBytes);
   if (body.length !== row.bodyLength) {
     const message = 'A row to be replicated has no body. Report this as a bug';
     throw new Failure('bug', 'row-without-body', message, {
@@ -77,7 +77,7 @@ export function copyOf(key: RowKey, row: Row, version: Version): RowWrite {
 }
 
 /** With `frees`, marks the write so that a full device accepts it from its reserve. */
-export function freeing(write: RowWrite, frees: boolean | undefined): RowWrite {
+export function withReserve(write: RowWrite, frees: boolean | undefined): RowWrite {
   return frees === true ? { ...write, frees } : write;
 }
 

@@ -15,16 +15,16 @@
 import { giveBack, isFailure } from '#common';
 import { type Row, type RowKey, sameVersion } from '#wire';
 import type { Core } from '../core.ts';
-import { askHedged, gather, type ReplicaSet, readOrder, shortestLimitMs } from '../gather.ts';
-import { type Answer, Quorum, quorumFailure, type ReplicaFailure } from '../quorum.ts';
+import { gather, type ReplicaSet, readOrder, sendHedged, shortestLimitMs } from '../gather.ts';
+import { Quorum, quorumFailure, type ReplicaAnswer, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
-import { copyOf, freeing, newestOf, payloadBytes } from './row-key.ts';
+import { copyOf, newestOf, payloadBytes, withReserve } from './row-key.ts';
 import type { RowRegister } from './row-register.ts';
 import type { RowRepair } from './row-repair.ts';
 
 interface Seen {
   readonly newest: Row | undefined;
-  readonly answers: readonly Answer<Row | undefined>[];
+  readonly answers: readonly ReplicaAnswer<Row | undefined>[];
   readonly failures: readonly ReplicaFailure[];
   readonly holders: number;
 }
@@ -64,7 +64,7 @@ export class RowReader {
   ): Promise<Row | undefined | 'again'> {
     const quorum = new Quorum<Row | undefined>(primaries.length);
     const { majority } = quorum.thresholds;
-    const first = await askHedged<Row | undefined>({
+    const first = await sendHedged<Row | undefined>({
       wheel: this.core.wheel,
       kind: 'row',
       candidates: readOrder(primaries, spreadOf(key.sort), 'row'),
@@ -84,7 +84,7 @@ export class RowReader {
   }
 
   private async widen(key: RowKey, seen: Seen, unasked: readonly Replica[]): Promise<Seen> {
-    const more = await askHedged<Row | undefined>({
+    const more = await sendHedged<Row | undefined>({
       wheel: this.core.wheel,
       kind: 'row',
       candidates: unasked,
@@ -113,7 +113,7 @@ export class RowReader {
     );
     const whole = holders.find(({ value }) => isWhole(value));
     if (whole !== undefined) return whole.value;
-    const fetched = await askHedged<Row | undefined>({
+    const fetched = await sendHedged<Row | undefined>({
       wheel: this.core.wheel,
       kind: 'row',
       candidates: holders.map(({ device }) => this.core.replica(device)),
@@ -132,7 +132,7 @@ export class RowReader {
   ): Promise<Row | undefined | 'again'> {
     const row = await this.fetchBody(key, seen);
     if (row === undefined) return 'again';
-    const write = freeing({ ...copyOf(key, row, row.version), copied: true }, frees);
+    const write = withReserve({ ...copyOf(key, row, row.version), copied: true }, frees);
     const quorum = new Quorum<void>(primaries.length);
     const behind: Replica[] = [];
     for (const replica of primaries) {
@@ -185,7 +185,7 @@ const withBody = { body: true } as const;
 const withoutBody = { body: false } as const;
 
 function tally(
-  answers: readonly Answer<Row | undefined>[],
+  answers: readonly ReplicaAnswer<Row | undefined>[],
   failures: readonly ReplicaFailure[],
 ): Seen {
   const newest = newestOf(answers.map(({ value }) => value));

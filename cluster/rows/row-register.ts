@@ -34,9 +34,9 @@ import {
   type Version,
 } from '#wire';
 import type { Core } from '../core.ts';
-import { awakeFirst, gather } from '../gather.ts';
+import { gather, skipSuspended } from '../gather.ts';
 import { Quorum, quorumFailure, type Verdict } from '../quorum.ts';
-import { againVersion, isMoved, movedBallot, rowMoved } from '../spread/moved-mark.ts';
+import { isMoved, movedBallot, rewriteVersion, rowMoved } from '../spread/moved-mark.ts';
 import type {
   OpenAttempt,
   RowChange,
@@ -48,11 +48,11 @@ import type {
 import { InterruptedWrite, isRowFenced } from './row-fences.ts';
 import {
   copyOf,
-  freeing,
   liveRow,
   newestOf,
   payloadBytes,
   type WriteKey,
+  withReserve,
   writeOf,
 } from './row-key.ts';
 
@@ -73,7 +73,7 @@ interface Attempted {
   readonly open?: OpenAttempt;
 }
 
-export interface Sent {
+export interface AcceptResult {
   readonly verdict: Verdict;
   readonly quorum: Quorum<AcceptOutcome>;
 }
@@ -119,7 +119,7 @@ export class RowRegister {
       if (verdict !== 'enough') continue;
       const { present, settled, ballot } = promised;
       if (present === undefined || settled) return present;
-      return { ...present, version: againVersion(present, ballot) };
+      return { ...present, version: rewriteVersion(present, ballot) };
     }
     // A reader set no condition, so it gets no conflict.
     const message = "No quorum agreed on the row's current value. Retry the request";
@@ -139,7 +139,7 @@ export class RowRegister {
       const promised = await this.prepare(key, frees, ballot);
       if (promised === undefined) continue;
       const newest = newestOf([promised.present, held]) ?? held;
-      const rewritten = copyOf(key, newest, againVersion(newest, promised.ballot));
+      const rewritten = copyOf(key, newest, rewriteVersion(newest, promised.ballot));
       const { verdict, quorum } = await this.accept(rewritten, promised);
       if (verdict === 'enough') return;
       checkSpace(quorum);
@@ -251,7 +251,7 @@ export class RowRegister {
     const quorum = new Quorum<Row | undefined>(primaries.length);
     const verdict = await gather<PrepareOutcome>({
       quorum,
-      ...awakeFirst(primaries, quorum, deferred),
+      ...skipSuspended(primaries, quorum, deferred),
       send: (replica) => replica.call('row', 0, (device) => device.prepareRow(key, ballot)),
       sort: (replica, reply) => {
         if (reply.outcome === 'promised') quorum.yes(replica.device, reply.row);
@@ -279,21 +279,21 @@ export class RowRegister {
     return (await this.accept(rewriteOf(key, promised), promised)).verdict;
   }
 
-  private async accept(row: RowWrite, { ballot, frees }: Promised): Promise<Sent> {
+  private async accept(row: RowWrite, { ballot, frees }: Promised): Promise<AcceptResult> {
     // Invariant: a value is accepted only under the ballot that a quorum has promised.
     assert(row.version.timeUs === ballot.timeUs, 'an accept carries its prepared ballot');
 
-    const write = freeing(row, frees);
+    const write = withReserve(row, frees);
     const primaries = this.core.primariesOf(write.key.hash);
     const quorum = new Quorum<AcceptOutcome>(primaries.length, { patient: true });
     const bytes = payloadBytes(write);
     const verdict = await gather<AcceptOutcome>({
       quorum,
-      ...awakeFirst(primaries, quorum),
+      ...skipSuspended(primaries, quorum),
       send: (replica) => replica.call('row', bytes, (device) => device.acceptRow(write)),
       sort: (replica, reply) => {
         if (write.key.fence !== undefined) checkNotRefilling(reply);
-        sortAccept(quorum, replica, reply);
+        countAccept(quorum, replica, reply);
       },
     });
     if (quorum.newestRefusal !== undefined) this.core.versions.observe(quorum.newestRefusal);
@@ -315,7 +315,7 @@ export function checkNotRefilling(reply: AcceptOutcome): void {
   throw new Failure('unreachable', 'taken-unseen', message);
 }
 
-export function sortAccept(
+export function countAccept(
   quorum: Quorum<AcceptOutcome>,
   replica: { readonly device: number },
   reply: AcceptOutcome,
@@ -344,7 +344,7 @@ export function decide(change: RowChange, row: Row | undefined, ballot?: Version
 /** The current row, or a tombstone if there is none, under the new ballot. */
 function rewriteOf(key: RowKey, { present, ballot }: Promised): RowWrite {
   if (present === undefined) return writeOf(key, ballot, undefined);
-  return copyOf(key, present, againVersion(present, ballot));
+  return copyOf(key, present, rewriteVersion(present, ballot));
 }
 
 function isNewer(version: Version | undefined, than: Version): boolean {

@@ -15,12 +15,12 @@
 import { assert, Failure, isFailure, isLent } from '#common';
 import { type AcceptOutcome, type DeviceService, epochOf, type RowKey, type RowWrite } from '#wire';
 import type { Core } from '../core.ts';
-import { awakeFirst, gather } from '../gather.ts';
-import { deviceSuspended, handoffSpare } from '../handoff.ts';
+import { gather, skipSuspended } from '../gather.ts';
+import { deviceSuspended, replaceWithHandoffs } from '../handoff.ts';
 import { Quorum, quorumFailure } from '../quorum.ts';
 import type {
   OpenAttempt,
-  PutAt,
+  PutAtOptions,
   RowChange,
   RowValue,
   StoredRow,
@@ -32,15 +32,20 @@ import type {
 import { BodyReaders } from './body-readers.ts';
 import { InterruptedWrite } from './row-fences.ts';
 import {
-  freeing,
   liveRow,
   newestOf,
   payloadBytes,
   uncopiedWriteOf,
   type WriteKey,
+  withReserve,
   writeOf,
 } from './row-key.ts';
-import { checkNotRefilling, type RowRegister, type Sent, sortAccept } from './row-register.ts';
+import {
+  type AcceptResult,
+  checkNotRefilling,
+  countAccept,
+  type RowRegister,
+} from './row-register.ts';
 
 export class RowWriter {
   private readonly core: Core;
@@ -58,7 +63,7 @@ export class RowWriter {
     { mode = 'strict', allow, frees = false, resume }: WriteOptions = {},
   ): Promise<WriteOutcome> {
     if (resume !== undefined)
-      return this.resolveOpen(key, allowed(value, allow), { resume, frees });
+      return this.resolveOpen(key, unconditionalChange(value, allow), { resume, frees });
     const open: OpenAttempt[] = [];
     let epoch = key.epoch ?? 0;
     for (let attempt = 0; attempt < this.core.settings.writeAttemptsMax; attempt++) {
@@ -72,12 +77,12 @@ export class RowWriter {
       } catch (error) {
         if (open.length === 0) throw error;
         // An exception promises that nothing changed, so open attempts are resolved first.
-        return this.resolveOpen(key, allowed(value, allow), {
+        return this.resolveOpen(key, unconditionalChange(value, allow), {
           resume: { open, decisions: 0 },
           frees,
         });
       }
-      const write = freeing(uncopiedWriteOf(key, version, value), frees);
+      const write = withReserve(uncopiedWriteOf(key, version, value), frees);
       const { verdict, quorum } = await this.send(write, mode);
       const previous = replacedBy(quorum);
       if (verdict === 'enough')
@@ -93,7 +98,7 @@ export class RowWriter {
         throw quorumFailure('write', quorum.failures);
       this.core.counters.contended.inc({ what: 'write' });
       if (verdict === 'hopeless' && mode === 'strict')
-        return this.resolveOpen(key, allowed(value, allow), {
+        return this.resolveOpen(key, unconditionalChange(value, allow), {
           resume: { open, decisions: 0 },
           frees,
         });
@@ -106,24 +111,24 @@ export class RowWriter {
   }
 
   /** See `Tables.putAt`. A copy on a minority is harmless, as the version determines the value. */
-  async writeAt(key: RowKey, value: RowValue | undefined, options: PutAt): Promise<boolean> {
+  async writeAt(key: RowKey, value: RowValue | undefined, options: PutAtOptions): Promise<boolean> {
     options.allow?.();
-    const write = freeing(writeOf(key, options.version, value), options.frees);
+    const write = withReserve(writeOf(key, options.version, value), options.frees);
     const { verdict, quorum } = await this.send(write, 'strict');
     if (verdict === 'enough') return true;
     if (quorum.newestRefusal === undefined) throw quorumFailure('write', quorum.failures);
     return false;
   }
 
-  private async send(write: RowWrite, mode: WriteMode): Promise<Sent> {
+  private async send(write: RowWrite, mode: WriteMode): Promise<AcceptResult> {
     const { key } = write;
     const bytes = payloadBytes(write);
     const primaries = this.core.primariesOf(key.hash);
     const quorum = new Quorum<AcceptOutcome>(primaries.length, { patient: true });
     const { replicas, spare } =
       mode === 'strict'
-        ? awakeFirst(primaries, quorum)
-        : { replicas: primaries, spare: handoffSpare(this.core, key.hash, 'row') };
+        ? skipSuspended(primaries, quorum)
+        : { replicas: primaries, spare: replaceWithHandoffs(this.core, key.hash, 'row') };
     const readers = isLent(write.body) ? new BodyReaders(write.body) : undefined;
     const accept = (device: DeviceService) => {
       const call = device.acceptRow(write);
@@ -140,7 +145,7 @@ export class RowWriter {
           : replica.call('row', bytes, accept),
       sort: (replica, reply) => {
         if (mode === 'strict') checkNotRefilling(reply);
-        sortAccept(quorum, replica, reply);
+        countAccept(quorum, replica, reply);
       },
     });
     if (quorum.newestRefusal !== undefined) this.core.versions.observe(quorum.newestRefusal);
@@ -165,12 +170,15 @@ export class RowWriter {
       const outcome = await this.register.update(key, change, options);
       return { version: outcome.version ?? this.core.versions.next(), previous: outcome.previous };
     } catch (error) {
-      throw plainFailure(error, key);
+      throw unconditionalFailure(error, key);
     }
   }
 }
 
-export function allowed(value: RowValue | undefined, allow: WriteOptions['allow']): RowChange {
+export function unconditionalChange(
+  value: RowValue | undefined,
+  allow: WriteOptions['allow'],
+): RowChange {
   return (_present, _deletedAs, ballot) => {
     allow?.(ballot);
     return value ?? 'delete';
@@ -178,7 +186,7 @@ export function allowed(value: RowValue | undefined, allow: WriteOptions['allow'
 }
 
 /** An unconditional write reports an unknown outcome as a missing quorum, not as a conflict. */
-export function plainFailure(error: unknown, { table }: RowKey): unknown {
+export function unconditionalFailure(error: unknown, { table }: RowKey): unknown {
   if (!isFailure(error, 'conflict') || error.code === 'row-moved') return error;
   const message = 'The outcome of the write is unknown. Read the current state before retrying';
   return new Failure('unreachable', 'no-quorum', message, {

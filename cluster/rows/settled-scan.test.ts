@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compareUtf8 } from '#common';
 import { compareVersions, type Row, type ScanPage } from '#wire';
-import type { Answer } from '../quorum.ts';
+import type { ReplicaAnswer } from '../quorum.ts';
 import { mergePages } from './settled-scan.ts';
 
 const none = Buffer.alloc(0);
@@ -37,7 +37,7 @@ const pagesArb = fc.array(
   { minLength: 1, maxLength: 3 },
 );
 
-function answersOf(pages: readonly ScanPage[]): Answer<ScanPage>[] {
+function answersOf(pages: readonly ScanPage[]): ReplicaAnswer<ScanPage>[] {
   return pages.map((value, device) => ({ device, value }));
 }
 

@@ -19,13 +19,13 @@ import {
   sameVersion,
 } from '#wire';
 import type { Core } from '../core.ts';
-import { askHedged, readOrder, shortestLimitMs } from '../gather.ts';
-import { type Answer, quorumFailure, thresholdsOf } from '../quorum.ts';
+import { readOrder, sendHedged, shortestLimitMs } from '../gather.ts';
+import { quorumFailure, type ReplicaAnswer, thresholdsOf } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import type { RowReader } from './row-reader.ts';
 import type { RowRepair } from './row-repair.ts';
 
-export interface SettledPage {
+export interface QuorumPage {
   /** In order, tombstones included. Never empty if `more` is set. */
   readonly rows: readonly Row[];
   readonly more: boolean;
@@ -38,7 +38,7 @@ const unsettledFewMax = 16;
 const readsAtOnceMax = 16;
 const movingMax = 1024;
 
-export class SettledScan {
+export class QuorumScan {
   private readonly core: Core;
   private readonly reader: RowReader;
   private readonly repair: RowRepair;
@@ -51,7 +51,7 @@ export class SettledScan {
     this.repair = repair;
   }
 
-  async page(request: ScanRequest): Promise<SettledPage> {
+  async page(request: ScanRequest): Promise<QuorumPage> {
     const order = readOrder(this.core.primariesOf(request.hash), request.hash, 'row');
     const { majority } = thresholdsOf(order.length);
     if (this.moving.has(nameOf(request))) return this.movingPage(request, order, majority);
@@ -70,7 +70,7 @@ export class SettledScan {
     request: ScanRequest,
     order: readonly Replica[],
     majority: number,
-  ): Promise<SettledPage> {
+  ): Promise<QuorumPage> {
     const { enough, answers, failures, unasked } = await this.scan(request, order, majority);
     const leader = answers[0];
     if (!enough || leader === undefined) throw quorumFailure('list', failures);
@@ -79,7 +79,7 @@ export class SettledScan {
     return this.merged(request, answers, unasked, majority);
   }
 
-  private agreed(request: ScanRequest, leader: Answer<ScanPage>): SettledPage {
+  private agreed(request: ScanRequest, leader: ReplicaAnswer<ScanPage>): QuorumPage {
     this.moving.delete(nameOf(request));
     this.core.counters.listings.inc({ way: 'digest' });
     const { rows, more, aggregate } = leader.value;
@@ -98,7 +98,7 @@ export class SettledScan {
     needed: number,
     patienceMs?: number,
   ) {
-    return askHedged<ScanPage>({
+    return sendHedged<ScanPage>({
       ...(patienceMs === undefined ? {} : { patienceMs }),
       wheel: this.core.wheel,
       kind: 'scan',
@@ -113,12 +113,12 @@ export class SettledScan {
     request: ScanRequest,
     others: readonly Replica[],
     needed: number,
-  ): Promise<readonly Answer<Aggregate>[]> {
+  ): Promise<readonly ReplicaAnswer<Aggregate>[]> {
     if (needed === 0) return [];
     const awake = others.filter((replica) => !replica.suspect);
     const candidates = awake.length < needed ? others : awake;
     const { table, partition, hash, fence } = request;
-    const round = await askHedged<Aggregate>({
+    const round = await sendHedged<Aggregate>({
       wheel: this.core.wheel,
       kind: 'row',
       candidates,
@@ -132,10 +132,10 @@ export class SettledScan {
 
   private async merged(
     request: ScanRequest,
-    majorityPages: readonly Answer<ScanPage>[],
+    majorityPages: readonly ReplicaAnswer<ScanPage>[],
     unasked: readonly Replica[],
     majority: number,
-  ): Promise<SettledPage> {
+  ): Promise<QuorumPage> {
     // Invariant: the pages come from a quorum, so they include every acknowledged write.
     assert(majorityPages.length >= majority, 'a quorum has scanned');
     this.core.counters.listings.inc({ way: 'merge' });
@@ -186,8 +186,8 @@ function nameOf({ table, partition }: ScanRequest): string {
 }
 
 function confirmed(
-  leader: Answer<ScanPage>,
-  aggregates: readonly Answer<Aggregate>[],
+  leader: ReplicaAnswer<ScanPage>,
+  aggregates: readonly ReplicaAnswer<Aggregate>[],
   majority: number,
 ): boolean {
   let agreeing = 1;
@@ -206,7 +206,7 @@ export interface Merge {
 
 /** Merges the replicas' pages of one range, up to the end of the shortest. */
 export function mergePages(
-  pages: readonly Answer<ScanPage>[],
+  pages: readonly ReplicaAnswer<ScanPage>[],
   reverse: boolean,
   majority: number,
 ): Merge {
@@ -244,7 +244,7 @@ export function mergePages(
 }
 
 /** The allocation-free fast path: all pages continue with the same version of the same row. */
-function takeAgreed(pages: readonly Answer<ScanPage>[], at: number[]): Row | undefined {
+function takeAgreed(pages: readonly ReplicaAnswer<ScanPage>[], at: number[]): Row | undefined {
   const first = pages[0]?.value.rows[at[0] ?? 0];
   if (first === undefined) return undefined;
   for (let index = 1; index < pages.length; index++) {
@@ -256,7 +256,7 @@ function takeAgreed(pages: readonly Answer<ScanPage>[], at: number[]): Row | und
 }
 
 function horizonOf(
-  pages: readonly Answer<ScanPage>[],
+  pages: readonly ReplicaAnswer<ScanPage>[],
   compare: (a: string, b: string) => number,
 ): string | undefined {
   let horizon: string | undefined;
@@ -269,7 +269,7 @@ function horizonOf(
 }
 
 function nextSort(
-  pages: readonly Answer<ScanPage>[],
+  pages: readonly ReplicaAnswer<ScanPage>[],
   at: readonly number[],
   compare: (a: string, b: string) => number,
 ): string | undefined {
@@ -283,7 +283,7 @@ function nextSort(
 }
 
 function takeCopies(
-  pages: readonly Answer<ScanPage>[],
+  pages: readonly ReplicaAnswer<ScanPage>[],
   at: number[],
   sort: string,
 ): (Row | undefined)[] {

@@ -6,8 +6,8 @@
  */
 import { type Aggregate, type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';
-import { askHedged, shortestLimitMs } from '../gather.ts';
-import { type Answer, quorumFailure, thresholdsOf } from '../quorum.ts';
+import { sendHedged, shortestLimitMs } from '../gather.ts';
+import { quorumFailure, type ReplicaAnswer, thresholdsOf } from '../quorum.ts';
 import type { PartitionTotals } from '../tables.ts';
 import type { ScanPages } from './listing.ts';
 
@@ -26,8 +26,8 @@ export class Totals {
 
   async of(key: CountedKey): Promise<PartitionTotals> {
     const { totalsScanRowsMax } = this.core.settings;
-    let first: readonly Answer<Aggregate>[] = [];
-    let last: readonly Answer<Aggregate>[] = [];
+    let first: readonly ReplicaAnswer<Aggregate>[] = [];
+    let last: readonly ReplicaAnswer<Aggregate>[] = [];
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       if (attempt > 0) await this.core.rest(attempt);
       const round = await this.aggregates(key);
@@ -46,13 +46,13 @@ export class Totals {
   }
 
   private async aggregates({ table, partition, hash, fence }: CountedKey): Promise<{
-    readonly answers: readonly Answer<Aggregate>[];
+    readonly answers: readonly ReplicaAnswer<Aggregate>[];
     readonly majority: number;
   }> {
     const primaries = this.core.primariesOf(hash);
     const { majority } = thresholdsOf(primaries.length);
     const query = (patienceMs?: number) =>
-      askHedged<Aggregate>({
+      sendHedged<Aggregate>({
         wheel: this.core.wheel,
         kind: 'row',
         candidates: primaries,
@@ -90,21 +90,24 @@ export class Totals {
   }
 }
 
-function agreedOn(answers: readonly Answer<Aggregate>[], majority: number): Aggregate | undefined {
+function agreedOn(
+  answers: readonly ReplicaAnswer<Aggregate>[],
+  majority: number,
+): Aggregate | undefined {
   return answers.find(
     ({ value }) =>
       answers.filter((other) => other.value.digest === value.digest).length >= majority,
   )?.value;
 }
 
-function middleOf(answers: readonly Answer<Aggregate>[]): Aggregate {
+function middleOf(answers: readonly ReplicaAnswer<Aggregate>[]): Aggregate {
   const sorted = answers.map(({ value }) => value).sort((a, b) => a.rows - b.rows);
   return sorted[Math.floor(sorted.length / 2)] ?? { rows: 0, bytes: 0, digest: '' };
 }
 
 function allMoving(
-  first: readonly Answer<Aggregate>[],
-  last: readonly Answer<Aggregate>[],
+  first: readonly ReplicaAnswer<Aggregate>[],
+  last: readonly ReplicaAnswer<Aggregate>[],
 ): boolean {
   return last.every(({ device, value }) =>
     first.every((before) => before.device !== device || before.value.digest !== value.digest),

@@ -2,21 +2,21 @@
 import { inParallel } from '#common';
 import { type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';
-import type { SettledPage } from '../rows/settled-scan.ts';
-import type { Carried, CarryRequest } from '../tables.ts';
+import type { QuorumPage } from '../rows/settled-scan.ts';
+import type { MovedRowsPage, MoveRowsRequest } from '../tables.ts';
 import { checkHeadroom } from './check-headroom.ts';
 import { isMoved } from './moved-mark.ts';
-import type { Passages } from './passages.ts';
+import type { RowMover } from './passages.ts';
 
 /** Each row waits for two syncs in sequence. With less concurrency, clients outpace the move. */
 const atOnceMax = 128;
 
-export async function carryRows(
-  scan: (request: ScanRequest) => Promise<SettledPage>,
+export async function moveRows(
+  scan: (request: ScanRequest) => Promise<QuorumPage>,
   core: Core,
-  passages: Passages,
-  request: CarryRequest,
-): Promise<Carried> {
+  passages: RowMover,
+  request: MoveRowsRequest,
+): Promise<MovedRowsPage> {
   const { hasher } = core;
   const { table, after, place, deletedSinceUs } = request;
   const page = await scan({

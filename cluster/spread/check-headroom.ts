@@ -5,7 +5,7 @@
 import { Failure } from '#common';
 import type { DeviceStatus } from '#wire';
 import type { Core } from '../core.ts';
-import { askHedged } from '../gather.ts';
+import { sendHedged } from '../gather.ts';
 import { thresholdsOf } from '../quorum.ts';
 
 const headroomBytesMax = 16 * 1024 * 1024;
@@ -19,7 +19,7 @@ export async function checkHeadroom(core: Core, hashes: Iterable<number>): Promi
   const candidates = [...new Set(partitions.flat())].filter((replica) => !replica.suspect);
   if (candidates.length === 0) return;
   // A device that does not respond is assumed to have space.
-  const { answers } = await askHedged<DeviceStatus>({
+  const { answers } = await sendHedged<DeviceStatus>({
     wheel: core.wheel,
     kind: 'row',
     candidates,

@@ -17,7 +17,7 @@ export function movedBallot(version: Version): Version {
 }
 
 /** The version under which a row is rewritten. A marker must remain a marker. */
-export function againVersion(present: Row | undefined, ballot: Version): Version {
+export function rewriteVersion(present: Row | undefined, ballot: Version): Version {
   return isMoved(present) ? movedBallot(ballot) : ballot;
 }
 

@@ -6,7 +6,7 @@ import { keyOf } from '../rows/row-key.ts';
 import type { RowRef, Tables } from '../tables.ts';
 import { isLinearizable } from '../testing/history.ts';
 import { client, Recorder, ref } from '../testing/row-clients.ts';
-import { salt, World } from '../testing/world.ts';
+import { salt, TestReplicas } from '../testing/world.ts';
 
 /** The row's location at each step of the move. */
 const steps: readonly Partial<RowRef>[] = [
@@ -59,7 +59,11 @@ async function carryAll({ tables }: Cluster): Promise<void> {
   await tables.carry({ ...request, place });
 }
 
-async function move(world: World, mover: Cluster, followers: readonly Follower[]): Promise<void> {
+async function move(
+  world: TestReplicas,
+  mover: Cluster,
+  followers: readonly Follower[],
+): Promise<void> {
   const all = async (step: number) => {
     while (followers.some((one) => one.oldest() < step)) await world.clock.sleep(1);
   };
@@ -77,7 +81,7 @@ async function move(world: World, mover: Cluster, followers: readonly Follower[]
 
 async function play(seed: number) {
   const settings = { rowTimeoutMs: 60, failuresMax: 1000, hedgeFloorMs: 5 };
-  const world = new World({ seed, replicas: 3, devices: 3, settings });
+  const world = new TestReplicas({ seed, replicas: 3, devices: 3, settings });
   for (const { faults } of world.devices) {
     faults.delayMsMax = seed % 7;
     faults.answerLoss = seed % 5 === 0 ? 0.04 : 0;
@@ -121,7 +125,7 @@ test('a row is linearizable while it moves, with processes at different steps', 
 });
 
 test('a write that a handoff accepted before the move and returns afterwards is not lost', async () => {
-  const world = new World({ replicas: 3, devices: 3 });
+  const world = new TestReplicas({ replicas: 3, devices: 3 });
   const cluster = world.cluster();
   const rowOf = (text: string) => ({
     meta: Buffer.from(text),
@@ -148,7 +152,7 @@ test('a write that a handoff accepted before the move and returns afterwards is 
 });
 
 test('a tombstone has the same version in the old and the new shard', async () => {
-  const world = new World({ replicas: 3, devices: 3 });
+  const world = new TestReplicas({ replicas: 3, devices: 3 });
   const { tables } = world.cluster();
   const value = { meta: Buffer.from('m'), bytes: 0, body: Buffer.from('body') };
   await world.run(
@@ -173,7 +177,7 @@ test('a tombstone has the same version in the old and the new shard', async () =
 });
 
 test.each([2, 3])('with %i full devices, a move fails as full at its first row', async (full) => {
-  const world = new World();
+  const world = new TestReplicas();
   const cluster = world.cluster();
   const value = { meta: Buffer.alloc(8), bytes: 0, body: Buffer.alloc(0) };
   const sorts = ['a', 'b', 'c', 'd'];
@@ -191,7 +195,7 @@ test.each([2, 3])('with %i full devices, a move fails as full at its first row',
 });
 
 test('no row moves to a quorum of devices that are nearly full', async () => {
-  const world = new World();
+  const world = new TestReplicas();
   const cluster = world.cluster();
   const value = { meta: Buffer.alloc(8), bytes: 0, body: Buffer.alloc(0) };
   await world.run(cluster.tables.put(ref, value));

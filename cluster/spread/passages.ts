@@ -11,15 +11,20 @@
 import { isFailure, type KeyedLocks } from '#common';
 import { type AcceptOutcome, compareVersions, type Row, type RowKey, type RowWrite } from '#wire';
 import type { Core } from '../core.ts';
-import { awakeFirst, gather } from '../gather.ts';
+import { gather, skipSuspended } from '../gather.ts';
 import { Quorum } from '../quorum.ts';
-import { copyOf, freeing, nameOf, newestOf, payloadBytes, writeOf } from '../rows/row-key.ts';
+import { copyOf, nameOf, newestOf, payloadBytes, withReserve, writeOf } from '../rows/row-key.ts';
 import type { RowReader } from '../rows/row-reader.ts';
-import { checkSpace, type RowRegister, type Sent, sortAccept } from '../rows/row-register.ts';
-import { allowed, plainFailure, type RowWriter } from '../rows/row-writer.ts';
+import {
+  type AcceptResult,
+  checkSpace,
+  countAccept,
+  type RowRegister,
+} from '../rows/row-register.ts';
+import { type RowWriter, unconditionalChange, unconditionalFailure } from '../rows/row-writer.ts';
 import type {
-  PassageStep,
   RowChange,
+  RowMoveStep,
   RowValue,
   UpdateOptions,
   UpdateOutcome,
@@ -28,7 +33,7 @@ import type {
 } from '../tables.ts';
 import { isMoved, movedBallot } from './moved-mark.ts';
 
-export interface PassageParts {
+export interface RowMoverParts {
   readonly core: Core;
   readonly register: RowRegister;
   readonly reader: RowReader;
@@ -42,20 +47,20 @@ export interface PassageParts {
 }
 
 /** A row's keys in the old and the new shard. */
-export interface Way {
+export interface MovingRowKeys {
   readonly from: RowKey;
   readonly to: RowKey;
-  readonly step: PassageStep;
+  readonly step: RowMoveStep;
 }
 
-export class Passages {
-  private readonly parts: PassageParts;
+export class RowMover {
+  private readonly parts: RowMoverParts;
 
-  constructor(parts: PassageParts) {
+  constructor(parts: RowMoverParts) {
     this.parts = parts;
   }
 
-  async read({ from, to, step }: Way, body: boolean): Promise<Row | undefined> {
+  async read({ from, to, step }: MovingRowKeys, body: boolean): Promise<Row | undefined> {
     const { reader } = this.parts;
     const before = await reader.read(from, body);
     if (step === 'heed' && !isMoved(before)) return before;
@@ -64,7 +69,7 @@ export class Passages {
   }
 
   async write(
-    way: Way,
+    way: MovingRowKeys,
     value: RowValue | undefined,
     options: WriteOptions | undefined,
   ): Promise<WriteOutcome> {
@@ -73,7 +78,7 @@ export class Passages {
     try {
       const { register, core } = this.parts;
       const written = await this.unlessMoved(way, () =>
-        register.update(way.from, allowed(value, options?.allow), {
+        register.update(way.from, unconditionalChange(value, options?.allow), {
           frees,
           resume: options?.resume,
         }),
@@ -82,12 +87,16 @@ export class Passages {
         return { version: written.version ?? core.versions.next(), previous: written.previous };
       await this.leave(way, frees);
     } catch (error) {
-      throw plainFailure(error, way.from);
+      throw unconditionalFailure(error, way.from);
     }
     return this.parts.writer.write(way.to, value, options);
   }
 
-  async update(way: Way, change: RowChange, options: UpdateOptions): Promise<UpdateOutcome> {
+  async update(
+    way: MovingRowKeys,
+    change: RowChange,
+    options: UpdateOptions,
+  ): Promise<UpdateOutcome> {
     const done = await this.unlessMoved(way, () => this.parts.change(way.from, change, options));
     if (done !== undefined) return done;
     await this.leave(way, options.frees === true);
@@ -97,7 +106,7 @@ export class Passages {
   }
 
   /** Copies the old row and marks it. In the step `carry`, a missing row needs no marker. */
-  async leave({ from, to, step }: Way, frees = false): Promise<void> {
+  async leave({ from, to, step }: MovingRowKeys, frees = false): Promise<void> {
     const { reader, register, locks, core } = this.parts;
     const isQuiet = step === 'carry';
     let row = await reader.read(from, true);
@@ -121,7 +130,7 @@ export class Passages {
   async carry(from: RowKey, to: RowKey, scanned: Row): Promise<boolean> {
     const row = scanned.bodyLength === 0 ? scanned : await this.parts.reader.read(from, true);
     if (row === undefined || isMoved(row)) return false;
-    const way: Way = { from, to, step: 'carry' };
+    const way: MovingRowKeys = { from, to, step: 'carry' };
     if (!(await this.pass(way, row, false))) await this.leave(way);
     return !row.deleted;
   }
@@ -130,14 +139,14 @@ export class Passages {
    * Once no process writes to the old shard, the marker needs no compare-and-set. It is only just
    * newer than the copied row, so it does not hide a later write that a handoff has yet to return.
    */
-  private async pass({ from, to }: Way, row: Row, frees: boolean): Promise<boolean> {
+  private async pass({ from, to }: MovingRowKeys, row: Row, frees: boolean): Promise<boolean> {
     await this.bring(to, row, frees);
     const { verdict } = await this.accept(writeOf(from, movedBallot(row.version), undefined));
     return verdict === 'enough';
   }
 
   /** In the step `heed`, runs `work` on the old shard. Undefined if the row has moved after all. */
-  private async unlessMoved<T>(way: Way, work: () => Promise<T>): Promise<T | undefined> {
+  private async unlessMoved<T>(way: MovingRowKeys, work: () => Promise<T>): Promise<T | undefined> {
     if (way.step !== 'heed') return undefined;
     try {
       return await this.parts.locks.within(nameOf(way.from), work);
@@ -149,7 +158,7 @@ export class Passages {
 
   /** Returns once a majority of the new shard holds the row or a newer one. */
   private async bring(to: RowKey, row: Row, frees: boolean): Promise<void> {
-    const { verdict, quorum } = await this.accept(freeing(copyOf(to, row, row.version), frees));
+    const { verdict, quorum } = await this.accept(withReserve(copyOf(to, row, row.version), frees));
     if (verdict === 'enough') return;
     // Before the read, which would complete a minority's copy from the devices' reserve.
     checkSpace(quorum);
@@ -159,16 +168,16 @@ export class Passages {
     await this.parts.register.renew({ ...to, epoch: 0 }, row, frees);
   }
 
-  private async accept(write: RowWrite): Promise<Sent> {
+  private async accept(write: RowWrite): Promise<AcceptResult> {
     const primaries = this.parts.core.primariesOf(write.key.hash);
     const quorum = new Quorum<AcceptOutcome>(primaries.length);
     const sent = { ...write, copied: true };
     const verdict = await gather<AcceptOutcome>({
       quorum,
-      ...awakeFirst(primaries, quorum),
+      ...skipSuspended(primaries, quorum),
       send: (replica) =>
         replica.call('row', payloadBytes(sent), (device) => device.acceptRow(sent)),
-      sort: (replica, reply) => sortAccept(quorum, replica, reply),
+      sort: (replica, reply) => countAccept(quorum, replica, reply),
     });
     return { verdict, quorum };
   }

@@ -9,16 +9,16 @@ import { compareUtf8 } from '#common';
 import { compareVersions, type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { KeyHasher } from '../key-hash.ts';
 import type { ScanPages } from '../rows/listing.ts';
-import type { SettledPage } from '../rows/settled-scan.ts';
-import type { Spread } from '../tables.ts';
+import type { QuorumPage } from '../rows/settled-scan.ts';
+import type { ListedShards } from '../tables.ts';
 import { isMoved } from './moved-mark.ts';
 
-export async function scanSpread(
+export async function scanShards(
   scan: ScanPages,
   hasher: KeyHasher,
-  spread: Spread,
+  spread: ListedShards,
   request: ScanRequest,
-): Promise<SettledPage> {
+): Promise<QuorumPage> {
   const pagesOf = (range: ScanRequest, partitions: readonly string[]) => {
     const limit = shareOf(range.limit, partitions.length);
     const { table } = range;
@@ -55,7 +55,7 @@ function beyond(request: ScanRequest, after: string): ScanRequest {
 }
 
 /** Merges up to the end of the shortest page. The newest version wins, ignoring moved markers. */
-export function joinPages(pages: readonly SettledPage[], reverse: boolean): SettledPage {
+export function joinPages(pages: readonly QuorumPage[], reverse: boolean): QuorumPage {
   const sign = reverse ? -1 : 1;
   const compare = (a: string, b: string) => sign * compareUtf8(a, b);
   let end: string | undefined;

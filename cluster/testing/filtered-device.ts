@@ -7,6 +7,8 @@ import type {
   BlobListRequest,
   BlobWriteOptions,
   BlobWriter,
+  DeviceScanReply,
+  DeviceScanRequest,
   DeviceService,
   DeviceStatus,
   Fence,
@@ -16,8 +18,6 @@ import type {
   RowWrite,
   ScanPage,
   ScanRequest,
-  SurveyReply,
-  SurveyRequest,
   Version,
 } from '#wire';
 
@@ -87,7 +87,7 @@ export class FilteredDevice implements DeviceService {
   status(): Promise<DeviceStatus> {
     return this.through('status', () => this.inner.status());
   }
-  survey(request: SurveyRequest): Promise<SurveyReply> {
+  survey(request: DeviceScanRequest): Promise<DeviceScanReply> {
     return this.through(`survey-${request.what}`, () => this.inner.survey(request));
   }
 }

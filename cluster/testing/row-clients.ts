@@ -4,7 +4,7 @@ import { isFailure } from '#common';
 import type { Cluster } from '../cluster.ts';
 import type { RowValue, StoredRow, UpdateOutcome } from '../tables.ts';
 import type { Operation, State } from './history.ts';
-import type { World } from './world.ts';
+import type { TestReplicas } from './world.ts';
 
 export const ref = { table: 'leases', partition: 'p', sort: 'row' };
 const noBody = Buffer.alloc(0);
@@ -22,16 +22,16 @@ function textOf(row: StoredRow | undefined): State {
   return text;
 }
 
-export const expects =
+export const expectsState =
   (seen: State, then: (state: State) => State) =>
   (state: State): State | 'refused' =>
     state === seen ? then(state) : 'refused';
 
 export class Recorder {
   readonly history: Operation[] = [];
-  private readonly world: World;
+  private readonly world: TestReplicas;
 
-  constructor(world: World) {
+  constructor(world: TestReplicas) {
     this.world = world;
   }
 
@@ -78,7 +78,7 @@ function isBufferJson(value: unknown): value is { readonly data: readonly number
 class Refusal extends Error {}
 
 export async function client(
-  world: World,
+  world: TestReplicas,
   cluster: Cluster,
   recorder: Recorder,
   { name, restMsMax = 20 }: { readonly name: string; readonly restMsMax?: number },
@@ -127,14 +127,14 @@ function remove(cluster: Cluster, recorder: Recorder): Promise<void> {
 
 function get(cluster: Cluster, recorder: Recorder): Promise<void> {
   const run = () => plain(cluster.tables.get(ref, { body: true }));
-  return recorder.record('get', run, (row) => expects(textOf(row), (state) => state));
+  return recorder.record('get', run, (row) => expectsState(textOf(row), (state) => state));
 }
 
 /** Not idempotent, so a duplicated or lost update is detected. */
 function append(cluster: Cluster, recorder: Recorder, letter: string): Promise<void> {
   const longer = (state: State) => `${state ?? ''}+${letter}`;
   const run = () => cluster.tables.update(ref, (row) => rowOf(longer(textOf(row))), { body: true });
-  const seen = (outcome: UpdateOutcome) => expects(textOf(outcome.previous), longer);
+  const seen = (outcome: UpdateOutcome) => expectsState(textOf(outcome.previous), longer);
   return recorder.record(`append ${letter}`, run, seen, longer);
 }
 

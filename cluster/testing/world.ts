@@ -29,7 +29,7 @@ export interface Faults {
   down: boolean;
 }
 
-export interface WorldDevice {
+export interface TestReplica {
   readonly memory: MemoryDevice;
   readonly service: FilteredDevice;
   readonly faults: Faults;
@@ -37,7 +37,7 @@ export interface WorldDevice {
   readonly calls: Map<string, number>;
 }
 
-export interface WorldOptions {
+export interface TestReplicasOptions {
   readonly seed?: number;
   readonly devices?: number;
   readonly replicas?: number;
@@ -49,20 +49,20 @@ export interface WorldOptions {
 
 export const salt = Buffer.from('0123456789abcdef0123456789abcdef');
 
-export class World {
+export class TestReplicas {
   readonly clock = new VirtualClock();
   readonly random: Random;
-  readonly devices: readonly WorldDevice[];
-  private readonly options: WorldOptions;
+  readonly devices: readonly TestReplica[];
+  private readonly options: TestReplicasOptions;
   private coordinators = 0;
 
-  constructor(options: WorldOptions = {}) {
+  constructor(options: TestReplicasOptions = {}) {
     this.options = options;
     this.random = seededRandom(options.seed ?? 1);
     this.devices = Array.from({ length: options.devices ?? 3 }, () => this.makeDevice());
   }
 
-  device(index: number): WorldDevice {
+  device(index: number): TestReplica {
     const device = this.devices[index];
     if (device === undefined) throw new RangeError(`no device ${index}`);
     return device;
@@ -106,7 +106,7 @@ export class World {
     return watched;
   }
 
-  private makeDevice(): WorldDevice {
+  private makeDevice(): TestReplica {
     const memory = createMemoryDevice();
     const calls = new Map<string, number>();
     const faults = { delayMsMax: 0, loss: 0, answerLoss: 0, hanging: false, down: false };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { memoryThreads } from '#common';
-import { World } from '../testing/world.ts';
+import { TestReplicas } from '../testing/world.ts';
 import { ownedTables } from './owned-tables.ts';
 
 const ref = { table: 'object', partition: 'c@1', sort: 'a' };
@@ -8,7 +8,7 @@ const value = { meta: Buffer.from('one'), bytes: 3, body: Buffer.alloc(0) };
 
 /** Worker 0 writes a row of worker 1 under a two-second lease. Messages take `delayMs`. */
 function writeUnderLease(delayMs: number) {
-  const world = new World();
+  const world = new TestReplicas();
   const { clock } = world;
   const [tables] = memoryThreads(2, (deliver) => clock.after(delayMs, deliver)).map((threads) =>
     ownedTables(world.cluster().tables, threads, { updatesWaitingMax: 9, clock }),

@@ -28,7 +28,7 @@ function knownBytes(): Buffer {
   return bytes.subarray(1);
 }
 
-export function isCrc32cRight(code: Crc32cCode): boolean {
+export function passesCrc32cSelfTest(code: Crc32cCode): boolean {
   const bytes = knownBytes();
   return known.every(({ length, crc32c }) => {
     const first = code.crc32c(bytes.subarray(0, 3), 0);
@@ -36,7 +36,7 @@ export function isCrc32cRight(code: Crc32cCode): boolean {
   });
 }
 
-export function isCrc64Right(code: Crc64Code): boolean {
+export function passesCrc64SelfTest(code: Crc64Code): boolean {
   const bytes = knownBytes();
   return known.every(({ length, crc64: [high, low] }) => {
     const sum = new Uint32Array(2);

@@ -17,8 +17,8 @@
  * The first two go on to the next multiple of 16 bytes.
  */
 import {
+  type EncodedFunction,
   forEach,
-  type WrittenFunction,
   wasmList,
   wasmModule,
   wasmOp,
@@ -63,7 +63,7 @@ function onwards(bytes: number): number[] {
   ];
 }
 
-function divide(distances: readonly number[]): WrittenFunction {
+function divide(distances: readonly number[]): EncodedFunction {
   const body = [
     ...[...wasmList([]), ...stepBack, ...loop],
     ...[...get(at), ...quotient(distances), ...store(distanceMax)],
@@ -72,7 +72,7 @@ function divide(distances: readonly number[]): WrittenFunction {
   return { name: 'divide', parameters: 2, body };
 }
 
-function rest(distances: readonly number[]): WrittenFunction {
+function rest(distances: readonly number[]): EncodedFunction {
   const body = [
     ...[...wasmList([[1, wasmType.i32]]), ...stepBack, ...loop],
     ...[...get(local), ...quotient(distances), ...store(restAt)],
@@ -83,7 +83,7 @@ function rest(distances: readonly number[]): WrittenFunction {
   return { name: 'rest', parameters: 2, body };
 }
 
-function byTable(): WrittenFunction {
+function byTable(): EncodedFunction {
   const loadWide = (offset: number) => [0x29, 3, offset];
   const storeWide = [0x37, 3, 0];
   const loadByte = [0x2d, 0, 0];

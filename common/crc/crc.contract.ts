@@ -3,7 +3,12 @@ import { crc32c as byInstruction } from '@node-rs/crc32';
 import { createCRC64 } from 'hash-wasm';
 import { expect, test } from 'vitest';
 import { type Random, seededRandom } from '../random.ts';
-import { type Crc32cCode, type Crc64Code, isCrc32cRight, isCrc64Right } from './crc-code.ts';
+import {
+  type Crc32cCode,
+  type Crc64Code,
+  passesCrc32cSelfTest,
+  passesCrc64SelfTest,
+} from './crc-code.ts';
 
 export const pool = seededRandom(7).bytes(200_000);
 /** Around the longest distances, the minimum length for division, and chunk boundaries. */
@@ -22,7 +27,7 @@ export const lengths = [
   150_000,
 ].flatMap((near) => Array.from({ length: 70 }, (_, at) => Math.max(0, near - 35 + at)));
 
-export function somewhere(random: Random, length: number): Buffer {
+export function sliceOfPool(random: Random, length: number): Buffer {
   const from = random.below(pool.length - length);
   return pool.subarray(from, from + length);
 }
@@ -34,19 +39,19 @@ export function crcContract(
   const random = seededRandom(8);
 
   test(`CRC32C by ${name} matches the hardware implementation`, () => {
-    expect(crc32c && isCrc32cRight(crc32c)).toBe(true);
+    expect(crc32c && passesCrc32cSelfTest(crc32c)).toBe(true);
     for (const length of lengths) {
-      const [data, before] = [somewhere(random, length), random.below(2 ** 32)];
+      const [data, before] = [sliceOfPool(random, length), random.below(2 ** 32)];
       expect(crc32c?.crc32c(data, before), `${length}`).toBe(byInstruction(data, before));
     }
   });
 
   if (crc64 === undefined) return;
   test(`CRC64NVME by ${name} matches an independent implementation`, async () => {
-    expect(isCrc64Right(crc64)).toBe(true);
+    expect(passesCrc64SelfTest(crc64)).toBe(true);
     const other = await createCRC64('9a6c9329ac4bc9b5');
     for (const length of lengths) {
-      const data = somewhere(random, length);
+      const data = sliceOfPool(random, length);
       const [cut, sum] = [random.below(length + 1), new Uint32Array(2)];
       crc64.crc64(data.subarray(0, cut), sum);
       crc64.crc64(data.subarray(cut), sum);

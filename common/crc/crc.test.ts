@@ -2,9 +2,9 @@ import { crc32c as byInstruction } from '@node-rs/crc32';
 import { createCRC64 } from 'hash-wasm';
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../random.ts';
-import { crcContract, lengths, pool, somewhere } from './crc.contract.ts';
+import { crcContract, lengths, pool, sliceOfPool } from './crc.contract.ts';
 import { Crc64Nvme, crc32c } from './crc.ts';
-import { isCrc32cRight, isCrc64Right } from './crc-code.ts';
+import { passesCrc32cSelfTest, passesCrc64SelfTest } from './crc-code.ts';
 import { findIsal } from './isal.ts';
 import { portableCrcs } from './portable.ts';
 
@@ -19,7 +19,7 @@ function crc64Of(...pieces: readonly Buffer[]): string {
 describe('CRC32C', () => {
   test('matches the hardware implementation for all lengths and initial values', () => {
     for (const length of lengths) {
-      const [data, before] = [somewhere(random, length), random.below(2 ** 32)];
+      const [data, before] = [sliceOfPool(random, length), random.below(2 ** 32)];
       expect(crc32c(data), `${length}`).toBe(byInstruction(data));
       expect(crc32c(data, before), `${length}`).toBe(byInstruction(data, before));
     }
@@ -36,7 +36,7 @@ describe('CRC64NVME', () => {
   test('matches an independent implementation for any chunking', async () => {
     const other = await createCRC64('9a6c9329ac4bc9b5');
     for (const length of lengths) {
-      const data = somewhere(random, length);
+      const data = sliceOfPool(random, length);
       const cut = random.below(length + 1);
       const expected = other.init().update(data).digest('hex');
       expect(crc64Of(data), `${length}`).toBe(expected);
@@ -60,12 +60,12 @@ describe('implementations', () => {
   test('the self-test rejects an implementation that is wrong only for long inputs', () => {
     const cut = (data: Uint8Array) => data.subarray(0, 4096);
     const name = 'wrong';
-    expect(isCrc32cRight({ name, crc32c: (data, before) => crc32c(cut(data), before) })).toBe(
-      false,
-    );
-    expect(isCrc64Right({ name, crc64: (data, sum) => portableCrcs.crc64(cut(data), sum) })).toBe(
-      false,
-    );
+    expect(
+      passesCrc32cSelfTest({ name, crc32c: (data, before) => crc32c(cut(data), before) }),
+    ).toBe(false);
+    expect(
+      passesCrc64SelfTest({ name, crc64: (data, sum) => portableCrcs.crc64(cut(data), sum) }),
+    ).toBe(false);
   });
 
   test('a library that is absent or lacks the functions is not used', () => {

@@ -1,6 +1,6 @@
 /** Stored documents that this version would reject. They open, and `pileus doctor` lists them. */
 
-export interface DoubtfulDocument {
+export interface SuspectDocument {
   /** For example `lifecycle configuration of bucket logs`. */
   readonly resource: string;
   /** What is wrong, and what effect that has. */
@@ -14,4 +14,4 @@ export interface DoubtfulDocument {
  * enough, and aborts `signal` when time is up: check it between pages. Users' text needs no
  * escaping here.
  */
-export type DoubtfulSource = (signal: AbortSignal) => AsyncIterable<DoubtfulDocument>;
+export type SuspectDocumentSource = (signal: AbortSignal) => AsyncIterable<SuspectDocument>;

@@ -5,7 +5,7 @@ import { afterAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/folder/data-folder';
 import { readPolicies } from '#server/control-plane/policy-file';
 import { readSettings } from '#server/settings';
-import { readTypedFile } from './typed-file.ts';
+import { readOperatorFile } from './typed-file.ts';
 
 const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-typed-')));
 afterAll(() => fs.rmSync(folder.root, { recursive: true }));
@@ -41,10 +41,10 @@ test('the error names characters that copy and paste left in the file', () => {
 });
 
 test('the error for a missing file or a folder names the path', () => {
-  expect(() => readTypedFile(folder.path('policy.yaml').replace('policy', 'none'))).toThrow(
+  expect(() => readOperatorFile(folder.path('policy.yaml').replace('policy', 'none'))).toThrow(
     'none.yaml does not exist',
   );
-  expect(() => readTypedFile(folder.root)).toThrow('is a folder');
+  expect(() => readOperatorFile(folder.root)).toThrow('is a folder');
 });
 
 test('an invalid address range is refused with the name of its setting', () => {

@@ -6,7 +6,7 @@ import { decodeText } from '../text.ts';
 const bytesMax = 1024 * 1024;
 
 /** With line feeds as line ends. */
-export const readTypedFile = (path: string): string =>
+export const readOperatorFile = (path: string): string =>
   decodeText(readSmallFile(path), path, { lineEnds: 'lf' });
 
 export function readSmallFile(path: string): Buffer {

@@ -1,7 +1,7 @@
 /** Reads an operator's YAML file. Errors name the file and any copy-and-paste damage. */
 import { parse, YAMLParseError } from 'yaml';
 import { Failure, isFailure, messageOf } from '../failure.ts';
-import { readTypedFile } from './typed-file.ts';
+import { readOperatorFile } from './typed-file.ts';
 import { typingHint } from './typing-hints.ts';
 
 export interface YamlFile<T> {
@@ -14,7 +14,7 @@ export interface YamlFile<T> {
 }
 
 export function readYamlFile<T>(path: string, file: YamlFile<T>): T {
-  const text = readTypedFile(path);
+  const text = readOperatorFile(path);
   try {
     return file.read(documentOf(text, path, file));
   } catch (error) {

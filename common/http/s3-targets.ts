@@ -36,7 +36,7 @@ export const readBackupTargets = (path: string): BackupTargets =>
       'names, each with endpoint (http://host:port), accessKey, secretKey, projects, buckets and optionally region, caFile and timeoutSeconds',
   }) ?? {};
 
-export interface TargetPlace {
+export interface BackupBucket {
   readonly target: BackupTarget;
   readonly bucket: string;
 }
@@ -44,7 +44,7 @@ export interface TargetPlace {
 export const servesProject = ({ projects }: BackupTarget, project: string): boolean =>
   projects.includes(anyone) || projects.includes(project);
 
-export function allows({ target, bucket }: TargetPlace, project: string): boolean {
+export function allowsBucket({ target, bucket }: BackupBucket, project: string): boolean {
   return (
     servesProject(target, project) &&
     target.buckets.some(

@@ -17,7 +17,7 @@ export function canonicalizePath(rawPath: string): string {
 }
 
 /** The same for a query's name or value, where `+` means a space and `/` is encoded. */
-export function canonicalizeQueryWord(rawComponent: string): string {
+export function canonicalizeQueryComponent(rawComponent: string): string {
   return canonicalComponent.test(rawComponent)
     ? rawComponent
     : recode(rawComponent, { slash: '%2F', plus: '%20' });

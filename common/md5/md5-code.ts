@@ -22,11 +22,11 @@ export interface Md5Code {
   advance(lanes: readonly Lane[], bytes: number): void;
 }
 
-export const firstState = (): Int32Array =>
+export const initialMd5State = (): Int32Array =>
   Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476);
 
 /** The last one or two blocks, with the padding and the length (RFC 1321, 3.1 and 3.2). */
-export function endOf(rest: Buffer, size: number): Buffer {
+export function finalBlocksOf(rest: Buffer, size: number): Buffer {
   const length = rest.length + 9 > blockBytes ? 2 * blockBytes : blockBytes;
   const end = Buffer.allocUnsafe(length).fill(0);
   rest.copy(end);
@@ -43,14 +43,18 @@ export function hexOf(state: Int32Array): string {
 }
 
 /** Compares one lane, half of them and all with OpenSSL, each with different chunking. */
-export function isMd5Right(code: Md5Code): boolean {
+export function passesMd5SelfTest(code: Md5Code): boolean {
   const size = 8 * blockBytes;
   return [1, code.lanesMax / 2, code.lanesMax].every((count) => {
     const lanes = Array.from({ length: count }, (_, at) => {
       const body = Buffer.alloc(size, `lane ${at} of the self-test`);
       const cut = 1 + 31 * at;
-      const pieces = [body.subarray(0, cut), body.subarray(cut), endOf(Buffer.alloc(0), size)];
-      return { body, state: firstState(), peek: () => pieces };
+      const pieces = [
+        body.subarray(0, cut),
+        body.subarray(cut),
+        finalBlocksOf(Buffer.alloc(0), size),
+      ];
+      return { body, state: initialMd5State(), peek: () => pieces };
     });
     code.advance(lanes, size + blockBytes);
     return lanes.every(({ body, state }) => hexOf(state) === hash('md5', body));

@@ -12,8 +12,8 @@
  * `laneStride` apart.
  */
 import {
+  type EncodedFunction,
   forEach,
-  type WrittenFunction,
   wasmList,
   wasmModule,
   wasmOp,
@@ -73,7 +73,7 @@ const onwards = [
   ...[...get(length), ...lessUnsigned, ...branchIf(0), ...end],
 ];
 
-function advanceOne(): WrittenFunction {
+function advanceOne(): EncodedFunction {
   const [state, saved] = [2, 6];
   const four = [0, 1, 2, 3];
   const [and, or, xor, turnLeft] = [[0x71], [0x72], [0x73], [0x77]];
@@ -133,7 +133,7 @@ const vector = {
 };
 
 /** Interleaves `sets` vectors of four streams each. */
-function advanceVectors(sets: number): WrittenFunction {
+function advanceVectors(sets: number): EncodedFunction {
   const all = Array.from({ length: sets }, (_, at) => at);
   const four = [0, 1, 2, 3];
   const perSet = 24;

@@ -15,7 +15,14 @@ import { Buffer } from 'node:buffer';
 import { createHash, type Hash } from 'node:crypto';
 import { giveBack } from '../lent-buffers.ts';
 import { implementations } from '../native/implementations.ts';
-import { blockBytes, endOf, firstState, hexOf, type Lane, type Md5Code } from './md5-code.ts';
+import {
+  blockBytes,
+  finalBlocksOf,
+  hexOf,
+  initialMd5State,
+  type Lane,
+  type Md5Code,
+} from './md5-code.ts';
 
 /** Smaller amounts are not worth batching. */
 const worthwhileBytes = 8_192;
@@ -36,7 +43,7 @@ const crowdedEventsMin = 4;
 let wasCrowded = false;
 
 export class Md5 implements Lane {
-  readonly state = firstState();
+  readonly state = initialMd5State();
   private readonly eventsBefore = ++events;
   private readonly fixedCode: Md5Code | undefined;
   private size = 0;
@@ -96,7 +103,7 @@ export class Md5 implements Lane {
     this.settle();
     if (!this.hasBegun && this.alone === undefined) this.leaveAlone();
     if (this.alone !== undefined) return this.alone.digest('hex');
-    this.wait(endOf(this.takeRest(), this.size));
+    this.wait(finalBlocksOf(this.takeRest(), this.size));
     this.advanceAll([this]);
     return hexOf(this.state);
   }

@@ -1,9 +1,14 @@
 /** Chooses the fastest implementation of each checksum that passes its self-test. */
-import { type Crc32cCode, type Crc64Code, isCrc32cRight, isCrc64Right } from '../crc/crc-code.ts';
+import {
+  type Crc32cCode,
+  type Crc64Code,
+  passesCrc32cSelfTest,
+  passesCrc64SelfTest,
+} from '../crc/crc-code.ts';
 import { findIsal, type IsalCrcs } from '../crc/isal.ts';
 import { portableCrcs } from '../crc/portable.ts';
 import { portableMd5 } from '../md5/lanes.ts';
-import { isMd5Right, type Md5Code } from '../md5/md5-code.ts';
+import { type Md5Code, passesMd5SelfTest } from '../md5/md5-code.ts';
 import type { NativeChecksums } from './native-checksums.ts';
 import { findNativeChecksums } from './shared-library.ts';
 
@@ -28,10 +33,12 @@ export function implementations(): Implementations {
 
 export function chooseImplementations(isal: IsalCrcs, native?: NativeChecksums): Implementations {
   return {
-    crc32c: [isal.crc32c, native?.crcs].find((code) => code && isCrc32cRight(code)) ?? portableCrcs,
+    crc32c:
+      [isal.crc32c, native?.crcs].find((code) => code && passesCrc32cSelfTest(code)) ??
+      portableCrcs,
     crc64nvme:
-      [isal.crc64, native?.crcs].find((code) => code && isCrc64Right(code)) ?? portableCrcs,
-    md5: [native?.md5].find((code) => code && isMd5Right(code)) ?? portableMd5,
+      [isal.crc64, native?.crcs].find((code) => code && passesCrc64SelfTest(code)) ?? portableCrcs,
+    md5: [native?.md5].find((code) => code && passesMd5SelfTest(code)) ?? portableMd5,
   };
 }
 

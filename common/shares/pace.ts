@@ -1,7 +1,7 @@
 /** A bandwidth limit: each copy waits until its bytes are due. */
 import type { Clock } from '../clock.ts';
 
-export class Pace {
+export class BandwidthLimiter {
   private readonly clock: Clock;
   private readonly bytesPerSecond: number;
   private dueMs = 0;

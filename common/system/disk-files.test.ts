@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
-import { refuseNoDisk } from './disk-files.ts';
+import { checkDiskFile } from './disk-files.ts';
 
 const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-disks-'));
 afterAll(() => fs.rmSync(folder, { recursive: true }));
@@ -21,13 +21,13 @@ test.each([
   ['zip', Buffer.from('504b03040a000000', 'hex')],
   ['bzip2', Buffer.from('BZh91AY&SY')],
 ])('a file compressed with %s is rejected, naming the format', async (name, content) => {
-  await expect(refuseNoDisk(file(content))).rejects.toThrow(`compressed (${name})`);
+  await expect(checkDiskFile(file(content))).rejects.toThrow(`compressed (${name})`);
 });
 
 test('an empty file is rejected, and disk images are accepted', async () => {
-  await expect(refuseNoDisk(file(Buffer.alloc(0)))).rejects.toThrow('The file is empty');
-  await refuseNoDisk(file(Buffer.alloc(512)));
-  await refuseNoDisk(file(Buffer.from('QFI\xfb', 'latin1')));
-  await refuseNoDisk('/dev/null');
-  await refuseNoDisk(join(folder, 'not there'));
+  await expect(checkDiskFile(file(Buffer.alloc(0)))).rejects.toThrow('The file is empty');
+  await checkDiskFile(file(Buffer.alloc(512)));
+  await checkDiskFile(file(Buffer.from('QFI\xfb', 'latin1')));
+  await checkDiskFile('/dev/null');
+  await checkDiskFile(join(folder, 'not there'));
 });

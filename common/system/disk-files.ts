@@ -12,7 +12,7 @@ const compressed = [
 ] as const;
 
 /** The length of the longest magic number. */
-export const markBytes = 6;
+export const magicNumberBytes = 6;
 
 export function refuseCompressed(mark: Buffer): void {
   const found = compressed.find((one) => mark.toString('hex').startsWith(one.mark));
@@ -23,7 +23,7 @@ export function refuseCompressed(mark: Buffer): void {
 }
 
 /** Unreadable files and devices pass, so that the actual read reports their errors. */
-export async function refuseNoDisk(path: string): Promise<void> {
+export async function checkDiskFile(path: string): Promise<void> {
   const file = await open(path, 'r').catch(() => undefined);
   if (file === undefined) return;
   try {
@@ -36,7 +36,12 @@ export async function refuseNoDisk(path: string): Promise<void> {
         'The file is empty. Check the path of the disk image',
         { facts: { path } },
       );
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(markBytes), 0, markBytes, 0);
+    const { buffer, bytesRead } = await file.read(
+      Buffer.alloc(magicNumberBytes),
+      0,
+      magicNumberBytes,
+      0,
+    );
     refuseCompressed(buffer.subarray(0, bytesRead));
   } finally {
     await file.close();

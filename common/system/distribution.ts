@@ -20,7 +20,7 @@ export type Feature =
   | 'address'
   | 'checksums';
 
-export interface Family {
+export interface DistributionFamily {
   /** With `apt`, Pileus installs packages and builds its guest image. `manual` only advises. */
   readonly installer: 'apt' | 'manual';
   readonly packages: Readonly<Record<Feature, readonly string[]>>;
@@ -31,7 +31,7 @@ export interface Family {
   trustCa(file: string): string;
 }
 
-export interface Distribution extends Family {
+export interface Distribution extends DistributionFamily {
   readonly name: string;
   readonly isTested: boolean;
 }
@@ -66,7 +66,7 @@ function sameName(name: string): [string, string[]] {
   return [name, [name]];
 }
 
-const debian: Family = {
+const debian: DistributionFamily = {
   installer: 'apt',
   packages: {
     images: ['qemu-utils'],
@@ -116,12 +116,12 @@ const debian: Family = {
 };
 
 /** Its kernel modules are compressed with zstd. */
-const ubuntu: Family = {
+const ubuntu: DistributionFamily = {
   ...debian,
   packages: { ...debian.packages, guest: [...debian.packages.guest, 'zstd'] },
 };
 
-const fedora: Family = {
+const fedora: DistributionFamily = {
   installer: 'manual',
   packages: {
     images: ['qemu-img'],
@@ -155,7 +155,7 @@ const fedora: Family = {
 };
 
 /** Open vSwitch and OVN come from another repository, with versions in the package names. */
-const enterpriseLinux = (enableRepository: string): Family => ({
+const enterpriseLinux = (enableRepository: string): DistributionFamily => ({
   ...fedora,
   packages: {
     ...fedora.packages,
@@ -175,7 +175,7 @@ const enterpriseLinux = (enableRepository: string): Family => ({
       : fedora.install(packages),
 });
 
-const unknown: Family = {
+const unknown: DistributionFamily = {
   installer: 'manual',
   packages: {
     images: ['qemu-img'],
@@ -209,7 +209,7 @@ const unknown: Family = {
 };
 
 /** By `ID` and `ID_LIKE` of os-release(5), the most specific first. */
-const families: readonly (readonly [string, Family])[] = [
+const families: readonly (readonly [string, DistributionFamily])[] = [
   ['ubuntu', ubuntu],
   ['debian', debian],
   ['centos', enterpriseLinux('dnf install -y centos-release-nfv-openvswitch')],

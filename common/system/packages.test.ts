@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { systemClock } from '../clock.ts';
 import { distribution } from './distribution.ts';
-import { comingPackages, installPackages } from './packages.ts';
+import { installPackages, installProgress } from './packages.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -31,12 +31,12 @@ test('the progress message names the packages and the elapsed time', async () =>
   const script = `#!/bin/sh\nuntil [ -e ${goOn} ]; do sleep 0.05; done\n`;
   fs.writeFileSync(join(folder, 'apt-get'), script, { mode: 0o755 });
   const installed = installPackages(['one', 'other']);
-  expect(comingPackages(systemClock.monotonicMs() + 180_000)).toMatch(
+  expect(installProgress(systemClock.monotonicMs() + 180_000)).toMatch(
     /^installing packages \(\d+ min so far\): one other$/,
   );
   fs.writeFileSync(goOn, '');
   await installed;
-  expect(comingPackages()).toBeUndefined();
+  expect(installProgress()).toBeUndefined();
 });
 
 test('concurrent installations run one after the other', async () => {

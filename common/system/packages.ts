@@ -63,7 +63,7 @@ let lastInstall: Promise<unknown> = Promise.resolve();
 let coming: { readonly names: readonly string[]; readonly sinceMs: number } | undefined;
 
 /** Describes the background installation in progress, if there is one. */
-export function comingPackages(nowMs = systemClock.monotonicMs()): string | undefined {
+export function installProgress(nowMs = systemClock.monotonicMs()): string | undefined {
   if (coming === undefined) return undefined;
   const seconds = Math.round((nowMs - coming.sinceMs) / 1000);
   const time = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;

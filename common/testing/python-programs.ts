@@ -10,7 +10,7 @@ const programs: readonly string[] = ['aws', 'openstack', 's3cmd', 'swift'];
 const started = new Map<string, Promise<string>>();
 
 /** A faster wrapper for a Debian Python client, in a folder fit for `PATH`, or `command`. */
-export async function quickly(command: string): Promise<string> {
+export async function preloadedClient(command: string): Promise<string> {
   const name = basename(command);
   const path = join('/usr/bin', name);
   if (!programs.includes(name) || (command !== name && command !== path)) return command;

@@ -13,7 +13,7 @@ export async function sum(keys: readonly string[], { budget, host }: TaskContext
   return values.reduce((all, one) => all + one, 0);
 }
 
-export const whereabouts = () => ({ threadId, priority: getPriority() });
+export const threadDetails = () => ({ threadId, priority: getPriority() });
 
 export function spin(): never {
   for (;;) /^(a+)+$/.test(`${'a'.repeat(64)}b`);

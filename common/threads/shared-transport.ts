@@ -13,7 +13,7 @@ import { MessageDecoder, MessageEncoder } from './message-codec.ts';
 import type { ThreadTransport } from './thread-calls.ts';
 
 /** What one thread needs. It can be passed to a worker, with its ports in the transfer list. */
-export interface ThreadEnd {
+export interface ThreadChannel {
   readonly self: number;
   readonly inboxes: readonly SharedArrayBuffer[];
   /** By thread; there is none to itself. */
@@ -31,7 +31,7 @@ const batchMax = 256;
 const spareBytesMax = 16 * 1024 * 1024;
 const noLoans: Prefix = [];
 
-export function connectThreads(count: number): ThreadEnd[] {
+export function connectThreads(count: number): ThreadChannel[] {
   const inboxes = Array.from({ length: count }, createInboxMemory);
   const ports = inboxes.map(() => new Array<MessagePort | undefined>(count).fill(undefined));
   for (const [one, own] of ports.entries())
@@ -44,7 +44,7 @@ export class SharedTransport implements ThreadTransport {
   readonly self: number;
   readonly count: number;
   private readonly inboxes: readonly Inbox[];
-  private readonly ports: ThreadEnd['ports'];
+  private readonly ports: ThreadChannel['ports'];
   private readonly loans: AddressLoans | undefined;
   private readonly prefix = new MessageEncoder();
   private readonly decoder = new MessageDecoder();
@@ -55,7 +55,7 @@ export class SharedTransport implements ThreadTransport {
   private isClosed = false;
 
   /** All threads of a process must have koffi, or none. */
-  constructor({ self, inboxes, ports }: ThreadEnd, koffi: Koffi | null = findKoffi() ?? null) {
+  constructor({ self, inboxes, ports }: ThreadChannel, koffi: Koffi | null = findKoffi() ?? null) {
     this.self = self;
     this.count = inboxes.length;
     this.inboxes = inboxes.map((memory) => new Inbox(memory));

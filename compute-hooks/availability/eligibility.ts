@@ -3,7 +3,7 @@ import type { ComputeCore, Db, Tx } from '../core.ts';
 import { parseMap } from '../fields.ts';
 import { parseFlavor } from '../guests/flavor-facts.ts';
 import { driverOfServer } from '../hosts/driver-choice.ts';
-import type { Asker } from '../operations.ts';
+import type { Initiator } from '../operations.ts';
 import { disksOf } from '../rows.ts';
 import type { ServerRow } from '../tables.ts';
 
@@ -11,12 +11,13 @@ import type { ServerRow } from '../tables.ts';
 export const isOptedOut = (server: ServerRow): boolean =>
   /^(false|f|no|n|off|0)$/i.test(String(parseMap(server.metadata_json).HA_Enabled).trim());
 
-export const isOn = ({ power }: ServerRow): boolean => power === 'running' || power === 'paused';
+export const isPoweredOn = ({ power }: ServerRow): boolean =>
+  power === 'running' || power === 'paused';
 
 export const memoryOf = (server: ServerRow): number => parseFlavor(server.flavor_json).memoryMib;
 
 /** Automatic actions appear in a server's history under its owner. */
-export const ownerOf = (core: ComputeCore, server: ServerRow): Asker => ({
+export const ownerOf = (core: ComputeCore, server: ServerRow): Initiator => ({
   caller: { userId: server.user_id, projectId: server.project_id },
   requestId: `req-${core.newId()}`,
 });
@@ -30,7 +31,9 @@ export async function serversOn(db: Db | Tx, host: string): Promise<ServerRow[]>
     .where('deleted_at_us', 'is', null)
     .orderBy('created_at_us')
     .execute();
-  return rows.sort((a, b) => Number(isOn(b)) - Number(isOn(a)) || memoryOf(b) - memoryOf(a));
+  return rows.sort(
+    (a, b) => Number(isPoweredOn(b)) - Number(isPoweredOn(a)) || memoryOf(b) - memoryOf(a),
+  );
 }
 
 /** Soft-deleted, shelved and unbuilt servers have nothing to restart. */

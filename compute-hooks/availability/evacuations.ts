@@ -2,7 +2,7 @@
 import { isFailure, messageOf } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
 import { parseFlavor } from '../guests/flavor-facts.ts';
-import { beginEvacuation, placeAgain } from '../resources/actions/moves.ts';
+import { beginEvacuation, reschedule } from '../resources/actions/moves.ts';
 import { findServer } from '../rows.ts';
 import type { ServerRow } from '../tables.ts';
 import { findObstacle, hasGuest, ownerOf, serversOn } from './eligibility.ts';
@@ -98,10 +98,10 @@ export class Evacuations implements FencedServers {
   ): Promise<{ host: string; zone: string }> {
     const spec = { flavor: parseFlavor(server.flavor_json), avoidHosts: [server.host ?? ''] };
     try {
-      return await placeAgain(this.core, transaction, server, { ...spec, zone: server.zone });
+      return await reschedule(this.core, transaction, server, { ...spec, zone: server.zone });
     } catch (error) {
       if (!isFailure(error, 'invalid')) throw error;
-      return await placeAgain(this.core, transaction, server, spec);
+      return await reschedule(this.core, transaction, server, spec);
     }
   }
 

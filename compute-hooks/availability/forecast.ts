@@ -2,7 +2,7 @@
 import { isFailure } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { hostViews } from '../hosts/host-views.ts';
-import { findObstacle, hasGuest, isOn, memoryOf, serversOn } from './eligibility.ts';
+import { findObstacle, hasGuest, isPoweredOn, memoryOf, serversOn } from './eligibility.ts';
 
 export interface HostForecast {
   readonly host: string;
@@ -26,7 +26,7 @@ export async function forecastHosts(core: ComputeCore): Promise<HostForecast[]> 
       .filter(({ row }) => row.name !== host)
       .map(({ capacity, used }) => (capacity.MEMORY_MB ?? 0) - (used.MEMORY_MB ?? 0));
     const forecast = { host, restarted: 0, waiting: 0, unplaced: 0, unplacedMib: 0 };
-    for (const server of (await serversOn(core.db, host)).filter(hasGuest).filter(isOn)) {
+    for (const server of (await serversOn(core.db, host)).filter(hasGuest).filter(isPoweredOn)) {
       const [largestMib = 0] = freeMib.sort((a, b) => b - a);
       const obstacle = await findObstacle(core, server).catch((error: unknown) => {
         if (!isFailure(error, 'missing')) throw error;

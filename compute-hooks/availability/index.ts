@@ -1,5 +1,5 @@
 /** The compute exports for a member's data plane, without the API and the database. */
-export { containerDriver, type DriverFacts, qemuDriver } from '../drivers/capabilities.ts';
+export { containerDriver, type DriverDetails, qemuDriver } from '../drivers/capabilities.ts';
 export type { Hypervisor } from '../drivers/driver.ts';
 export { type OfferedDriver, openDriverSet } from '../drivers/driver-set.ts';
 export { FakeHypervisor } from '../drivers/fake.ts';

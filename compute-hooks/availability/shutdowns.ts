@@ -3,7 +3,7 @@ import type { Clock } from '#common';
 import type { CallHandler } from '#wire';
 import type { GuestState, Hypervisor } from '../drivers/driver.ts';
 import { watchCall } from '../remote/serve-hypervisor.ts';
-import { One, read } from '../remote/shapes.ts';
+import { GuestIdShape, read } from '../remote/shapes.ts';
 
 /** A machine that goes down may end its guests just before this process. */
 const outlivedMs = 2_000;
@@ -35,7 +35,7 @@ export function shutdownCalls(
       },
     }),
     'has-shut-down': async (args) => {
-      const { id } = read(One, args);
+      const { id } = read(GuestIdShape, args);
       await ended.get(id);
       return ended.has(id);
     },

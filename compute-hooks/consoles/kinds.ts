@@ -17,7 +17,7 @@ export const consoleKinds: Readonly<Record<string, Kind>> = {
 };
 
 /** Fails with Nova's message if the type is unavailable. */
-export function shownBy(type: string, protocol?: string): 'screen' | 'serial' {
+export function consoleDevice(type: string, protocol?: string): 'screen' | 'serial' {
   const kind = Object.hasOwn(consoleKinds, type) ? consoleKinds[type] : undefined;
   const right = protocol === undefined || kind?.protocol === protocol;
   if (kind === undefined || !right) throw unavailable('Invalid', type);

@@ -12,9 +12,9 @@ import { createWebSocketStream, type WebSocket, WebSocketServer } from 'ws';
 import { type Failure, isFailure, messageOf, Shares } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { findServer } from '../rows.ts';
-import { shownBy } from './kinds.ts';
+import { consoleDevice } from './kinds.ts';
 import { servePage } from './pages.ts';
-import { takeConsole } from './tokens.ts';
+import { consumeConsoleToken } from './tokens.ts';
 
 const frameBytesMax = 1024 * 1024;
 /** Pings detect a client that vanished without closing. */
@@ -99,7 +99,7 @@ export class ConsoleProxy {
     token: string,
     socket: Duplex,
   ): Promise<Reached | { readonly refusal: Refusal }> {
-    const row = token === '' ? undefined : await takeConsole(this.core, token);
+    const row = token === '' ? undefined : await consumeConsoleToken(this.core, token);
     const server = row === undefined ? undefined : await findServer(this.core.db, row.server_id);
     if (row === undefined || server === undefined || server.host === null)
       return { refusal: refusals.token };
@@ -107,7 +107,7 @@ export class ConsoleProxy {
     if (socket.destroyed || !this.shares.tryTake(server.project_id))
       return { refusal: refusals.full };
     socket.once('close', () => this.shares.release(server.project_id));
-    const what = shownBy(row.kind);
+    const what = consoleDevice(row.kind);
     if (what === 'serial') this.lines.get(server.id)?.close(4001, 'taken over');
     try {
       const stream = await this.core.host(server.host).hypervisor.open(server.id, what);

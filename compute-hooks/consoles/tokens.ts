@@ -44,7 +44,7 @@ export async function findConsole(
 }
 
 /** Consumes the token. Of two concurrent calls, only one succeeds. */
-export async function takeConsole(
+export async function consumeConsoleToken(
   core: ComputeCore,
   token: string,
 ): Promise<ConsoleRow | undefined> {

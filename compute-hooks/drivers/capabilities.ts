@@ -28,7 +28,7 @@ export type Capability = keyof typeof capabilityNames;
 
 export const allCapabilities = Object.keys(capabilityNames) as readonly Capability[];
 
-export interface DriverFacts {
+export interface DriverDetails {
   /** `qemu`, `container`, `libvirt`. A server keeps its driver for life. */
   readonly name: string;
   /** Lower-case values of `hypervisor_type` that also select it. Users see the first. */
@@ -39,13 +39,13 @@ export interface DriverFacts {
   readonly problem?: string;
 }
 
-export const qemuDriver: DriverFacts = {
+export const qemuDriver: DriverDetails = {
   name: 'qemu',
   types: ['qemu', 'kvm'],
   can: allCapabilities,
 };
 
-export const containerDriver: DriverFacts = {
+export const containerDriver: DriverDetails = {
   name: 'container',
   types: ['lxc', 'docker', 'lxd'],
   can: [
@@ -65,8 +65,8 @@ export const isContainer = (server: { readonly driver: string | null }): boolean
 
 /** A host that lists no drivers has QEMU's, or the fake one in its place. */
 export const driversOf = (facts: {
-  readonly drivers?: readonly DriverFacts[];
-}): readonly DriverFacts[] => facts.drivers ?? [qemuDriver];
+  readonly drivers?: readonly DriverDetails[];
+}): readonly DriverDetails[] => facts.drivers ?? [qemuDriver];
 
 export const unsupported = (capability: Capability): Failure =>
   new Failure(

@@ -38,7 +38,7 @@ export type VirtualCpu = Static<typeof VirtualCpu>;
  * `qemu/dirty-tracking.ts`. It is flat text so that a controller of an older release passes it on
  * unchanged.
  */
-export type Places = Readonly<Record<string, string>>;
+export type DeviceLayout = Readonly<Record<string, string>>;
 
 export const HostCapabilities = Type.Object({
   /** The virtual CPU with every feature that the host can provide. */
@@ -51,7 +51,7 @@ export const HostCapabilities = Type.Object({
 export type HostCapabilities = Static<typeof HostCapabilities>;
 
 /** Undefined if a release that did not record CPUs suspended the guest, or runs on its host. */
-export function recordedCpu({ cpu }: Places = {}): VirtualCpu | undefined {
+export function recordedCpu({ cpu }: DeviceLayout = {}): VirtualCpu | undefined {
   if (cpu === undefined) return undefined;
   const parsed: unknown = JSON.parse(cpu);
   if (Value.Check(VirtualCpu, parsed)) return parsed;
@@ -63,7 +63,7 @@ export function recordedCpu({ cpu }: Places = {}): VirtualCpu | undefined {
 }
 
 /** Why the host cannot continue the guest; undefined if it can. */
-export function incompatibility(guest: Places, host: HostCapabilities): string | undefined {
+export function incompatibility(guest: DeviceLayout, host: HostCapabilities): string | undefined {
   if (guest.machine !== undefined && !host.machineTypes.includes(guest.machine))
     return `its QEMU does not have the machine type ${guest.machine}`;
   const cpu = recordedCpu(guest);

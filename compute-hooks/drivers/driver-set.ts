@@ -6,12 +6,12 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '#common';
-import { type DriverFacts, qemuDriver } from './capabilities.ts';
+import { type DriverDetails, qemuDriver } from './capabilities.ts';
 import type { GuestSpec, GuestState, Hypervisor } from './driver.ts';
 import { guestsIn } from './qemu/processes.ts';
 
 export interface OfferedDriver {
-  readonly facts: DriverFacts;
+  readonly facts: DriverDetails;
   /** The driver creates `ID/` in it before anything else of a guest, and removes that last. */
   readonly folder: string;
   open(): Promise<Hypervisor>;

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { allCapabilities, type Capability, driversOf } from './capabilities.ts';
 import type { GuestSpec, GuestState, Hypervisor } from './driver.ts';
 
-export interface DriverWorld {
+export interface DriverFixture {
   readonly hypervisor: Hypervisor;
   /** A bootable guest. Each number gives a different one. */
   spec(number: number): Promise<GuestSpec>;
@@ -19,9 +19,9 @@ export interface DriverWorld {
   close(): Promise<void>;
 }
 
-export function driverContract(name: string, open: () => Promise<DriverWorld>): void {
+export function driverContract(name: string, open: () => Promise<DriverFixture>): void {
   describe(`${name} meets the driver contract`, () => {
-    let world: DriverWorld;
+    let world: DriverFixture;
     let driver: Hypervisor;
     let declared: readonly string[];
     const can = (capability: Capability): boolean => declared.includes(capability);

@@ -1,9 +1,9 @@
 /** The driver interface. All calls are idempotent, as interrupted operations repeat them. */
 import type { Duplex } from 'node:stream';
-import type { DriverFacts } from './capabilities.ts';
-import type { HostCapabilities, Places } from './compatibility.ts';
+import type { DriverDetails } from './capabilities.ts';
+import type { DeviceLayout, HostCapabilities } from './compatibility.ts';
 
-export type { HostCapabilities, Places };
+export type { DeviceLayout, HostCapabilities };
 
 export interface GuestDisk {
   /** The attachment's ID, by which the disk is unplugged. */
@@ -72,7 +72,7 @@ export interface GuestSpec {
   readonly cpuFeatures?: readonly string[];
   readonly container?: ContainerSpec;
   /** Set if the guest continues from memory state. */
-  readonly places?: Places;
+  readonly places?: DeviceLayout;
 }
 
 export interface MoveProgress {
@@ -82,7 +82,7 @@ export interface MoveProgress {
 }
 
 /** Cancellation and progress reports for a live copy of a guest's memory or disk. */
-export interface Sending {
+export interface TransferOptions {
   readonly signal: AbortSignal;
   progress(now: MoveProgress): void;
 }
@@ -94,7 +94,7 @@ export interface GuestState {
   readonly power: GuestPower;
 }
 
-export interface HostFacts {
+export interface HypervisorDetails {
   readonly type: string;
   /** `7.2.9` as 7002009. */
   readonly version: number;
@@ -109,7 +109,7 @@ export interface HostFacts {
   /** Absent if the host has a `problem`, or runs an older release. */
   readonly capabilities?: HostCapabilities;
   /** In order of preference. Read them with `driversOf`. The other facts are those of the first. */
-  readonly drivers?: readonly DriverFacts[];
+  readonly drivers?: readonly DriverDetails[];
   /** Inventory of other resource classes, such as that of a bare-metal node. */
   readonly resources?: Readonly<Record<string, number>>;
   readonly traits?: readonly string[];
@@ -138,7 +138,7 @@ export interface Diagnostics {
 }
 
 export interface Hypervisor {
-  facts(): Promise<HostFacts>;
+  facts(): Promise<HypervisorDetails>;
   /** Every guest that has any state on this host. */
   list(): Promise<readonly GuestState[]>;
   /** `off` for an unknown guest too. */
@@ -154,7 +154,7 @@ export interface Hypervisor {
   /** Saves the guest's memory to disk, and stops it. */
   suspend(id: string, signal: AbortSignal): Promise<void>;
   wake(spec: GuestSpec, signal: AbortSignal): Promise<void>;
-  places(id: string): Promise<Places>;
+  places(id: string): Promise<DeviceLayout>;
   /** Starts the paused destination of a live migration. Write the memory to the result. */
   receive(spec: GuestSpec, before: { readonly console: Buffer }): Promise<Duplex>;
   /**
@@ -166,7 +166,7 @@ export interface Hypervisor {
    * Copies a running guest's memory, and pauses the guest for the last pass. On success it stays
    * paused with its writes flushed. On failure it keeps running here.
    */
-  send(id: string, to: Duplex, sending: Sending): Promise<void>;
+  send(id: string, to: Duplex, sending: TransferOptions): Promise<void>;
   /** Whether the guest has migrated completely to another host. */
   hasGone(id: string): Promise<boolean>;
   /** Kills the guest and deletes all its state on this host. */
@@ -179,7 +179,7 @@ export interface Hypervisor {
    * Mirrors a disk in use to `other`, which has the same ID and size but another serial. When this
    * resolves they are equal, and each write completes only when both have it.
    */
-  mirrorDisk(id: string, other: GuestDisk, copying: Sending): Promise<void>;
+  mirrorDisk(id: string, other: GuestDisk, copying: TransferOptions): Promise<void>;
   /** After `mirrorDisk`: switches the guest to `other`, under the same device name. */
   pivotDisk(id: string, other: GuestDisk): Promise<void>;
   /** Cancels the mirror and keeps the original disk. Does nothing after `pivotDisk`. */

@@ -2,15 +2,15 @@
 import { Duplex, PassThrough } from 'node:stream';
 import { type Clock, Failure } from '#common';
 import type {
+  DeviceLayout,
   Diagnostics,
   GuestPower,
   GuestSpec,
   GuestState,
   HostCapabilities,
-  HostFacts,
   Hypervisor,
-  Places,
-  Sending,
+  HypervisorDetails,
+  TransferOptions,
 } from './driver.ts';
 import { fakeScreen } from './fake-screen.ts';
 
@@ -53,7 +53,7 @@ export class FakeHypervisor implements Hypervisor {
     if (this.failing?.call === call) throw this.failing.failure;
   }
 
-  async facts(): Promise<HostFacts> {
+  async facts(): Promise<HypervisorDetails> {
     return {
       type: 'fake',
       version: 1_000_000,
@@ -146,7 +146,7 @@ export class FakeHypervisor implements Hypervisor {
     guest.suspended = false;
   }
 
-  async places(id: string): Promise<Places> {
+  async places(id: string): Promise<DeviceLayout> {
     const { places } = this.the(id).spec;
     if (places !== undefined || this.capabilities === undefined) return places ?? {};
     const { fullCpu, machineTypes } = this.capabilities;
@@ -172,7 +172,7 @@ export class FakeHypervisor implements Hypervisor {
     this.the(id);
   }
 
-  async send(id: string, to: Duplex, { signal, progress }: Sending): Promise<void> {
+  async send(id: string, to: Duplex, { signal, progress }: TransferOptions): Promise<void> {
     signal.throwIfAborted();
     const guest = this.the(id);
     await this.step('send');
@@ -213,7 +213,7 @@ export class FakeHypervisor implements Hypervisor {
   async mirrorDisk(
     id: string,
     other: GuestSpec['disks'][number],
-    { signal, progress }: Sending,
+    { signal, progress }: TransferOptions,
   ): Promise<void> {
     signal.throwIfAborted();
     const guest = this.the(id);

@@ -1,7 +1,14 @@
 /** The optional driver calls, which fail as `unsupported` unless a driver overrides them. */
 import type { Duplex } from 'node:stream';
 import { unsupported } from './capabilities.ts';
-import type { Diagnostics, GuestDisk, GuestPort, GuestSpec, Places, Sending } from './driver.ts';
+import type {
+  DeviceLayout,
+  Diagnostics,
+  GuestDisk,
+  GuestPort,
+  GuestSpec,
+  TransferOptions,
+} from './driver.ts';
 
 export class PartialDriver {
   async pause(_id: string): Promise<void> {
@@ -20,7 +27,7 @@ export class PartialDriver {
     throw unsupported('suspend');
   }
 
-  async places(_id: string): Promise<Places> {
+  async places(_id: string): Promise<DeviceLayout> {
     throw unsupported('liveMigrate');
   }
 
@@ -32,7 +39,7 @@ export class PartialDriver {
     throw unsupported('liveMigrate');
   }
 
-  async send(_id: string, _to: Duplex, _sending: Sending): Promise<void> {
+  async send(_id: string, _to: Duplex, _sending: TransferOptions): Promise<void> {
     throw unsupported('liveMigrate');
   }
 
@@ -52,7 +59,7 @@ export class PartialDriver {
     throw unsupported('attachVolume');
   }
 
-  async mirrorDisk(_id: string, _other: GuestDisk, _copying: Sending): Promise<void> {
+  async mirrorDisk(_id: string, _other: GuestDisk, _copying: TransferOptions): Promise<void> {
     throw unsupported('swapVolume');
   }
 

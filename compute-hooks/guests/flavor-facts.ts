@@ -2,7 +2,7 @@
 import type { CpuLimits } from '../drivers/driver.ts';
 import type { FlavorRow } from '../tables.ts';
 
-export interface FlavorFacts {
+export interface FlavorSpec {
   readonly id: string;
   readonly name: string;
   readonly vcpus: number;
@@ -13,7 +13,7 @@ export interface FlavorFacts {
   readonly specs: Readonly<Record<string, string>>;
 }
 
-export function flavorFacts(row: FlavorRow): FlavorFacts {
+export function embedFlavor(row: FlavorRow): FlavorSpec {
   return {
     id: row.id,
     name: row.name,
@@ -26,9 +26,9 @@ export function flavorFacts(row: FlavorRow): FlavorFacts {
   };
 }
 
-export const parseFlavor = (stored: string): FlavorFacts => JSON.parse(stored) as FlavorFacts;
+export const parseFlavor = (stored: string): FlavorSpec => JSON.parse(stored) as FlavorSpec;
 
-export function cpuLimitsOf({ specs }: FlavorFacts): CpuLimits {
+export function cpuLimitsOf({ specs }: FlavorSpec): CpuLimits {
   const number = (name: string) => {
     const value = specs[`quota:cpu_${name}`];
     return value !== undefined && /^-?\d{1,12}$/.test(value) ? Number(value) : undefined;
@@ -41,7 +41,7 @@ export function cpuLimitsOf({ specs }: FlavorFacts): CpuLimits {
   };
 }
 
-export function resourcesOf(flavor: FlavorFacts): Readonly<Record<string, number>> {
+export function resourcesOf(flavor: FlavorSpec): Readonly<Record<string, number>> {
   const disk = flavor.diskGib + flavor.ephemeralGib + Math.ceil(flavor.swapMib / 1024);
   return {
     VCPU: flavor.vcpus,
@@ -50,6 +50,6 @@ export function resourcesOf(flavor: FlavorFacts): Readonly<Record<string, number
   };
 }
 
-export function quotaAmounts(flavor: FlavorFacts): Readonly<Record<string, number>> {
+export function quotaAmounts(flavor: FlavorSpec): Readonly<Record<string, number>> {
   return { instances: 1, cores: flavor.vcpus, ram: flavor.memoryMib };
 }

@@ -7,7 +7,7 @@ import { findServer } from '../rows.ts';
 
 const gib = 2 ** 30;
 
-export async function diskGrown(
+export async function onVolumeExtended(
   core: ComputeCore,
   volumeId: string,
   sizeGib: number,

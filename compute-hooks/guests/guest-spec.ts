@@ -12,7 +12,7 @@ import { attachmentOf, disksOf, portsOf } from '../rows.ts';
 import type { DiskRow, PortRow, ServerRow } from '../tables.ts';
 import { addressingOf, containerSpec } from './container-spec.ts';
 import { cpuLimitsOf, parseFlavor } from './flavor-facts.ts';
-import { livingPorts } from './living-ports.ts';
+import { existingPorts } from './living-ports.ts';
 
 export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<GuestSpec> {
   const host = core.host(server.host);
@@ -21,7 +21,7 @@ export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<G
   for (const row of host.deploy ? [] : await disksOf(core.db, server.id))
     disks.push(await guestDisk(core, host, server, row));
   const ports: GuestPort[] = [];
-  for (const row of host.deploy ? [] : await livingPorts(core, server))
+  for (const row of host.deploy ? [] : await existingPorts(core, server))
     if (row.made === 1) ports.push(await guestPort(core, host, server, row));
   return {
     id: server.id,
@@ -112,7 +112,7 @@ async function plugIn(host: ComputeHost, server: ServerRow, port: ServerPort): P
 }
 
 /** The spec for a migration's destination. The source keeps its disks and ports. */
-export async function movedSpec(
+export async function destinationSpec(
   core: ComputeCore,
   server: ServerRow,
   host: ComputeHost,

@@ -6,7 +6,7 @@ import { portsOf } from '../rows.ts';
 import type { PortRow, ServerRow } from '../tables.ts';
 
 /** Returns the ports that still exist, and deletes the rows of the others. */
-export async function livingPorts(core: ComputeCore, server: ServerRow): Promise<PortRow[]> {
+export async function existingPorts(core: ComputeCore, server: ServerRow): Promise<PortRow[]> {
   const living: PortRow[] = [];
   for (const row of await portsOf(core.db, server.id))
     if (row.made === 0 || (await isThere(core, row))) living.push(row);

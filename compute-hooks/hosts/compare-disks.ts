@@ -3,7 +3,7 @@ import { unlessMissing } from '#cloud/operations';
 import { deleteRows, insertRows, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
-import { attachmentOf, disksOf, findServer, unswapped } from '../rows.ts';
+import { attachmentOf, disksOf, findServer, noSwapColumns } from '../rows.ts';
 import { changeServers } from '../server-rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
 
@@ -41,7 +41,7 @@ export async function diskChange(
     if (disk.kind === 'volume' && disk.boot_index === 0) return 'lost';
     // Keeping the row would let a server deletion delete a volume that is now used elsewhere.
     const repair = () =>
-      whileIdle(core, server, async (transaction) => {
+      ifUnchanged(core, server, async (transaction) => {
         await deleteRows(transaction, 'compute_disk', { id: disk.id });
         if (disk.kind === 'rescue')
           await changeServers(
@@ -58,14 +58,14 @@ export async function diskChange(
   const volumeId = await comparison.findAttached(server.project_id, disk.id);
   if (volumeId === undefined) return 'lost';
   const repair = () =>
-    whileIdle(core, server, async (transaction) => {
+    ifUnchanged(core, server, async (transaction) => {
       await updateRows(transaction, 'compute_disk', { id: disk.id }, { volume_id: volumeId });
     }).then(() => `its disk ${disk.device} is now volume ${volumeId}`);
   return { detail: 'was rebuilt', repair };
 }
 
 /** Volumes attached after the backup. Without a disk row, the host may not open them. */
-export async function attachedSince(
+export async function attachedAfterBackup(
   core: ComputeCore,
   comparison: ServerComparison,
   server: ServerRow,
@@ -77,7 +77,7 @@ export async function attachedSince(
   return attachments.map(({ id, volume_id, size_gib }) => ({
     detail: `has had volume ${volume_id} attached`,
     repair: () =>
-      whileIdle(core, server, async (transaction) => {
+      ifUnchanged(core, server, async (transaction) => {
         const taken = (await disksOf(transaction, server.id)).map(({ device }) => device);
         const device = [...'bcdefghijklmnopqrstuvwxyz']
           .map((letter) => `vd${letter}`)
@@ -99,7 +99,7 @@ export async function attachedSince(
           source_id: null,
           image_id: null,
           tag: null,
-          ...unswapped,
+          ...noSwapColumns,
           delete_on_termination: 0,
           connected: 0,
           created_at_us: core.clock.nowUs(),
@@ -110,7 +110,7 @@ export async function attachedSince(
 }
 
 /** Refused when the server has had another operation since it was compared. */
-export function whileIdle(
+export function ifUnchanged(
   core: ComputeCore,
   server: ServerRow,
   work: (transaction: Tx) => Promise<void>,

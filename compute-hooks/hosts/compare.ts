@@ -4,7 +4,7 @@ import { updateRows } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { parseFlavor } from '../guests/flavor-facts.ts';
-import { holdAgain } from '../quotas.ts';
+import { restoreQuota } from '../quotas.ts';
 import { beginDelete } from '../resources/servers/servers.ts';
 import { disksOf } from '../rows.ts';
 import { claim } from '../scheduler.ts';
@@ -12,7 +12,12 @@ import { changeServers } from '../server-rows.ts';
 import { isBroken } from '../status.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
 import { quotaHoldersOf } from '../workflows/changes/retire.ts';
-import { attachedSince, diskChange, type ServerComparison, whileIdle } from './compare-disks.ts';
+import {
+  attachedAfterBackup,
+  diskChange,
+  ifUnchanged,
+  type ServerComparison,
+} from './compare-disks.ts';
 
 interface Guest {
   readonly id: string;
@@ -105,7 +110,7 @@ async function* compareServer(
       yield { ...about(change.detail), kind: 'changed', repair: change.repair };
   }
   if (server.made === 1)
-    for (const { detail, repair } of await attachedSince(core, comparison, server))
+    for (const { detail, repair } of await attachedAfterBackup(core, comparison, server))
       yield { ...about(detail), kind: 'changed', repair };
   if (lostDisks.length > 0) {
     const isDeleted =
@@ -185,7 +190,7 @@ function syncWithGuest(
     guest === undefined
       ? {}
       : { host: guest.host, power: guest.power === 'off' ? 'stopped' : guest.power };
-  return whileIdle(core, server, async (transaction) => {
+  return ifUnchanged(core, server, async (transaction) => {
     await changeServers(core, transaction, (row) => [row('id', '=', server.id)], {
       mode,
       ...place,
@@ -194,7 +199,7 @@ function syncWithGuest(
     });
     if (server.retired_until_us !== null)
       for (const holder of await quotaHoldersOf(transaction, server.id))
-        await holdAgain(core, transaction, holder);
+        await restoreQuota(core, transaction, holder);
     if (guest === undefined || guest.host === server.host) return;
     const host = await transaction
       .selectFrom('compute_host')
@@ -212,7 +217,7 @@ function syncWithGuest(
 }
 
 const amend = (core: ComputeCore, server: ServerRow, set: Partial<ServerRow>): Promise<void> =>
-  whileIdle(core, server, async (transaction) => {
+  ifUnchanged(core, server, async (transaction) => {
     await changeServers(core, transaction, (row) => [row('id', '=', server.id)], set);
   });
 
@@ -225,7 +230,7 @@ async function deleteServer(
     caller: { userId: server.user_id, projectId: server.project_id },
     requestId: `req-${core.newId()}`,
   };
-  await whileIdle(core, server, async (transaction) => {
+  await ifUnchanged(core, server, async (transaction) => {
     // A boot volume that the server no longer holds may be in use elsewhere.
     for (const { id } of lostDisks)
       await updateRows(transaction, 'compute_disk', { id }, { delete_on_termination: 0 });

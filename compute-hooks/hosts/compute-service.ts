@@ -8,9 +8,9 @@ import { ConsoleProxy } from '../consoles/proxy.ts';
 import { ComputeCore, type ComputeCoreOptions, type ComputeHost } from '../core.ts';
 import type { BareMetalNodes } from '../drivers/bare-metal/node-driver.ts';
 import { followNodes } from '../drivers/bare-metal/node-hosts.ts';
-import { diskGrown } from '../guests/grown-disks.ts';
-import { type Asking, MetadataService } from '../metadata/service.ts';
-import type { Asker } from '../operations.ts';
+import { onVolumeExtended } from '../guests/grown-disks.ts';
+import { type GuestIdentity, MetadataService } from '../metadata/service.ts';
+import type { Initiator } from '../operations.ts';
 import { placementService } from '../placement/service.ts';
 import { ensureFlavors } from '../resources/flavors.ts';
 import { type Authenticate, computeService } from '../service.ts';
@@ -19,9 +19,9 @@ import { createServerWorkflow } from '../workflows/create-server.ts';
 import { deleteServerWorkflow } from '../workflows/delete-server.ts';
 import { compareServers, isServerDisk } from './compare.ts';
 import type { ServerComparison } from './compare-disks.ts';
-import { drainHost, type LeavingServer, planDrain } from './drain.ts';
+import { type DrainedServer, drainHost, planDrain } from './drain.ts';
 import { type MaintenanceAction, maintainHost } from './host-maintenance.ts';
-import { HostKeeper } from './hosts.ts';
+import { HostRegistry } from './hosts.ts';
 import { type MeasuredServer, measuredServers } from './measured-servers.ts';
 
 export interface ComputeOptions extends ComputeCoreOptions {
@@ -34,15 +34,19 @@ export interface Compute {
   readonly placement: MountableService;
   readonly consoles: { readonly serve: RawHandler; readonly upgrade: UpgradeHandler };
   /** Serves a metadata request from a guest that the network service has identified. */
-  answerGuest(request: IncomingMessage, response: ServerResponse, who: Asking): Promise<void>;
+  answerGuest(
+    request: IncomingMessage,
+    response: ServerResponse,
+    who: GuestIdentity,
+  ): Promise<void>;
   diskGrown(volumeId: string, sizeGib: number): Promise<void>;
   /** Registers a remote host. Returns a function that unregisters it. */
   join(host: ComputeHost): Promise<() => void>;
   followNodes(nodes: BareMetalNodes): Promise<void>;
   /** Migrates all servers off a host; `plan` is a dry run. */
   readonly emptying: {
-    plan(host: string): Promise<readonly LeavingServer[]>;
-    begin(host: string, initiator: Asker): Promise<readonly LeavingServer[]>;
+    plan(host: string): Promise<readonly DrainedServer[]>;
+    begin(host: string, initiator: Initiator): Promise<readonly DrainedServer[]>;
     maintain(host: string, action: MaintenanceAction): Promise<string[]>;
   };
   readonly evacuations: Evacuations;
@@ -65,7 +69,7 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     changeServerWorkflow(core),
   ]);
   await ensureFlavors(core);
-  const keeper = new HostKeeper(core);
+  const keeper = new HostRegistry(core);
   await keeper.open();
   const metadata = new MetadataService(core);
   const consoles = new ConsoleProxy(core);
@@ -77,7 +81,7 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     answerGuest: (request, response, who) => metadata.handle(request, response, who),
     service: computeService(core, options.authenticate.compute),
     placement: placementService(core, options.authenticate.placement),
-    diskGrown: (volumeId, sizeGib) => diskGrown(core, volumeId, sizeGib),
+    diskGrown: (volumeId, sizeGib) => onVolumeExtended(core, volumeId, sizeGib),
     join: (host) => keeper.join(host),
     followNodes: (nodes) => followNodes(core, nodes, (host) => keeper.join(host)),
     emptying: {

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Failure } from '#common';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';
-import type { LeavingServer } from './drain.ts';
+import type { DrainedServer } from './drain.ts';
 
 let cloud: ComputeCloud;
 const initiator = { caller: { userId: 'ada', projectId: undefined }, requestId: 'req-1' };
@@ -33,7 +33,7 @@ const takenOf = async (host: string) => {
   return body.hypervisors.find(named).vcpus_used;
 };
 
-const briefly = (servers: readonly LeavingServer[]) =>
+const briefly = (servers: readonly DrainedServer[]) =>
   servers.map(({ name, way, to, reason }) => [name, way ?? reason, to]);
 
 test('live-migrates running servers, and relocates stopped ones', async () => {

@@ -5,13 +5,13 @@ import { isFailure } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
 import { computeFailure } from '../failures.ts';
 import { parseFlavor } from '../guests/flavor-facts.ts';
-import type { Asker } from '../operations.ts';
-import { beginLive, beginRelocation, placeAgain } from '../resources/actions/moves.ts';
+import type { Initiator } from '../operations.ts';
+import { beginLiveMigration, beginRelocation, reschedule } from '../resources/actions/moves.ts';
 import { serverStatus, vmState } from '../status.ts';
 import type { ServerRow } from '../tables.ts';
 import { type DestinationCheck, destinationCheck } from './live-compatibility.ts';
 
-export interface LeavingServer {
+export interface DrainedServer {
   readonly id: string;
   readonly name: string;
   readonly projectId: string;
@@ -29,7 +29,7 @@ const ways: Readonly<Record<string, 'live' | 'off'>> = {
   'soft-delete': 'off',
 };
 
-export async function planDrain(core: ComputeCore, host: string): Promise<LeavingServer[]> {
+export async function planDrain(core: ComputeCore, host: string): Promise<DrainedServer[]> {
   await refuseUnknown(core, host);
   const leaving = await serversAt(core, host);
   const checks = new Map<string, Promise<DestinationCheck>>();
@@ -40,7 +40,7 @@ export async function planDrain(core: ComputeCore, host: string): Promise<Leavin
   await Promise.allSettled(checks.values());
   try {
     return await core.change(async (transaction) => {
-      const planned: LeavingServer[] = [];
+      const planned: DrainedServer[] = [];
       for (const server of leaving)
         planned.push(
           await moved(server, async () =>
@@ -59,10 +59,10 @@ export async function planDrain(core: ComputeCore, host: string): Promise<Leavin
 export async function drainHost(
   core: ComputeCore,
   host: string,
-  initiator: Asker,
-): Promise<LeavingServer[]> {
+  initiator: Initiator,
+): Promise<DrainedServer[]> {
   await refuseUnknown(core, host);
-  const begun: LeavingServer[] = [];
+  const begun: DrainedServer[] = [];
   for (const server of await serversAt(core, host))
     begun.push(await drainServer(core, server, initiator));
   return begun;
@@ -71,22 +71,22 @@ export async function drainHost(
 export function drainServer(
   core: ComputeCore,
   server: ServerRow,
-  initiator: Asker,
-): Promise<LeavingServer> {
-  const begin = ways[vmState(server)] === 'live' ? beginLive : beginRelocation;
+  initiator: Initiator,
+): Promise<DrainedServer> {
+  const begin = ways[vmState(server)] === 'live' ? beginLiveMigration : beginRelocation;
   return moved(server, () => begin(core, initiator, server));
 }
 
 class PreviewRollback extends Error {
-  readonly planned: LeavingServer[];
+  readonly planned: DrainedServer[];
 
-  constructor(planned: LeavingServer[]) {
+  constructor(planned: DrainedServer[]) {
     super('Rolls back the preview of a host drain');
     this.planned = planned;
   }
 }
 
-async function moved(server: ServerRow, go: () => Promise<string>): Promise<LeavingServer> {
+async function moved(server: ServerRow, go: () => Promise<string>): Promise<DrainedServer> {
   const { id, name, project_id: projectId } = server;
   const seen = { id, name, projectId, status: serverStatus(server) };
   const way = ways[vmState(server)];
@@ -116,7 +116,7 @@ async function placed(
 ): Promise<string> {
   const flavor = parseFlavor(server.flavor_json);
   const avoidHosts = server.host === null ? [] : [server.host];
-  return (await placeAgain(core, transaction, server, { flavor, avoidHosts, check })).host;
+  return (await reschedule(core, transaction, server, { flavor, avoidHosts, check })).host;
 }
 
 async function refuseUnknown(core: ComputeCore, name: string): Promise<void> {

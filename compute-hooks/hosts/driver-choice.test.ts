@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock } from '#common';
-import { containerDriver, type DriverFacts } from '../drivers/capabilities.ts';
+import { containerDriver, type DriverDetails } from '../drivers/capabilities.ts';
 import { openDriverSet } from '../drivers/driver-set.ts';
 import { FakeHypervisor } from '../drivers/fake.ts';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';
@@ -17,7 +17,7 @@ beforeAll(async () => {
     type === 'container' ? { isContainer: true } : { properties: { hypervisor_type: type } },
   ]);
   cloud = await startComputeCloud({ images: Object.fromEntries(images) });
-  const offer = (facts: DriverFacts, driver: FakeHypervisor) => ({
+  const offer = (facts: DriverDetails, driver: FakeHypervisor) => ({
     facts,
     folder: '/nonexistent',
     open: async () => driver,

@@ -5,18 +5,18 @@ import {
   type Capability,
   capabilityNames,
   containerDriver,
-  type DriverFacts,
+  type DriverDetails,
   driversOf,
   qemuDriver,
 } from '../drivers/capabilities.ts';
 import { computeFailure, refused } from '../failures.ts';
-import { type FlavorFacts, parseFlavor } from '../guests/flavor-facts.ts';
+import { type FlavorSpec, parseFlavor } from '../guests/flavor-facts.ts';
 import type { BootImage } from '../neighbours.ts';
 import type { HostRow, ServerRow } from '../tables.ts';
-import { reportedFacts } from './host-views.ts';
+import { hostReport } from './host-views.ts';
 
 export interface DriverRequest {
-  readonly flavor: FlavorFacts;
+  readonly flavor: FlavorSpec;
   /** An image can require traits, like a flavor. */
   readonly imageProperties?: Readonly<Record<string, unknown>>;
   /** Set for a server that exists, and for a container image. */
@@ -38,13 +38,13 @@ export function requestedTypes({ flavor, imageProperties = {}, hints }: DriverRe
   );
 }
 
-const hasTypes = ({ name, types }: DriverFacts, request: DriverRequest): boolean =>
+const hasTypes = ({ name, types }: DriverDetails, request: DriverRequest): boolean =>
   requestedTypes(request).every((type) => type === name || types.includes(type));
 
-export function findDriver(host: HostRow, request: DriverRequest): DriverFacts | undefined {
+export function findDriver(host: HostRow, request: DriverRequest): DriverDetails | undefined {
   // Earlier releases ignored the types, and their servers must remain movable.
   const ignoresTypes = request.driver === qemuDriver.name;
-  return driversOf(reportedFacts(host)).find(
+  return driversOf(hostReport(host)).find(
     (driver) =>
       // Invariant: no property selects the container driver, which mounts disks on the host.
       (request.driver === undefined
@@ -57,13 +57,13 @@ export function findDriver(host: HostRow, request: DriverRequest): DriverFacts |
 
 /** A host's own problem is reported for its first driver. */
 export function driverProblem(host: HostRow, request: DriverRequest): string | undefined {
-  const facts = reportedFacts(host);
+  const facts = hostReport(host);
   const driver = findDriver(host, request);
   const isFirst = driver?.name === driversOf(facts)[0]?.name;
   return driver?.problem ?? (isFirst ? (facts.problem ?? undefined) : undefined);
 }
 
-export function refuseImpossible(request: DriverRequest): void {
+export function checkSchedulable(request: DriverRequest): void {
   const types = requestedTypes(request);
   if (types.some((type) => /^hyper-?v$/.test(type)))
     throw computeFailure('not-supported', {
@@ -87,10 +87,10 @@ export function refuseImpossible(request: DriverRequest): void {
 export async function driverOfServer(
   db: Db | Tx,
   server: Placed,
-): Promise<DriverFacts | undefined> {
+): Promise<DriverDetails | undefined> {
   if (server.driver === null) return qemuDriver;
   const host = await findRow(db, 'compute_host', { name: server.host ?? '' }, ['facts_json']);
-  const drivers = [...(host === undefined ? [] : driversOf(reportedFacts(host))), containerDriver];
+  const drivers = [...(host === undefined ? [] : driversOf(hostReport(host))), containerDriver];
   return drivers.find(({ name }) => name === server.driver);
 }
 

@@ -1,9 +1,9 @@
 /** Hosts with their inventories and usage. */
 
 import type { ComputeCore, Db, Tx } from '../core.ts';
-import type { HostFacts } from '../drivers/driver.ts';
+import type { HypervisorDetails } from '../drivers/driver.ts';
 import type { AggregateRow, HostRow } from '../tables.ts';
-import { capacityIn, type Inventories, reportedInventories, withWritten } from './inventories.ts';
+import { capacityIn, type Inventories, reportedInventories, withOverrides } from './inventories.ts';
 
 export interface HostView {
   readonly row: HostRow;
@@ -15,13 +15,13 @@ export interface HostView {
 }
 
 interface ReportedFacts
-  extends Pick<HostFacts, 'cpu' | 'capabilities' | 'drivers' | 'resources' | 'traits'> {
+  extends Pick<HypervisorDetails, 'cpu' | 'capabilities' | 'drivers' | 'resources' | 'traits'> {
   readonly zone?: string;
   readonly problem?: string | null;
   readonly unlimited?: string | null;
 }
 
-export const reportedFacts = (row: Pick<HostRow, 'facts_json'>): ReportedFacts =>
+export const hostReport = (row: Pick<HostRow, 'facts_json'>): ReportedFacts =>
   JSON.parse(row.facts_json) as ReportedFacts;
 
 export function isUp(core: ComputeCore, row: HostRow): boolean {
@@ -35,10 +35,10 @@ export async function hostViews(core: ComputeCore, db: Db | Tx): Promise<HostVie
   const hosts = await db.selectFrom('compute_host').selectAll().orderBy('name').execute();
   const aggregates = await db.selectFrom('compute_aggregate').selectAll().execute();
   const written = await db.selectFrom('compute_inventory').selectAll().execute();
-  const sums = await usedAt(db);
+  const sums = await usageByProvider(db);
   return hosts.map((row) => {
     const mine = aggregates.filter((one) => hostsIn(one).includes(row.name));
-    const inventories = withWritten(
+    const inventories = withOverrides(
       reportedInventories(core, row),
       written.filter((one) => one.provider_id === row.id),
     );
@@ -46,9 +46,7 @@ export async function hostViews(core: ComputeCore, db: Db | Tx): Promise<HostVie
       row,
       aggregates: mine,
       zone:
-        mine.find((one) => one.zone !== null)?.zone ??
-        reportedFacts(row).zone ??
-        core.settings.zone,
+        mine.find((one) => one.zone !== null)?.zone ?? hostReport(row).zone ?? core.settings.zone,
       used: sums.get(row.id) ?? {},
       inventories,
       capacity: Object.fromEntries(
@@ -59,7 +57,7 @@ export async function hostViews(core: ComputeCore, db: Db | Tx): Promise<HostVie
 }
 
 /** Applies an allocation in memory, so that scheduling many servers reads the hosts once. */
-export const afterTaking = (
+export const withAllocation = (
   views: readonly HostView[],
   host: string,
   amounts: Readonly<Record<string, number>>,
@@ -73,7 +71,7 @@ export const afterTaking = (
     return { ...view, used: { ...view.used, ...Object.fromEntries(more) } };
   });
 
-export async function usedAt(db: Db | Tx): Promise<Map<string, Record<string, number>>> {
+export async function usageByProvider(db: Db | Tx): Promise<Map<string, Record<string, number>>> {
   const sums = await db
     .selectFrom('compute_allocation')
     .select(({ fn }) => ['provider_id', 'resource_class', fn.sum<number>('amount').as('amount')])

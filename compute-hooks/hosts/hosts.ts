@@ -8,13 +8,13 @@ import { guestSpec } from '../guests/guest-spec.ts';
 import { findServer } from '../rows.ts';
 import { changeServers } from '../server-rows.ts';
 import type { ComputeTables } from '../tables.ts';
-import { reportedFacts } from './host-views.ts';
+import { hostReport } from './host-views.ts';
 import { reclaimServers } from './reclaim.ts';
 
 const beatMs = 10_000;
 const beatsPerReconcile = 6;
 
-export class HostKeeper {
+export class HostRegistry {
   private readonly core: ComputeCore;
   private readonly unwatch = new Map<string, () => void>();
   private timer: Timer | undefined;
@@ -281,7 +281,7 @@ export async function hostSummaries({ db }: State): Promise<HostSummary[]> {
     .orderBy('name')
     .execute();
   return hosts.map((row) => {
-    const { cpu, unlimited = null, problem = null } = reportedFacts(row);
+    const { cpu, unlimited = null, problem = null } = hostReport(row);
     return { name: row.name, accelerator: cpu.accelerator, unlimited, problem };
   });
 }

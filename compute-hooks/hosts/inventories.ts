@@ -1,7 +1,7 @@
 /** Placement inventories of providers, by resource class. */
 
 import type { ComputeCore } from '../core.ts';
-import type { HostFacts } from '../drivers/driver.ts';
+import type { HypervisorDetails } from '../drivers/driver.ts';
 import type { HostRow, InventoryRow } from '../tables.ts';
 
 export interface Inventory {
@@ -26,7 +26,7 @@ export function hasCapacity(there: Inventory | undefined, used: number, amount: 
 export function reportedInventories(core: ComputeCore, row: HostRow): Inventories {
   const { cpuRatio, memoryPercent, reservedMemoryMib } = core.settings;
   const reserved = Math.min(reservedMemoryMib, row.memory_mib);
-  const { resources = {} } = JSON.parse(row.facts_json) as Pick<HostFacts, 'resources'>;
+  const { resources = {} } = JSON.parse(row.facts_json) as Pick<HypervisorDetails, 'resources'>;
   const reported: readonly (readonly [string, number, number, number])[] = [
     ['VCPU', row.vcpus, 0, cpuRatio],
     ['MEMORY_MB', row.memory_mib, reserved, memoryPercent / 100],
@@ -44,7 +44,7 @@ export function reportedInventories(core: ComputeCore, row: HostRow): Inventorie
 }
 
 /** Applies API changes. For a reported class, only `reserved` and `allocation_ratio` count. */
-export function withWritten(
+export function withOverrides(
   reported: Inventories,
   rows: readonly Pick<InventoryRow, 'resource_class' | 'values_json'>[],
 ): Inventories {

@@ -3,11 +3,11 @@
 import { isFailure } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { incompatibility, recordedCpu } from '../drivers/compatibility.ts';
-import type { Places } from '../drivers/driver.ts';
+import type { DeviceLayout } from '../drivers/driver.ts';
 import { refused } from '../failures.ts';
 import type { HostRow, ServerRow } from '../tables.ts';
 import { requireCapability } from './driver-choice.ts';
-import { reportedFacts } from './host-views.ts';
+import { hostReport } from './host-views.ts';
 
 /** Why the host cannot continue the guest; undefined if it can. */
 export type DestinationCheck = (destination: HostRow) => string | undefined;
@@ -25,9 +25,9 @@ export async function destinationCheck(
     .where('name', '=', server.host ?? '')
     .executeTakeFirstOrThrow();
   const cpu = recordedCpu(hardware);
-  const sourceCpu = reportedFacts(source).cpu;
+  const sourceCpu = hostReport(source).cpu;
   return (destination) => {
-    const { capabilities, problem, cpu: its } = reportedFacts(destination);
+    const { capabilities, problem, cpu: its } = hostReport(destination);
     if (problem) return problem;
     if (destination.type !== source.type)
       return `its hypervisor is ${destination.type}, and the server's is ${source.type}`;
@@ -45,7 +45,7 @@ export async function destinationCheck(
   };
 }
 
-async function hardwareOf(core: ComputeCore, { id, host }: ServerRow): Promise<Places> {
+async function hardwareOf(core: ComputeCore, { id, host }: ServerRow): Promise<DeviceLayout> {
   try {
     return await core.host(host).hypervisor.places(id);
   } catch (error) {

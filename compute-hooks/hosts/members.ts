@@ -1,18 +1,21 @@
 /** Enrolled remote hosts: their names, tunnel addresses and certificate fingerprints. */
 import { deleteRows, insertRows, type State, tablesOf } from '#cloud/state';
-import type { ComputeTables, MemberRow } from '../tables.ts';
+import type { ComputeTables, EnrolledHostRow } from '../tables.ts';
 
-export type Member = Omit<MemberRow, 'created_at_us'>;
+export type EnrolledHost = Omit<EnrolledHostRow, 'created_at_us'>;
 
-export interface Members {
-  list(): Promise<readonly Member[]>;
-  find(fingerprint: string): Promise<Member | undefined>;
+export interface EnrolledHosts {
+  list(): Promise<readonly EnrolledHost[]>;
+  find(fingerprint: string): Promise<EnrolledHost | undefined>;
   /** Stores the result of `choose`, replacing a host of the same name. */
-  put(nowUs: number, choose: (others: readonly Member[]) => Member): Promise<Member>;
+  put(
+    nowUs: number,
+    choose: (others: readonly EnrolledHost[]) => EnrolledHost,
+  ): Promise<EnrolledHost>;
   remove(name: string): Promise<boolean>;
 }
 
-export function membersOf(state: State): Members {
+export function enrolledHostsOf(state: State): EnrolledHosts {
   const db = state.db.$extendTables<ComputeTables>();
   const columns = ['name', 'tunnel', 'fingerprint'] as const;
   return {

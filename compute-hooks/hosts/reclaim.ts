@@ -1,6 +1,6 @@
 /** Deletes soft-deleted servers whose retention time has passed. */
 import type { ComputeCore, Db, Tx } from '../core.ts';
-import { beginDelete, keptMs } from '../resources/servers/servers.ts';
+import { beginDelete, softDeleteMs } from '../resources/servers/servers.ts';
 
 const atOnceMax = 100;
 
@@ -29,7 +29,7 @@ function due(core: ComputeCore, db: Db | Tx) {
         row('retired_until_us', '<=', nowUs),
         row.and([
           row('retired_until_us', 'is', null),
-          row('updated_at_us', '<=', nowUs - keptMs(core, true) * 1000),
+          row('updated_at_us', '<=', nowUs - softDeleteMs(core, true) * 1000),
         ]),
       ]),
     );

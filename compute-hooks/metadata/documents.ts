@@ -9,14 +9,14 @@ import { disksOf, portsOf } from '../rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
 import { buildConfigDrive } from './config-drive.ts';
 
-export interface GuestFacts {
+export interface GuestDetails {
   readonly server: ServerRow;
   readonly ports: readonly ServerPort[];
   readonly disks: readonly DiskRow[];
   readonly tags: ReadonlyMap<string, string>;
 }
 
-export async function guestFacts(core: ComputeCore, server: ServerRow): Promise<GuestFacts> {
+export async function guestDetails(core: ComputeCore, server: ServerRow): Promise<GuestDetails> {
   const rows = await portsOf(core.db, server.id);
   const ports: ServerPort[] = [];
   for (const row of rows)
@@ -25,7 +25,7 @@ export async function guestFacts(core: ComputeCore, server: ServerRow): Promise<
   return { server, ports, disks: await disksOf(core.db, server.id), tags };
 }
 
-export function metaData(facts: GuestFacts): Record<string, unknown> {
+export function metaData(facts: GuestDetails): Record<string, unknown> {
   const { server, ports, disks, tags } = facts;
   const keys =
     server.key_name === null || server.key_data === null
@@ -76,7 +76,7 @@ export function metaData(facts: GuestFacts): Record<string, unknown> {
   };
 }
 
-export function networkData({ ports }: Pick<GuestFacts, 'ports'>): Record<string, unknown> {
+export function networkData({ ports }: Pick<GuestDetails, 'ports'>): Record<string, unknown> {
   const services = [
     ...new Set(ports.flatMap((port) => port.fixedIps.flatMap((ip) => ip.dnsServers))),
   ];
@@ -136,7 +136,7 @@ function maskOf(bits: number, six: boolean): string {
 }
 
 /** The tree below `/latest/meta-data/`. */
-export function ec2MetaData({ server, ports }: GuestFacts): Record<string, unknown> {
+export function ec2MetaData({ server, ports }: GuestDetails): Record<string, unknown> {
   const addresses = ports.flatMap((port) => port.fixedIps);
   const local = addresses.find((ip) => ip.version === 4)?.address ?? '';
   const floating = addresses.flatMap((ip) => ip.floating ?? [])[0] ?? '';
@@ -166,7 +166,7 @@ export function ec2MetaData({ server, ports }: GuestFacts): Record<string, unkno
 }
 
 export async function configDriveOf(core: ComputeCore, server: ServerRow): Promise<Buffer> {
-  const facts = await guestFacts(core, server);
+  const facts = await guestDetails(core, server);
   const admin_pass = core.passwords.get(server.id);
   const password = admin_pass === undefined ? {} : { admin_pass };
   const files = new Map<string, Uint8Array | string>([

@@ -10,10 +10,16 @@ import { filesOf } from '../guests/injected-files.ts';
 import { findServer } from '../rows.ts';
 import { updateServers } from '../server-rows.ts';
 import type { ServerRow } from '../tables.ts';
-import { ec2MetaData, type GuestFacts, guestFacts, metaData, networkData } from './documents.ts';
-import { Signals, textOf } from './signals.ts';
+import {
+  ec2MetaData,
+  type GuestDetails,
+  guestDetails,
+  metaData,
+  networkData,
+} from './documents.ts';
+import { readBodyText, Signals } from './signals.ts';
 
-export interface Asking {
+export interface GuestIdentity {
   readonly portId: string;
   readonly deviceId: string;
   readonly projectId: string;
@@ -62,7 +68,11 @@ export class MetadataService {
     this.signals = new Signals((signal) => core.takeSignal(signal), core.clock);
   }
 
-  async handle(request: IncomingMessage, response: ServerResponse, who: Asking): Promise<void> {
+  async handle(
+    request: IncomingMessage,
+    response: ServerResponse,
+    who: GuestIdentity,
+  ): Promise<void> {
     let reply: Reply;
     try {
       reply = await this.answer(request, who);
@@ -81,7 +91,7 @@ export class MetadataService {
     response.end(request.method === 'HEAD' ? undefined : body);
   }
 
-  private async answer(request: IncomingMessage, who: Asking): Promise<Reply> {
+  private async answer(request: IncomingMessage, who: GuestIdentity): Promise<Reply> {
     const path = (request.url ?? '/').split('?', 1)[0] ?? '/';
     const parts = path.split('/').filter((part) => part !== '');
     if (parts.join('/') === 'latest/api/token') return this.token(request, who);
@@ -102,7 +112,7 @@ export class MetadataService {
     if (isPassword) return { status: 200, body: server.password ?? '' };
     if (parts.length === 3 && tree === 'openstack' && leaf === 'deployments.json')
       return await this.deployments(server);
-    return replyTo(parts, await guestFacts(this.core, server));
+    return replyTo(parts, await guestDetails(this.core, server));
   }
 
   private async deployments({ id: serverId, project_id: projectId }: ServerRow): Promise<Reply> {
@@ -112,7 +122,7 @@ export class MetadataService {
 
   /** A guest can post its password once, until its owner clears it. */
   private async takePassword(request: IncomingMessage, server: ServerRow): Promise<Reply> {
-    const password = await textOf(request, passwordBytesMax);
+    const password = await readBodyText(request, passwordBytesMax);
     if (password === undefined) return { status: 400, body: '400 Bad Request\n' };
     const taken = await updateServers(
       this.core.db,
@@ -125,7 +135,7 @@ export class MetadataService {
     return taken === 1 ? { status: 200, body: '' } : { status: 409, body: '409 Conflict\n' };
   }
 
-  private token(request: IncomingMessage, who: Asking): Reply {
+  private token(request: IncomingMessage, who: GuestIdentity): Reply {
     if (request.method !== 'PUT') return { status: 405, body: '405 Method Not Allowed\n' };
     // A proxied request may not originate from the guest itself.
     if (request.headers['x-forwarded-for'] !== undefined)
@@ -137,13 +147,13 @@ export class MetadataService {
     return { status: 200, body: `${until}.${this.sign(until, who)}` };
   }
 
-  private sign(until: string, { portId, deviceId }: Asking): string {
+  private sign(until: string, { portId, deviceId }: GuestIdentity): string {
     return createHmac('sha256', this.key)
       .update(`${until} ${portId} ${deviceId}`)
       .digest('base64url');
   }
 
-  private isValid(token: string, who: Asking): boolean {
+  private isValid(token: string, who: GuestIdentity): boolean {
     const [until = '', signature = ''] = token.split('.');
     const expected = Buffer.from(this.sign(until, who));
     const shown = Buffer.from(signature);
@@ -152,7 +162,7 @@ export class MetadataService {
   }
 }
 
-function replyTo(parts: readonly string[], facts: GuestFacts): Reply {
+function replyTo(parts: readonly string[], facts: GuestDetails): Reply {
   const [first, version, ...rest] = parts;
   if (first === undefined) return { status: 200, body: [...ec2Versions, 'latest'].join('\n') };
   if (first === 'openstack') return openstackReply(version, rest, facts);
@@ -166,7 +176,7 @@ function replyTo(parts: readonly string[], facts: GuestFacts): Reply {
 function openstackReply(
   version: string | undefined,
   rest: readonly string[],
-  facts: GuestFacts,
+  facts: GuestDetails,
 ): Reply {
   if (version === undefined) return { status: 200, body: [...versions, 'latest'].join('\n') };
   if (version === 'content') {
@@ -202,7 +212,7 @@ function openstackReply(
   return (Object.hasOwn(documents, name) ? documents[name]?.() : undefined) ?? missing;
 }
 
-function ec2Reply(parts: readonly string[], facts: GuestFacts): Reply {
+function ec2Reply(parts: readonly string[], facts: GuestDetails): Reply {
   const { user_data } = facts.server;
   const [first, ...rest] = parts;
   if (first === undefined)

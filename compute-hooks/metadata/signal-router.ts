@@ -2,7 +2,7 @@
 import type { Events } from '#cloud/journal';
 import type { State } from '#cloud/state';
 import { Failure } from '#common';
-import type { GuestSignal, TakeSignal } from './signals.ts';
+import type { GuestSignal, SignalHandler } from './signals.ts';
 
 export interface SignalRouterParts {
   readonly state: State;
@@ -14,7 +14,7 @@ export interface SignalRouterParts {
 /** The body is truncated to this length in an event. */
 const dataCharactersMax = 2_048;
 
-export function signalRouter({ state, events, deliver }: SignalRouterParts): TakeSignal {
+export function signalRouter({ state, events, deliver }: SignalRouterParts): SignalHandler {
   return async (signal) => {
     if (await deliver(signal)) return;
     const { serverId, projectId, name, body } = signal;

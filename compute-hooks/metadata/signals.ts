@@ -13,12 +13,12 @@ export interface GuestSignal {
   readonly body: string;
 }
 
-export type DeploymentsFor = (guest: {
+export type DeploymentSource = (guest: {
   readonly serverId: string;
   readonly projectId: string;
 }) => Promise<string | undefined>;
 
-export type TakeSignal = (signal: GuestSignal) => Promise<void>;
+export type SignalHandler = (signal: GuestSignal) => Promise<void>;
 
 /** A signal can carry the output of a deployment script. */
 const bodyBytesMax = 524_288;
@@ -35,7 +35,7 @@ const statuses: Partial<Record<FailureKind, number>> = {
   busy: 503,
 };
 
-export async function textOf(
+export async function readBodyText(
   request: IncomingMessage,
   bytesMax: number,
 ): Promise<string | undefined> {
@@ -50,12 +50,12 @@ export async function textOf(
 }
 
 export class Signals {
-  private readonly take: TakeSignal;
+  private readonly take: SignalHandler;
   private readonly clock: Clock;
   /** Server ID → when its full burst is available again. */
   private readonly busyUntilMs = new Map<string, number>();
 
-  constructor(take: TakeSignal, clock: Clock) {
+  constructor(take: SignalHandler, clock: Clock) {
     this.take = take;
     this.clock = clock;
   }
@@ -65,7 +65,7 @@ export class Signals {
       return { status: 400, body: 'Invalid signal name. Use only letters, digits and . _ ~ -\n' };
     if (!this.isWithinRate(server.id))
       return { status: 429, body: 'Too many signals. Try again in ten seconds.\n' };
-    const body = await textOf(request, bodyBytesMax);
+    const body = await readBodyText(request, bodyBytesMax);
     if (body === undefined)
       return {
         status: 413,

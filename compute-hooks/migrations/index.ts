@@ -7,7 +7,7 @@ import { addPasswords } from './0004-passwords.ts';
 import { addProviders } from './0005-providers.ts';
 import { addSwaps } from './0006-swaps.ts';
 import { addFiles } from './0007-files.ts';
-import { addConsoleStanding } from './0008-console-standing.ts';
+import { addConsoleAuthorization } from './0008-console-standing.ts';
 import { addDiskImages } from './0009-disk-images.ts';
 import { addRetirement } from './0010-retirement.ts';
 import { addDrivers } from './0011-drivers.ts';
@@ -22,7 +22,7 @@ export const computeMigrations: ModuleMigrations = {
     { number: 5, name: 'providers', apply: addProviders },
     { number: 6, name: 'swaps', apply: addSwaps },
     { number: 7, name: 'files', apply: addFiles },
-    { number: 8, name: 'console-standing', apply: addConsoleStanding },
+    { number: 8, name: 'console-standing', apply: addConsoleAuthorization },
     { number: 9, name: 'disk-images', apply: addDiskImages },
     { number: 10, name: 'retirement', apply: addRetirement },
     { number: 11, name: 'drivers', apply: addDrivers },

@@ -1,18 +1,18 @@
 /** Placement's `/allocations`, `/reshaper` and `/usages`. */
 import type { Route } from '#cloud/api';
 import { findRows } from '#cloud/state';
-import { take } from '../allocations.ts';
+import { setAllocations } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import { uuidPattern } from '../fields.ts';
 import type { AllocationRow } from '../tables.ts';
-import { done, fresh, idOf, providerIn } from './answers.ts';
-import { replaceAll, type Wanted } from './consumers.ts';
+import { idOf, noContentReply, providerIn, uncachedReply } from './answers.ts';
+import { type ConsumerBody, replaceAllocations } from './consumers.ts';
 import { missing, placementFailure } from './failures.ts';
 import { writeInventories } from './inventories.ts';
 import * as schemas from './schemas.ts';
-import { readWorld } from './world.ts';
+import { readProviders } from './world.ts';
 
 const path = '/allocations/:uuid';
 
@@ -20,7 +20,7 @@ export function allocationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
     placement.get(path, {
       policy: 'placement:allocations:list',
-      handle: async (request) => fresh(core, request, await consumerView(core, request)),
+      handle: async (request) => uncachedReply(core, request, await consumerView(core, request)),
     }),
     ...putRoutes(core),
     placement.delete(path, {
@@ -29,10 +29,10 @@ export function allocationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const id = idOf(parameter(request, 'uuid'));
         await core.change(async (transaction) => {
           const anonymous = { id, projectId: '', userId: '', type: '' };
-          if ((await take(transaction, anonymous, {})) === 0)
+          if ((await setAllocations(transaction, anonymous, {})) === 0)
             throw missing(`No allocations for consumer '${id.slice(0, 64)}'`);
         });
-        return done;
+        return noContentReply;
       },
     }),
     ...manyRoutes(core),
@@ -54,9 +54,9 @@ function putRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const id = parameter(request, 'uuid');
         if (!new RegExp(uuidPattern).test(id))
           throw refused(`Malformed consumer_uuid: ${id.slice(0, 64)}`);
-        const spec = { [id]: request.body as Wanted };
-        await core.change((transaction) => replaceAll(core, transaction, spec));
-        return done;
+        const spec = { [id]: request.body as ConsumerBody };
+        await core.change((transaction) => replaceAllocations(core, transaction, spec));
+        return noContentReply;
       },
     });
   return [
@@ -70,7 +70,7 @@ function putRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 }
 
 function manyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
-  const { consumers, many, reshaped } = schemas;
+  const { consumers, consumerMap, reshaperBody } = schemas;
   const post = (
     from: number,
     until: number | undefined,
@@ -82,23 +82,23 @@ function manyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     const manage = placement.post('/allocations', {
       policy: 'placement:allocations:manage',
       ...range(from),
-      body: many(consumer),
+      body: consumerMap(consumer),
       bodyBytesMax,
       handle: async (request) => {
-        const spec = request.body as Readonly<Record<string, Wanted>>;
-        await core.change((transaction) => replaceAll(core, transaction, spec));
-        return done;
+        const spec = request.body as Readonly<Record<string, ConsumerBody>>;
+        await core.change((transaction) => replaceAllocations(core, transaction, spec));
+        return noContentReply;
       },
     });
     if (from < 28) return [manage];
     const reshape = placement.post('/reshaper', {
       policy: 'placement:reshaper:reshape',
       ...range(Math.max(from, 30)),
-      body: reshaped(consumer),
+      body: reshaperBody(consumer),
       bodyBytesMax,
       handle: async ({ body, minor }) => {
         await core.change((transaction) => reshapeAll(core, transaction, body as Reshaping, minor));
-        return done;
+        return noContentReply;
       },
     });
     return [manage, reshape];
@@ -118,12 +118,12 @@ interface Reshaping {
   readonly inventories: Readonly<
     Record<string, { readonly resource_provider_generation: number; readonly inventories: object }>
   >;
-  readonly allocations: Readonly<Record<string, Wanted>>;
+  readonly allocations: Readonly<Record<string, ConsumerBody>>;
 }
 
 /** Moves inventory and its allocations atomically, so no allocation is left without inventory. */
 async function reshapeAll(core: ComputeCore, transaction: Tx, body: Reshaping, minor: number) {
-  const before = await readWorld(core, transaction);
+  const before = await readProviders(core, transaction);
   for (const [id, written] of Object.entries(body.inventories)) {
     if (!before.providers.has(idOf(id)))
       throw placementFailure(
@@ -142,8 +142,10 @@ async function reshapeAll(core: ComputeCore, transaction: Tx, body: Reshaping, m
       drop: Object.keys(provider.inventories).filter((name) => !Object.hasOwn(set, name)),
     });
   }
-  await replaceAll(core, transaction, body.allocations);
-  for (const { id, used, inventories } of (await readWorld(core, transaction)).providers.values())
+  await replaceAllocations(core, transaction, body.allocations);
+  for (const { id, used, inventories } of (
+    await readProviders(core, transaction)
+  ).providers.values())
     for (const name of Object.keys(used))
       if (inventories[name] === undefined)
         throw placementFailure(
@@ -164,7 +166,7 @@ async function consumerView(core: ComputeCore, request: Request) {
   const rows = await findRows(core.db, 'compute_allocation', {
     consumer_id: idOf(parameter(request, 'uuid')),
   });
-  const { providers } = await readWorld(core, core.db);
+  const { providers } = await readProviders(core, core.db);
   const byProvider = [...Map.groupBy(rows, ({ provider_id }) => provider_id)].map(([id, mine]) => [
     id,
     { resources: sumOf(mine), generation: providers.get(id)?.generation ?? 0 },

@@ -3,10 +3,10 @@ import type { ApiReply } from '#cloud/api';
 import type { Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { missing } from './failures.ts';
-import type { Provider, World } from './world.ts';
+import type { Provider, ProviderSnapshot } from './world.ts';
 
 /** From 1.15, responses forbid caching. */
-export const fresh = (
+export const uncachedReply = (
   core: ComputeCore,
   { minor }: Request,
   body: unknown,
@@ -24,7 +24,7 @@ export const fresh = (
     : {}),
 });
 
-export const done: ApiReply = { status: 204 };
+export const noContentReply: ApiReply = { status: 204 };
 
 export const idOf = (text: string): string =>
   text
@@ -32,7 +32,7 @@ export const idOf = (text: string): string =>
     .replaceAll('-', '')
     .replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5');
 
-export function providerIn({ providers }: World, id: string): Provider {
+export function providerIn({ providers }: ProviderSnapshot, id: string): Provider {
   const provider = providers.get(id) ?? providers.get(idOf(id));
   if (provider !== undefined) return provider;
   throw missing(`No resource provider with uuid ${id.slice(0, 64)} found`);

@@ -1,14 +1,14 @@
 /** Replaces consumers' allocations. As in Placement, administrators may correct a server's. */
-import { type Amounts, type Takings, take } from '../allocations.ts';
+import { type Allocations, type Amounts, setAllocations } from '../allocations.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import { capacityIn } from '../hosts/inventories.ts';
 import type { AllocationRow } from '../tables.ts';
 import { idOf } from './answers.ts';
 import { conflicting, placementFailure } from './failures.ts';
-import { type Provider, readWorld, type World } from './world.ts';
+import { type Provider, type ProviderSnapshot, readProviders } from './world.ts';
 
-export interface Wanted {
+export interface ConsumerBody {
   readonly allocations:
     | readonly {
         readonly resource_provider: { readonly uuid: string };
@@ -24,17 +24,17 @@ export interface Wanted {
 /** The project and user of allocations written before 1.8, which name neither. */
 const incompleteId = '00000000-0000-0000-0000-000000000000';
 
-const takingsOf = ({ allocations }: Wanted): Takings =>
+const takingsOf = ({ allocations }: ConsumerBody): Allocations =>
   Object.fromEntries(
     Array.isArray(allocations)
       ? allocations.map((one) => [idOf(one.resource_provider.uuid), one.resources])
       : Object.entries(allocations).map(([id, { resources }]) => [idOf(id), resources]),
   );
 
-export async function replaceAll(
+export async function replaceAllocations(
   core: ComputeCore,
   transaction: Tx,
-  spec: Readonly<Record<string, Wanted>>,
+  spec: Readonly<Record<string, ConsumerBody>>,
 ): Promise<void> {
   const consumers = Object.entries(spec).map(([id, one]) => ({ id: idOf(id), one }));
   const before = await rowsOf(
@@ -42,13 +42,16 @@ export async function replaceAll(
     consumers.map(({ id }) => id),
   );
   for (const { id, one } of consumers) refuseOld(one, before.get(id)?.[0]);
-  const world = withoutConsumers(await readWorld(core, transaction), [...before.values()].flat());
+  const world = withoutConsumers(
+    await readProviders(core, transaction),
+    [...before.values()].flat(),
+  );
   const taken = new Map<string, number>();
   for (const { one } of consumers) refuseUnknown(world, takingsOf(one));
   for (const { one } of consumers) refuseTooMuch(world, takingsOf(one), taken);
   for (const { id, one } of consumers) {
     const row = before.get(id)?.[0];
-    await take(
+    await setAllocations(
       transaction,
       {
         id,
@@ -71,7 +74,10 @@ async function rowsOf(transaction: Tx, ids: readonly string[]) {
   return Map.groupBy(rows, ({ consumer_id }) => consumer_id);
 }
 
-function refuseOld({ consumer_generation: input }: Wanted, row: AllocationRow | undefined): void {
+function refuseOld(
+  { consumer_generation: input }: ConsumerBody,
+  row: AllocationRow | undefined,
+): void {
   const now = row === undefined ? null : Number(row.consumer_generation);
   if (input !== undefined && input !== now)
     throw placementFailure(
@@ -81,7 +87,10 @@ function refuseOld({ consumer_generation: input }: Wanted, row: AllocationRow | 
 }
 
 /** The consumers' current allocations count as free capacity. */
-function withoutConsumers(world: World, rows: readonly AllocationRow[]): World {
+function withoutConsumers(
+  world: ProviderSnapshot,
+  rows: readonly AllocationRow[],
+): ProviderSnapshot {
   const providers = new Map(world.providers);
   for (const { provider_id, resource_class, amount } of rows) {
     const one = providers.get(provider_id);
@@ -92,7 +101,7 @@ function withoutConsumers(world: World, rows: readonly AllocationRow[]): World {
   return { ...world, providers };
 }
 
-function refuseUnknown({ providers, classes }: World, takings: Takings): void {
+function refuseUnknown({ providers, classes }: ProviderSnapshot, takings: Allocations): void {
   for (const [id, amounts] of Object.entries(takings)) {
     if (!providers.has(id))
       throw refused(`Allocation for resource provider '${id}' that does not exist.`);
@@ -103,7 +112,11 @@ function refuseUnknown({ providers, classes }: World, takings: Takings): void {
 }
 
 /** `taken` accumulates the allocations of earlier consumers in the request. */
-function refuseTooMuch({ providers }: World, takings: Takings, taken: Map<string, number>): void {
+function refuseTooMuch(
+  { providers }: ProviderSnapshot,
+  takings: Allocations,
+  taken: Map<string, number>,
+): void {
   for (const [id, amounts] of Object.entries(takings))
     for (const [name, amount] of Object.entries(amounts)) {
       const key = `${id} ${name}`;

@@ -1,12 +1,12 @@
 /** Placement's error bodies: a list of one error, with title, detail and code. */
 import type { Dialect, FailureTable } from '#cloud/api';
-import { failureOf, stated } from '#cloud/api';
+import { entryWithMessage, failureOf } from '#cloud/api';
 import type { Failure } from '#common';
 import { computeFailures } from '../failures.ts';
 import { placementMax, placementMin } from './versions.ts';
 
-const conflict = stated('conflict', 409);
-const invalid = stated('invalid', 400);
+const conflict = entryWithMessage('conflict', 409);
+const invalid = entryWithMessage('invalid', 400);
 
 /** Placement's error codes, without the prefix `placement.`. */
 const placementFailures = {

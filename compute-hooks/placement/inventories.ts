@@ -1,14 +1,14 @@
 /** Provider inventories. Changes of a host's `reserved` and ratios survive its next report. */
 import type { ApiReply, Route } from '#cloud/api';
-import { countChange } from '../allocations.ts';
+import { bumpGenerations } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import { type Inventories, type Inventory, reportedInventories } from '../hosts/inventories.ts';
-import { done, fresh, providerIn } from './answers.ts';
+import { noContentReply, providerIn, uncachedReply } from './answers.ts';
 import { conflicting, missing, placementFailure } from './failures.ts';
 import * as schemas from './schemas.ts';
-import { type Provider, readWorld, type World } from './world.ts';
+import { type Provider, type ProviderSnapshot, readProviders } from './world.ts';
 
 const path = '/resource_providers/:uuid/inventories';
 const one = `${path}/:name`;
@@ -18,21 +18,26 @@ type Written = Partial<Inventory> & { readonly resource_provider_generation?: nu
 
 export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const read = async (request: Request) =>
-    providerIn(await readWorld(core, core.db), parameter(request, 'uuid'));
+    providerIn(await readProviders(core, core.db), parameter(request, 'uuid'));
   const showAll = async (request: Request) => {
     const { inventories, generation } = await read(request);
-    return fresh(core, request, { inventories, resource_provider_generation: generation });
+    return uncachedReply(core, request, { inventories, resource_provider_generation: generation });
   };
   const showOne = async (request: Request, name: string, status?: number) => {
     const { id, inventories, generation } = await read(request);
     const existing = inventories[name];
     if (existing === undefined)
       throw missing(`No inventory of class ${name.slice(0, 255)} for ${id}`);
-    return fresh(core, request, { ...existing, resource_provider_generation: generation }, status);
+    return uncachedReply(
+      core,
+      request,
+      { ...existing, resource_provider_generation: generation },
+      status,
+    );
   };
-  const write = (request: Request, change: (provider: Provider) => Change) =>
+  const write = (request: Request, change: (provider: Provider) => InventoryChange) =>
     core.change(async (transaction) => {
-      const world = await readWorld(core, transaction);
+      const world = await readProviders(core, transaction);
       const provider = providerIn(world, parameter(request, 'uuid'));
       await writeInventories(core, transaction, {
         ...change(provider),
@@ -101,7 +106,7 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { from: '1.5' },
       handle: async (request) => {
         await write(request, ({ inventories }) => ({ set: {}, drop: Object.keys(inventories) }));
-        return done;
+        return noContentReply;
       },
     }),
     placement.delete(one, {
@@ -114,7 +119,7 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
             `No inventory of class ${name.slice(0, 255)} found for delete: ${id} has none`,
           );
         });
-        return done;
+        return noContentReply;
       },
     }),
   ];
@@ -123,21 +128,25 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 const othersThan = (inventories: Inventories, set: object) =>
   Object.keys(inventories).filter((name) => !Object.hasOwn(set, name));
 
-export interface Change {
+export interface InventoryChange {
   readonly set: Readonly<Record<string, Written>>;
   readonly drop?: readonly string[];
   readonly generation?: number | undefined;
 }
 
-export interface Writing extends Change {
-  readonly world: World;
+export interface InventoryWrite extends InventoryChange {
+  readonly world: ProviderSnapshot;
   readonly provider: Provider;
   readonly minor: number;
   /** If true, the caller checks the allocations of removed classes. */
   readonly movesAllocations?: boolean;
 }
 
-export async function writeInventories(core: ComputeCore, transaction: Tx, writing: Writing) {
+export async function writeInventories(
+  core: ComputeCore,
+  transaction: Tx,
+  writing: InventoryWrite,
+) {
   const { provider, set, drop = [], generation } = writing;
   if (generation !== undefined && generation !== provider.generation)
     throw placementFailure(
@@ -160,7 +169,7 @@ export async function writeInventories(core: ComputeCore, transaction: Tx, writi
       .execute();
   const kept = rows.filter(({ values_json }) => values_json !== '{}');
   if (kept.length > 0) await transaction.insertInto('compute_inventory').values(kept).execute();
-  await countChange(transaction, [provider.id]);
+  await bumpGenerations(transaction, [provider.id]);
 }
 
 async function reportedBy(core: ComputeCore, transaction: Tx, provider: Provider) {
@@ -174,7 +183,7 @@ async function reportedBy(core: ComputeCore, transaction: Tx, provider: Provider
 }
 
 function refuseDropping(
-  { provider, movesAllocations }: Writing,
+  { provider, movesAllocations }: InventoryWrite,
   drop: readonly string[],
   reported: Inventories,
 ): void {
@@ -201,7 +210,7 @@ const defaults = {
 
 /** The values to store. For a reported class, only the writable fields that differ. */
 function valuesOf(
-  { world, provider, minor }: Writing,
+  { world, provider, minor }: InventoryWrite,
   name: string,
   { written, reported }: { readonly written: Written; readonly reported: Inventories },
 ): Partial<Inventory> {

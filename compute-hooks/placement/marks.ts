@@ -1,27 +1,30 @@
 /** A provider's traits and aggregates. Those that a host reports itself cannot be removed. */
 import type { Route } from '#cloud/api';
 import { deleteRows, insertRows } from '#cloud/state';
-import { countChange } from '../allocations.ts';
+import { bumpGenerations } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
-import { done, fresh, idOf, providerIn } from './answers.ts';
+import { idOf, noContentReply, providerIn, uncachedReply } from './answers.ts';
 import { placementFailure } from './failures.ts';
 import * as schemas from './schemas.ts';
-import { type Provider, readWorld, type World } from './world.ts';
+import { type Provider, type ProviderSnapshot, readProviders } from './world.ts';
 
 const rule = (name: string) => `placement:resource_providers:${name}`;
 
-export function markRoutes(core: ComputeCore): Route<ComputeCaller>[] {
+export function traitAndAggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const read = async (request: Request) =>
-    providerIn(await readWorld(core, core.db), parameter(request, 'uuid'));
+    providerIn(await readProviders(core, core.db), parameter(request, 'uuid'));
   const traitsOf = async (request: Request) => {
     const { traits, generation } = await read(request);
-    return fresh(core, request, { traits: [...traits], resource_provider_generation: generation });
+    return uncachedReply(core, request, {
+      traits: [...traits],
+      resource_provider_generation: generation,
+    });
   };
   const aggregatesOf = async (request: Request) => {
     const { aggregates, generation } = await read(request);
-    return fresh(core, request, {
+    return uncachedReply(core, request, {
       aggregates: [...aggregates],
       ...(request.minor >= 19 ? { resource_provider_generation: generation } : {}),
     });
@@ -52,7 +55,7 @@ export function markRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { from: '1.6' },
       handle: async (request) => {
         await write(request, { kind: 'trait', names: [] });
-        return done;
+        return noContentReply;
       },
     }),
     placement.get(aggregates, {
@@ -90,7 +93,7 @@ interface Writing {
 
 async function replace(core: ComputeCore, transaction: Tx, request: Request, writing: Writing) {
   const { kind, names, generation } = writing;
-  const world = await readWorld(core, transaction);
+  const world = await readProviders(core, transaction);
   const provider = providerIn(world, parameter(request, 'uuid'));
   if (generation !== undefined && generation !== provider.generation)
     throw placementFailure(
@@ -106,13 +109,13 @@ async function replace(core: ComputeCore, transaction: Tx, request: Request, wri
       'compute_provider_mark',
       added.map((name) => ({ provider_id: provider.id, kind, name })),
     );
-  await countChange(transaction, [provider.id]);
+  await bumpGenerations(transaction, [provider.id]);
 }
 
 const ownOf = ({ reported }: Provider, kind: Writing['kind']): readonly string[] =>
   (kind === 'trait' ? reported?.traits : reported?.aggregates) ?? [];
 
-function refuseUnknown({ traits }: World, names: readonly string[]): void {
+function refuseUnknown({ traits }: ProviderSnapshot, names: readonly string[]): void {
   const unknown = names.filter((name) => !traits.has(name));
   if (unknown.length > 0) throw refused(`No such trait ${unknown.join(', ')}`);
 }

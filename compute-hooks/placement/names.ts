@@ -5,11 +5,11 @@ import { type ComputeCaller, parameter, placement, type Request } from '../calle
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import type { CustomNameRow } from '../tables.ts';
-import { done, fresh } from './answers.ts';
+import { noContentReply, uncachedReply } from './answers.ts';
 import { conflicting, missing } from './failures.ts';
 import { refuseUnknown } from './query.ts';
 import * as schemas from './schemas.ts';
-import { readWorld } from './world.ts';
+import { readProviders } from './world.ts';
 
 type Kind = CustomNameRow['kind'];
 const words = {
@@ -30,8 +30,8 @@ function classRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: rule('list'),
       versions: { from: '1.2' },
       handle: async (request) => {
-        const { classes } = await readWorld(core, core.db);
-        return fresh(core, request, { resource_classes: [...classes].map(classView) });
+        const { classes } = await readProviders(core, core.db);
+        return uncachedReply(core, request, { resource_classes: [...classes].map(classView) });
       },
     }),
     placement.get(`${path}/:name`, {
@@ -39,7 +39,7 @@ function classRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { from: '1.2' },
       handle: async (request) => {
         await refuseMissing(core, 'class', named(request));
-        return fresh(core, request, classView(named(request)));
+        return uncachedReply(core, request, classView(named(request)));
       },
     }),
     placement.post(path, {
@@ -85,14 +85,14 @@ function traitRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions,
       handle: async (request) => {
         refuseUnknown(request, { name: 6, associated: 6 });
-        const { traits, providers } = await readWorld(core, core.db);
+        const { traits, providers } = await readProviders(core, core.db);
         const used = new Set([...providers.values()].flatMap((one) => [...one.traits]));
         const associated = associatedIn(request);
         const isSelected = nameFilter(request);
         const selected = [...traits].filter(
           (name) => isSelected(name) && (associated ?? used.has(name)) === used.has(name),
         );
-        return fresh(core, request, { traits: selected });
+        return uncachedReply(core, request, { traits: selected });
       },
     }),
     placement.get(`${path}/:name`, {
@@ -100,7 +100,7 @@ function traitRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions,
       handle: async (request) => {
         await refuseMissing(core, 'trait', parameter(request, 'name'));
-        return done;
+        return noContentReply;
       },
     }),
     placement.put(`${path}/:name`, {
@@ -145,7 +145,7 @@ function nameFilter({ query }: Request): (name: string) => boolean {
 }
 
 async function refuseMissing(core: ComputeCore, kind: Kind, name: string): Promise<void> {
-  const world = await readWorld(core, core.db);
+  const world = await readProviders(core, core.db);
   if (!world[words[kind].known].has(name)) throw noSuch(kind, name);
 }
 
@@ -172,7 +172,7 @@ async function put(core: ComputeCore, request: Request, kind: Kind) {
 }
 
 async function rename(core: ComputeCore, transaction: Tx, from: string, to: string): Promise<void> {
-  const { classes } = await readWorld(core, transaction);
+  const { classes } = await readProviders(core, transaction);
   if (!classes.has(from)) throw noSuch('class', from);
   if (!from.startsWith('CUSTOM_')) throw refused(`Cannot update standard resource class ${from}`);
   if (classes.has(to)) throw conflicting(`Resource class already exists: ${to}`);
@@ -186,7 +186,7 @@ async function remove(core: ComputeCore, request: Request, kind: Kind) {
   const name = parameter(request, 'name');
   const { what, known } = words[kind];
   await core.change(async (transaction) => {
-    const world = await readWorld(core, transaction);
+    const world = await readProviders(core, transaction);
     if (!world[known].has(name)) throw noSuch(kind, name);
     if (!name.startsWith('CUSTOM_')) throw refused(`Cannot delete standard ${what} ${name}.`);
     const isUsed = [...world.providers.values()].some((one) =>
@@ -196,5 +196,5 @@ async function remove(core: ComputeCore, request: Request, kind: Kind) {
       throw conflicting(`Cannot delete ${what} ${name}: it is in use by a resource provider.`);
     await deleteRows(transaction, 'compute_custom_name', { kind, name });
   });
-  return done;
+  return noContentReply;
 }

@@ -5,12 +5,12 @@ import { type ComputeCaller, parameter, placement, type Request } from '../calle
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import { hasCapacity } from '../hosts/inventories.ts';
-import { done, fresh, idOf, providerIn } from './answers.ts';
+import { idOf, noContentReply, providerIn, uncachedReply } from './answers.ts';
 import { matches } from './candidates/request.ts';
 import { conflicting, placementFailure } from './failures.ts';
 import { groupIn, refuseUnknown } from './query.ts';
 import * as schemas from './schemas.ts';
-import { type Provider, readWorld, type World } from './world.ts';
+import { type Provider, type ProviderSnapshot, readProviders } from './world.ts';
 
 const path = '/resource_providers';
 const one = `${path}/:uuid`;
@@ -20,8 +20,8 @@ const filters = { uuid: 0, name: 0, member_of: 3, resources: 4, in_tree: 14, req
 
 export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const show = async (request: Request, id: string, status?: number) => {
-    const provider = providerIn(await readWorld(core, core.db), id);
-    return fresh(core, request, providerView(request, provider), status);
+    const provider = providerIn(await readProviders(core, core.db), id);
+    return uncachedReply(core, request, providerView(request, provider), status);
   };
   const create = async (request: Request, body: ProviderSpec): Promise<ApiReply> => {
     const id = idOf(body.uuid ?? core.newId());
@@ -41,9 +41,9 @@ export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: rule('list'),
       handle: async (request) => {
         refuseUnknown(request, filters);
-        const world = await readWorld(core, core.db);
+        const world = await readProviders(core, core.db);
         const views = filtered(request, world).map((provider) => providerView(request, provider));
-        return fresh(core, request, { resource_providers: views });
+        return uncachedReply(core, request, { resource_providers: views });
       },
     }),
     placement.get(one, {
@@ -78,7 +78,7 @@ export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: rule('delete'),
       handle: async (request) => {
         await core.change((transaction) => remove(core, transaction, parameter(request, 'uuid')));
-        return done;
+        return noContentReply;
       },
     }),
   ];
@@ -90,7 +90,7 @@ interface ProviderSpec {
   readonly parent_provider_uuid?: string | null;
 }
 
-function filtered(request: Request, world: World): Provider[] {
+function filtered(request: Request, world: ProviderSnapshot): Provider[] {
   const { query } = request;
   const { resources, traits, aggregates, inTree } = groupIn(request, '', world);
   const tree = world.providers.get(idOf(inTree ?? ''))?.rootId;
@@ -125,7 +125,7 @@ export function providerView({ minor }: Request, provider: Provider) {
   };
 }
 
-function refuseTaken(world: World, name: string, id: string): void {
+function refuseTaken(world: ProviderSnapshot, name: string, id: string): void {
   const taken = [...world.providers.values()].find((one) => one.name === name && one.id !== id);
   if (taken !== undefined)
     throw placementFailure(
@@ -139,7 +139,7 @@ async function insert(
   transaction: Tx,
   body: ProviderSpec & { readonly uuid: string },
 ) {
-  const world = await readWorld(core, transaction);
+  const world = await readProviders(core, transaction);
   const { name, uuid, parent_provider_uuid: parent } = body;
   const why = `Unable to create resource provider "${name}", ${uuid}: Object action create failed because: parent provider UUID`;
   if (parent && idOf(parent) === uuid) throw refused(`${why} cannot be same as UUID.`);
@@ -167,7 +167,7 @@ async function update(
     body,
   }: { readonly request: Request; readonly id: string; readonly body: ProviderSpec },
 ) {
-  const world = await readWorld(core, transaction);
+  const world = await readProviders(core, transaction);
   const provider = providerIn(world, id);
   const { name, parent_provider_uuid: spec } = body;
   const parent = spec === undefined ? provider.parentId : spec && idOf(spec);
@@ -186,7 +186,7 @@ async function update(
 
 /** Before 1.37, a provider's parent can be set but not changed or removed. */
 function refuseMove(
-  { providers }: World,
+  { providers }: ProviderSnapshot,
   provider: Provider,
   { parent, minor }: { readonly parent: string | null; readonly minor: number },
 ): void {
@@ -206,8 +206,8 @@ function refuseMove(
 }
 
 async function remove(core: ComputeCore, transaction: Tx, id: string): Promise<void> {
-  const { providers } = await readWorld(core, transaction);
-  const provider = providerIn({ providers } as World, id);
+  const { providers } = await readProviders(core, transaction);
+  const provider = providerIn({ providers } as ProviderSnapshot, id);
   const why = `Unable to delete resource provider ${provider.id}:`;
   if ([...providers.values()].some(({ parentId }) => parentId === provider.id))
     throw placementFailure(
@@ -222,10 +222,10 @@ async function remove(core: ComputeCore, transaction: Tx, id: string): Promise<v
       `${why} it is a compute host. Delete its compute service instead.`,
     );
   await deleteRows(transaction, 'compute_provider', { id: provider.id });
-  await forget(transaction, provider.id);
+  await deleteProviderRows(transaction, provider.id);
 }
 
-export async function forget(transaction: Tx, id: string): Promise<void> {
+export async function deleteProviderRows(transaction: Tx, id: string): Promise<void> {
   await deleteRows(transaction, 'compute_inventory', { provider_id: id });
   await deleteRows(transaction, 'compute_provider_mark', { provider_id: id });
 }

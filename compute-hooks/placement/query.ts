@@ -2,8 +2,8 @@
 import type { Request } from '../caller.ts';
 import { refused } from '../failures.ts';
 import { uuidPattern } from '../fields.ts';
-import type { Group, Marks } from './candidates/request.ts';
-import type { World } from './world.ts';
+import type { RequestGroup, SetFilter } from './candidates/request.ts';
+import type { ProviderSnapshot } from './world.ts';
 
 const bad = (why: string) => refused(`Invalid query string parameters: ${why}`);
 const shown = (text: string) => text.slice(0, 255);
@@ -15,7 +15,7 @@ export function refuseUnknown({ query, minor }: Request, since: Readonly<Record<
       throw bad(`Additional properties are not allowed ('${shown(name)}' was unexpected)`);
 }
 
-export function resourcesIn(text: string, world: World): Record<string, number> {
+export function resourcesIn(text: string, world: ProviderSnapshot): Record<string, number> {
   const pairs = text.split(',').map((part) => {
     const [, name = '', amount = ''] = /^([^:]+):([^:]+)$/.exec(part.trim()) ?? [];
     if (name === '')
@@ -39,14 +39,18 @@ export function resourcesIn(text: string, world: World): Record<string, number> 
 }
 
 /** `A,B`; `!C` from 1.22; `in:A,B` and repetition from 1.39. Before that, the last one counts. */
-export function traitsIn({ query, minor }: Request, name: string, world: World): Marks {
+export function traitsIn(
+  { query, minor }: Request,
+  name: string,
+  world: ProviderSnapshot,
+): SetFilter {
   const texts = query.getAll(name);
   return joined(
     (minor >= 39 ? texts : texts.slice(-1)).map((text) => traitsOf(text, minor, world)),
   );
 }
 
-export function traitsOf(text: string, minor: number, world: World): Marks {
+export function traitsOf(text: string, minor: number, world: ProviderSnapshot): SetFilter {
   const isAny = text.startsWith('in:');
   const words = (isAny ? text.slice(3) : text).split(',').map((word) => word.trim());
   const none = words.filter((word) => word.startsWith('!')).map((word) => word.replace(/^!+/, ''));
@@ -64,7 +68,7 @@ export function traitsOf(text: string, minor: number, world: World): Marks {
   return { all: isAny ? [required] : required.map((trait) => [trait]), none };
 }
 
-const joined = (marks: readonly Marks[]): Marks => ({
+const joined = (marks: readonly SetFilter[]): SetFilter => ({
   all: marks.flatMap(({ all }) => all),
   none: marks.flatMap(({ none }) => none),
 });
@@ -72,7 +76,7 @@ const joined = (marks: readonly Marks[]): Marks => ({
 const isUuid = (text: string) => new RegExp(uuidPattern).test(text);
 
 /** A UUID. From 1.24 it may repeat or be an `in:` list; from 1.32 it may start with `!`. */
-export function aggregatesIn({ query, minor }: Request, name: string): Marks {
+export function aggregatesIn({ query, minor }: Request, name: string): SetFilter {
   const texts = query.getAll(name);
   if (texts.length > 1 && minor < 24)
     throw refused(`Multiple ${name} parameters are not supported`);
@@ -103,7 +107,7 @@ export function treeIn({ query }: Request, name: string): string | undefined {
   return id;
 }
 
-export function groupIn(request: Request, name: string, world: World): Group {
+export function groupIn(request: Request, name: string, world: ProviderSnapshot): RequestGroup {
   const resources = request.query.get(`resources${name}`);
   return {
     name,

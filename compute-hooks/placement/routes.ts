@@ -5,7 +5,7 @@ import type { ComputeCore } from '../core.ts';
 import { allocationRoutes } from './allocations.ts';
 import { candidateRoutes } from './candidates/routes.ts';
 import { inventoryRoutes } from './inventories.ts';
-import { markRoutes } from './marks.ts';
+import { traitAndAggregateRoutes } from './marks.ts';
 import { nameRoutes } from './names.ts';
 import { providerRoutes } from './providers.ts';
 import { usageRoutes } from './usages.ts';
@@ -31,7 +31,7 @@ export function placementRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     }),
     ...providerRoutes(core),
     ...inventoryRoutes(core),
-    ...markRoutes(core),
+    ...traitAndAggregateRoutes(core),
     ...usageRoutes(core),
     ...nameRoutes(core),
     ...allocationRoutes(core),

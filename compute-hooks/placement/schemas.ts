@@ -105,9 +105,9 @@ export const consumers = {
   }),
 } as const;
 
-export const many = <S extends Type.TSchema>(consumer: S, minProperties = 1) =>
+export const consumerMap = <S extends Type.TSchema>(consumer: S, minProperties = 1) =>
   record(idKey, consumer, { minProperties });
 
 const inventoriesById = record(idKey, allInventories, { minProperties: 1 });
-export const reshaped = <S extends Type.TSchema>(consumer: S) =>
-  fields.object({ inventories: inventoriesById, allocations: many(consumer, 0) });
+export const reshaperBody = <S extends Type.TSchema>(consumer: S) =>
+  fields.object({ inventories: inventoriesById, allocations: consumerMap(consumer, 0) });

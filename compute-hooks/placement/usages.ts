@@ -6,20 +6,20 @@ import type { ComputeCore } from '../core.ts';
 import { refused } from '../failures.ts';
 import type { AllocationRow } from '../tables.ts';
 import { sumOf } from './allocations.ts';
-import { fresh, providerIn } from './answers.ts';
+import { providerIn, uncachedReply } from './answers.ts';
 import { refuseUnknown } from './query.ts';
-import { readWorld } from './world.ts';
+import { readProviders } from './world.ts';
 
 export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const provider = async (request: Request) =>
-    providerIn(await readWorld(core, core.db), parameter(request, 'uuid'));
+    providerIn(await readProviders(core, core.db), parameter(request, 'uuid'));
   return [
     placement.get('/resource_providers/:uuid/usages', {
       policy: 'placement:resource_providers:usages',
       handle: async (request) => {
         const { inventories, used, generation } = await provider(request);
         const none = Object.keys(inventories).map((name) => [name, 0]);
-        return fresh(core, request, {
+        return uncachedReply(core, request, {
           resource_provider_generation: generation,
           usages: { ...Object.fromEntries(none), ...used },
         });
@@ -30,7 +30,7 @@ export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const { id, generation } = await provider(request);
         const rows = await findRows(core.db, 'compute_allocation', { provider_id: id });
-        return fresh(core, request, {
+        return uncachedReply(core, request, {
           allocations: byConsumer(request, rows),
           resource_provider_generation: generation,
         });
@@ -40,7 +40,8 @@ export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'placement:usages',
       versions: { from: '1.9' },
       target: ({ query }) => ({ project_id: query.get('project_id') ?? '' }),
-      handle: async (request) => fresh(core, request, { usages: await ofProject(core, request) }),
+      handle: async (request) =>
+        uncachedReply(core, request, { usages: await ofProject(core, request) }),
     }),
   ];
 }

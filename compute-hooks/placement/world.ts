@@ -3,8 +3,8 @@
 import type { ComputeCore, Db, Tx } from '../core.ts';
 import { driversOf } from '../drivers/capabilities.ts';
 import { cpuTraits } from '../hosts/cpu-traits.ts';
-import { type HostView, hostViews, reportedFacts, usedAt } from '../hosts/host-views.ts';
-import { type Inventories, withWritten } from '../hosts/inventories.ts';
+import { type HostView, hostReport, hostViews, usageByProvider } from '../hosts/host-views.ts';
+import { type Inventories, withOverrides } from '../hosts/inventories.ts';
 import type { ProviderMarkRow } from '../tables.ts';
 import { standardClasses } from './standard-classes.ts';
 import { standardTraits } from './standard-traits.ts';
@@ -26,19 +26,19 @@ export interface Provider {
     | undefined;
 }
 
-export interface World {
+export interface ProviderSnapshot {
   readonly providers: ReadonlyMap<string, Provider>;
   readonly traits: ReadonlySet<string>;
   readonly classes: ReadonlySet<string>;
 }
 
-export async function readWorld(core: ComputeCore, db: Db | Tx): Promise<World> {
+export async function readProviders(core: ComputeCore, db: Db | Tx): Promise<ProviderSnapshot> {
   const hosts = await hostViews(core, db);
   const others = await db.selectFrom('compute_provider').selectAll().orderBy('name').execute();
   const written = await db.selectFrom('compute_inventory').selectAll().execute();
   const marks = await db.selectFrom('compute_provider_mark').selectAll().execute();
   const names = await db.selectFrom('compute_custom_name').selectAll().execute();
-  const used = await usedAt(db);
+  const used = await usageByProvider(db);
   const parents = new Map(others.map((row) => [row.id, row.parent_id]));
   const custom = (kind: string) => names.filter((one) => one.kind === kind).map(({ name }) => name);
   const marksOf = (id: string) => marks.filter((mark) => mark.provider_id === id);
@@ -50,7 +50,7 @@ export async function readWorld(core: ComputeCore, db: Db | Tx): Promise<World> 
       generation: Number(row.generation),
       parentId: row.parent_id,
       rootId: rootOf(parents, row.id),
-      inventories: withWritten(
+      inventories: withOverrides(
         {},
         written.filter((one) => one.provider_id === row.id),
       ),
@@ -86,7 +86,7 @@ const named = (marks: readonly ProviderMarkRow[]) => {
 };
 
 function traitsOf({ row }: HostView): string[] {
-  const facts = reportedFacts(row);
+  const facts = hostReport(row);
   const attaches = driversOf(facts).some(({ can }) => can.includes('attachInterface'));
   return [
     'COMPUTE_NODE',

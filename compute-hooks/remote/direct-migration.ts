@@ -2,21 +2,21 @@
 import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { joinStreams } from '#common';
-import type { Asking, CallHandler } from '#wire';
-import type { GuestSpec, Hypervisor, Sending } from '../drivers/driver.ts';
-import { ProgressShape, read, specLine, specOf } from './shapes.ts';
+import type { CallHandler, RpcClient } from '#wire';
+import type { GuestSpec, Hypervisor, TransferOptions } from '../drivers/driver.ts';
+import { encodeSpec, ProgressShape, read, specOf } from './shapes.ts';
 
 export interface DirectMigration {
   readonly member: string;
   expect(spec: GuestSpec, before: { readonly console: Buffer }): Promise<void>;
-  send(id: string, to: DirectMigration, sending: Sending): Promise<void>;
+  send(id: string, to: DirectMigration, sending: TransferOptions): Promise<void>;
 }
 
-export const directMigration = (client: Asking, member: string): DirectMigration => ({
+export const directMigration = (client: RpcClient, member: string): DirectMigration => ({
   member,
   expect: async (spec, { console }) => {
     await client.call('expect-memory', {
-      spec: specLine(spec),
+      spec: encodeSpec(spec),
       console: console.toString('base64'),
     });
   },

@@ -4,7 +4,7 @@ import { Duplex, PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
 import { createLogger, Failure, systemClock } from '#common';
 import { until } from '#common/testing/until';
-import { Asking, serveCalls } from '#wire';
+import { RpcClient, serveCalls } from '#wire';
 import { driverContract } from '../drivers/driver.contract.ts';
 import type { GuestDisk, GuestSpec } from '../drivers/driver.ts';
 import { FakeHypervisor } from '../drivers/fake.ts';
@@ -48,7 +48,7 @@ driverContract('A hypervisor by calls', async () => {
   const behind = (driver: FakeHypervisor): RemoteHypervisor => {
     const [near, far] = wire();
     const serving = serveCalls(far, hypervisorCalls(driver), { clock, log });
-    const client = new Asking(near, { clock });
+    const client = new RpcClient(near, { clock });
     closing.push(
       () => client.close(),
       () => serving.close(),
@@ -83,7 +83,7 @@ it('reports an unreachable host when the watch cannot be restarted', async () =>
   const unhandled: unknown[] = [];
   const onUnhandled = (error: unknown) => unhandled.push(error);
   process.on('unhandledRejection', onUnhandled);
-  new RemoteHypervisor({ ended, call } as unknown as Asking, { clock: systemClock, log });
+  new RemoteHypervisor({ ended, call } as unknown as RpcClient, { clock: systemClock, log });
   await until(() => expect(callCount).toBeGreaterThan(4));
   end();
   process.off('unhandledRejection', onUnhandled);
@@ -112,7 +112,7 @@ it('reports guests that stop during and after an interrupted watch', async () =>
     },
     { clock, log },
   );
-  const client = new Asking(near, { clock });
+  const client = new RpcClient(near, { clock });
   const hypervisor = new RemoteHypervisor(client, { clock, log });
   const reported: string[] = [];
   hypervisor.watch(({ id, power }) => {

@@ -2,28 +2,28 @@
 import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { type Clock, type Logger, messageOf } from '#common';
-import type { Asking } from '#wire';
+import type { RpcClient } from '#wire';
 import type {
+  DeviceLayout,
   Diagnostics,
   GuestDisk,
   GuestPort,
   GuestPower,
   GuestSpec,
   GuestState,
-  HostFacts,
   Hypervisor,
-  Places,
-  Sending,
+  HypervisorDetails,
+  TransferOptions,
 } from '../drivers/driver.ts';
 import {
+  DeviceLayoutShape,
   DiagnosticsShape,
-  FactsShape,
-  PlacesShape,
+  encodeSpec,
+  HostInfoShape,
   PowerShape,
   ProgressShape,
   read,
   StateShape,
-  specLine,
 } from './shapes.ts';
 
 export interface RemoteParts {
@@ -36,11 +36,11 @@ const retryMs = 500;
 const States = Type.Array(StateShape);
 
 export class RemoteHypervisor implements Hypervisor {
-  private readonly client: Asking;
+  private readonly client: RpcClient;
   private readonly listeners = new Set<(state: GuestState) => void>();
   private readonly over = new AbortController();
 
-  constructor(client: Asking, parts: RemoteParts) {
+  constructor(client: RpcClient, parts: RemoteParts) {
     this.client = client;
     void client.ended.then(() => this.over.abort());
     void this.stayWatching(parts);
@@ -71,8 +71,8 @@ export class RemoteHypervisor implements Hypervisor {
     for (const listener of this.listeners) listener(state);
   }
 
-  async facts(): Promise<HostFacts> {
-    return read(FactsShape, await this.client.call('facts', {}));
+  async facts(): Promise<HypervisorDetails> {
+    return read(HostInfoShape, await this.client.call('facts', {}));
   }
 
   async list(): Promise<readonly GuestState[]> {
@@ -88,11 +88,11 @@ export class RemoteHypervisor implements Hypervisor {
   }
 
   start(spec: GuestSpec, signal: AbortSignal): Promise<void> {
-    return this.invoke('start', specLine(spec), signal);
+    return this.invoke('start', encodeSpec(spec), signal);
   }
 
   wake(spec: GuestSpec, signal: AbortSignal): Promise<void> {
-    return this.invoke('wake', specLine(spec), signal);
+    return this.invoke('wake', encodeSpec(spec), signal);
   }
 
   stop(id: string, { graceMs }: { readonly graceMs: number }): Promise<void> {
@@ -115,20 +115,20 @@ export class RemoteHypervisor implements Hypervisor {
     return this.invoke('suspend', { id }, signal);
   }
 
-  async places(id: string): Promise<Places> {
-    return read(PlacesShape, await this.client.call('places', { id }));
+  async places(id: string): Promise<DeviceLayout> {
+    return read(DeviceLayoutShape, await this.client.call('places', { id }));
   }
 
   receive(spec: GuestSpec, before: { readonly console: Buffer }): Promise<Duplex> {
     const console = before.console.toString('base64');
-    return this.client.open('receive', { spec: specLine(spec), console });
+    return this.client.open('receive', { spec: encodeSpec(spec), console });
   }
 
   received(id: string, signal: AbortSignal): Promise<void> {
     return this.invoke('received', { id }, signal);
   }
 
-  async send(id: string, to: Duplex, { signal, progress }: Sending): Promise<void> {
+  async send(id: string, to: Duplex, { signal, progress }: TransferOptions): Promise<void> {
     try {
       await this.client.call(
         'send',
@@ -161,7 +161,11 @@ export class RemoteHypervisor implements Hypervisor {
     return this.invoke('resize-disk', { id, part, sizeBytes });
   }
 
-  async mirrorDisk(id: string, disk: GuestDisk, { signal, progress }: Sending): Promise<void> {
+  async mirrorDisk(
+    id: string,
+    disk: GuestDisk,
+    { signal, progress }: TransferOptions,
+  ): Promise<void> {
     const news = (now: unknown) => progress(read(ProgressShape, now));
     await this.client.call('mirror-disk', { id, disk }, { signal, news });
   }

@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises';
 import { Type } from 'typebox';
 import type { CallHandler } from '#wire';
 import type { Hypervisor } from '../drivers/driver.ts';
-import { DiskShape, diskFrom, One, PortShape, read, specOf } from './shapes.ts';
+import { DiskShape, diskFrom, GuestIdShape, PortShape, read, specOf } from './shapes.ts';
 
 const Stop = Type.Object({ id: Type.String(), graceMs: Type.Number({ minimum: 0 }) });
 const Plug = Type.Object({ id: Type.String(), disk: DiskShape });
@@ -26,7 +26,7 @@ export function hypervisorCalls(driver: Hypervisor): Readonly<Record<string, Cal
   const one =
     (work: (id: string, signal: AbortSignal) => Promise<unknown>): CallHandler =>
     (args, { signal }) =>
-      work(read(One, args).id, signal);
+      work(read(GuestIdShape, args).id, signal);
   return {
     facts: () => driver.facts(),
     list: () => driver.list(),
@@ -104,7 +104,7 @@ function streams(driver: Hypervisor): Readonly<Record<string, CallHandler>> {
       await pipeline(body, inner);
     },
     send: (args, { signal, body, tell }) =>
-      driver.send(read(One, args).id, body, { signal, progress: tell }),
+      driver.send(read(GuestIdShape, args).id, body, { signal, progress: tell }),
     open: async (args, { body, accept, signal }) => {
       const { id, what } = read(Open, args);
       const inner = await driver.open(id, what);

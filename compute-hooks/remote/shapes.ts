@@ -38,7 +38,7 @@ export const PortShape = Type.Object({
   ),
 });
 
-export const PlacesShape = Type.Record(Type.String(), Type.String());
+export const DeviceLayoutShape = Type.Record(Type.String(), Type.String());
 
 export const SpecShape = Type.Object({
   id: Id,
@@ -65,7 +65,7 @@ export const SpecShape = Type.Object({
       publicKey: Type.String(),
     }),
   ),
-  places: Type.Optional(PlacesShape),
+  places: Type.Optional(DeviceLayoutShape),
 });
 
 export const PowerShape = Type.Union([
@@ -76,7 +76,7 @@ export const PowerShape = Type.Union([
 
 export const StateShape = Type.Object({ id: Id, power: PowerShape });
 
-export const FactsShape = Type.Object({
+export const HostInfoShape = Type.Object({
   type: Text,
   version: Count,
   vcpus: Count,
@@ -120,7 +120,7 @@ export const DiagnosticsShape = Type.Object({
   ),
 });
 
-export const One = Type.Object({ id: Id });
+export const GuestIdShape = Type.Object({ id: Id });
 
 /** Validates a value from another process. Fails `invalid` on a mismatch. */
 export function read<T extends TSchema>(shape: T, value: unknown): Static<T> {
@@ -133,7 +133,7 @@ export function read<T extends TSchema>(shape: T, value: unknown): Static<T> {
   );
 }
 
-export const specLine = (spec: GuestSpec) => ({
+export const encodeSpec = (spec: GuestSpec) => ({
   ...spec,
   configDrive: spec.configDrive?.toString('base64'),
 });

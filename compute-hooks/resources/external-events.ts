@@ -5,7 +5,7 @@ import { type ComputeCaller, compute, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { computeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { diskGrown } from '../guests/grown-disks.ts';
+import { onVolumeExtended } from '../guests/grown-disks.ts';
 import { findServer, portsOf } from '../rows.ts';
 import type { ServerRow } from '../tables.ts';
 import { beginChange } from './actions/action.ts';
@@ -70,7 +70,7 @@ async function bring(
 ): Promise<void> {
   if (name === 'volume-extended') {
     const size = await core.volumes?.find(tag, row.project_id);
-    if (size !== undefined) await diskGrown(core, tag, size.sizeGib);
+    if (size !== undefined) await onVolumeExtended(core, tag, size.sizeGib);
     return;
   }
   if (name !== 'network-vif-deleted') return;

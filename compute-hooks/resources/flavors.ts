@@ -72,7 +72,7 @@ export async function findFlavor(
 }
 
 /** For a flavor named in a body: a missing or inaccessible one is a bad request. */
-export async function wantedFlavor(
+export async function requestedFlavor(
   core: ComputeCore,
   request: Request,
   ref: string,

@@ -7,8 +7,8 @@ import { type ComputeCaller, compute, parameter, type Request } from '../caller.
 import type { ComputeCore, Tx } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { type HostView, hostViews, isUp, reportedFacts } from '../hosts/host-views.ts';
-import { forget } from '../placement/providers.ts';
+import { type HostView, hostReport, hostViews, isUp } from '../hosts/host-views.ts';
+import { deleteProviderRows } from '../placement/providers.ts';
 import type { HostRow } from '../tables.ts';
 import { limitOf, unknownMarker } from './pages.ts';
 import type { View } from './servers/server-views.ts';
@@ -161,7 +161,7 @@ async function figures(core: ComputeCore, view: HostView) {
 
 async function detail(core: ComputeCore, request: Request, view: HostView): Promise<View> {
   const { row } = view;
-  const { cpu, capabilities } = reportedFacts(row);
+  const { cpu, capabilities } = hostReport(row);
   const info = {
     arch: cpu.arch,
     model: cpu.model,
@@ -214,7 +214,7 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     status: 'enabled',
     state: 'up',
     disabled_reason: null,
-    updated_at: fields.stampOf(core.clock.nowUs()),
+    updated_at: fields.microsTimestamp(core.clock.nowUs()),
     ...(request.minor >= 11 ? { forced_down: false } : {}),
   });
   const all = () => hostViews(core, core.db);
@@ -225,7 +225,7 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     zone,
     status: row.disabled === 1 ? 'disabled' : 'enabled',
     state: isUp(core, row) ? 'up' : 'down',
-    updated_at: fields.stampOf(row.seen_at_us),
+    updated_at: fields.microsTimestamp(row.seen_at_us),
     disabled_reason: row.disabled_reason,
     ...(request.minor >= 11 ? { forced_down: row.forced_down === 1 } : {}),
   });
@@ -318,7 +318,7 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 /** The host's child providers become roots. */
 export async function removeHost(transaction: Tx, id: string): Promise<void> {
   await deleteRows(transaction, 'compute_host', { id });
-  await forget(transaction, id);
+  await deleteProviderRows(transaction, id);
   await updateRows(transaction, 'compute_provider', { parent_id: id }, { parent_id: null });
 }
 
@@ -361,7 +361,7 @@ function zoneRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   };
   const works = ({ row }: HostView) => row.disabled === 0 && isUp(core, row);
   const internal = () => {
-    const updated_at = fields.stampOf(core.clock.nowUs());
+    const updated_at = fields.microsTimestamp(core.clock.nowUs());
     const services = central.map(({ binary }) => [
       binary,
       { active: true, available: true, updated_at },
@@ -398,7 +398,7 @@ function zoneRoutes(core: ComputeCore): Route<ComputeCaller>[] {
                 'nova-compute': {
                   active: host.row.disabled === 0,
                   available: isUp(core, host.row),
-                  updated_at: fields.stampOf(host.row.seen_at_us),
+                  updated_at: fields.microsTimestamp(host.row.seen_at_us),
                 },
               },
             ]),

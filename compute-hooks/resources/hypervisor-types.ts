@@ -3,7 +3,7 @@ import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { driversOf } from '../drivers/capabilities.ts';
-import { reportedFacts } from '../hosts/host-views.ts';
+import { hostReport } from '../hosts/host-views.ts';
 
 export const hypervisorTypesRoute = (core: ComputeCore): Route<ComputeCaller> =>
   compute.get('/os-hypervisor-types', {
@@ -15,7 +15,7 @@ export const hypervisorTypesRoute = (core: ComputeCore): Route<ComputeCaller> =>
         .orderBy('created_at_us')
         .execute();
       const kinds = hosts
-        .flatMap((host) => driversOf(reportedFacts(host)))
+        .flatMap((host) => driversOf(hostReport(host)))
         .filter(({ problem }) => problem === undefined)
         .map(({ name, types, can }) => ({ driver: name, types, capabilities: can }));
       const distinct = new Map(kinds.map((kind) => [`${kind.driver} ${kind.types[0]}`, kind]));

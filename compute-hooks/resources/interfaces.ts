@@ -8,7 +8,7 @@ import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { pluggedPorts } from '../guests/living-ports.ts';
 import type { ServerPort } from '../neighbours.ts';
-import { portsOf, serverTarget, theServer } from '../rows.ts';
+import { portsOf, serverInPath, serverTarget } from '../rows.ts';
 import type { PortRow, ServerRow } from '../tables.ts';
 import { beginChange } from './actions/action.ts';
 import { portsFor } from './servers/server-networks.ts';
@@ -37,7 +37,7 @@ export function interfaceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const path = '/servers/:server_id/os-interface';
   const policy = (name: string) => `os_compute_api:os-attach-interfaces:${name}`;
   const own = async (request: Request) => {
-    const row = await theServer(core, request);
+    const row = await serverInPath(core, request);
     const ports = await pluggedPorts(core, [row]);
     return { row, ports };
   };
@@ -71,7 +71,7 @@ export function interfaceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       target,
       body: fields.nullable(attachBody),
       handle: async (request) => {
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         refuseLocked(request, row);
         const port = await attach(core, request, row, request.body?.interfaceAttachment ?? {});
         return { body: { interfaceAttachment: viewOf(request, port) } };

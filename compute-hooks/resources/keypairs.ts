@@ -6,8 +6,8 @@ import { type ComputeCaller, callerOf, compute, parameter, type Request } from '
 import type { ComputeCore, Db } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { fingerprintOf, type KeyType, makeKey } from '../key-material.ts';
-import { hold } from '../quotas.ts';
+import { fingerprintOf, generateKeyMaterial, type KeyType } from '../key-material.ts';
+import { holdQuota } from '../quotas.ts';
 import type { KeypairRow } from '../tables.ts';
 import { pageOf } from './pages.ts';
 import type { View } from './servers/server-views.ts';
@@ -67,7 +67,7 @@ export function keypairRoutes(core: ComputeCore): Route<ComputeCaller>[] {
               ...keyView(request, row),
               user_id: row.user_id,
               id: row.number,
-              created_at: fields.stampOf(row.created_at_us),
+              created_at: fields.microsTimestamp(row.created_at_us),
               deleted: false,
               deleted_at: null,
               updated_at: null,
@@ -130,7 +130,8 @@ async function createKey(
     });
   const userId = ownerOf(request, spec.user_id);
   const type = spec.type ?? 'ssh';
-  const created = spec.public_key === undefined ? await makeKey(type, userId, core) : undefined;
+  const created =
+    spec.public_key === undefined ? await generateKeyMaterial(type, userId, core) : undefined;
   // Stored verbatim, because clients compare it with what they sent, including a final newline.
   const public_key = spec.public_key ?? created?.publicKey ?? '';
   const row: KeypairRow = {
@@ -144,7 +145,12 @@ async function createKey(
     created_at_us: core.clock.nowUs(),
   };
   await core.change(async (transaction) => {
-    await hold(core, transaction, { scope: `user:${userId}`, holder: row.id }, { key_pairs: 1 });
+    await holdQuota(
+      core,
+      transaction,
+      { scope: `user:${userId}`, holder: row.id },
+      { key_pairs: 1 },
+    );
     const inserted = await transaction
       .insertInto('compute_keypair')
       .values(row)

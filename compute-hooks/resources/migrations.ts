@@ -6,9 +6,9 @@ import { type ComputeCaller, callerOf, compute, parameter, type Request } from '
 import type { ComputeCore } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { stampOf } from '../fields.ts';
+import { microsTimestamp } from '../fields.ts';
 import { record } from '../operations.ts';
-import { serverTarget, theServer } from '../rows.ts';
+import { serverInPath, serverTarget } from '../rows.ts';
 import type { MigrationRow } from '../tables.ts';
 import { pageOf } from './pages.ts';
 import type { View } from './servers/server-views.ts';
@@ -41,7 +41,7 @@ export function migrationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { from: '2.23' },
       target,
       handle: async (request) => {
-        const server = await theServer(core, request);
+        const server = await serverInPath(core, request);
         const rows = await runningMigrations(core, server.id).execute();
         return { body: { migrations: rows.map((row) => detail(core, request, row)) } };
       },
@@ -64,7 +64,7 @@ export function migrationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       target,
       handle: async (request) => {
         const row = await theMigration(core, request);
-        const server = await theServer(core, request);
+        const server = await serverInPath(core, request);
         await core.operations.cancel(row.id);
         await core.change((tx) => record(core, tx, request, server, 'live_migration_cancel'));
         return { status: 202 };
@@ -79,7 +79,7 @@ export function migrationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body: fields.object({ force_complete: Type.Null() }),
       handle: async (request) => {
         await theMigration(core, request);
-        const server = await theServer(core, request);
+        const server = await serverInPath(core, request);
         // A paused guest dirties no more memory, so the copy can finish.
         await core.host(server.host).hypervisor.pause(server.id);
         await core.change((tx) =>
@@ -100,7 +100,7 @@ const runningMigrations = (core: ComputeCore, serverId: string) =>
     .where('status', '=', 'running');
 
 async function theMigration(core: ComputeCore, request: Request): Promise<MigrationRow> {
-  const server = await theServer(core, request);
+  const server = await serverInPath(core, request);
   const id = parameter(request, 'migration_id');
   const row = await core.db
     .selectFrom('compute_migration')
@@ -161,8 +161,8 @@ function summary({ minor }: Request, row: MigrationRow): View {
     status: row.status,
     old_instance_type_id: flavorNumber(row.old_flavor),
     new_instance_type_id: flavorNumber(row.new_flavor),
-    created_at: stampOf(row.created_at_us),
-    updated_at: stampOf(row.updated_at_us),
+    created_at: microsTimestamp(row.created_at_us),
+    updated_at: microsTimestamp(row.updated_at_us),
     ...(minor >= 23 ? { migration_type: row.kind, links: [] } : {}),
     ...(minor >= 59 ? { uuid: row.id } : {}),
     ...(minor >= 80 ? { user_id: row.user_id, project_id: row.project_id } : {}),
@@ -187,8 +187,8 @@ function detail(core: ComputeCore, { minor }: Request, row: MigrationRow): View 
     disk_total_bytes: 0,
     disk_processed_bytes: 0,
     disk_remaining_bytes: 0,
-    created_at: stampOf(row.created_at_us),
-    updated_at: stampOf(row.updated_at_us),
+    created_at: microsTimestamp(row.created_at_us),
+    updated_at: microsTimestamp(row.updated_at_us),
     ...(minor >= 59 ? { uuid: row.id } : {}),
     ...(minor >= 80 ? { user_id: row.user_id, project_id: row.project_id } : {}),
   };

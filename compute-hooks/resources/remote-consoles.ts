@@ -3,17 +3,17 @@
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, callerOf, compute, parameter, type Request } from '../caller.ts';
-import { consoleKinds, shownBy } from '../consoles/kinds.ts';
+import { consoleDevice, consoleKinds } from '../consoles/kinds.ts';
 import { createConsoleToken, findConsole } from '../consoles/tokens.ts';
 import type { ComputeCore } from '../core.ts';
 import { computeFailure, notFound } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { requireCapability } from '../hosts/driver-choice.ts';
-import { findServer, serverTarget, theServer } from '../rows.ts';
+import { findServer, serverInPath, serverTarget } from '../rows.ts';
 import { vmState } from '../status.ts';
 import type { ServerRow } from '../tables.ts';
 import type { Action } from './actions/action.ts';
-import { checked } from './actions/action.ts';
+import { lazyValidator } from './actions/action.ts';
 
 const protocols = ['vnc', 'spice', 'rdp', 'serial', 'mks'];
 
@@ -27,7 +27,7 @@ export async function consoleUrl(
   type: string,
   protocol?: string,
 ): Promise<string> {
-  const what = shownBy(type, protocol);
+  const what = consoleDevice(type, protocol);
   await requireCapability(core.db, server, what);
   if (server.host === null || !running.includes(vmState(server)) || server.power === 'stopped')
     throw computeFailure('refused-conflict', { why: `Instance ${server.id} is not ready` });
@@ -58,7 +58,13 @@ export function remoteConsoleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
           throw computeFailure('schema-invalid', {
             detail: `Invalid input for field/attribute protocol. Value: ${protocol}.`,
           });
-        const url = await consoleUrl(core, request, await theServer(core, request), type, protocol);
+        const url = await consoleUrl(
+          core,
+          request,
+          await serverInPath(core, request),
+          type,
+          protocol,
+        );
         return { body: { remote_console: { protocol, type, url } } };
       },
     }),
@@ -91,7 +97,7 @@ const older = (what: string): Action => ({
   policy: 'os_compute_api:os-remote-consoles',
   until: 5,
   whileLocked: true,
-  check: checked(fields.object({ type: Type.String({ minLength: 1, maxLength: 64 }) })),
+  check: lazyValidator(fields.object({ type: Type.String({ minLength: 1, maxLength: 64 }) })),
   run: async (core, request, row, { type }: { type: string }) => ({
     body: { console: { type, url: await consoleUrl(core, request, row, type, what) } },
   }),

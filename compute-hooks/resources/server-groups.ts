@@ -15,7 +15,7 @@ import {
 import type { ComputeCore } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { hold } from '../quotas.ts';
+import { holdQuota } from '../quotas.ts';
 import { updateServers } from '../server-rows.ts';
 import type { GroupRow } from '../tables.ts';
 import type { View } from './servers/server-views.ts';
@@ -78,7 +78,7 @@ export function serverGroupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
           created_at_us: core.clock.nowUs(),
         };
         await core.changeOf(row.project_id, async (transaction) => {
-          await hold(
+          await holdQuota(
             core,
             transaction,
             { scope: row.project_id, holder: row.id },

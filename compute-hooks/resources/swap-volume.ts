@@ -7,16 +7,16 @@ import { type ComputeCaller, compute, flagOf, type Request } from '../caller.ts'
 import type { ComputeCore } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { attachedDisk, holdersOf, serverTarget, theServer } from '../rows.ts';
+import { attachedDisk, countAttachments, serverInPath, serverTarget } from '../rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
-import { beginChange, checked } from './actions/action.ts';
+import { beginChange, lazyValidator } from './actions/action.ts';
 import { findVolume } from './servers/server-disks.ts';
 import { refuseLocked } from './servers/servers.ts';
 
 const policy = 'os_compute_api:os-volumes-attachments';
 const regularFrom = 85;
 
-const older = checked(fields.object({ volumeId: fields.uuid }));
+const older = lazyValidator(fields.object({ volumeId: fields.uuid }));
 const newerBody = fields.object({
   volumeId: fields.uuid,
   id: Type.Optional(fields.uuid),
@@ -25,7 +25,7 @@ const newerBody = fields.object({
   tag: Type.Optional(Type.String({ minLength: 1, maxLength: 60 })),
   delete_on_termination: Type.Optional(fields.flag),
 });
-const newer = checked(newerBody);
+const newer = lazyValidator(newerBody);
 type AttachmentSpec = Static<typeof newerBody>;
 
 export function swapVolumeRoute(core: ComputeCore): Route<ComputeCaller> {
@@ -41,7 +41,7 @@ export function swapVolumeRoute(core: ComputeCore): Route<ComputeCaller> {
       const action = `${policy}:${swaps ? 'swap' : 'update'}`;
       if (!request.may(action, await target(request)))
         throw computeFailure('forbidden-action', { action });
-      const row = await theServer(core, request);
+      const row = await serverInPath(core, request);
       const disk = await attachedDisk(core, request, row);
       if (isRegular) await update(core, row, disk, spec);
       if (swaps) await swap(core, request, { row, disk, volumeId: spec.volumeId });
@@ -91,7 +91,7 @@ async function swap(core: ComputeCore, request: Request, { row, disk, volumeId }
     throw refused(
       'Invalid volume: New volume must be the same size; it can be extended afterwards.',
     );
-  if ((await holdersOf(core.db, disk.volume_id)) > 1)
+  if ((await countAttachments(core.db, disk.volume_id)) > 1)
     throw refused(
       'Swapping multi-attach volumes with more than one read/write attachment is not supported.',
     );

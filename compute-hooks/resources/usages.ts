@@ -151,8 +151,8 @@ function projectUsage(
     total_vcpus_usage: total(({ vcpus }) => vcpus),
     total_memory_mb_usage: total(({ memory }) => memory),
     total_local_gb_usage: total(({ gb }) => gb),
-    start: fields.stampOf(from),
-    stop: fields.stampOf(to),
+    start: fields.microsTimestamp(from),
+    stop: fields.microsTimestamp(to),
     ...(detailed
       ? {
           server_usages: servers.map(({ row, flavor, hours, gb, launched }) => ({
@@ -164,8 +164,8 @@ function projectUsage(
             vcpus: flavor.vcpus,
             local_gb: gb,
             tenant_id: project,
-            started_at: fields.stampOf(launched),
-            ended_at: fields.stampOf(row.deleted_at_us),
+            started_at: fields.microsTimestamp(launched),
+            ended_at: fields.microsTimestamp(row.deleted_at_us),
             state: row.deleted_at_us === null ? vmState(row) : 'terminated',
             uptime: Math.floor(((row.deleted_at_us ?? now) - launched) / 1_000_000),
           })),

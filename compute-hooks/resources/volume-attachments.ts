@@ -5,19 +5,19 @@ import { type ComputeCaller, compute, flagOf, type Request } from '../caller.ts'
 import type { ComputeCore } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { holdAgain } from '../quotas.ts';
+import { restoreQuota } from '../quotas.ts';
 import {
   attachedDisk,
   attachmentOf,
   disksOf,
+  noSwapColumns,
+  serverInPath,
   serverTarget,
-  theServer,
-  unswapped,
   volumesOf,
 } from '../rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
 import { beginChange } from './actions/action.ts';
-import { findVolume, letters } from './servers/server-disks.ts';
+import { deviceLetters, findVolume } from './servers/server-disks.ts';
 import type { View } from './servers/server-views.ts';
 import { refuseLocked } from './servers/servers.ts';
 import { swapVolumeRoute } from './swap-volume.ts';
@@ -41,7 +41,7 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
       policy: policy('index'),
       target,
       handle: async (request) => {
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         const disks = await volumesOf(core.db, row);
         return { body: { volumeAttachments: disks.map((disk) => viewOf(request, row, disk)) } };
       },
@@ -51,7 +51,7 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
       target,
       body: attachBody,
       handle: async (request) => {
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         refuseLocked(request, row);
         const disk = await attach(core, request, row, request.body.volumeAttachment);
         return { body: { volumeAttachment: answerOf(request, row, disk) } };
@@ -61,7 +61,7 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
       policy: policy('show'),
       target,
       handle: async (request) => {
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         return {
           body: { volumeAttachment: viewOf(request, row, await attachedDisk(core, request, row)) },
         };
@@ -72,7 +72,7 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
       policy: policy('delete'),
       target,
       handle: async (request) => {
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         refuseLocked(request, row);
         const disk = await attachedDisk(core, request, row);
         if (disk.boot_index === 0)
@@ -85,7 +85,7 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
           input: { diskId: disk.id },
           also: async (transaction) => {
             // A volume that leaves a retired server counts against the quota again.
-            await holdAgain(core, transaction, disk.volume_id);
+            await restoreQuota(core, transaction, disk.volume_id);
             await core.volumes?.setDetaching(transaction, attachmentOf(disk), true);
           },
         });
@@ -121,7 +121,9 @@ async function attach(
     throw computeFailure('refused-conflict', {
       why: `The supplied device path (/dev/${named}) is in use.`,
     });
-  const free = [...letters].map((letter) => `vd${letter}`).find((name) => !taken.includes(name));
+  const free = [...deviceLetters]
+    .map((letter) => `vd${letter}`)
+    .find((name) => !taken.includes(name));
   const device = named ?? free;
   if (device === undefined)
     throw computeFailure('forbidden', {
@@ -141,7 +143,7 @@ async function attach(
     tag: spec.tag ?? null,
     connected: 0,
     created_at_us: core.clock.nowUs(),
-    ...unswapped,
+    ...noSwapColumns,
   };
   const operation = await beginChange(core, request, row, {
     action: 'attach_volume',

@@ -4,10 +4,10 @@ import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
 import { type Clock, defaultsOf, Failure, systemClock } from '#common';
 import {
-  type Answer,
-  personOf,
   projects,
+  type ServiceResponse,
   startServiceCloud,
+  testUserOf,
 } from '../../cloud/api/testing/service-cloud.ts';
 import type { EngineName } from '../../cloud/state/testing/engines.ts';
 import { checkUsage } from '../../cloud/usage/testing/check-usage.ts';
@@ -17,11 +17,11 @@ import { type Compute, createCompute } from '../hosts/compute-service.ts';
 import type { GuestSignal } from '../metadata/signals.ts';
 import { computeMigrations } from '../migrations/index.ts';
 import type { BootImage, ServerPorts, ServerVolumes, ServiceCalls } from '../neighbours.ts';
-import { serversNow } from '../server-rows.ts';
+import { currentServerUsage } from '../server-rows.ts';
 import { computeSettings } from '../settings.ts';
 import { type MemoryDisks, memoryDisks } from './memory-disks.ts';
 
-export { type Answer, projects };
+export { projects, type ServiceResponse };
 export const imageId = '70696c65-7573-4775-8573-740000000002';
 
 export interface ComputeCloud {
@@ -45,7 +45,7 @@ export interface ComputeCloud {
     path: string,
     body?: unknown,
     version?: string,
-  ): Promise<Answer>;
+  ): Promise<ServiceResponse>;
   /** Grants or revokes the authorization of consoles opened with this token. */
   allow(token: string, allowed: boolean): void;
   settled(): Promise<void>;
@@ -70,7 +70,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
   await disks.create({ id: 'content', name: 'content', project: 'service', sizeBytes: 2 ** 26 });
   const imageVolume = options.imageVolume ?? (() => 'content');
   const authenticate = async (token: string) => {
-    const person = personOf(token);
+    const person = testUserOf(token);
     return person === undefined ? undefined : { ...person, standing: token };
   };
   const filled = new Map<string, object>();
@@ -135,7 +135,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
     },
     check: async (state, { compute }) => {
       await compute.close();
-      await checkUsage(state, 'server', serversNow);
+      await checkUsage(state, 'server', currentServerUsage);
     },
   });
   const { compute } = made;

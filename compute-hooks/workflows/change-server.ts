@@ -4,16 +4,16 @@
  */
 import Type, { type Static } from 'typebox';
 import {
-  askAgain,
   declareWorkflow,
-  type Memory,
   type Operation,
+  rerunLater,
+  type SavedState,
   type Workflow,
 } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
-import { endMove } from '../moves.ts';
+import { endMigration } from '../moves.ts';
 import { change, failureOf, finish } from '../operations.ts';
 import type { ComputeTables, ServerRow } from '../tables.ts';
 import { deviceChanges } from './changes/devices.ts';
@@ -48,7 +48,7 @@ export interface ChangeResult {
   readonly row?: Partial<ServerRow>;
   /** Runs the change again, with `remember` added to the operation's memory. */
   readonly again?: true;
-  readonly remember?: Memory;
+  readonly remember?: SavedState;
   commit?(transaction: Tx): Promise<void>;
 }
 
@@ -110,7 +110,7 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
           const step = { server, input: spec.input, operation, signal, progress, write };
           const result = await the(spec.change).run(core, step);
           if (result?.again === true)
-            return { ...askAgain(operation, core.clock), remember: result.remember ?? {} };
+            return { ...rerunLater(operation, core.clock), remember: result.remember ?? {} };
           return {
             // Written last, because a client that sees the new state may start the next change.
             remember: { row: result?.row ?? {} },
@@ -153,7 +153,7 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
         await change(core, transaction, spec.serverId, operation, row);
       if (failureOf(operation) !== null)
         await the(spec.change).failed?.(core, transaction, { ...spec, operation });
-      await endMove(core, transaction, operation);
+      await endMigration(core, transaction, operation);
       await finish(core, transaction, spec.serverId, operation);
     },
   });

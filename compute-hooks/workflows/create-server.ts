@@ -1,6 +1,6 @@
 /** The workflow that creates a server's disks, ports and guest. */
 import Type from 'typebox';
-import { askAgain, declareWorkflow, type Workflow } from '#cloud/operations';
+import { declareWorkflow, rerunLater, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
 import type { ComputeCore } from '../core.ts';
 import { change, failureOf, finish } from '../operations.ts';
@@ -9,9 +9,9 @@ import { release } from '../scheduler.ts';
 import type { ComputeTables } from '../tables.ts';
 import {
   dropDisk,
+  ensureDisks,
+  ensurePorts,
   getServer,
-  makeDisks,
-  makePorts,
   releasePorts,
   removeGuest,
   startGuest,
@@ -29,8 +29,8 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
         timeoutMs: 10 * minuteMs,
         retriesMax: 3,
         run: async ({ input, operation }) => {
-          const created = await makeDisks(core, await getServer(core, input.serverId));
-          return created ? undefined : askAgain(operation, core.clock);
+          const created = await ensureDisks(core, await getServer(core, input.serverId));
+          return created ? undefined : rerunLater(operation, core.clock);
         },
         undo: async ({ input }) => {
           for (const disk of await disksOf(core.db, input.serverId))
@@ -43,7 +43,7 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
         timeoutMs: 2 * minuteMs,
         retriesMax: 3,
         run: async ({ input }) => {
-          await makePorts(core, await getServer(core, input.serverId));
+          await ensurePorts(core, await getServer(core, input.serverId));
           return undefined;
         },
         undo: async ({ input }) => {
@@ -59,7 +59,7 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
         run: async ({ input, signal, operation }) => {
           const server = await getServer(core, input.serverId);
           if ((await core.host(server.host).deploy?.(server.id)) === false)
-            return askAgain(operation, core.clock);
+            return rerunLater(operation, core.clock);
           await startGuest(core, server, signal);
           return {
             commit: (transaction) =>

@@ -1,6 +1,6 @@
 /** The workflow that preempts any operation and deletes a server's guest, ports and disks. */
 import Type from 'typebox';
-import { askAgain, declareWorkflow, hasEnded, type Workflow } from '#cloud/operations';
+import { declareWorkflow, hasEnded, rerunLater, type Workflow } from '#cloud/operations';
 import { findRow, tablesOf } from '#cloud/state';
 import type { ComputeCore } from '../core.ts';
 import { finish } from '../operations.ts';
@@ -28,7 +28,7 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
           const operation = await core.operations.find(before);
           if (operation === undefined || hasEnded(operation)) return undefined;
           await core.operations.cancel(before);
-          return askAgain(own, core.clock);
+          return rerunLater(own, core.clock);
         },
       },
       {

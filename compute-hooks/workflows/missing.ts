@@ -1,7 +1,7 @@
 /** Treats deleting an already deleted resource as success. */
 import { isFailure } from '#common';
 
-export async function missingIsDone(work: () => Promise<unknown>): Promise<void> {
+export async function ignoreMissing(work: () => Promise<unknown>): Promise<void> {
   try {
     await work();
   } catch (error) {

@@ -5,10 +5,10 @@ import { Failure } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { isContainer } from '../drivers/capabilities.ts';
 import { guestSpec, unplugPorts } from '../guests/guest-spec.ts';
-import { livingPorts } from '../guests/living-ports.ts';
+import { existingPorts } from '../guests/living-ports.ts';
 import { attachmentOf, disksOf, findServer, portsOf } from '../rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
-import { missingIsDone } from './missing.ts';
+import { ignoreMissing } from './missing.ts';
 
 export const gib = 2 ** 30;
 
@@ -26,7 +26,7 @@ export async function getServer(core: ComputeCore, id: string): Promise<ServerRo
 }
 
 /** Returns false while a disk's new volume, or its image's volume, is still being created. */
-export async function makeDisks(core: ComputeCore, server: ServerRow): Promise<boolean> {
+export async function ensureDisks(core: ComputeCore, server: ServerRow): Promise<boolean> {
   const ready: DiskRow[] = [];
   for (const row of await disksOf(core.db, server.id)) {
     const disk =
@@ -36,7 +36,7 @@ export async function makeDisks(core: ComputeCore, server: ServerRow): Promise<b
     if (disk === undefined) return false;
     ready.push(disk);
   }
-  for (const disk of ready) await makeDisk(core, server, disk);
+  for (const disk of ready) await ensureDisk(core, server, disk);
   return true;
 }
 
@@ -56,7 +56,11 @@ async function isFilling(core: ComputeCore, server: ServerRow, disk: DiskRow): P
   return volume?.status === 'creating' || volume?.status === 'downloading';
 }
 
-export async function makeDisk(core: ComputeCore, server: ServerRow, disk: DiskRow): Promise<void> {
+export async function ensureDisk(
+  core: ComputeCore,
+  server: ServerRow,
+  disk: DiskRow,
+): Promise<void> {
   if (disk.kind === 'volume') {
     await core.volumes?.reserve({
       attachmentId: attachmentOf(disk),
@@ -82,24 +86,24 @@ export async function dropDisk(
   options: { readonly force?: boolean } = {},
 ): Promise<void> {
   if (disk.kind === 'volume') {
-    await missingIsDone(async () => core.volumes?.release(attachmentOf(disk), options));
+    await ignoreMissing(async () => core.volumes?.release(attachmentOf(disk), options));
     return;
   }
-  await missingIsDone(() => core.engine.detach(disk.volume_id, disk.id, options));
-  await missingIsDone(() => core.engine.delete(disk.volume_id, { force: true, cascade: true }));
+  await ignoreMissing(() => core.engine.detach(disk.volume_id, disk.id, options));
+  await ignoreMissing(() => core.engine.delete(disk.volume_id, { force: true, cascade: true }));
 }
 
 /** Closes the disks' connections, so that another host can open a stopped server's disks. */
 export async function closeDisks(core: ComputeCore, server: ServerRow): Promise<void> {
   for (const disk of await disksOf(core.db, server.id))
     if (disk.kind !== 'volume')
-      await missingIsDone(() => core.engine.detach(disk.volume_id, disk.id));
+      await ignoreMissing(() => core.engine.detach(disk.volume_id, disk.id));
 }
 
-export async function makePorts(core: ComputeCore, server: ServerRow): Promise<void> {
+export async function ensurePorts(core: ComputeCore, server: ServerRow): Promise<void> {
   const { ports } = core;
   if (ports === undefined || server.host === null) return;
-  for (const row of await livingPorts(core, server)) {
+  for (const row of await existingPorts(core, server)) {
     const device = {
       projectId: server.project_id,
       deviceId: server.id,
@@ -122,7 +126,7 @@ export async function makePorts(core: ComputeCore, server: ServerRow): Promise<v
 
 export async function releasePorts(core: ComputeCore, server: ServerRow): Promise<void> {
   for (const row of await portsOf(core.db, server.id))
-    await missingIsDone(async () => core.ports?.release(row.port_id, server.id));
+    await ignoreMissing(async () => core.ports?.release(row.port_id, server.id));
 }
 
 export async function startGuest(

@@ -2,9 +2,9 @@
 
 import { Collection, type Named } from '../live/collection.ts';
 import { call } from './http.ts';
-import { own, who } from './session.ts';
+import { currentSession, sessionIdOf } from './session.ts';
 
-const user = () => `/api/identity/v3/users/${own('user')}`;
+const user = () => `/api/identity/v3/users/${sessionIdOf('user')}`;
 
 export interface ApplicationCredential extends Named {
   readonly project_id: string;
@@ -34,7 +34,7 @@ export const s3Keys = new Collection<S3Key>(async () => {
     `${user()}/credentials/OS-EC2`,
   );
   return credentials
-    .filter(({ tenant_id }) => tenant_id === own('project'))
+    .filter(({ tenant_id }) => tenant_id === sessionIdOf('project'))
     .map((key) => ({ id: key.access, ...key }));
 });
 
@@ -53,7 +53,7 @@ export async function createCredential(
 }
 
 export async function createS3Key(): Promise<S3Key> {
-  const body = { tenant_id: own('project') };
+  const body = { tenant_id: sessionIdOf('project') };
   const created = await call<{ credential: Omit<S3Key, 'id'> }>(`${user()}/credentials/OS-EC2`, {
     method: 'POST',
     body,
@@ -81,7 +81,7 @@ interface CatalogEntry {
 }
 
 export async function addressOf(type: string): Promise<string> {
-  if (type === 's3' && who.value) return who.value.s3.endpoint;
+  if (type === 's3' && currentSession.value) return currentSession.value.s3.endpoint;
   const { catalog } = await call<{ catalog: readonly CatalogEntry[] }>(
     '/api/identity/v3/auth/catalog',
   );

@@ -1,7 +1,7 @@
 /** Volume backups. */
 import { Collection, type Named } from '../live/collection.ts';
 import { Problem } from './http.ts';
-import { ask, type Volume, volumes } from './volumes.ts';
+import { callVolumeApi, type Volume, volumes } from './volumes.ts';
 
 export interface Backup extends Named {
   readonly status: string;
@@ -14,14 +14,14 @@ export interface Backup extends Named {
 }
 
 export const backups = new Collection<Backup>(
-  async () => (await ask<{ backups: readonly Backup[] }>('/backups/detail')).backups,
+  async () => (await callVolumeApi<{ backups: readonly Backup[] }>('/backups/detail')).backups,
 );
 
 /** Incremental if the volume service supports that, otherwise full. */
 export async function createBackup({ id, status }: Volume, name: string): Promise<void> {
   const post = (incremental: boolean) => {
     const backup = { volume_id: id, name, incremental, force: status === 'in-use' };
-    return ask('/backups', { method: 'POST', body: { backup } });
+    return callVolumeApi('/backups', { method: 'POST', body: { backup } });
   };
   const hasOne = backups.items.value?.some(
     (backup) => backup.volume_id === id && backup.status === 'available',
@@ -37,10 +37,10 @@ export async function createBackup({ id, status }: Volume, name: string): Promis
 
 /** Restores into a new volume. */
 export async function restoreBackup(id: string, name: string): Promise<void> {
-  await ask(`/backups/${id}/restore`, { method: 'POST', body: { restore: { name } } });
+  await callVolumeApi(`/backups/${id}/restore`, { method: 'POST', body: { restore: { name } } });
   volumes.touch();
   backups.touch();
 }
 
 export const deleteBackup = (id: string, keepalive = false): Promise<void> =>
-  ask(`/backups/${id}`, { method: 'DELETE', keepalive });
+  callVolumeApi(`/backups/${id}`, { method: 'DELETE', keepalive });

@@ -95,7 +95,7 @@ const byName = <T extends { readonly name: string }>({ name, ...more }: T) => ({
 });
 
 /** A machine that lost power refuses no connection, so only a time limit notices it. */
-export async function promptly<T>(path: string, limitMs: number): Promise<T> {
+export async function callWithTimeout<T>(path: string, limitMs: number): Promise<T> {
   const signal = AbortSignal.timeout(limitMs);
   try {
     return await call<T>(path, { signal }).catch((error: unknown) => {
@@ -110,7 +110,7 @@ export async function promptly<T>(path: string, limitMs: number): Promise<T> {
 
 /** A collection of one element. After a failure it waits longer, in case the cloud is only slow. */
 export const health: Collection<Health> = new Collection<Health>(async () => {
-  const { status, without_controller } = await promptly<{
+  const { status, without_controller } = await callWithTimeout<{
     status: Omit<Health, 'id' | 'devices'> & { devices: readonly ApiRecord<Device>[] };
     without_controller?: true;
   }>(`${cloudPath}/status`, health.items.peek() && !health.problem.peek() ? 6_000 : 20_000);
@@ -185,7 +185,7 @@ export async function applyRingChange(request: RingRequest): Promise<void> {
   health.touch();
 }
 
-export async function steer(how: 'pause' | 'resume' | 'undo'): Promise<void> {
+export async function controlRingChange(how: 'pause' | 'resume' | 'undo'): Promise<void> {
   await call(`${cloudPath}/ring/${how}`, { method: 'POST' });
   health.touch();
 }

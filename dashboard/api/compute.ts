@@ -4,7 +4,7 @@ import { Collection, type Named, refreshWatched } from '../live/collection.ts';
 import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
 import { saveAs } from '../transfers/save.ts';
 import { type Call, call, type Method, Problem } from './http.ts';
-import { beyondStorage } from './session.ts';
+import { unlessStorageOnly } from './session.ts';
 
 const headers = { 'OpenStack-API-Version': 'compute 2.93' };
 const root = '/api/compute/v2.1';
@@ -47,7 +47,12 @@ export interface KeyPair extends Named {
   readonly fingerprint: string;
 }
 
-export function ask<T>(method: Method, path: string, body?: unknown, more: Call = {}): Promise<T> {
+export function callCompute<T>(
+  method: Method,
+  path: string,
+  body?: unknown,
+  more: Call = {},
+): Promise<T> {
   return call<T>(`${root}${path}`, {
     ...more,
     method,
@@ -64,32 +69,35 @@ export async function listServers(
   const query = pageQuery(page);
   if (scope === 'all') query.set('all_tenants', '1');
   if (name !== '') query.set('name~', name);
-  return (await ask<{ servers: readonly Server[] }>('GET', `/servers/detail?${query}`)).servers;
+  return (await callCompute<{ servers: readonly Server[] }>('GET', `/servers/detail?${query}`))
+    .servers;
 }
 
 /** The newest 1,000, for forms and for naming servers on other pages. */
 export const servers = new Collection<Server>(
-  beyondStorage(() => listServers('', { after: undefined, limit: 1_000, order: undefined })),
+  unlessStorageOnly(() => listServers('', { after: undefined, limit: 1_000, order: undefined })),
 );
 
 export const renameServer = (id: string, name: string): Promise<unknown> =>
-  ask('PUT', `/servers/${id}`, { server: { name } });
+  callCompute('PUT', `/servers/${id}`, { server: { name } });
 
 export const flavors = new Collection<Flavor>(async () =>
-  (await ask<{ flavors: readonly Flavor[] }>('GET', '/flavors/detail')).flavors.toSorted(
+  (await callCompute<{ flavors: readonly Flavor[] }>('GET', '/flavors/detail')).flavors.toSorted(
     (a, b) => a.ram - b.ram || a.vcpus - b.vcpus || a.disk - b.disk,
   ),
 );
 
 export const keyPairs = new Collection<KeyPair>(async () => {
-  const { keypairs } = await ask<{
+  const { keypairs } = await callCompute<{
     keypairs: readonly { keypair: { name: string; fingerprint: string } }[];
   }>('GET', '/os-keypairs');
   return keypairs.map(({ keypair }) => ({ id: keypair.name, ...keypair }));
 });
 
 export async function createKeyPair(name: string, publicKey: string): Promise<void> {
-  await ask('POST', '/os-keypairs', { keypair: { name, public_key: publicKey, type: 'ssh' } });
+  await callCompute('POST', '/os-keypairs', {
+    keypair: { name, public_key: publicKey, type: 'ssh' },
+  });
   keyPairs.touch();
 }
 
@@ -105,7 +113,7 @@ export async function generateKeyPair(name: string): Promise<void> {
 }
 
 export async function deleteKeyPair(name: string, keepalive = false): Promise<void> {
-  await ask('DELETE', `/os-keypairs/${encodeURIComponent(name)}`, undefined, { keepalive });
+  await callCompute('DELETE', `/os-keypairs/${encodeURIComponent(name)}`, undefined, { keepalive });
   await keyPairs.refresh();
 }
 
@@ -131,7 +139,7 @@ export function createServer(spec: ServerSpec): Promise<unknown> {
     destination_type: 'volume',
     volume_size: Number(spec.bootGib),
   };
-  return ask('POST', '/servers', {
+  return callCompute('POST', '/servers', {
     ...(spec.hypervisorTypes.length > 0 && {
       'os:scheduler_hints': { hypervisor_type: spec.hypervisorTypes },
     }),
@@ -155,32 +163,40 @@ export function createServer(spec: ServerSpec): Promise<unknown> {
 }
 
 export const findServer = async (id: string): Promise<Server> =>
-  (await ask<{ server: Server }>('GET', `/servers/${id}`)).server;
+  (await callCompute<{ server: Server }>('GET', `/servers/${id}`)).server;
 
 /** A soft delete, which can be undone for a while. */
 export async function deleteServer(id: string, keepalive = false): Promise<void> {
-  await ask('DELETE', `/servers/${id}?restorable=true`, undefined, { keepalive });
+  await callCompute('DELETE', `/servers/${id}?restorable=true`, undefined, { keepalive });
   deletedServers.touch();
   await refreshWatched();
 }
 
 export const deletedServers = new Collection<Server>(
-  beyondStorage(
+  unlessStorageOnly(
     async () =>
-      (await ask<{ servers: readonly Server[] }>('GET', '/servers/detail?status=SOFT_DELETED'))
-        .servers,
+      (
+        await callCompute<{ servers: readonly Server[] }>(
+          'GET',
+          '/servers/detail?status=SOFT_DELETED',
+        )
+      ).servers,
   ),
 );
 
 /** Restores a soft-deleted server, or deletes it permanently. */
 export async function settleDeletedServer(id: string, shouldRestore: boolean): Promise<void> {
-  if (shouldRestore) await act(id, 'restore', null);
-  else await ask('DELETE', `/servers/${id}`);
+  if (shouldRestore) await runServerAction(id, 'restore', null);
+  else await callCompute('DELETE', `/servers/${id}`);
   deletedServers.touch();
 }
 
-export async function act<T = undefined>(id: string, action: string, input: unknown): Promise<T> {
-  const answer = await ask<T>('POST', `/servers/${id}/action`, { [action]: input });
+export async function runServerAction<T = undefined>(
+  id: string,
+  action: string,
+  input: unknown,
+): Promise<T> {
+  const answer = await callCompute<T>('POST', `/servers/${id}/action`, { [action]: input });
   servers.touch();
   return answer;
 }
@@ -189,7 +205,8 @@ export const logOf = async (id: string, lines: number): Promise<string> => {
   const body = { 'os-getConsoleOutput': { length: lines } };
   try {
     const path = `/servers/${id}/action`;
-    return (await ask<{ output: string }>('POST', path, body, { mayBeRefused: true })).output;
+    return (await callCompute<{ output: string }>('POST', path, body, { mayBeRefused: true }))
+      .output;
   } catch (error) {
     // A server that never ran has no log.
     if (error instanceof Problem && error.status === 409) return '';
@@ -204,17 +221,17 @@ export interface Attachment {
 
 export const attachmentsOf = async (id: string): Promise<readonly Attachment[]> =>
   (
-    await ask<{ volumeAttachments: readonly Attachment[] }>(
+    await callCompute<{ volumeAttachments: readonly Attachment[] }>(
       'GET',
       `/servers/${id}/os-volume_attachments`,
     )
   ).volumeAttachments;
 
 export const attach = (id: string, volumeId: string): Promise<unknown> =>
-  ask('POST', `/servers/${id}/os-volume_attachments`, { volumeAttachment: { volumeId } });
+  callCompute('POST', `/servers/${id}/os-volume_attachments`, { volumeAttachment: { volumeId } });
 
 export const detach = (id: string, volumeId: string): Promise<unknown> =>
-  ask('DELETE', `/servers/${id}/os-volume_attachments/${volumeId}`);
+  callCompute('DELETE', `/servers/${id}/os-volume_attachments/${volumeId}`);
 
 export interface FlavorSpec {
   readonly name: string;
@@ -226,9 +243,9 @@ export interface FlavorSpec {
 }
 
 export async function createFlavor(flavor: FlavorSpec): Promise<void> {
-  await ask('POST', '/flavors', { flavor });
+  await callCompute('POST', '/flavors', { flavor });
   flavors.touch();
 }
 
 export const deleteFlavor = (id: string, keepalive = false): Promise<void> =>
-  ask('DELETE', `/flavors/${encodeURIComponent(id)}`, undefined, { keepalive });
+  callCompute('DELETE', `/flavors/${encodeURIComponent(id)}`, undefined, { keepalive });

@@ -1,6 +1,6 @@
 /** Connections of routers and servers to networks. */
 import { Collection } from '../live/collection.ts';
-import { ask as askCompute } from './compute.ts';
+import { callCompute as askCompute } from './compute.ts';
 import { call } from './http.ts';
 import { type Router, routerInterfaces, routers, subnets, touchNetworks } from './topology.ts';
 
@@ -31,7 +31,7 @@ export const serverPorts = new Collection<ServerPort>(async () => {
 const wayOf = ({ id, external_gateway_info: way }: Router): readonly Connection[] =>
   way === null ? [] : [{ kind: 'gateway', of: id, network: way.network_id }];
 
-export function wires(): readonly Connection[] {
+export function currentConnections(): readonly Connection[] {
   const all: readonly Connection[] = [
     ...(routers.items.value ?? []).flatMap(wayOf),
     ...(routerInterfaces.items.value ?? []).map(

@@ -1,10 +1,11 @@
 /** Single-use console addresses. */
-import { ask } from './compute.ts';
+import { callCompute } from './compute.ts';
 
 export async function consoleOf(id: string): Promise<string> {
   const body = { remote_console: { protocol: 'vnc', type: 'novnc' } };
   const path = `/servers/${id}/remote-consoles`;
-  return (await ask<{ remote_console: { url: string } }>('POST', path, body)).remote_console.url;
+  return (await callCompute<{ remote_console: { url: string } }>('POST', path, body)).remote_console
+    .url;
 }
 
 export async function consoleSocketOf(id: string): Promise<string> {

@@ -63,10 +63,10 @@ export interface Call {
 
 const inFlight = new Set<Promise<unknown>>();
 
-export const answered = (): Promise<unknown> => Promise.allSettled([...inFlight]);
+export const requestsSettled = (): Promise<unknown> => Promise.allSettled([...inFlight]);
 
 export async function call<T>(path: string, options: Call = {}): Promise<T> {
-  const answer = await reach(path, options);
+  const answer = await fetchChecked(path, options);
   const text = await answer.text();
   // Swift responds to writes with an HTML page.
   const isData = answer.headers.get('Content-Type')?.includes('json') === true && text !== '';
@@ -74,7 +74,7 @@ export async function call<T>(path: string, options: Call = {}): Promise<T> {
 }
 
 export const headersAt = async (path: string): Promise<Headers> =>
-  (await reach(path, { method: 'HEAD' })).headers;
+  (await fetchChecked(path, { method: 'HEAD' })).headers;
 
 export interface CapturedRequest {
   readonly method: Method;
@@ -100,7 +100,7 @@ export function captureRequest(work: () => Promise<unknown>): CapturedRequest | 
 }
 
 /** Returns the response, or throws a `Problem` for an error status. */
-export function reach(path: string, options: Call = {}): Promise<Response> {
+export function fetchChecked(path: string, options: Call = {}): Promise<Response> {
   if (onCapture !== undefined) {
     const { method = 'GET', body } = options;
     onCapture({ method, path: path.replace(/^\/api/, ''), body });

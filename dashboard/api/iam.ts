@@ -7,7 +7,7 @@ import { p } from '../i18n/pages.ts';
 import { Collection, type Named } from '../live/collection.ts';
 import { type S3Key, s3Keys } from './access.ts';
 import { fetchXml, xmlAll, xmlText, xmlTexts } from './buckets/requests.ts';
-import { who } from './session.ts';
+import { currentSession } from './session.ts';
 
 export type AccessKey = Pick<S3Key, 'access' | 'secret'>;
 
@@ -16,7 +16,7 @@ const digestOf = (text: string): string => bytesToHex(sha256(utf8ToBytes(text)))
 /** Signature Version 4, for the path that the API sees behind the dashboard's `/api`. */
 function signedHeaders({ access, secret }: AccessKey, body: string): Record<string, string> {
   const time = new Date().toISOString().replace(/[-:]|\.\d+/g, '');
-  const scope = [time.slice(0, 8), who.value?.s3.region ?? '', 'iam', 'aws4_request'];
+  const scope = [time.slice(0, 8), currentSession.value?.s3.region ?? '', 'iam', 'aws4_request'];
   const names = 'host;x-amz-date';
   const canonical = [
     'POST',

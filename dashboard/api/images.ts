@@ -4,7 +4,7 @@ import { Collection, type Named } from '../live/collection.ts';
 import type { TransferControl } from '../transfers/queue.ts';
 import { upload } from '../transfers/upload.ts';
 import { call } from './http.ts';
-import { beyondStorage } from './session.ts';
+import { unlessStorageOnly } from './session.ts';
 
 const root = '/api/image/v2/images';
 
@@ -23,7 +23,7 @@ export interface Image extends Named {
 }
 
 export const images = new Collection<Image>(
-  beyondStorage(
+  unlessStorageOnly(
     async () =>
       (await call<{ images: readonly Image[] }>(`${root}?limit=1000&sort=name:asc`)).images,
   ),

@@ -1,9 +1,9 @@
 /** The project's quota usage. */
 import { Collection } from '../live/collection.ts';
 import { call, headersAt } from './http.ts';
-import { beyondStorage, own } from './session.ts';
+import { sessionIdOf, unlessStorageOnly } from './session.ts';
 
-export type Limited =
+export type QuotaResource =
   | 'servers'
   | 'cpus'
   | 'memory'
@@ -13,8 +13,8 @@ export type Limited =
   | 'networks'
   | 'files';
 
-export interface Use {
-  readonly id: Limited;
+export interface QuotaEntry {
+  readonly id: QuotaResource;
   /** Memory in MiB, volume storage in GiB, object storage in bytes; otherwise a count. */
   readonly used: number;
   /** Absent if unlimited. */
@@ -30,9 +30,10 @@ interface Counted {
   readonly used: number;
 }
 
-const use = (id: Limited, used = 0, max = -1): Use => (max < 0 ? { id, used } : { id, used, max });
+const use = (id: QuotaResource, used = 0, max = -1): QuotaEntry =>
+  max < 0 ? { id, used } : { id, used, max };
 
-const serverUses = beyondStorage(async () => {
+const serverUses = unlessStorageOnly(async () => {
   const { absolute } = (await call<Absolute>('/api/compute/v2.1/limits')).limits;
   return [
     use('servers', absolute.totalInstancesUsed, absolute.maxTotalInstances),
@@ -41,17 +42,18 @@ const serverUses = beyondStorage(async () => {
   ];
 });
 
-async function volumeUses(): Promise<Use[]> {
-  const { absolute } = (await call<Absolute>(`/api/volume/v3/${own('project')}/limits`)).limits;
+async function volumeUses(): Promise<QuotaEntry[]> {
+  const { absolute } = (await call<Absolute>(`/api/volume/v3/${sessionIdOf('project')}/limits`))
+    .limits;
   return [
     use('volumes', absolute.totalVolumesUsed, absolute.maxTotalVolumes),
     use('disk', absolute.totalGigabytesUsed, absolute.maxTotalVolumeGigabytes),
   ];
 }
 
-const networkUses = beyondStorage(async () => {
+const networkUses = unlessStorageOnly(async () => {
   const { quota } = await call<{ quota: Readonly<Record<'network' | 'floatingip', Counted>> }>(
-    `/api/network/v2.0/quotas/${own('project')}/details.json`,
+    `/api/network/v2.0/quotas/${sessionIdOf('project')}/details.json`,
   );
   return [
     use('networks', quota.network.used, quota.network.limit),
@@ -59,13 +61,13 @@ const networkUses = beyondStorage(async () => {
   ];
 });
 
-async function fileUses(): Promise<Use[]> {
-  const files = await headersAt(`/api/object-store/v1/AUTH_${own('project')}`);
+async function fileUses(): Promise<QuotaEntry[]> {
+  const files = await headersAt(`/api/object-store/v1/AUTH_${sessionIdOf('project')}`);
   const quota =
     files.get('X-Account-Quota-Bytes') ?? files.get('X-Account-Meta-Quota-Bytes') ?? '-1';
   return [use('files', Number(files.get('X-Account-Bytes-Used') ?? 0), Number(quota))];
 }
 
-export const uses = new Collection<Use>(async () =>
+export const quotaEntries = new Collection<QuotaEntry>(async () =>
   (await Promise.all([serverUses(), volumeUses(), networkUses(), fileUses()])).flat(),
 );

@@ -2,7 +2,7 @@
 
 import { Collection, type Named } from '../live/collection.ts';
 import { call } from './http.ts';
-import { beyondStorage, own } from './session.ts';
+import { sessionIdOf, unlessStorageOnly } from './session.ts';
 
 export const networkApi = '/api/network/v2.0';
 
@@ -51,7 +51,7 @@ export interface SecurityGroup extends Named {
 /** Defaults to the current project, because an administrator would get all projects. */
 export async function listNetworking<T>(
   kind: string,
-  filter: Readonly<Record<string, string>> = { project_id: own('project') },
+  filter: Readonly<Record<string, string>> = { project_id: sessionIdOf('project') },
 ): Promise<readonly T[]> {
   const answer = await call<Record<string, readonly T[]>>(
     `${networkApi}/${kind}?${new URLSearchParams(filter)}`,
@@ -64,7 +64,9 @@ export const networks = new Collection<Network>(async () =>
   (await listNetworking<Network>('networks', {}))
     .filter(
       (network) =>
-        network.project_id === own('project') || network.shared || network['router:external'],
+        network.project_id === sessionIdOf('project') ||
+        network.shared ||
+        network['router:external'],
     )
     .toSorted(
       (a, b) =>
@@ -73,7 +75,7 @@ export const networks = new Collection<Network>(async () =>
 );
 
 export const securityGroups = new Collection<SecurityGroup>(
-  beyondStorage(() => listNetworking('security-groups')),
+  unlessStorageOnly(() => listNetworking('security-groups')),
 );
 
 export const floatingIps = new Collection<FloatingIp>(() => listNetworking('floatingips'));

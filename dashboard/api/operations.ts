@@ -33,9 +33,9 @@ export const listOperations = (
 const latestMax = '6';
 
 /** Running and recently finished operations. */
-export const latest = new Collection<Operation>(() => list({ limit: latestMax }));
+export const latestOperations = new Collection<Operation>(() => list({ limit: latestMax }));
 
-export const isUnderWay = ({ state }: Operation): boolean =>
+export const isOperationRunning = ({ state }: Operation): boolean =>
   state === 'running' || state === 'waiting' || state === 'undoing';
 
 export async function cancelOperation(id: string): Promise<void> {

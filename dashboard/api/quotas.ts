@@ -2,7 +2,7 @@
 
 import { accountPath } from './buckets/requests.ts';
 import { call, headersAt, unless } from './http.ts';
-import { isStorageOnly, own } from './session.ts';
+import { isStorageOnly, sessionIdOf } from './session.ts';
 
 export const quotaNames = [
   'objectGib',
@@ -22,7 +22,8 @@ interface QuotaSet {
 }
 
 const compute = (project: string) => `/api/compute/v2.1/os-quota-sets/${project}`;
-const volume = (project: string) => `/api/volume/v3/${own('project')}/os-quota-sets/${project}`;
+const volume = (project: string) =>
+  `/api/volume/v3/${sessionIdOf('project')}/os-quota-sets/${project}`;
 
 export async function quotasOf(project: string): Promise<Quotas> {
   const [account, servers, disks] = await Promise.all([

@@ -13,12 +13,12 @@ export type Kind =
   | 'projects'
   | 'users';
 
-export interface Found extends Named {
+export interface SearchHit extends Named {
   readonly project_id?: string | null;
 }
 
 /** Resource types without matches are omitted. */
-export type Results = Readonly<Partial<Record<Kind, readonly Found[]>>>;
+export type Results = Readonly<Partial<Record<Kind, readonly SearchHit[]>>>;
 
 export const search = async (text: string): Promise<Results> =>
   (await call<{ results: Results }>(`/api/control/v1/search?${new URLSearchParams({ q: text })}`))

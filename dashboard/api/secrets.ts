@@ -1,6 +1,6 @@
 /** Secrets. Payloads are never cached. */
 import { Collection, type Named } from '../live/collection.ts';
-import { type Call, call, reach } from './http.ts';
+import { type Call, call, fetchChecked } from './http.ts';
 
 const root = '/api/key-manager/v1/secrets';
 /** The first microversion with consumers. */
@@ -89,7 +89,7 @@ export interface Payload {
 }
 
 export async function payloadOf(id: string): Promise<Payload> {
-  const answer = await reach(`${root}/${id}/payload`, { headers: { Accept: '*/*' } });
+  const answer = await fetchChecked(`${root}/${id}/payload`, { headers: { Accept: '*/*' } });
   const bytes = new Uint8Array(await answer.arrayBuffer());
   try {
     return { text: new TextDecoder('utf-8', { fatal: true }).decode(bytes), isText: true };

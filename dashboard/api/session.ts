@@ -3,7 +3,7 @@
 import { signal } from '@preact/signals';
 import { sleep } from '../backoff.ts';
 import { w } from '../i18n/index.ts';
-import { answered, call, isLocked, Problem } from './http.ts';
+import { call, isLocked, Problem, requestsSettled } from './http.ts';
 
 interface Named {
   readonly id: string;
@@ -23,21 +23,21 @@ export interface Session {
 }
 
 /** Undefined while loading; null when logged out. */
-export const who = signal<Session | null | undefined>(undefined);
+export const currentSession = signal<Session | null | undefined>(undefined);
 
 /** The session's project or user ID. Throws after log-out, which stops pending work. */
-export function own(what: 'project' | 'user'): string {
-  const id = who.value?.[what]?.id;
+export function sessionIdOf(what: 'project' | 'user'): string {
+  const id = currentSession.value?.[what]?.id;
   if (id === undefined) throw new Problem(w.log.first, { status: 401, code: 'not-logged-in' });
   return id;
 }
 
-export const isOperator = (): boolean => who.value?.may.includes('cloud:get') === true;
+export const isOperator = (): boolean => currentSession.value?.may.includes('cloud:get') === true;
 
-export const isStorageOnly = (): boolean => who.value?.only === 'storage';
+export const isStorageOnly = (): boolean => currentSession.value?.only === 'storage';
 
 /** For lists that storage pages also read. They are empty in a storage-only cloud. */
-export const beyondStorage =
+export const unlessStorageOnly =
   <T>(load: () => Promise<readonly T[]>) =>
   async (): Promise<readonly T[]> =>
     isStorageOnly() ? [] : await load();
@@ -61,21 +61,21 @@ const outageRetryMs = 2_000;
 export async function findSession(): Promise<void> {
   for (;;) {
     try {
-      who.value = await present();
+      currentSession.value = await present();
       return;
     } catch (error) {
       if (!(error instanceof Problem) || ![502, 503].includes(error.status)) throw error;
       outage.value = error.message;
       await sleep(outageRetryMs);
     } finally {
-      if (who.value !== undefined) outage.value = undefined;
+      if (currentSession.value !== undefined) outage.value = undefined;
     }
   }
 }
 
 /** Another window has switched projects, so this page's data is no longer accessible. */
 addEventListener('storage', ({ key, newValue }) => {
-  const { id } = who.value?.project ?? {};
+  const { id } = currentSession.value?.project ?? {};
   if (key === remembered && id !== undefined && newValue !== id) location.assign('/');
 });
 
@@ -84,7 +84,7 @@ addEventListener('focus', () => {
   if (!isLocked.value) return;
   present()
     .then((session) => {
-      if (session !== null && session.user.id === who.value?.user.id) enter(session);
+      if (session !== null && session.user.id === currentSession.value?.user.id) enter(session);
     })
     // The page stays locked, and retries on the next focus.
     .catch(() => undefined);
@@ -98,7 +98,8 @@ export interface Credentials {
 }
 
 export async function logIn(credentials: Credentials): Promise<void> {
-  const project_id = who.value?.project?.id ?? localStorage.getItem(remembered) ?? undefined;
+  const project_id =
+    currentSession.value?.project?.id ?? localStorage.getItem(remembered) ?? undefined;
   const body = { ...credentials, ...(project_id === undefined ? {} : { project_id }) };
   enter(await call<Session>('/session', { method: 'POST', body }));
 }
@@ -118,8 +119,8 @@ export async function changeProject(project_id: string): Promise<void> {
 
 export async function logOut(): Promise<void> {
   // Unmounts the pages first, so that none sends a request with the revoked token.
-  who.value = undefined;
-  await answered();
+  currentSession.value = undefined;
+  await requestsSettled();
   try {
     await call('/session', { method: 'DELETE' });
   } finally {
@@ -129,6 +130,6 @@ export async function logOut(): Promise<void> {
 
 function enter(session: Session): void {
   if (session.project !== null) localStorage.setItem(remembered, session.project.id);
-  who.value = session;
+  currentSession.value = session;
   isLocked.value = false;
 }

@@ -3,7 +3,7 @@
 import { Collection, type Named } from '../live/collection.ts';
 import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
 import { type Call, call, Problem } from './http.ts';
-import { own } from './session.ts';
+import { sessionIdOf } from './session.ts';
 import { keepingNumbers } from './written-number.ts';
 
 export interface Stack extends Named {
@@ -21,7 +21,7 @@ export interface Output {
   readonly description: string;
 }
 
-export interface WholeStack extends Stack {
+export interface StackDetails extends Stack {
   readonly description: string;
   readonly parameters: Readonly<Record<string, string>>;
   readonly outputs: readonly Output[];
@@ -36,8 +36,8 @@ interface ApiRecord {
   readonly updated_time: string | null;
 }
 
-export const ask = <T>(path: string, options: Call = {}): Promise<T> =>
-  call<T>(`/api/orchestration/v1/${own('project')}${path}`, options);
+export const callOrchestration = <T>(path: string, options: Call = {}): Promise<T> =>
+  call<T>(`/api/orchestration/v1/${sessionIdOf('project')}${path}`, options);
 
 /** A stack's URL needs both. */
 export type StackRef = Pick<Stack, 'id' | 'name'>;
@@ -55,12 +55,12 @@ const stackOf = (record: ApiRecord): Stack => ({
 });
 
 export const stacks = new Collection<Stack>(async () =>
-  (await ask<{ stacks: readonly ApiRecord[] }>('/stacks')).stacks.map(stackOf),
+  (await callOrchestration<{ stacks: readonly ApiRecord[] }>('/stacks')).stacks.map(stackOf),
 );
 
-export async function findStack(ref: StackRef): Promise<WholeStack> {
-  const { stack } = await ask<{
-    stack: ApiRecord & Pick<WholeStack, 'description' | 'parameters'> & Partial<WholeStack>;
+export async function findStack(ref: StackRef): Promise<StackDetails> {
+  const { stack } = await callOrchestration<{
+    stack: ApiRecord & Pick<StackDetails, 'description' | 'parameters'> & Partial<StackDetails>;
   }>(pathOf(ref));
   // The API still returns a deleted stack for a while.
   if (stack.stack_status === 'DELETE_COMPLETE') throw new Problem('', { status: 404 });
@@ -101,7 +101,7 @@ interface ResourceRecord {
 }
 
 export async function resourcesOf(ref: StackRef): Promise<readonly Resource[]> {
-  const { resources } = await ask<{ resources: readonly ResourceRecord[] }>(
+  const { resources } = await callOrchestration<{ resources: readonly ResourceRecord[] }>(
     `${pathOf(ref)}/resources`,
   );
   return resources.map((record) => ({
@@ -138,25 +138,25 @@ export const eventsOf = async (
   page: PageRequest<StackEvent>,
 ): Promise<readonly StackEvent[]> =>
   (
-    await ask<{ events: readonly StackEvent[] }>(
+    await callOrchestration<{ events: readonly StackEvent[] }>(
       `${pathOf(ref)}/events?sort_dir=desc&${pageQuery(page)}`,
     )
   ).events;
 
 export const templateOf = (ref: StackRef): Promise<unknown> =>
-  ask(`${pathOf(ref)}/template`, { reviver: keepingNumbers });
+  callOrchestration(`${pathOf(ref)}/template`, { reviver: keepingNumbers });
 
-export const isUnderWay = ({ status }: Pick<Stack, 'status'>): boolean =>
+export const isStackInProgress = ({ status }: Pick<Stack, 'status'>): boolean =>
   status.endsWith('IN_PROGRESS');
 
 export type StackAction = 'cancel_update' | 'suspend' | 'resume' | 'check';
 
-export async function actOn(ref: StackRef, action: StackAction): Promise<void> {
-  await ask(`${pathOf(ref)}/actions`, { method: 'POST', body: { [action]: null } });
+export async function runStackAction(ref: StackRef, action: StackAction): Promise<void> {
+  await callOrchestration(`${pathOf(ref)}/actions`, { method: 'POST', body: { [action]: null } });
   stacks.touch();
 }
 
 export async function deleteStack(ref: StackRef): Promise<void> {
-  await ask(pathOf(ref), { method: 'DELETE' });
+  await callOrchestration(pathOf(ref), { method: 'DELETE' });
   stacks.touch();
 }

@@ -1,13 +1,14 @@
 /** Validates, previews and applies templates. */
 import type { Call, Method } from './http.ts';
 import type { Parameters, StackInput } from './stack-input.ts';
-import { ask, pathOf, type StackRef, stacks } from './stacks.ts';
+import { callOrchestration, pathOf, type StackRef, stacks } from './stacks.ts';
 
 /** Errors are expected while the user is typing. */
 const draftCall = (method: Method, body: unknown): Call => ({ method, body, mayBeRefused: true });
 
 export const parametersOf = async (input: StackInput): Promise<Parameters> =>
-  (await ask<{ Parameters: Parameters }>('/validate', draftCall('POST', input))).Parameters;
+  (await callOrchestration<{ Parameters: Parameters }>('/validate', draftCall('POST', input)))
+    .Parameters;
 
 export type Effect = 'create' | 'update' | 'replace' | 'delete';
 
@@ -60,7 +61,7 @@ const effects: readonly (readonly [Lists, Effect])[] = [
 /** Previews an update, with destructive changes first. */
 export async function changesOf(ref: StackRef, input: StackInput): Promise<readonly Change[]> {
   const path = `${pathOf(ref)}/preview`;
-  const { resource_changes: lists } = await ask<{
+  const { resource_changes: lists } = await callOrchestration<{
     resource_changes: Readonly<Record<Lists, readonly ChangeRecord[]>>;
   }>(path, draftCall('PATCH', input));
   return effects.flatMap(([list, effect]) =>
@@ -79,13 +80,13 @@ export async function changesOf(ref: StackRef, input: StackInput): Promise<reado
 }
 
 export async function changeStack(ref: StackRef, input: StackInput): Promise<void> {
-  await ask(pathOf(ref), { method: 'PATCH', body: input });
+  await callOrchestration(pathOf(ref), { method: 'PATCH', body: input });
   stacks.touch();
 }
 
 export async function previewStack(name: string, input: StackInput): Promise<readonly Change[]> {
   const body = { ...input, stack_name: name };
-  const { stack } = await ask<{
+  const { stack } = await callOrchestration<{
     stack: { resources: readonly Pick<ChangeRecord, 'resource_name' | 'resource_type'>[] };
   }>('/stacks/preview', draftCall('POST', body));
   return stack.resources.map((record) => ({
@@ -101,7 +102,10 @@ export async function previewStack(name: string, input: StackInput): Promise<rea
 
 export async function createStack(name: string, input: StackInput): Promise<StackRef> {
   const body = { ...input, stack_name: name };
-  const { stack } = await ask<{ stack: { id: string } }>('/stacks', { method: 'POST', body });
+  const { stack } = await callOrchestration<{ stack: { id: string } }>('/stacks', {
+    method: 'POST',
+    body,
+  });
   stacks.touch();
   return { id: stack.id, name };
 }

@@ -2,7 +2,7 @@
 import { sleep } from '../backoff.ts';
 import { Collection, type Named } from '../live/collection.ts';
 import { type Call, call } from './http.ts';
-import { own } from './session.ts';
+import { sessionIdOf } from './session.ts';
 
 export interface Volume extends Named {
   readonly status: string;
@@ -26,8 +26,8 @@ export interface Snapshot extends Named {
 
 const headers = { 'OpenStack-API-Version': 'volume 3.59' };
 
-export const ask = async <T>(path: string, options: Call = {}): Promise<T> =>
-  call<T>(`/api/volume/v3/${own('project')}${path}`, { ...options, headers });
+export const callVolumeApi = async <T>(path: string, options: Call = {}): Promise<T> =>
+  call<T>(`/api/volume/v3/${sessionIdOf('project')}${path}`, { ...options, headers });
 
 const pageMax = 1_000;
 
@@ -36,39 +36,47 @@ export const volumes = new Collection<Volume>(async () => {
   for (let page = 0; all.length === page * pageMax; page++) {
     const marker = all.at(-1)?.id;
     const query = new URLSearchParams({ limit: String(pageMax), ...(marker && { marker }) });
-    all.push(...(await ask<{ volumes: readonly Volume[] }>(`/volumes/detail?${query}`)).volumes);
+    all.push(
+      ...(await callVolumeApi<{ volumes: readonly Volume[] }>(`/volumes/detail?${query}`)).volumes,
+    );
   }
   return all;
 });
 
 /** The default volume type, on which the price may depend. */
 export const defaultType = new Collection<Named>(async () => [
-  (await ask<{ volume_type: Named }>('/types/default')).volume_type,
+  (await callVolumeApi<{ volume_type: Named }>('/types/default')).volume_type,
 ]);
 
 export const volumeTypes = new Collection<Named>(
-  async () => (await ask<{ volume_types: readonly Named[] }>('/types')).volume_types,
+  async () => (await callVolumeApi<{ volume_types: readonly Named[] }>('/types')).volume_types,
 );
 
 export const findVolume = async (id: string): Promise<Volume> =>
-  (await ask<{ volume: Volume }>(`/volumes/${encodeURIComponent(id)}`, { mayBeRefused: true }))
-    .volume;
+  (
+    await callVolumeApi<{ volume: Volume }>(`/volumes/${encodeURIComponent(id)}`, {
+      mayBeRefused: true,
+    })
+  ).volume;
 
 export const renameVolume = (id: string, name: string): Promise<unknown> =>
-  ask(`/volumes/${id}`, { method: 'PUT', body: { volume: { name } } });
+  callVolumeApi(`/volumes/${id}`, { method: 'PUT', body: { volume: { name } } });
 
 export const renameCopy = (
   kind: 'snapshot' | 'backup',
   id: string,
   name: string,
-): Promise<unknown> => ask(`/${kind}s/${id}`, { method: 'PUT', body: { [kind]: { name } } });
+): Promise<unknown> =>
+  callVolumeApi(`/${kind}s/${id}`, { method: 'PUT', body: { [kind]: { name } } });
 
 export const deletedVolumes = new Collection<Volume>(
-  async () => (await ask<{ volumes: readonly Volume[] }>('/volumes/detail?status=deleted')).volumes,
+  async () =>
+    (await callVolumeApi<{ volumes: readonly Volume[] }>('/volumes/detail?status=deleted')).volumes,
 );
 
 export const snapshots = new Collection<Snapshot>(
-  async () => (await ask<{ snapshots: readonly Snapshot[] }>('/snapshots/detail')).snapshots,
+  async () =>
+    (await callVolumeApi<{ snapshots: readonly Snapshot[] }>('/snapshots/detail')).snapshots,
 );
 
 export interface VolumeSpec {
@@ -80,7 +88,10 @@ export interface VolumeSpec {
 }
 
 export async function beginVolume(volume: VolumeSpec): Promise<string> {
-  const created = await ask<{ volume: Volume }>('/volumes', { method: 'POST', body: { volume } });
+  const created = await callVolumeApi<{ volume: Volume }>('/volumes', {
+    method: 'POST',
+    body: { volume },
+  });
   volumes.touch();
   return created.volume.id;
 }
@@ -101,7 +112,10 @@ export async function createVolume(name: string, size: number): Promise<string> 
 
 /** A soft delete of the volume and its snapshots, which can be undone for a while. */
 export async function deleteVolume(id: string, keepalive = false): Promise<void> {
-  await ask(`/volumes/${id}?restorable=true&cascade=true`, { method: 'DELETE', keepalive });
+  await callVolumeApi(`/volumes/${id}?restorable=true&cascade=true`, {
+    method: 'DELETE',
+    keepalive,
+  });
   deletedVolumes.touch();
   await volumes.refresh();
 }
@@ -109,30 +123,30 @@ export async function deleteVolume(id: string, keepalive = false): Promise<void>
 /** Restores a soft-deleted volume, or deletes it permanently. */
 export async function settleDeletedVolume(id: string, shouldRestore: boolean): Promise<void> {
   if (shouldRestore)
-    await ask(`/volumes/${id}/action`, { method: 'POST', body: { restore: null } });
-  else await ask(`/volumes/${id}?cascade=true`, { method: 'DELETE' });
+    await callVolumeApi(`/volumes/${id}/action`, { method: 'POST', body: { restore: null } });
+  else await callVolumeApi(`/volumes/${id}?cascade=true`, { method: 'DELETE' });
   deletedVolumes.touch();
   volumes.touch();
 }
 
 export async function extendVolume(id: string, size: number): Promise<void> {
   const body = { 'os-extend': { new_size: size } };
-  await ask(`/volumes/${id}/action`, { method: 'POST', body });
+  await callVolumeApi(`/volumes/${id}/action`, { method: 'POST', body });
   volumes.touch();
 }
 
 export async function createSnapshot(volume_id: string, name: string): Promise<void> {
   // The snapshot of an attached volume is crash-consistent.
   const body = { snapshot: { volume_id, name, force: true } };
-  await ask('/snapshots', { method: 'POST', body });
+  await callVolumeApi('/snapshots', { method: 'POST', body });
   snapshots.touch();
 }
 
 export async function revertTo({ id, volume_id }: Snapshot): Promise<void> {
   const body = { revert: { snapshot_id: id } };
-  await ask(`/volumes/${volume_id}/action`, { method: 'POST', body });
+  await callVolumeApi(`/volumes/${volume_id}/action`, { method: 'POST', body });
   volumes.touch();
 }
 
 export const deleteSnapshot = (id: string, keepalive = false): Promise<void> =>
-  ask(`/snapshots/${id}`, { method: 'DELETE', keepalive });
+  callVolumeApi(`/snapshots/${id}`, { method: 'DELETE', keepalive });

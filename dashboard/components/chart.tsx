@@ -7,7 +7,7 @@ import { type Point, type SpanName, spans } from '../api/usage/measures.ts';
 import { size, w } from '../i18n/index.ts';
 import { language } from '../i18n/language.ts';
 import { p } from '../i18n/pages.ts';
-import { useAnswer } from '../live/use-answer.ts';
+import { useDebouncedRequest } from '../live/use-answer.ts';
 import { Card, Empty } from './layout.tsx';
 import { textOf } from './toasts.tsx';
 
@@ -34,7 +34,9 @@ export function Metrics({ id, load }: MetricsProps) {
     }, refreshMs);
     return () => clearInterval(timer);
   }, []);
-  const { found, refusal } = useAnswer(`${id} ${span.value} ${tick.value}`, () => load(span.value));
+  const { found, refusal } = useDebouncedRequest(`${id} ${span.value} ${tick.value}`, () =>
+    load(span.value),
+  );
   const charts = found?.filter(({ series }) =>
     Object.values(series).some((points) => points.length > 0),
   );

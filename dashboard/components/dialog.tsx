@@ -4,7 +4,7 @@ import { signal } from '@preact/signals';
 import { type ComponentChildren, createContext } from 'preact';
 import { useContext, useId, useLayoutEffect, useRef } from 'preact/hooks';
 import { w } from '../i18n/index.ts';
-import { place, replace, withQuery } from '../routes.ts';
+import { currentLocation, replace, withQuery } from '../routes.ts';
 import { Icon } from './icon.tsx';
 import { dialogs, Toasts } from './toasts.tsx';
 
@@ -21,7 +21,7 @@ export function showDialog(dialog: ComponentChildren): void {
 export function OpenDialogs() {
   useLayoutEffect(() => {
     opened.value = [];
-  }, [place.value.path.join('/')]);
+  }, [currentLocation.value.path.join('/')]);
   return (
     <>
       {opened.value.map(({ id, dialog }) => (
@@ -44,7 +44,7 @@ export function QueryDialog({
   readonly param: string;
   readonly children: ComponentChildren;
 }) {
-  if (!place.value.query.has(param)) return null;
+  if (!currentLocation.value.query.has(param)) return null;
   return (
     <CloseDialog.Provider value={() => replace(withQuery({ [param]: undefined }))}>
       {children}

@@ -3,13 +3,13 @@ export const columnPx = 216;
 export const heightPx = 34;
 export const step = 44;
 
-export interface Placed {
+export interface NodePosition {
   readonly column: number;
   readonly y: number;
 }
 
 /** Places each node as near to its preferred height as the one above allows. */
-export function apart(
+export function spaceApart(
   preferred: readonly (readonly [id: string, y: number])[],
 ): readonly (readonly [id: string, y: number])[] {
   let free = 0;
@@ -27,7 +27,7 @@ export const drawingWith = (betweenPx: number) => {
   return {
     leftOf,
     /** The SVG path between two nodes; empty until both are placed. */
-    curve: (one: Placed | undefined, other: Placed | undefined): string => {
+    curve: (one: NodePosition | undefined, other: NodePosition | undefined): string => {
       if (one === undefined || other === undefined) return '';
       const [left, right] = one.column < other.column ? [one, other] : [other, one];
       const [x1, y1] = [leftOf(left.column) + columnPx, left.y + heightPx / 2];
@@ -35,7 +35,7 @@ export const drawingWith = (betweenPx: number) => {
       const middle = (x1 + x2) / 2;
       return `M${x1} ${y1}C${middle} ${y1} ${middle} ${y2} ${x2} ${y2}`;
     },
-    sizeOf: (positions: ReadonlyMap<string, Placed>) => {
+    sizeOf: (positions: ReadonlyMap<string, NodePosition>) => {
       const all = [...positions.values()];
       const columns = Math.max(0, ...all.map(({ column }) => column));
       const height = Math.max(0, ...all.map(({ y }) => y)) + step;

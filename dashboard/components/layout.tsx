@@ -128,7 +128,11 @@ export const Tabs = ({ labels, current, hrefOf }: TabsProps) => (
 );
 
 /** Labelled values. Empty ones are left out. */
-export const Facts = ({ of }: { readonly of: Readonly<Record<string, ComponentChildren>> }) => (
+export const DetailList = ({
+  of,
+}: {
+  readonly of: Readonly<Record<string, ComponentChildren>>;
+}) => (
   <dl class="facts">
     {Object.entries(of)
       .filter(([, value]) => value || value === 0)

@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentType } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { reach } from '../api/http.ts';
+import { fetchChecked } from '../api/http.ts';
 import { w } from '../i18n/index.ts';
 import { Button } from './button.tsx';
 
@@ -13,7 +13,7 @@ const reloadAgainMs = 60_000;
 async function reload(): Promise<boolean> {
   const lastMs = Number(sessionStorage.getItem(reloaded) ?? 0);
   if (Date.now() - lastMs < reloadAgainMs) return false;
-  await reach('/session');
+  await fetchChecked('/session');
   sessionStorage.setItem(reloaded, String(Date.now()));
   location.reload();
   return true;

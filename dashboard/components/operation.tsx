@@ -3,7 +3,7 @@
 import { backups } from '../api/backups.ts';
 import { servers } from '../api/compute.ts';
 import { images } from '../api/images.ts';
-import { isUnderWay, type Operation } from '../api/operations.ts';
+import { isOperationRunning, type Operation } from '../api/operations.ts';
 import { pathOf, stacks } from '../api/stacks.ts';
 import { snapshots, volumes } from '../api/volumes.ts';
 import { w } from '../i18n/index.ts';
@@ -55,7 +55,7 @@ export function OperationState({ of }: { readonly of: Operation }) {
   return (
     <span>
       <KnownState of={of.state} words={w.operationStates} />{' '}
-      {isUnderWay(of) && <small>{w.activity.step(of.step_number, of.step_count)}</small>}
+      {isOperationRunning(of) && <small>{w.activity.step(of.step_number, of.step_count)}</small>}
     </span>
   );
 }

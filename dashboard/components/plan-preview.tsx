@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { w } from '../i18n/index.ts';
-import { useAnswer } from '../live/use-answer.ts';
+import { useDebouncedRequest } from '../live/use-answer.ts';
 import { FormDialog } from './form.tsx';
 import { textOf } from './toasts.tsx';
 
@@ -14,7 +14,7 @@ interface PlanPreviewProps<T> {
 }
 
 export function PlanPreview<T>({ title, find, show, begin }: PlanPreviewProps<T>) {
-  const { found, refusal, isAwaited } = useAnswer(title, find);
+  const { found, refusal, isAwaited } = useDebouncedRequest(title, find);
   return (
     <FormDialog title={title} button={w.begin} disabled={found === undefined} submit={begin}>
       {refusal !== undefined && (

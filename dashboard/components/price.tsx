@@ -2,10 +2,10 @@
 import { isStorageOnly } from '../api/session.ts';
 import { estimateOf, type Priced } from '../api/usage/costs.ts';
 import { money, w } from '../i18n/index.ts';
-import { useAnswer } from '../live/use-answer.ts';
+import { useDebouncedRequest } from '../live/use-answer.ts';
 
 export function Price({ of }: { readonly of: readonly Priced[] }) {
-  const { found } = useAnswer(
+  const { found } = useDebouncedRequest(
     of.length === 0 || isStorageOnly() ? undefined : JSON.stringify(of),
     () => estimateOf(of),
   );

@@ -3,7 +3,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
-import { integer, w, when } from '../i18n/index.ts';
+import { formatDateTime, integer, w } from '../i18n/index.ts';
 import { language } from '../i18n/language.ts';
 import type { Loading, Named } from '../live/collection.ts';
 import { isDeleting } from '../live/pending-deletes.ts';
@@ -91,7 +91,7 @@ export const numberColumn = <T,>(
 export const timeColumn = <T,>(
   title: string,
   time: (row: T) => string | null | undefined,
-  format = when,
+  format = formatDateTime,
 ): Column<T> => ({
   title,
   kind: 'time',

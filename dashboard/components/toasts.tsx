@@ -67,7 +67,7 @@ addEventListener('pagehide', () => {
  * Delays an action so that it can be undone. Closing the page runs it at once, with `isClosing`
  * set. `settled` learns whether it ran and succeeded.
  */
-export function later(
+export function runWithUndo(
   text: string,
   work: (isClosing: boolean) => Promise<unknown>,
   settled: (isDone: boolean) => void = () => undefined,

@@ -10,7 +10,7 @@ export const w: Words = await translated(english, {
 const briefMax = 60;
 
 /** A name within a sentence: truncated, and isolated from the surrounding text direction. */
-export const brief = (name: string): string =>
+export const inlineName = (name: string): string =>
   `\u2068${name.length > briefMax ? `${name.slice(0, briefMax)}…` : name}\u2069`;
 
 /** Created once, because that takes longer than rendering a table row. */
@@ -33,7 +33,7 @@ export function size(bytes: number): string {
 const dates = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'short' });
 /** Several OpenStack APIs give UTC times without a zone. */
 const dateOf = (time: string): Date => new Date(/T[\d:.]+$/.test(time) ? `${time}Z` : time);
-export const when = (time: string): string => dates.format(dateOf(time));
+export const formatDateTime = (time: string): string => dates.format(dateOf(time));
 
 /** With seconds. */
 const moments = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'medium' });

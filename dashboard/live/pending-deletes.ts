@@ -1,7 +1,7 @@
 /** Pending deletions. Their resources are hidden, and reappear on undo. */
 import { signal } from '@preact/signals';
-import { later } from '../components/toasts.tsx';
-import { brief, w } from '../i18n/index.ts';
+import { runWithUndo } from '../components/toasts.tsx';
+import { inlineName, w } from '../i18n/index.ts';
 
 const leaving = signal<ReadonlySet<string>>(new Set());
 
@@ -22,7 +22,7 @@ export function deleteLater(
   const show = () => {
     leaving.value = new Set([...leaving.value].filter((other) => other !== id));
   };
-  later(w.deleted(brief(name || id)), remove, (isDone) => {
+  runWithUndo(w.deleted(inlineName(name || id)), remove, (isDone) => {
     if (!isDone || isReused) show();
   });
 }

@@ -2,7 +2,7 @@
 
 import { computed, effect, signal } from '@preact/signals';
 import { isLocked } from '../api/http.ts';
-import { who } from '../api/session.ts';
+import { currentSession } from '../api/session.ts';
 import { backoffMs } from '../backoff.ts';
 import { touchAll } from './collection.ts';
 
@@ -10,7 +10,7 @@ import { touchAll } from './collection.ts';
 export const isLive = signal(true);
 
 const reconnectBackoff = { firstMs: 1_000, maxMs: 15_000 };
-const shouldConnect = computed(() => who.value != null && !isLocked.value);
+const shouldConnect = computed(() => currentSession.value != null && !isLocked.value);
 
 export function listen(): void {
   let socket: WebSocket | undefined;

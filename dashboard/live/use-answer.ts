@@ -4,7 +4,7 @@ import { useEffect } from 'preact/hooks';
 
 const restMs = 150;
 
-export interface Answer<T> {
+export interface DebouncedResult<T> {
   /** The latest result, kept while the next is pending. */
   readonly found?: T;
   readonly refusal?: unknown;
@@ -12,15 +12,18 @@ export interface Answer<T> {
 }
 
 /** `question` identifies the request; undefined sends none. */
-export function useAnswer<T>(question: string | undefined, ask: () => Promise<T>): Answer<T> {
-  const answer = useSignal<Answer<T>>({ isAwaited: question !== undefined });
+export function useDebouncedRequest<T>(
+  question: string | undefined,
+  ask: () => Promise<T>,
+): DebouncedResult<T> {
+  const answer = useSignal<DebouncedResult<T>>({ isAwaited: question !== undefined });
   useEffect(() => {
     if (question === undefined) {
       answer.value = { isAwaited: false };
       return;
     }
     let isOver = false;
-    const settle = (next: Omit<Answer<T>, 'isAwaited'>) => {
+    const settle = (next: Omit<DebouncedResult<T>, 'isAwaited'>) => {
       if (!isOver) answer.value = { ...next, isAwaited: false };
     };
     const { found } = answer.peek();

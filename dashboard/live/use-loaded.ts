@@ -3,7 +3,7 @@
 import { signal, useSignal } from '@preact/signals';
 import { useMemo, useRef } from 'preact/hooks';
 import { Collection, type Loading, useCollection } from './collection.ts';
-import { useOwn } from './use-own.ts';
+import { useLocalCollection } from './use-own.ts';
 
 /** One value, loaded again when `key` changes. `delayMs` throttles reloads of expensive values. */
 export function useLoaded<T>(
@@ -11,7 +11,7 @@ export function useLoaded<T>(
   load: () => Promise<T>,
   delayMs?: number,
 ): readonly [value: T | undefined, source: Loading] {
-  const source = useOwn(
+  const source = useLocalCollection(
     () => new Collection(async () => [{ id: key, value: await load() }], delayMs),
     key,
   );

@@ -1,7 +1,7 @@
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Collection } from './collection.ts';
 
-export function useOwn<T extends { readonly id: string }>(
+export function useLocalCollection<T extends { readonly id: string }>(
   make: () => Collection<T>,
   of: string,
 ): Collection<T> {

@@ -6,7 +6,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import { health } from '../api/cloud.ts';
 import { regions } from '../api/cluster/regions.ts';
 import { isLocked } from '../api/http.ts';
-import { changeProject, isOperator, logOut, outage, who } from '../api/session.ts';
+import { changeProject, currentSession, isOperator, logOut, outage } from '../api/session.ts';
 import { ActionButtons, Menu } from '../components/actions.tsx';
 import { Dialog, OpenDialogs } from '../components/dialog.tsx';
 import { LanguageSelect } from '../components/fields.tsx';
@@ -19,7 +19,7 @@ import { w } from '../i18n/index.ts';
 import { useCollection } from '../live/collection.ts';
 import { isLive } from '../live/socket.ts';
 import { usePolled } from '../live/use-polled.ts';
-import { go, place } from '../routes.ts';
+import { currentLocation, go } from '../routes.ts';
 import { TransferPanel } from '../transfers/panel.tsx';
 import { LogIn } from './log-in.tsx';
 import { currentRoute, navigation, Outage } from './navigation.tsx';
@@ -27,9 +27,9 @@ import { Search } from './search.tsx';
 import { showShortcuts, useShortcuts } from './shortcuts.tsx';
 
 export function App() {
-  if (who.value === undefined)
+  if (currentSession.value === undefined)
     return outage.value === undefined ? <Toasts /> : <Outage cause={outage.value} />;
-  if (who.value === null)
+  if (currentSession.value === null)
     return (
       <>
         <main class="entrance">
@@ -60,7 +60,7 @@ export function App() {
 
 function Frame() {
   const { name, show } = currentRoute();
-  const { path } = place.value;
+  const { path } = currentLocation.value;
   const main = useRef<HTMLElement>(null);
   const isNavOpen = useSignal(false);
   const isFirstPage = useRef(true);
@@ -117,7 +117,7 @@ function Frame() {
         <UserMenu />
       </header>
       <main ref={main} tabIndex={-1}>
-        {who.value?.project === null && name !== 'account' ? (
+        {currentSession.value?.project === null && name !== 'account' ? (
           <Empty icon="project" text={w.log.noProject} />
         ) : (
           <Fragment key={name}>{show(path.slice(1))}</Fragment>
@@ -178,7 +178,7 @@ function RegionSwitch() {
 }
 
 function ProjectSelect() {
-  const { project, projects = [] } = who.value ?? {};
+  const { project, projects = [] } = currentSession.value ?? {};
   return (
     <div class="project">
       <small aria-hidden="true">{w.project}</small>
@@ -203,7 +203,7 @@ function ProjectSelect() {
 }
 
 function UserMenu() {
-  const name = who.value?.user.name ?? '';
+  const name = currentSession.value?.user.name ?? '';
   return (
     <Menu
       label={w.nav.userMenu(name)}

@@ -4,25 +4,25 @@ import { useEffect } from 'preact/hooks';
 import { listObjects } from '../api/buckets/listing.ts';
 import { baseName } from '../api/buckets/requests.ts';
 import { unless } from '../api/http.ts';
-import { type Found, type Kind, type Results, search } from '../api/search.ts';
-import { who } from '../api/session.ts';
+import { type Kind, type Results, type SearchHit, search } from '../api/search.ts';
+import { currentSession } from '../api/session.ts';
 import { pathOf } from '../api/stacks.ts';
 import type { Entry } from '../components/palette.tsx';
 import { report } from '../components/toasts.tsx';
 import { w } from '../i18n/index.ts';
 import { plain } from '../i18n/plain.ts';
-import { useAnswer } from '../live/use-answer.ts';
-import { bucketHref, place } from '../routes.ts';
+import { useDebouncedRequest } from '../live/use-answer.ts';
+import { bucketHref, currentLocation } from '../routes.ts';
 import { allRoutes, quickForms } from './navigation.tsx';
 
 /** The format of request IDs in responses and logs. */
 const requestId = /^(req-|tx)[\w-]{8,}$/i;
 const textMax = 255;
 
-const named = ({ id, name }: Found) => new URLSearchParams({ name: name || id });
+const named = ({ id, name }: SearchHit) => new URLSearchParams({ name: name || id });
 
 /** The page of each resource type. */
-const paths: Readonly<Record<Kind, (resource: Found) => string>> = {
+const paths: Readonly<Record<Kind, (resource: SearchHit) => string>> = {
   servers: ({ id }) => `/servers/${id}`,
   volumes: ({ id }) => `/volumes/${id}`,
   networks: ({ id }) => `/networks/${id}`,
@@ -41,7 +41,8 @@ const entriesOf = (results: Results): readonly Entry[] =>
   (Object.keys(paths) as Kind[]).flatMap((kind) =>
     (results[kind] ?? [])
       .filter(
-        (resource) => !ownOnly.includes(kind) || resource.project_id === who.value?.project?.id,
+        (resource) =>
+          !ownOnly.includes(kind) || resource.project_id === currentSession.value?.project?.id,
       )
       .map((resource) => ({
         id: `${kind} ${resource.id}`,
@@ -55,7 +56,7 @@ const objectsMax = 8;
 
 /** Objects by `BUCKET/PREFIX`, by an S3 URI, or by a prefix in the bucket that is open. */
 async function objectsFor(text: string): Promise<readonly Entry[]> {
-  const [page, open] = place.value.path;
+  const [page, open] = currentLocation.value.path;
   const [, named, rest = ''] = /^(?:s3:\/\/)?([^/.][^/]*)\/(.*)$/s.exec(text) ?? [];
   const list = async (bucket: string | undefined, prefix: string) => {
     if (bucket === undefined) return [];
@@ -80,8 +81,9 @@ async function objectsFor(text: string): Promise<readonly Entry[]> {
 export function useFind(typed: string): readonly Entry[] {
   const text = typed.trim().slice(0, textMax);
   const isRequest = requestId.test(text);
-  const { found, refusal } = useAnswer(text === '' || isRequest ? undefined : text, async () =>
-    (await Promise.all([search(text).then(entriesOf), objectsFor(text)])).flat(),
+  const { found, refusal } = useDebouncedRequest(
+    text === '' || isRequest ? undefined : text,
+    async () => (await Promise.all([search(text).then(entriesOf), objectsFor(text)])).flat(),
   );
   useEffect(() => {
     if (refusal !== undefined) report(refusal);

@@ -3,15 +3,15 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { isLocked, Problem } from '../api/http.ts';
-import { logIn, type SignOn, signOns, who } from '../api/session.ts';
+import { currentSession, logIn, type SignOn, signOns } from '../api/session.ts';
 import { Field, FieldError, useFields } from '../components/fields.tsx';
 import { Form } from '../components/form.tsx';
 import { report } from '../components/toasts.tsx';
 import { w } from '../i18n/index.ts';
-import { place } from '../routes.ts';
+import { currentLocation } from '../routes.ts';
 
 export function LogIn() {
-  const known = who.value?.user.name ?? '';
+  const known = currentSession.value?.user.name ?? '';
   const [{ passcode, ...credentials }, bind] = useFields({
     username: known,
     password: '',
@@ -64,7 +64,7 @@ export function LogIn() {
 /** Each provider has its own log-in page, which redirects back. */
 function SignOns() {
   const all = useSignal<readonly SignOn[]>([]);
-  const hasFailed = place.value.query.get('sign-on') === 'failed';
+  const hasFailed = currentLocation.value.query.get('sign-on') === 'failed';
   useEffect(() => {
     signOns()
       .then((found) => {

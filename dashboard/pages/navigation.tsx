@@ -5,7 +5,7 @@ import { isOperator, isStorageOnly } from '../api/session.ts';
 import type { IconName } from '../components/icon.tsx';
 import { lazy } from '../components/lazy.tsx';
 import { w } from '../i18n/index.ts';
-import { place } from '../routes.ts';
+import { currentLocation } from '../routes.ts';
 import { Home } from './home/home.tsx';
 
 const Buckets = lazy(async () => (await import('./buckets/buckets.tsx')).Buckets);
@@ -258,7 +258,7 @@ export const allRoutes = (): readonly Route[] => [
 
 /** An unknown address shows the home page. */
 export const currentRoute = (): Route =>
-  allRoutes().find(({ name }) => name === place.value.path[0]) ?? home;
+  allRoutes().find(({ name }) => name === currentLocation.value.path[0]) ?? home;
 
 export interface QuickForm {
   readonly label: string;

@@ -4,7 +4,7 @@ import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { Dialog, showDialog } from '../components/dialog.tsx';
 import { Checkbox } from '../components/fields.tsx';
-import { Facts } from '../components/layout.tsx';
+import { DetailList } from '../components/layout.tsx';
 import { w } from '../i18n/index.ts';
 import { openPalette } from './search.tsx';
 
@@ -54,7 +54,7 @@ export function showShortcuts(): void {
 
 const Shortcuts = () => (
   <Dialog title={w.keys.title} kind="middle">
-    <Facts of={{ 'Ctrl K': w.palette.title, ...w.keys.single }} />
+    <DetailList of={{ 'Ctrl K': w.palette.title, ...w.keys.single }} />
     <Checkbox label={w.keys.on} value={areOn.value} set={turn} />
   </Dialog>
 );

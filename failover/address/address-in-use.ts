@@ -7,7 +7,7 @@ import type { VrrpPlan } from './vrrp-plan.ts';
 const arpReplyMs = 1_200;
 
 /** Returns the MAC address of the machine that has the address, if any. */
-export async function findOwner(plan: VrrpPlan, clock: Clock): Promise<string | undefined> {
+export async function findAddressOwner(plan: VrrpPlan, clock: Clock): Promise<string | undefined> {
   const entry = ['to', plan.address, 'dev', plan.addressInterface];
   const neighbor = (command: string, ...flags: string[]) =>
     runTool(['ip', 'neighbor', command, ...entry, ...flags]);

@@ -4,7 +4,7 @@ import { Failure, isFailure, pollUntil, unlessLate } from '#common';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import type { ControlStatus } from '#membership/status/status-parts';
 import type { ArgumentsOf } from '#wire/operator/call-table';
-import { findOwner } from './address-in-use.ts';
+import { findAddressOwner } from './address-in-use.ts';
 import type { AddressReport, addressCallTable } from './call-table.ts';
 import { type AddressMember, VirtualIp, virtualIpKey } from './virtual-ip.ts';
 import { badAddress } from './vrrp-plan.ts';
@@ -68,7 +68,7 @@ async function checkVirtualIp(
     );
   const plan = await virtualIp.prepare(address);
   const owner =
-    virtualIp.address === address ? undefined : await findOwner(plan, member.context.clock);
+    virtualIp.address === address ? undefined : await findAddressOwner(plan, member.context.clock);
   if (owner !== undefined)
     throw badAddress(
       `${address} is in use by the machine with MAC address ${owner}. Choose an unused address, or add --external if that is your load balancer`,

@@ -11,7 +11,7 @@ export interface VrrpPlan {
   readonly peers: readonly string[];
 }
 
-export interface VrrpFacts extends Pick<VrrpPlan, 'address' | 'source' | 'peers'> {
+export interface VrrpPlanInput extends Pick<VrrpPlan, 'address' | 'source' | 'peers'> {
   readonly member: string;
   readonly interfaces: NodeJS.Dict<
     readonly Pick<NetworkInterfaceInfo, 'address' | 'netmask' | 'family' | 'internal'>[]
@@ -24,7 +24,7 @@ export const statesFifo = 'states.fifo';
 export const badAddress = (message: string): Failure =>
   new Failure('invalid', 'bad-address', message);
 
-export function planVrrp({ member, address, source, peers, interfaces }: VrrpFacts): VrrpPlan {
+export function planVrrp({ member, address, source, peers, interfaces }: VrrpPlanInput): VrrpPlan {
   const own = Object.entries(interfaces).flatMap(([label, addresses = []]) =>
     addresses
       .filter((one) => one.family === 'IPv4' && !one.internal)

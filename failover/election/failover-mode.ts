@@ -1,6 +1,6 @@
 /** The interface of the three failover modes, and the status that they report. */
 
-export interface ReplicaLine {
+export interface DatabaseReplicaStatus {
   readonly name: string;
   readonly role: 'primary' | 'standby' | 'spare';
   /** `running` or `streaming` when healthy. */
@@ -19,7 +19,7 @@ export interface FailoverStatus {
   readonly automatic: boolean;
   /** Members to which a switchover is possible now. */
   readonly successors: readonly string[];
-  readonly replicas: readonly ReplicaLine[];
+  readonly replicas: readonly DatabaseReplicaStatus[];
   /** Setup or repair that has not finished, as lines for the operator. */
   readonly pending: readonly string[];
 }
@@ -36,7 +36,7 @@ export interface ModeStatus
 }
 
 /** One item for each replica that is not healthy, in the order of `replicas`. */
-export const pendingReplicas = (replicas: readonly ReplicaLine[]): PendingItem[] =>
+export const pendingReplicas = (replicas: readonly DatabaseReplicaStatus[]): PendingItem[] =>
   replicas
     .filter(({ state }) => state !== 'running' && state !== 'streaming')
     .map(({ name, role, state }) => ({
@@ -53,7 +53,7 @@ export interface RecoverReport {
 }
 
 /** Removes the lost members, rebuilds the ring, runs `prepare`, and starts the control plane. */
-export type ForcedLead = (term: number, prepare: () => Promise<void>) => Promise<void>;
+export type ForcedTakeover = (term: number, prepare: () => Promise<void>) => Promise<void>;
 
 /** A forced recovery skips this many terms, which the lost majority may have used. */
 export const lostTermsMax = 1_000;
@@ -70,5 +70,5 @@ export interface FailoverMode {
   /** Makes this member the controller. Absent in the modes with an automatic election. */
   takeOver?(): Promise<void>;
   /** Takes over without a quorum. Returns the losses. */
-  force(lead: ForcedLead): Promise<string[]>;
+  force(lead: ForcedTakeover): Promise<string[]>;
 }

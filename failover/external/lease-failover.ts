@@ -6,7 +6,7 @@ import { Candidate, type Election, leaseMs } from '../election/candidate.ts';
 import type { FailoverMember } from '../election/failover-member.ts';
 import {
   type FailoverMode,
-  type ForcedLead,
+  type ForcedTakeover,
   lostTermsMax,
   type ModeStatus,
 } from '../election/failover-mode.ts';
@@ -55,7 +55,7 @@ export class LeaseFailover implements FailoverMode {
     return this.candidate.handOver(to);
   }
 
-  force(lead: ForcedLead): Promise<string[]> {
+  force(lead: ForcedTakeover): Promise<string[]> {
     const held = async () =>
       (await this.lease.acquire())
         ? undefined

@@ -12,7 +12,7 @@ import { type EtcdMember, urlOf } from './plan.ts';
 const { Optional: optional } = Type;
 const optionalString = optional(Type.String());
 
-const NodeState = Type.Object({
+const PatroniNodeState = Type.Object({
   state: Type.String(),
   role: optionalString,
   xlog: optional(
@@ -32,9 +32,9 @@ const NodeState = Type.Object({
     ),
   ),
 });
-export type NodeState = Static<typeof NodeState> & { readonly isLeader: boolean };
+export type PatroniNodeState = Static<typeof PatroniNodeState> & { readonly isLeader: boolean };
 
-const ClusterState = Type.Object({
+const PatroniClusterState = Type.Object({
   members: Type.Array(
     Type.Object({
       name: Type.String(),
@@ -45,13 +45,13 @@ const ClusterState = Type.Object({
     }),
   ),
 });
-export type ClusterState = Static<typeof ClusterState>;
+export type PatroniClusterState = Static<typeof PatroniClusterState>;
 
-const SyncConfig = Type.Object({
+const SyncReplicationConfig = Type.Object({
   synchronous_mode_strict: Type.Boolean(),
   synchronous_node_count: Type.Integer(),
 });
-export type SyncConfig = Static<typeof SyncConfig>;
+export type SyncReplicationConfig = Static<typeof SyncReplicationConfig>;
 
 const MemberList = Type.Object({
   members: Type.Array(
@@ -85,18 +85,18 @@ export class EngineClient {
     this.agent = new Agent({ secureContext: createSecureContext(tls), maxCachedSessions: 0 });
   }
 
-  async node(member: Member): Promise<NodeState> {
+  async node(member: Member): Promise<PatroniNodeState> {
     const response = await this.send(`${urlOf(member, 'patroni')}/primary`, { alsoAccept: 503 });
-    return { ...parse(NodeState, response), isLeader: response.status === 200 };
+    return { ...parse(PatroniNodeState, response), isLeader: response.status === 200 };
   }
 
-  async cluster(member: Member): Promise<ClusterState> {
-    return parse(ClusterState, await this.send(`${urlOf(member, 'patroni')}/cluster`));
+  async cluster(member: Member): Promise<PatroniClusterState> {
+    return parse(PatroniClusterState, await this.send(`${urlOf(member, 'patroni')}/cluster`));
   }
 
-  async syncConfig(member: Member, change?: SyncConfig): Promise<SyncConfig> {
+  async syncConfig(member: Member, change?: SyncReplicationConfig): Promise<SyncReplicationConfig> {
     return parse(
-      SyncConfig,
+      SyncReplicationConfig,
       await this.send(
         `${urlOf(member, 'patroni')}/config`,
         change && { method: 'PATCH', body: change },

@@ -2,10 +2,10 @@
 import type { Member } from '#membership/members/member-interfaces';
 import { leaseMs } from '../election/candidate.ts';
 import type { EngineFolder } from './engine-folder.ts';
-import { endpointOf, type Plan, urlOf } from './plan.ts';
+import { endpointOf, type ManagedDatabasePlan, urlOf } from './plan.ts';
 
-export interface ConfigParts {
-  readonly plan: Plan;
+export interface EngineConfigInput {
+  readonly plan: ManagedDatabasePlan;
   readonly self: Member;
   /** The IP address of `self.host`. */
   readonly address: string;
@@ -24,7 +24,7 @@ const tlsFiles = (files: EngineFolder) => ({
 
 /** Uses environment variables, because etcd ignores unknown ones but rejects unknown flags. */
 export function etcdEnvironment(
-  { plan, self, address, files, isFounder }: ConfigParts,
+  { plan, self, address, files, isFounder }: EngineConfigInput,
   name: string,
 ): Record<string, string> {
   const { ca, cert, key } = tlsFiles(files);
@@ -86,7 +86,7 @@ const bootstrap = {
  * unresponsive etcd would delay the promotion.
  */
 export function patroniConfig(
-  { self, address, files, isFounder }: ConfigParts,
+  { self, address, files, isFounder }: EngineConfigInput,
   { bin, etcd }: { readonly bin: string; readonly etcd: string },
 ): object {
   const { ca, cert, key } = tlsFiles(files);

@@ -10,29 +10,29 @@ import type { FailoverMember } from '../election/failover-member.ts';
 import { waitFor } from '../election/wait-for.ts';
 import { EngineClient } from './engine-client.ts';
 import {
-  type ConfigParts,
   certificateName,
+  type EngineConfigInput,
   etcdEnvironment,
   patroniConfig,
 } from './engine-config.ts';
 import { EngineFolder } from './engine-folder.ts';
 import { ensurePrograms } from './install.ts';
-import { endpointOf, findEtcdMember, isVoter, type Plan } from './plan.ts';
-import type { Programs } from './programs.ts';
+import { endpointOf, findEtcdMember, isVoter, type ManagedDatabasePlan } from './plan.ts';
+import type { FailoverPrograms } from './programs.ts';
 
 /** Every member holds the CA's key, so a short lifetime would protect nothing. */
-export const validDays = 36_500;
+export const certificateValidDays = 36_500;
 const probeEveryMs = 30_000;
 const missedProbesMax = 3;
 
 interface Prepared {
   readonly generation: string;
-  readonly programs: Programs;
+  readonly programs: FailoverPrograms;
   readonly address: string;
   readonly client: EngineClient;
 }
 
-export class Engines {
+export class DatabaseEngines {
   readonly files: EngineFolder;
   private readonly member: FailoverMember;
   private readonly etcd: ChildDaemon;
@@ -59,7 +59,7 @@ export class Engines {
     this.patroni = daemon('patroni', 10_000);
   }
 
-  isPreparedFor({ generation }: Pick<Plan, 'generation'>): boolean {
+  isPreparedFor({ generation }: Pick<ManagedDatabasePlan, 'generation'>): boolean {
     return this.prepared?.generation === generation;
   }
 
@@ -82,7 +82,7 @@ export class Engines {
   }
 
   /** Idempotent; calls must not overlap. */
-  async apply(plan: Plan, isFounder: boolean, signal?: AbortSignal): Promise<void> {
+  async apply(plan: ManagedDatabasePlan, isFounder: boolean, signal?: AbortSignal): Promise<void> {
     const { files } = this;
     const { self } = this.member.peers;
     const isReplica = plan.replicas.includes(self.id);
@@ -130,7 +130,7 @@ export class Engines {
   }
 
   private async prepare(
-    { generation, major, authority }: Plan,
+    { generation, major, authority }: ManagedDatabasePlan,
     signal: AbortSignal | undefined,
   ): Promise<Prepared> {
     const { files, member } = this;
@@ -141,7 +141,7 @@ export class Engines {
     await files.create(generation);
     const { certificate, key } = await issueCertificate({
       authority,
-      validDays,
+      validDays: certificateValidDays,
       name: certificateName,
       hosts: [...new Set([host, address])],
       clock,
@@ -154,7 +154,10 @@ export class Engines {
     return { generation, programs, address, client };
   }
 
-  private async ensurePatroni(config: ConfigParts, programs: Programs): Promise<void> {
+  private async ensurePatroni(
+    config: EngineConfigInput,
+    programs: FailoverPrograms,
+  ): Promise<void> {
     const { plan, self, files } = config;
     const usable = plan.replicas.length === 2 ? [self, ...this.member.peers.list()] : [self];
     const voter = usable.find((member) => isVoter(plan, member));

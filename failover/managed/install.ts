@@ -8,14 +8,14 @@ import { commandName } from '#common/system/environment';
 import { installPackages, isInstalled, mayInstall, packagesFor } from '#common/system/packages';
 import { runTool, type ToolOptions } from '#common/system/tools';
 import {
+  type FailoverPrograms,
   findPatroni,
   findPrograms,
   listPostgres,
-  type Programs,
   patroniMajorMin,
+  patroniWheel,
+  patroniWheelFolder,
   python,
-  wheel,
-  wheelFolder,
 } from './programs.ts';
 
 type InstalledPrograms = Awaited<ReturnType<typeof findPrograms>>;
@@ -37,7 +37,10 @@ const noMainCluster = '/etc/postgresql-common/createcluster.d/pileus.conf';
 const run = (command: readonly string[], options?: ToolOptions): Promise<string> =>
   runTool(command, { inheritsEnvironment: true, timeoutMs: 300_000, ...options });
 
-export async function ensurePrograms(major?: number, signal?: AbortSignal): Promise<Programs> {
+export async function ensurePrograms(
+  major?: number,
+  signal?: AbortSignal,
+): Promise<FailoverPrograms> {
   let installed = await findPrograms(major);
   if (Object.values(installed).includes(undefined) && mayInstall()) {
     await install(installed, major, signal);
@@ -53,7 +56,7 @@ export async function ensurePrograms(major?: number, signal?: AbortSignal): Prom
 }
 
 /** Installs all the programs that a member would otherwise install on first use. */
-export async function installMemberPrograms(): Promise<Programs> {
+export async function installMemberPrograms(): Promise<FailoverPrograms> {
   if (mayInstall()) await installStopped(packagesFor.address, undefined);
   return ensurePrograms();
 }
@@ -62,7 +65,10 @@ export async function installMemberPrograms(): Promise<Programs> {
  * The input of `checkPrograms`. `postgresql` lists the major versions that this machine has or can
  * install, and is empty if they are unknown.
  */
-export async function programFacts(): Promise<{ postgresql: string; failoverLacks: string }> {
+export async function describeFailoverPrograms(): Promise<{
+  postgresql: string;
+  failoverLacks: string;
+}> {
   const majors = (await listPostgres()).map(({ major }) => major);
   if (mayInstall()) {
     if (majors.length === 0) majors.push(await candidateMajor('postgresql'));
@@ -132,12 +138,15 @@ async function installStopped(
 }
 
 async function installWheel(signal: AbortSignal | undefined): Promise<void> {
-  fs.mkdirSync(dirname(wheelFolder), { recursive: true });
-  fs.chmodSync(dirname(wheelFolder), 0o755);
-  const draft = fs.mkdtempSync(`${wheelFolder}.`);
+  fs.mkdirSync(dirname(patroniWheelFolder), { recursive: true });
+  fs.chmodSync(dirname(patroniWheelFolder), 0o755);
+  const draft = fs.mkdtempSync(`${patroniWheelFolder}.`);
   try {
     const requirements = `${draft}/requirements.txt`;
-    fs.writeFileSync(requirements, `patroni==${wheel.version} --hash=sha256:${wheel.sha256}\n`);
+    fs.writeFileSync(
+      requirements,
+      `patroni==${patroniWheel.version} --hash=sha256:${patroniWheel.sha256}\n`,
+    );
     const options = [
       '--quiet',
       '--no-deps',
@@ -152,14 +161,14 @@ async function installWheel(signal: AbortSignal | undefined): Promise<void> {
     await run(['chmod', '-R', 'a+rX', draft]);
     await run(['sync', '--file-system', draft]);
     // Another member on this machine may have installed it meanwhile.
-    if (!fs.existsSync(wheelFolder)) fs.renameSync(draft, wheelFolder);
+    if (!fs.existsSync(patroniWheelFolder)) fs.renameSync(draft, patroniWheelFolder);
   } catch (error) {
     const output = (isFailure(error) && error.facts.stderr) || messageOf(error);
     const reason = String(output).trim().split('\n').at(-1);
     throw new Failure(
       'unreachable',
       'packages-failed',
-      `Cannot install Patroni ${wheel.version} with pip (${reason}). With access to PyPI, run: ${commandName} failover install`,
+      `Cannot install Patroni ${patroniWheel.version} with pip (${reason}). With access to PyPI, run: ${commandName} failover install`,
       { cause: error },
     );
   } finally {

@@ -3,13 +3,13 @@ import { Failure } from '#common';
 
 type Facts = Readonly<Record<string, string | undefined>>;
 
-export interface JoinParties {
+export interface JoinCheckInput {
   readonly controller: { readonly name: string; readonly facts: Facts };
   readonly applicant: { readonly name: string; readonly facts: Facts };
 }
 
 /** The cluster's major version is the first entry of the controller's `facts.postgresql`. */
-export function checkPrograms({ controller, applicant }: JoinParties): void {
+export function checkPrograms({ controller, applicant }: JoinCheckInput): void {
   for (const { name, facts } of [controller, applicant])
     if (facts.failoverLacks)
       throw new Failure('missing', 'packages-missing', `Machine ${name} ${facts.failoverLacks}`);

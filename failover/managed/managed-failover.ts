@@ -15,16 +15,16 @@ import { Candidate, type Election } from '../election/candidate.ts';
 import type { FailoverMember } from '../election/failover-member.ts';
 import {
   type FailoverMode,
-  type ForcedLead,
+  type ForcedTakeover,
   lostTermsMax,
   type ModeStatus,
 } from '../election/failover-mode.ts';
 import { waitFor } from '../election/wait-for.ts';
 import { withCopier } from './copier.ts';
-import type { NodeState } from './engine-client.ts';
-import { Engines } from './engines.ts';
-import { createFromReplica, createFromSqlite, logins } from './new-generation.ts';
-import { isVoter, type Plan } from './plan.ts';
+import type { PatroniNodeState } from './engine-client.ts';
+import { DatabaseEngines } from './engines.ts';
+import { createFromReplica, createFromSqlite, databaseLogins } from './new-generation.ts';
+import { isVoter, type ManagedDatabasePlan } from './plan.ts';
 import { PlanReconciler, type ReplicaCalls, replicaService } from './plan-reconciler.ts';
 import type { PlanStore } from './plan-store.ts';
 
@@ -39,7 +39,7 @@ const orphanedAfterMs = 12_000;
 export class ManagedFailover implements FailoverMode {
   readonly member: FailoverMember;
   readonly plans: PlanStore;
-  readonly engines: Engines;
+  readonly engines: DatabaseEngines;
   private readonly clock: Clock;
   private readonly candidate: Candidate;
   private readonly admin: SqlSession;
@@ -49,7 +49,7 @@ export class ManagedFailover implements FailoverMode {
     waitingMax: 4,
   });
   private reconciler: PlanReconciler;
-  private node: NodeState | undefined;
+  private node: PatroniNodeState | undefined;
   private failure:
     | { readonly reason: string; readonly atMs: number; readonly pauseMs: number }
     | undefined;
@@ -59,14 +59,14 @@ export class ManagedFailover implements FailoverMode {
   constructor(member: FailoverMember, plans: PlanStore, opened: Undo) {
     const { peers, leadership } = member;
     const { clock, log } = member.context;
-    const engines = new Engines(member);
+    const engines = new DatabaseEngines(member);
     this.member = member;
     this.clock = clock;
     this.controllerSeenMs = clock.monotonicMs();
     this.plans = plans;
     this.engines = engines;
     this.reconciler = new PlanReconciler(member);
-    this.admin = new SqlSession(engines.files.url(logins.admin), 15_000);
+    this.admin = new SqlSession(engines.files.url(databaseLogins.admin), 15_000);
     this.candidate = new Candidate({
       election: this.election(),
       leadership,
@@ -91,7 +91,7 @@ export class ManagedFailover implements FailoverMode {
   }
 
   get databaseUrl(): string {
-    if (!this.plans.isUnpublished) return this.engines.files.url(logins.service);
+    if (!this.plans.isUnpublished) return this.engines.files.url(databaseLogins.service);
     throw new Failure(
       'busy',
       'services-starting',
@@ -134,7 +134,7 @@ export class ManagedFailover implements FailoverMode {
     });
   }
 
-  force(lead: ForcedLead): Promise<string[]> {
+  force(lead: ForcedTakeover): Promise<string[]> {
     const { member, plans, engines } = this;
     const work = async () => {
       const plan = plans.current();
@@ -158,10 +158,10 @@ export class ManagedFailover implements FailoverMode {
     return this.candidate.whilePaused(() => this.enginesLock.within(work));
   }
 
-  private async refuseIfBehind(plan: Plan): Promise<void> {
+  private async refuseIfBehind(plan: ManagedDatabasePlan): Promise<void> {
     const { peers } = this.member;
     if (this.runningPlan() === undefined) return;
-    const positionOf = (node: NodeState | undefined) =>
+    const positionOf = (node: PatroniNodeState | undefined) =>
       Number(node?.xlog?.location ?? node?.xlog?.replayed_location);
     for (const other of peers.list()) {
       if (
@@ -179,7 +179,7 @@ export class ManagedFailover implements FailoverMode {
     }
   }
 
-  private runningPlan(): Plan | undefined {
+  private runningPlan(): ManagedDatabasePlan | undefined {
     const plan = this.plans.current();
     return plan !== undefined && this.engines.isPreparedFor(plan) ? plan : undefined;
   }
@@ -283,7 +283,7 @@ export class ManagedFailover implements FailoverMode {
   }
 
   /** Patroni keeps a primary whose Pileus process hangs, which would leave no controller. */
-  private async replaceOrphanedPrimary(plan: Plan): Promise<void> {
+  private async replaceOrphanedPrimary(plan: ManagedDatabasePlan): Promise<void> {
     const { peers, context } = this.member;
     const { client } = this.engines;
     const voters = peers.list().filter((member) => isVoter(plan, member));

@@ -7,24 +7,24 @@
  */
 import * as fs from 'node:fs';
 import { Failure, ifReachable, randomHex } from '#common';
-import { createAuthority } from '#wire';
+import { createCa } from '#wire';
 import { SqlSession } from '../database/sql-session.ts';
 import { sqlitePathIn } from '../database/sqlite-file.ts';
 import type { FailoverMember } from '../election/failover-member.ts';
 import { waitFor } from '../election/wait-for.ts';
 import { withCopier } from './copier.ts';
-import { type Engines, validDays } from './engines.ts';
+import { certificateValidDays, type DatabaseEngines } from './engines.ts';
 import { ensurePrograms } from './install.ts';
-import { type Plan, urlOf } from './plan.ts';
+import { type ManagedDatabasePlan, urlOf } from './plan.ts';
 import type { PlanStore } from './plan-store.ts';
 
 export interface GenerationParts {
   readonly member: FailoverMember;
-  readonly engines: Engines;
+  readonly engines: DatabaseEngines;
   readonly plans: PlanStore;
 }
 
-export const logins = {
+export const databaseLogins = {
   service: { user: 'pileus', database: 'pileus' },
   copier: { user: 'postgres', database: 'pileus' },
   admin: { user: 'postgres', database: 'postgres' },
@@ -45,13 +45,13 @@ export async function createFromSqlite(parts: GenerationParts, signal: AbortSign
     async (send) => {
       await startAlone(parts, plan, signal);
       await createDatabase(engines);
-      await send({ migrate: { url: engines.files.url(logins.service) } });
+      await send({ migrate: { url: engines.files.url(databaseLogins.service) } });
       const copy = async () => {
         const startedMs = context.clock.monotonicMs();
         context.log.info('copying the database to PostgreSQL');
         if (!isLive) await send({ migrate: source });
         const report = await send({
-          copy: { source, target: { url: engines.files.url(logins.copier) } },
+          copy: { source, target: { url: engines.files.url(databaseLogins.copier) } },
         });
         context.log.info(
           { ...report, tookMs: Math.round(context.clock.monotonicMs() - startedMs) },
@@ -76,7 +76,10 @@ export async function createFromSqlite(parts: GenerationParts, signal: AbortSign
 }
 
 /** Promotes the local replica under a new etcd and CA, which locks out the lost members. */
-export async function createFromReplica(parts: GenerationParts, old: Plan): Promise<void> {
+export async function createFromReplica(
+  parts: GenerationParts,
+  old: ManagedDatabasePlan,
+): Promise<void> {
   const { member, engines, plans } = parts;
   const plan = { ...(await newPlan(member, old.major)), inherits: engines.files.generation ?? '' };
   await engines.stop();
@@ -86,7 +89,10 @@ export async function createFromReplica(parts: GenerationParts, old: Plan): Prom
   await startAlone(parts, plan);
 }
 
-async function newPlan({ context, peers }: FailoverMember, major: number): Promise<Plan> {
+async function newPlan(
+  { context, peers }: FailoverMember,
+  major: number,
+): Promise<ManagedDatabasePlan> {
   const { clock, random } = context;
   const generation = randomHex(random, 8);
   return {
@@ -94,11 +100,11 @@ async function newPlan({ context, peers }: FailoverMember, major: number): Promi
     version: 1,
     generation,
     major,
-    authority: await createAuthority({
+    authority: await createCa({
       cluster: `database ${generation}`,
       clock,
       random,
-      validDays,
+      validDays: certificateValidDays,
     }),
     replicas: [peers.self.id],
     etcd: [{ name: `g${generation}`, url: urlOf(peers.self, 'etcdPeer'), isLearner: false }],
@@ -107,7 +113,7 @@ async function newPlan({ context, peers }: FailoverMember, major: number): Promi
 
 function startAlone(
   { member, engines }: GenerationParts,
-  plan: Plan,
+  plan: ManagedDatabasePlan,
   signal?: AbortSignal,
 ): Promise<void> {
   const pending = async () => {
@@ -120,8 +126,8 @@ function startAlone(
   return waitFor({ clock: member.context.clock, limitMs: startMsMax, signal }, pending);
 }
 
-async function createDatabase({ files }: Engines): Promise<void> {
-  const admin = new SqlSession(files.url(logins.admin), startMsMax);
+async function createDatabase({ files }: DatabaseEngines): Promise<void> {
+  const admin = new SqlSession(files.url(databaseLogins.admin), startMsMax);
   try {
     await admin.query('create role pileus login');
     await admin.query('create database pileus owner pileus');

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { Failure } from '#common';
 import { FakeMembers, fakeMember } from '../testing/fake-members.ts';
-import type { ListedEtcdMember, NodeState, SyncConfig } from './engine-client.ts';
-import { type Plan, parsePlan, urlOf } from './plan.ts';
+import type { ListedEtcdMember, PatroniNodeState, SyncReplicationConfig } from './engine-client.ts';
+import { type ManagedDatabasePlan, parsePlan, urlOf } from './plan.ts';
 import {
   type EngineCalls,
   PlanReconciler,
@@ -26,10 +26,10 @@ class FakeEngines implements EngineCalls {
   readonly streaming = new Set<string>();
   etcd = [etcdMember('a', false)];
   leader = 'a';
-  sync: SyncConfig = { synchronous_mode_strict: false, synchronous_node_count: 1 };
+  sync: SyncReplicationConfig = { synchronous_mode_strict: false, synchronous_node_count: 1 };
   refusal: Failure | undefined;
 
-  get primary(): NodeState {
+  get primary(): PatroniNodeState {
     const replication = [...this.streaming].map((name) => ({
       application_name: name,
       state: 'streaming',
@@ -86,7 +86,7 @@ async function cluster(names: string) {
     authority: { certificate: '', key: '' },
     replicas: ['a'],
     etcd: engines.etcd.map(({ name, url, isLearner }) => ({ name, url, isLearner })),
-  } satisfies Plan);
+  } satisfies ManagedDatabasePlan);
   const plan = () => parsePlan(shared.get(planKey));
   const reconciler = new PlanReconciler({ context, shared, peers: members.peersOf('a') });
   /** Takes `count` steps, and returns the changes that they made. */

@@ -3,15 +3,26 @@ import { isDeepStrictEqual } from 'node:util';
 import { Failure, ifReachable, isFailure } from '#common';
 import type { Member } from '#membership/members/member-interfaces';
 import type { FailoverMember } from '../election/failover-member.ts';
-import { type ModeStatus, pendingReplicas, type ReplicaLine } from '../election/failover-mode.ts';
+import {
+  type DatabaseReplicaStatus,
+  type ModeStatus,
+  pendingReplicas,
+} from '../election/failover-mode.ts';
 import type {
-  ClusterState,
   EngineClient,
   ListedEtcdMember,
-  NodeState,
-  SyncConfig,
+  PatroniClusterState,
+  PatroniNodeState,
+  SyncReplicationConfig,
 } from './engine-client.ts';
-import { findEtcdMember, isVoter, type Plan, planEtcdChange, planReplicas, urlOf } from './plan.ts';
+import {
+  findEtcdMember,
+  isVoter,
+  type ManagedDatabasePlan,
+  planEtcdChange,
+  planReplicas,
+  urlOf,
+} from './plan.ts';
 import { planKey } from './plan-store.ts';
 
 export const replicaService = 'database-replica';
@@ -19,7 +30,7 @@ export const replicaService = 'database-replica';
 export interface ReplicaCalls {
   /** Undefined until the member can run the daemons of this generation. */
   report(
-    plan: Pick<Plan, 'generation'>,
+    plan: Pick<ManagedDatabasePlan, 'generation'>,
     etcdName: string,
   ): Promise<{ hasEtcdData: boolean } | undefined>;
 }
@@ -36,14 +47,20 @@ export class PlanReconciler {
   private readonly member: MemberParts;
   private readonly reachedMs = new Map<string, number>();
   private readonly stuckSinceMs = new Map<string, number>();
-  private observed: { cluster: ClusterState; sync: SyncConfig; atMs: number } | undefined;
+  private observed:
+    | { cluster: PatroniClusterState; sync: SyncReplicationConfig; atMs: number }
+    | undefined;
   private problem: string | undefined;
 
   constructor(member: MemberParts) {
     this.member = member;
   }
 
-  async step(plan: Plan, client: EngineCalls, node: NodeState): Promise<void> {
+  async step(
+    plan: ManagedDatabasePlan,
+    client: EngineCalls,
+    node: PatroniNodeState,
+  ): Promise<void> {
     const { self } = this.member.peers;
     const replicas = this.desiredReplicas(plan);
     const isFresh =
@@ -69,10 +86,10 @@ export class PlanReconciler {
     }
   }
 
-  status(plan: Plan, node: NodeState | undefined): ModeStatus {
+  status(plan: ManagedDatabasePlan, node: PatroniNodeState | undefined): ModeStatus {
     const { peers } = this.member;
     const desired = this.desiredReplicas(plan);
-    const replicas = this.membersOf(desired).map((member): ReplicaLine => {
+    const replicas = this.membersOf(desired).map((member): DatabaseReplicaStatus => {
       const { name } = member;
       if (name === peers.self.name)
         return { name, role: 'primary', state: node?.state ?? 'starting' };
@@ -118,7 +135,7 @@ export class PlanReconciler {
     return this.member.peers.list().filter(({ id }) => ids.includes(id));
   }
 
-  private desiredReplicas(plan: Plan): string[] {
+  private desiredReplicas(plan: ManagedDatabasePlan): string[] {
     const { peers } = this.member;
     const nowMs = this.nowMs();
     const choices = peers.list().map(({ id, name, zone }) => {
@@ -132,7 +149,11 @@ export class PlanReconciler {
   }
 
   /** Strict mode would block commits while the spare is down or before a standby streams. */
-  private async adaptQuorum(plan: Plan, client: EngineCalls, node: NodeState): Promise<SyncConfig> {
+  private async adaptQuorum(
+    plan: ManagedDatabasePlan,
+    client: EngineCalls,
+    node: PatroniNodeState,
+  ): Promise<SyncReplicationConfig> {
     const { self } = this.member.peers;
     const present = await client.syncConfig(self);
     const voters = plan.etcd.filter(({ isLearner }) => !isLearner).length;
@@ -147,7 +168,11 @@ export class PlanReconciler {
       : client.syncConfig(self, desired);
   }
 
-  private async adaptEtcd(plan: Plan, replicas: string[], client: EngineCalls): Promise<void> {
+  private async adaptEtcd(
+    plan: ManagedDatabasePlan,
+    replicas: string[],
+    client: EngineCalls,
+  ): Promise<void> {
     const { peers, shared, context } = this.member;
     const { at, listed } = await this.listEtcd(plan, client);
     const next = {
@@ -179,7 +204,7 @@ export class PlanReconciler {
   }
 
   private async listEtcd(
-    plan: Plan,
+    plan: ManagedDatabasePlan,
     client: EngineCalls,
   ): Promise<{ at: Member; listed: ListedEtcdMember[] }> {
     const { peers } = this.member;
@@ -215,7 +240,11 @@ export class PlanReconciler {
       await client.transferEtcdLeadership(peers.self, findEtcdMember(listed, other)?.id);
   }
 
-  private async repairStandbys(plan: Plan, client: EngineCalls, node: NodeState): Promise<void> {
+  private async repairStandbys(
+    plan: ManagedDatabasePlan,
+    client: EngineCalls,
+    node: PatroniNodeState,
+  ): Promise<void> {
     const { peers, context } = this.member;
     const nowMs = this.nowMs();
     for (const standby of this.membersOf(plan.replicas)) {
@@ -241,7 +270,7 @@ export class PlanReconciler {
   }
 }
 
-const streamingTo = (node: NodeState | undefined): (string | undefined)[] =>
+const streamingTo = (node: PatroniNodeState | undefined): (string | undefined)[] =>
   (node?.replication ?? [])
     .filter(({ state }) => state === 'streaming')
     .map((one) => one.application_name);

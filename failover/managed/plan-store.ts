@@ -2,18 +2,18 @@
 import * as fs from 'node:fs';
 import { ifThere } from '#common';
 import { syncFolder, writePrivate } from '#membership/folder/data-folder';
-import { markerPathIn } from '#membership/folder/restore-marker';
+import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { retireSqlite, sqlitePathIn } from '../database/sqlite-file.ts';
 import type { FailoverMember } from '../election/failover-member.ts';
-import { type Plan, parsePlan } from './plan.ts';
+import { type ManagedDatabasePlan, parsePlan } from './plan.ts';
 
 export const planKey = 'database';
 
 export class PlanStore {
   private readonly member: FailoverMember;
   private readonly path: string;
-  private parsed: Plan | undefined;
-  private unpublished: Plan | undefined;
+  private parsed: ManagedDatabasePlan | undefined;
+  private unpublished: ManagedDatabasePlan | undefined;
 
   constructor(member: FailoverMember) {
     this.member = member;
@@ -23,7 +23,7 @@ export class PlanStore {
   }
 
   /** Undefined while the database is SQLite. */
-  current(): Plan | undefined {
+  current(): ManagedDatabasePlan | undefined {
     return this.unpublished ?? this.published();
   }
 
@@ -36,13 +36,13 @@ export class PlanStore {
     const { folder } = this.member;
     return (
       !this.isUnpublished &&
-      fs.existsSync(markerPathIn(folder)) &&
+      fs.existsSync(restoreMarkerPath(folder)) &&
       fs.existsSync(sqlitePathIn(folder))
     );
   }
 
   /** Switches atomically to a new database cluster. */
-  switchTo(plan: Plan): void {
+  switchTo(plan: ManagedDatabasePlan): void {
     writePrivate(this.path, JSON.stringify(plan));
     this.unpublished = plan;
   }
@@ -73,7 +73,7 @@ export class PlanStore {
     return this.published()?.generation === this.unpublished?.generation;
   }
 
-  private published(): Plan | undefined {
+  private published(): ManagedDatabasePlan | undefined {
     const value = this.member.shared.get(planKey);
     if (value !== this.parsed) this.parsed = value === undefined ? undefined : parsePlan(value);
     return this.parsed;

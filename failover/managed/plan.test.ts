@@ -1,13 +1,16 @@
 import { expect, test } from 'vitest';
 import {
-  type Choice,
+  type DesiredVoter,
   type EtcdMember,
   planEtcdChange,
   planReplicas,
-  type WantedVoter,
+  type ReplicaCandidate,
 } from './plan.ts';
 
-const members = (count: number, changes: Record<number, Partial<Choice>> = {}): Choice[] =>
+const members = (
+  count: number,
+  changes: Record<number, Partial<ReplicaCandidate>> = {},
+): ReplicaCandidate[] =>
   Array.from({ length: count }, (_, at) => ({
     id: `${at}`,
     zone: at,
@@ -42,7 +45,7 @@ test('a database replica moves only if its member is lost or another zone is fre
 const etcd = (names: string): EtcdMember[] =>
   [...names].map((name) => ({ name, url: name.toLowerCase(), isLearner: name >= 'a' }));
 
-test.each<[string, string, Partial<WantedVoter>, string | undefined]>([
+test.each<[string, string, Partial<DesiredVoter>, string | undefined]>([
   ['A', 'abc', {}, 'add b'],
   ['Ab', 'abc', {}, 'promote b'],
   ['Ab', 'abc', { isReady: false }, undefined],

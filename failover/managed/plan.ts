@@ -12,7 +12,7 @@ const EtcdMember = Type.Object({
 });
 export type EtcdMember = Static<typeof EtcdMember>;
 
-const Plan = Type.Object({
+const ManagedDatabasePlan = Type.Object({
   format: Type.Literal('pileus-database-plan'),
   version: Type.Literal(1),
   /** Changes at each creation, restore or recovery. Members discard data of other generations. */
@@ -31,10 +31,10 @@ const Plan = Type.Object({
   replicas: Type.Array(Type.String()),
   etcd: Type.Array(EtcdMember),
 });
-export type Plan = Static<typeof Plan>;
+export type ManagedDatabasePlan = Static<typeof ManagedDatabasePlan>;
 
-export function parsePlan(document: unknown): Plan {
-  if (Value.Check(Plan, document)) return document;
+export function parsePlan(document: unknown): ManagedDatabasePlan {
+  if (Value.Check(ManagedDatabasePlan, document)) return document;
   throw new Failure(
     'corrupt',
     'database-plan-unreadable',
@@ -57,10 +57,10 @@ export const findEtcdMember = <T extends EtcdMember>(
   member: MemberAddress,
 ): T | undefined => etcd.find(({ url }) => url === urlOf(member, 'etcdPeer'));
 
-export const isVoter = (plan: Plan, member: MemberAddress): boolean =>
+export const isVoter = (plan: ManagedDatabasePlan, member: MemberAddress): boolean =>
   findEtcdMember(plan.etcd, member)?.isLearner === false;
 
-export interface Choice extends Pick<Member, 'id' | 'zone'> {
+export interface ReplicaCandidate extends Pick<Member, 'id' | 'zone'> {
   readonly isPrimary: boolean;
   readonly isReplica: boolean;
   /** Unreachable for long enough to be replaced. */
@@ -71,10 +71,10 @@ export interface Choice extends Pick<Member, 'id' | 'zone'> {
  * Chooses up to three replicas, or five with five or more members, in as many zones as possible.
  * Returns their IDs, the primary's first.
  */
-export function planReplicas(members: readonly Choice[]): string[] {
+export function planReplicas(members: readonly ReplicaCandidate[]): string[] {
   const count = members.length >= 5 ? 5 : Math.min(members.length, 3);
   const chosen = members.filter((member) => member.isPrimary);
-  const cost = ({ zone, isGone, isReplica }: Choice) =>
+  const cost = ({ zone, isGone, isReplica }: ReplicaCandidate) =>
     100 * Number(isGone) +
     2 * chosen.filter((other) => other.zone === zone).length +
     Number(!isReplica);
@@ -88,7 +88,7 @@ export function planReplicas(members: readonly Choice[]): string[] {
   return chosen.map(({ id }) => id);
 }
 
-export interface WantedVoter {
+export interface DesiredVoter {
   readonly url: string;
   /** Reachable, with the programs installed. */
   readonly isReady: boolean;
@@ -104,7 +104,7 @@ export interface EtcdChange {
 /** One change at a time: etcd 3.4 allows a single learner, and adds none while a member is dead. */
 export function planEtcdChange(
   present: readonly EtcdMember[],
-  desired: readonly WantedVoter[],
+  desired: readonly DesiredVoter[],
   isAlive: (url: string) => boolean,
 ): EtcdChange | undefined {
   const deadFirst = present.toSorted((a, b) => Number(isAlive(a.url)) - Number(isAlive(b.url)));

@@ -7,7 +7,7 @@ import { findProgram, systemPath } from '#common/system/distribution';
 import { operatorPath } from '#common/system/environment';
 import { tryTool } from '#common/system/tools';
 
-export interface Programs {
+export interface FailoverPrograms {
   readonly postgres: { readonly major: number; readonly bin: string };
   readonly patroni: readonly string[];
   readonly etcd: string;
@@ -17,11 +17,11 @@ export interface Programs {
 export const patroniMajorMin = 4;
 const postgresMajorMin = 13;
 
-export const wheel = {
+export const patroniWheel = {
   version: '4.0.11',
   sha256: 'ab1015ceaae43dd6c266b5c0b9ee3620b1e9af4564d253db9c5f282560359502',
 };
-export const wheelFolder = `/usr/local/lib/pileus/patroni-${wheel.version}`;
+export const patroniWheelFolder = `/usr/local/lib/pileus/patroni-${patroniWheel.version}`;
 export const python = '/usr/bin/python3';
 
 /** Root's PATH may contain folders that the user `postgres` cannot read. */
@@ -35,7 +35,7 @@ async function majorOf(command: readonly string[]): Promise<number> {
 }
 
 /** The installed servers, newest first. */
-export async function listPostgres(): Promise<Programs['postgres'][]> {
+export async function listPostgres(): Promise<FailoverPrograms['postgres'][]> {
   const below = (folder: string) =>
     (ifThere(() => fs.readdirSync(folder)) ?? []).map((name) => `${folder}/${name}/bin`);
   const bins = [
@@ -55,15 +55,15 @@ export async function listPostgres(): Promise<Programs['postgres'][]> {
 export async function findPatroni(path = searchPath()): Promise<string[] | undefined> {
   const installed = path.split(delimiter).flatMap((folder) => findProgram('patroni', folder) ?? []);
   const commands = installed.map((program) => [program]);
-  if (fs.existsSync(wheelFolder))
-    commands.push(['env', `PYTHONPATH=${wheelFolder}`, python, '-m', 'patroni']);
+  if (fs.existsSync(patroniWheelFolder))
+    commands.push(['env', `PYTHONPATH=${patroniWheelFolder}`, python, '-m', 'patroni']);
   for (const command of commands) if ((await majorOf(command)) >= patroniMajorMin) return command;
   return undefined;
 }
 
 export async function findPrograms(
   major?: number,
-): Promise<{ [Name in keyof Programs]: Programs[Name] | undefined }> {
+): Promise<{ [Name in keyof FailoverPrograms]: FailoverPrograms[Name] | undefined }> {
   const [servers, patroni] = await Promise.all([listPostgres(), findPatroni()]);
   const postgres = servers.find((server) => major === undefined || server.major === major);
   return { postgres, patroni, etcd: findProgram('etcd', searchPath()) };

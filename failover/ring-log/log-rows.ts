@@ -15,7 +15,7 @@ const LogHead = Type.Object({
 });
 export type LogHead = Static<typeof LogHead>;
 
-export type ItemKind = 'entry' | 'snapshot';
+export type LogItemKind = 'entry' | 'snapshot';
 
 export interface LogRowsParts {
   readonly tables: Rows;
@@ -62,7 +62,7 @@ export class LogRows {
 
   /** Uses the devices' reserve, because users of a full store must log in to delete something. */
   async write(
-    kind: ItemKind,
+    kind: LogItemKind,
     id: string,
     content: AsyncIterable<Buffer> | Iterable<Buffer>,
   ): Promise<void> {
@@ -85,7 +85,7 @@ export class LogRows {
     await put(rest, true);
   }
 
-  async *read(kind: ItemKind, id: string): AsyncIterable<Buffer> {
+  async *read(kind: LogItemKind, id: string): AsyncIterable<Buffer> {
     for (let part = 0; ; part++) {
       const sort = `${kind}/${id}/${positionOf(part)}`;
       const row = await this.parts.tables.get(refOf(sort), { body: true });
@@ -104,7 +104,7 @@ export class LogRows {
   }
 
   /** In ascending order. */
-  async ids(kind: ItemKind): Promise<string[]> {
+  async ids(kind: LogItemKind): Promise<string[]> {
     const ids = new Set<string>();
     for await (const sorts of this.pages(`${kind}/`, `${kind}0`))
       for (const sort of sorts) ids.add(sort.split('/')[1] ?? '');
@@ -113,7 +113,7 @@ export class LogRows {
 
   /** Deletes the items from `from` up to, but excluding, `to`. */
   async delete(
-    kind: ItemKind,
+    kind: LogItemKind,
     { from, to }: { readonly from: string; readonly to: string },
   ): Promise<void> {
     for await (const sorts of this.pages(`${kind}/${from}`, `${kind}/${to}`))

@@ -4,13 +4,13 @@
  */
 import * as fs from 'node:fs';
 import { ifReachable, repeat, type Undo } from '#common';
-import { markerPathIn } from '#membership/folder/restore-marker';
+import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import { hasQuorum, reachableSuccessors } from '#membership/members/voters';
 import { snapshotSqlite, sqlitePathIn } from '../database/sqlite-file.ts';
 import type { FailoverMember } from '../election/failover-member.ts';
 import {
   type FailoverMode,
-  type ForcedLead,
+  type ForcedTakeover,
   lostTermsMax,
   type ModeStatus,
 } from '../election/failover-mode.ts';
@@ -38,7 +38,7 @@ export class ManualFailover implements FailoverMode {
       // A backup takes effect when it is restored, and not at some later takeover.
       const isDue = leadership.isLeading()
         ? await this.staysFenced()
-        : fs.existsSync(markerPathIn(folder));
+        : fs.existsSync(restoreMarkerPath(folder));
       if (isDue) await this.takeOver();
     };
     const { clock, log } = context;
@@ -74,7 +74,7 @@ export class ManualFailover implements FailoverMode {
     return snapshotSqlite({ from: sqlitePathIn(this.member.folder), to: path });
   }
 
-  async force(lead: ForcedLead): Promise<string[]> {
+  async force(lead: ForcedTakeover): Promise<string[]> {
     const { leadership, peers } = this.member;
     const wasController = leadership.current()?.name === peers.self.name;
     let dropped = 0;

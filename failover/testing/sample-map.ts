@@ -2,7 +2,7 @@
 import type { ClusterMap } from '#membership/cluster-map';
 import { buildRing } from '#ring';
 
-export function mapOf(machines: readonly string[]): ClusterMap {
+export function sampleClusterMap(machines: readonly string[]): ClusterMap {
   const nodes = machines.map((name, index) => ({
     name,
     host: `10.0.0.${index}`,

@@ -7,14 +7,14 @@ import { isMounted } from '../folder/mounts.ts';
 
 const answerMsMax = 5000;
 
-export interface FolderFacts {
+export interface FolderDetails {
   /** Without symbolic links. */
   readonly path: string;
   readonly mountPoint: string;
   readonly holds: 'nothing' | 'device' | 'other files';
 }
 
-export async function examineFolder(path: string, clock: Clock): Promise<FolderFacts> {
+export async function examineFolder(path: string, clock: Clock): Promise<FolderDetails> {
   const details = await unlessLate(clock, answerMsMax, read(path)).catch((cause: unknown) => {
     const message =
       systemCodeOf(cause) === 'ENOENT'
@@ -27,7 +27,7 @@ export async function examineFolder(path: string, clock: Clock): Promise<FolderF
   throw new Failure('unreachable', 'disk-error', message);
 }
 
-async function read(input: string): Promise<FolderFacts> {
+async function read(input: string): Promise<FolderDetails> {
   const path = await fs.realpath(input);
   const names = (await fs.readdir(path)).filter((name) => name !== 'lost+found');
   const holds = names.includes('device.json') ? 'device' : 'other files';

@@ -18,8 +18,8 @@ import type { MembershipArguments, MembershipHandlers, MembershipResult } from '
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { type Membership, nodeName, noSuchDevice } from '../membership.ts';
-import type { DeviceLine } from '../status/cloud-status.ts';
-import { deviceLines } from '../status/device-status.ts';
+import type { RingDeviceStatus } from '../status/cloud-status.ts';
+import { deviceStatuses } from '../status/device-status.ts';
 import {
   checkAcceptable,
   checkMayReplace,
@@ -28,8 +28,8 @@ import {
   planLoss,
   type RingState,
 } from '../status/lost-devices.ts';
-import { checkRelink, examineFolder, type FolderFacts, relink } from './device-folder.ts';
-import { forgetMount } from './expected-mounts.ts';
+import { checkRelink, examineFolder, type FolderDetails, relink } from './device-folder.ts';
+import { deleteMountRecord } from './expected-mounts.ts';
 import type { OwnDevices } from './own-devices.ts';
 
 type ControllerCall = 'disk-check' | 'disk-changed';
@@ -118,7 +118,7 @@ async function close(
 
 async function start(parts: DiskCallsParts, own: Own): Promise<MembershipResult<'disk-start'>> {
   const { id, name, devices } = own;
-  const line = (await deviceLines(parts, (one) => one === id)).get(id);
+  const line = (await deviceStatuses(parts, (one) => one === id)).get(id);
   const isRunning = line?.state === 'ok' || line?.state === 'full' || line?.opening === true;
   if (isRunning) return { device: name };
   const { holds, path } = await examineFolder(parts.folder.path('devices', name), parts.clock);
@@ -145,7 +145,7 @@ async function replace(
   checkEmpty(target, name);
   const isMoved = request.path !== undefined && request.path !== link;
   if (isMoved) await checkRelink(folder, name, target.path);
-  const lines = await deviceLines(parts, (id) => membership.local.has(id));
+  const lines = await deviceStatuses(parts, (id) => membership.local.has(id));
   if (request.allowShared !== true) await checkUnshared(parts, target, { name, lines });
   await parts.askController('disk-check', {
     device: name,
@@ -155,7 +155,7 @@ async function replace(
   await close(parts, own);
   const nowUs = clock.nowUs();
   const old = isMoved ? await relink(folder, name, { target: target.path, nowUs }) : undefined;
-  await forgetMount(folder, name);
+  await deleteMountRecord(folder, name);
   await own.devices.open(own.id);
   log.warn({ device: name, path: target.path }, 'the disk of the device was replaced');
   await parts.askController('disk-changed', {});
@@ -163,7 +163,7 @@ async function replace(
   return { device: name, folder: target.path, oldFolder };
 }
 
-function checkEmpty({ holds, path }: FolderFacts, name: string): void {
+function checkEmpty({ holds, path }: FolderDetails, name: string): void {
   if (holds === 'nothing') return;
   const remedy =
     holds === 'device'
@@ -179,8 +179,8 @@ function checkEmpty({ holds, path }: FolderFacts, name: string): void {
 /** If the new disk was not mounted, the refill would fill the system disk. */
 async function checkUnshared(
   { folder, clock }: DiskCallsParts,
-  { path, mountPoint }: FolderFacts,
-  { name, lines }: { readonly name: string; readonly lines: ReadonlyMap<number, DeviceLine> },
+  { path, mountPoint }: FolderDetails,
+  { name, lines }: { readonly name: string; readonly lines: ReadonlyMap<number, RingDeviceStatus> },
 ): Promise<void> {
   const mounts = new Map<string, string>();
   for (const { name: device, disk, lastDisk } of lines.values()) {
@@ -245,5 +245,5 @@ async function acceptLoss(
 
 async function ringState(parts: DiskCallsParts): Promise<RingState> {
   const { view } = parts.membership;
-  return { view, devices: await deviceLines(parts) };
+  return { view, devices: await deviceStatuses(parts) };
 }

@@ -1,6 +1,6 @@
 /** The mount and drives of one file system, collected in the background and cached. */
 import type { Clock, Logger, Timer } from '#common';
-import type { DiskFacts } from '#storage-node';
+import type { DiskDetails } from '#storage-node';
 import type { Mount } from '../folder/mount-table.ts';
 import { findBlockDevices } from './block-devices.ts';
 import { findSmartctl, runSmartctl, withSmart } from './smart.ts';
@@ -16,7 +16,7 @@ export interface InventoryParts {
 const firstSmartMs = 2000;
 
 export class DiskInventory {
-  facts: DiskFacts = { drives: [] };
+  facts: DiskDetails = { drives: [] };
   private readonly parts: InventoryParts;
   private timer: Timer | undefined;
   private isClosed = false;

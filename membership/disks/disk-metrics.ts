@@ -1,7 +1,7 @@
 /** Metrics of the disks and background jobs that this process reports. */
 import { type Clock, Counter, Gauge, type Metrics } from '#common';
 import type { DiskStatus, SmartStatus } from '#wire';
-import type { DeviceLine } from '../status/cloud-status.ts';
+import type { RingDeviceStatus } from '../status/cloud-status.ts';
 import type { NodeJob } from '../status/peer-work.ts';
 
 type Labels = Readonly<Record<string, string>>;
@@ -14,13 +14,16 @@ interface Series {
   readonly labelNames: readonly string[];
 }
 
-export function meterDisks(devices: () => Promise<readonly DeviceLine[]>, metrics: Metrics): void {
+export function registerDiskMetrics(
+  devices: () => Promise<readonly RingDeviceStatus[]>,
+  metrics: Metrics,
+): void {
   const declare = seriesOf(devices, metrics);
   const ofDevice = (
     name: string,
     help: string,
     more: readonly string[],
-    samples: (device: DeviceLine) => readonly Sample[],
+    samples: (device: RingDeviceStatus) => readonly Sample[],
   ) =>
     declare({ name: `pileus_disk_${name}`, help, labelNames: ['node', 'device', ...more] }, (one) =>
       samples(one).map(([labels, value]) => [
@@ -56,7 +59,7 @@ export function meterDisks(devices: () => Promise<readonly DeviceLine[]>, metric
   );
 }
 
-function infoOf({ disk, lastDisk }: DeviceLine): Sample[] {
+function infoOf({ disk, lastDisk }: RingDeviceStatus): Sample[] {
   const { mountPoint = '', blockDevice = '', drives = [] } = disk ?? lastDisk ?? {};
   const location = { mount_point: mountPoint, block_device: blockDevice };
   if (drives.length === 0) return [[{ ...location, drive: '', model: '', serial: '' }, 1]];
@@ -66,7 +69,7 @@ function infoOf({ disk, lastDisk }: DeviceLine): Sample[] {
   ]);
 }
 
-export function meterJobs(
+export function registerJobMetrics(
   jobs: () => Promise<readonly NodeJob[]>,
   metrics: Metrics,
   clock: Clock,

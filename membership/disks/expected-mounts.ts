@@ -25,13 +25,13 @@ async function locate(input: string): Promise<{ path: string; mountPoint: string
 export async function recordMount(folder: DataFolder, name: string): Promise<void> {
   const [device, home] = await Promise.all([folder.path('devices', name), folder.root].map(locate));
   if (device === undefined || device.mountPoint === home?.mountPoint)
-    return await forgetMount(folder, name);
+    return await deleteMountRecord(folder, name);
   if ((await readRecord(folder, name)) === device.mountPoint) return;
   await systemDisk.makeDirectory(folder.path('ring', 'mount-points'));
   await replaceWhole(systemDisk, recordOf(folder, name), Buffer.from(device.mountPoint));
 }
 
-export function forgetMount(folder: DataFolder, name: string): Promise<void> {
+export function deleteMountRecord(folder: DataFolder, name: string): Promise<void> {
   return fs.rm(recordOf(folder, name), { force: true });
 }
 

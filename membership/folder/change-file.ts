@@ -32,12 +32,12 @@ export type ChangeFile = Static<typeof ChangeFile>;
 const pathIn = (folder: DataFolder) => folder.path('ring', 'change.json');
 
 /** Durable storage for the ring change, so that it continues after a crash. */
-export interface KeptChange {
+export interface RingChangeStore {
   load(): ChangeFile | undefined;
   save(change: ChangeFile): void;
 }
 
-export function changeIn(folder: DataFolder): KeptChange {
+export function ringChangeStore(folder: DataFolder): RingChangeStore {
   return {
     load: () => loadChange(folder),
     save: (change) => writePrivate(pathIn(folder), `${JSON.stringify(change, null, 2)}\n`),

@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { isFailure } from '#common';
 import { startTimeOf } from '#common/system/processes';
-import { claimRunning, dataFolder, findRunning, releaseRunning } from './data-folder.ts';
+import { claimDataFolder, dataFolder, findRunningPid, releaseDataFolder } from './data-folder.ts';
 
 test('looking up the running process does not fail while that process exits', async () => {
   const root = fs.mkdtempSync(join(tmpdir(), 'pileus-running-'));
   const folder = dataFolder(root);
   try {
-    claimRunning(folder);
-    expect(findRunning(folder)).toBe(process.pid);
-    releaseRunning(folder);
-    expect(findRunning(folder)).toBeUndefined();
+    claimDataFolder(folder);
+    expect(findRunningPid(folder)).toBe(process.pid);
+    releaseDataFolder(folder);
+    expect(findRunningPid(folder)).toBeUndefined();
 
     // Another process that starts and exits in a tight loop.
     const path = JSON.stringify(folder.path('run', 'pid'));
@@ -26,7 +26,7 @@ test('looking up the running process does not fail while that process exits', as
       isOver = true;
     });
     while (!isOver) {
-      for (let n = 0; n < 100; n++) expect(findRunning(folder)).toBeUndefined();
+      for (let n = 0; n < 100; n++) expect(findRunningPid(folder)).toBeUndefined();
       await new Promise((resolve) => setImmediate(resolve));
     }
     expect(await ended).toBe(0);
@@ -45,19 +45,19 @@ test("a second process is refused, and leaves the first one's PID file intact", 
     fs.writeFileSync(folder.path('run', 'pid'), `${pid} ${startTimeOf(pid)}\n`);
     let refusal: unknown;
     try {
-      claimRunning(folder);
+      claimDataFolder(folder);
     } catch (error) {
       refusal = error;
     }
     expect(isFailure(refusal, 'conflict')).toBe(true);
-    releaseRunning(folder);
-    expect(findRunning(folder)).toBe(pid);
+    releaseDataFolder(folder);
+    expect(findRunningPid(folder)).toBe(pid);
 
     const ended = new Promise((resolve) => other.on('exit', resolve));
     other.kill('SIGKILL');
     await ended;
-    claimRunning(folder);
-    expect(findRunning(folder)).toBe(process.pid);
+    claimDataFolder(folder);
+    expect(findRunningPid(folder)).toBe(process.pid);
   } finally {
     other.kill('SIGKILL');
     fs.rmSync(root, { recursive: true, force: true });

@@ -78,13 +78,13 @@ export const guestsFolders = (folder: DataFolder): string[] =>
     .map((name) => folder.path(name));
 
 /** The process id of the cloud that runs on this folder in this PID namespace, or undefined. */
-export function findRunning(folder: DataFolder): number | undefined {
+export function findRunningPid(folder: DataFolder): number | undefined {
   return findProcess(folder.path('run', 'pid'));
 }
 
 /** Another process that runs on the folder, or is starting there. */
-export function otherRunning(folder: DataFolder, own = process.pid): number | undefined {
-  const pid = findRunning(folder);
+export function findOtherPid(folder: DataFolder, own = process.pid): number | undefined {
+  const pid = findRunningPid(folder);
   return pid === own ? undefined : pid;
 }
 
@@ -102,7 +102,7 @@ export async function lockUnlessOccupied(
 ): Promise<Occupant | undefined> {
   const endMs = machineClock.monotonicMs() + lockWaitMsMax;
   let isElsewhere = false;
-  while (otherRunning(folder, own) === undefined) {
+  while (findOtherPid(folder, own) === undefined) {
     if (isElsewhere) return 'elsewhere';
     const isLocked = tryLockFolder(folder.root);
     // Earlier releases take no lock, but they listen.
@@ -110,7 +110,7 @@ export async function lockUnlessOccupied(
       ['control.sock', 'wire.sock'].map((name) => probe(folder.path('run', name))),
     );
     const isFree = isLocked && sockets.every((state) => state === 'closed');
-    if (isFree && otherRunning(folder, own) === undefined) return undefined;
+    if (isFree && findOtherPid(folder, own) === undefined) return undefined;
     unlockFolder(folder.root);
     isElsewhere = sockets.includes('answers') || machineClock.monotonicMs() > endMs;
     await machineClock.sleep(20);
@@ -145,7 +145,7 @@ export async function findOccupant(folder: DataFolder): Promise<Occupant | undef
 }
 
 export function occupiedFailure(folder: DataFolder): Failure {
-  const pid = findRunning(folder);
+  const pid = findRunningPid(folder);
   const message =
     pid === undefined
       ? 'Another process runs on this folder, in another container or PID namespace. Stop it there, or use another --data. A process that was stopped keeps the folder while it waits for a hung disk (docs/operator/disks.md)'
@@ -156,24 +156,24 @@ export function occupiedFailure(folder: DataFolder): Failure {
 }
 
 /** Locks the folder and writes the PID file. `own` is this process, or its supervisor. */
-export function claimRunning(folder: DataFolder, own = process.pid): void {
+export function claimDataFolder(folder: DataFolder, own = process.pid): void {
   fs.mkdirSync(folder.root, { recursive: true, mode: 0o700 });
-  if (otherRunning(folder, own) !== undefined || !tryLockFolder(folder.root))
+  if (findOtherPid(folder, own) !== undefined || !tryLockFolder(folder.root))
     throw occupiedFailure(folder);
-  if (findRunning(folder) === own) return;
+  if (findRunningPid(folder) === own) return;
   fs.mkdirSync(folder.path('run'), { recursive: true, mode: 0o700 });
   writePrivate(folder.path('run', 'pid'), `${own} ${startTimeOf(own) ?? ''}\n`);
 }
 
-/** `claimRunning` for a process that has not called `lockUnlessOccupied` yet. */
+/** `claimDataFolder` for a process that has not called `lockUnlessOccupied` yet. */
 export async function claimWhenFree(folder: DataFolder): Promise<void> {
   if ((await lockUnlessOccupied(folder)) !== undefined) throw occupiedFailure(folder);
-  claimRunning(folder);
+  claimDataFolder(folder);
 }
 
 /** Removes the run files and the lock, unless another live process owns the folder. */
-export function releaseRunning(folder: DataFolder, own = process.pid): void {
-  if (otherRunning(folder, own) === undefined && tryLockFolder(folder.root))
+export function releaseDataFolder(folder: DataFolder, own = process.pid): void {
+  if (findOtherPid(folder, own) === undefined && tryLockFolder(folder.root))
     for (const name of ['data-plane.pid', 'control-plane.pid', 'control.sock', 'pid'])
       fs.rmSync(folder.path('run', name), { force: true });
   unlockFolder(folder.root);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { dataFolder } from './data-folder.ts';
-import { keepDeviceFiles, keepFiles, restoredFiles } from './kept-files.ts';
+import { restoredFiles, scrubDeviceFiles, scrubFiles } from './kept-files.ts';
 
 const files = {
   'pileus.json': '{"formatVersion": 1}\n',
@@ -29,7 +29,7 @@ test('a flipped byte in any small file is repaired and reported', async () => {
   const root = fs.mkdtempSync(join(os.tmpdir(), 'pileus-kept-'));
   try {
     const folder = dataFolder(root);
-    const keepAll = async () => [...keepFiles(folder), ...(await keepDeviceFiles(folder))];
+    const keepAll = async () => [...scrubFiles(folder), ...(await scrubDeviceFiles(folder))];
     for (const [name, text] of Object.entries(files)) {
       fs.mkdirSync(join(root, name, '..'), { recursive: true });
       fs.writeFileSync(join(root, name), text);
@@ -66,7 +66,7 @@ test('a file that is written twice within one timestamp tick keeps its last cont
     for (const epoch of [12, 13]) {
       fs.writeFileSync(path, `{"epoch": ${epoch}}\n`);
       fs.utimesSync(path, now, now);
-      expect(keepFiles(dataFolder(root))).toEqual([]);
+      expect(scrubFiles(dataFolder(root))).toEqual([]);
     }
     expect(fs.readFileSync(path, 'utf8')).toBe('{"epoch": 13}\n');
   } finally {

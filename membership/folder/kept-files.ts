@@ -24,7 +24,7 @@ interface Version {
 }
 
 /** Restores corrupt files and copies changed ones. Returns the names of the restored files. */
-export function keepFiles(folder: DataFolder): string[] {
+export function scrubFiles(folder: DataFolder): string[] {
   if (!isOurs(folder)) return [];
   const restored = namesIn(folder).filter((name) =>
     keepFile(folder, name, readFile(folder.path(name))),
@@ -34,7 +34,7 @@ export function keepFiles(folder: DataFolder): string[] {
 }
 
 /** The same for the devices' identities. A disk that hangs or fails is skipped. */
-export async function keepDeviceFiles(folder: DataFolder): Promise<string[]> {
+export async function scrubDeviceFiles(folder: DataFolder): Promise<string[]> {
   if (!isOurs(folder)) return [];
   const restored: string[] = [];
   await Promise.all(
@@ -66,9 +66,9 @@ export function restoredFiles(folder: DataFolder): string[] {
   return fs.existsSync(path) ? fs.readFileSync(path, 'utf8').split('\n').filter(Boolean) : [];
 }
 
-export function startKeeping(folder: DataFolder, clock: Clock, log: Logger): RunningWorker {
+export function startFileScrubber(folder: DataFolder, clock: Clock, log: Logger): RunningWorker {
   const step = async () => {
-    for (const name of [...keepFiles(folder), ...(await keepDeviceFiles(folder))])
+    for (const name of [...scrubFiles(folder), ...(await scrubDeviceFiles(folder))])
       log.error({ name }, 'restored a corrupt file of the data folder from its copy');
     return 'idle' as const;
   };

@@ -6,7 +6,7 @@ import { type DataFolder, syncFolder } from './data-folder.ts';
 import { deviceName } from './device-name.ts';
 import { isMounted } from './mounts.ts';
 
-export interface NewPlace {
+export interface NewDevicePath {
   /** Empty if the cluster ID is not known yet. */
   readonly clusterId: string;
   readonly path: string;
@@ -17,9 +17,9 @@ export interface NewPlace {
 /** `device` is its name, such as `d5`. */
 export function linkDevice(
   folder: DataFolder,
-  { device, ...location }: NewPlace & { readonly device: string },
+  { device, ...location }: NewDevicePath & { readonly device: string },
 ): void {
-  checkPlace(location);
+  checkDevicePath(location);
   fs.mkdirSync(folder.path('devices'), { recursive: true });
   const link = folder.path('devices', device);
   if (fs.existsSync(link)) {
@@ -51,8 +51,8 @@ export function linkedDevices(folder: DataFolder): Map<string, string> {
   return new Map(links.map((link) => [fs.readlinkSync(link), link]));
 }
 
-export function checkPlaces(paths: readonly string[]): void {
-  for (const path of paths) checkPlace({ clusterId: '', path });
+export function checkDevicePaths(paths: readonly string[]): void {
+  for (const path of paths) checkDevicePath({ clusterId: '', path });
   if (new Set(paths.map((path) => fs.realpathSync(path))).size === paths.length) return;
   throw new Failure(
     'invalid',
@@ -62,7 +62,7 @@ export function checkPlaces(paths: readonly string[]): void {
 }
 
 /** Fails if the path cannot hold a new device. */
-export function checkPlace({ clusterId, path, mounted = false }: NewPlace): void {
+export function checkDevicePath({ clusterId, path, mounted = false }: NewDevicePath): void {
   const target = resolve(path);
   // Checked first, so that a caller who may only add disks learns nothing about other folders.
   if (mounted && !isMounted(target))

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import { commandName } from '#common/system/environment';
-import { type DataFolder, findRunning } from './data-folder.ts';
+import { type DataFolder, findRunningPid } from './data-folder.ts';
 
 export interface RoleFolder {
   readonly kind: keyof typeof rolesOf;
@@ -27,7 +27,7 @@ export function findRoleFolder(folder: DataFolder): RoleFolder | undefined {
     kind,
     title: `${kind} ${name}`.trimEnd(),
     startCommand: `${commandName} run ${rolesOf[kind]} --config ${file}`,
-    isRunning: findRunning(folder) !== undefined,
+    isRunning: findRunningPid(folder) !== undefined,
   };
 }
 

@@ -5,9 +5,9 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { decodeRingFile } from '#ring';
 import { loadMap } from '../cluster-map.ts';
-import { changeIn } from '../folder/change-file.ts';
+import { ringChangeStore } from '../folder/change-file.ts';
 import { type DataFolder, dataFolder } from '../folder/data-folder.ts';
-import { keepFiles } from '../folder/kept-files.ts';
+import { scrubFiles } from '../folder/kept-files.ts';
 
 function folderWith(golden: string, path: string): DataFolder {
   const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-golden-')));
@@ -34,7 +34,7 @@ test('a cluster map of version 1, while replicas move to a storage node', () => 
 });
 
 test('a ring change of version 1', () => {
-  const change = changeIn(folderWith('ring-change-1.json', 'ring/change.json')).load();
+  const change = ringChangeStore(folderWith('ring-change-1.json', 'ring/change.json')).load();
   expect(change).toMatchObject({ state: 'running', paused: true, waves: 3, wavesDone: 1 });
   expect(change).toMatchObject({ partitionsMax: 4, plannedBytes: 3000, movedBytes: 1000 });
   expect(decodeRingFile(Buffer.from(change?.target ?? '', 'base64')).devices).toHaveLength(3);
@@ -47,6 +47,6 @@ test('a file copy of version 1 restores its corrupt file', () => {
   fs.writeFileSync(folder.path('pileus.json'), '{}');
   fs.writeFileSync(path, 'a sacret');
   fs.utimesSync(path, 1_700_000_000, 1_700_000_000);
-  expect(keepFiles(folder)).toEqual(['secrets/salt']);
+  expect(scrubFiles(folder)).toEqual(['secrets/salt']);
   expect(fs.readFileSync(path, 'utf8')).toBe('a secret');
 });

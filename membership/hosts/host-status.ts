@@ -3,7 +3,7 @@
  * each host would do to its servers.
  */
 import { type Clock, type Logger, reportFailure, reportSuccess, unlessLate } from '#common';
-import type { Compute, HostForecast, Members } from '#compute-hooks';
+import type { Compute, EnrolledHosts, HostForecast } from '#compute-hooks';
 import type { Consequence, MachineReport } from '../status/machine-types.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
 import type { MemberHosts } from './members/member-hosts.ts';
@@ -11,7 +11,7 @@ import type { HostSessions } from './sessions.ts';
 
 export interface HostStatusParts {
   readonly clock: Clock;
-  readonly members: Members;
+  readonly members: EnrolledHosts;
   readonly memberHosts: MemberHosts | undefined;
   readonly compute: Compute;
   readonly sessions: HostSessions;

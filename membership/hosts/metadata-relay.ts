@@ -2,12 +2,12 @@
 import { request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { MetadataQuestion } from '#cloud/network';
+import type { MetadataRequest } from '#cloud/network';
 import { type Logger, messageOf } from '#common';
 import { metadataPath } from '../cluster-port.ts';
 
 export function metadataRelay(connect: () => Promise<Duplex>, log: Logger) {
-  return (guest: MetadataQuestion, request: IncomingMessage, response: ServerResponse): void => {
+  return (guest: MetadataRequest, request: IncomingMessage, response: ServerResponse): void => {
     const fail = (error: unknown): void => {
       log.warn(`metadata: ${messageOf(error)}`);
       if (!response.headersSent) response.writeHead(503);

@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, Failure } from '#common';
-import type { Member, Members } from '#compute-hooks';
+import type { EnrolledHost, EnrolledHosts } from '#compute-hooks';
 import type { DataFolder } from '../folder/data-folder.ts';
 
 const List = Type.Object({
@@ -16,9 +16,9 @@ const List = Type.Object({
 });
 
 /** Imports the host list that earlier releases stored in `hosts.json`. */
-export async function takeOverList(
+export async function importHostList(
   folder: DataFolder,
-  members: Members,
+  members: EnrolledHosts,
   clock: Clock,
 ): Promise<void> {
   const path = folder.path('hosts.json');
@@ -59,7 +59,7 @@ export function tunnelAddress(range: string, index: number): string {
 }
 
 /** The first tunnel address that no host uses. */
-export function freeTunnel(range: string, hosts: readonly Member[]): string {
+export function freeTunnel(range: string, hosts: readonly EnrolledHost[]): string {
   const taken = new Set(hosts.map(({ tunnel }) => tunnel));
   for (let index = 2; ; index++) {
     const address = tunnelAddress(range, index);
@@ -85,13 +85,13 @@ export function hostTag(clusterId: string, name: string): string {
 }
 
 /** The tag of a host on the controller's machine. No cluster tag ends in `x`. */
-export const playedTag = (clusterTag: string, at: number): string =>
+export const localHostTag = (clusterTag: string, at: number): string =>
   at === 0 ? clusterTag : `${clusterTag.slice(0, 5)}x`;
 
 /** Part of the names of the cloud's bridges and of the first machine's network devices. */
 export const clusterTag = (clusterId: string): string => clusterId.replaceAll('-', '').slice(0, 6);
 
 /** Stored in place of a fingerprint. No certificate matches it. */
-export const memberMark = (memberId: string): string => `member ${memberId}`;
+export const memberFingerprint = (memberId: string): string => `member ${memberId}`;
 export const memberIdOf = (fingerprint: string): string | undefined =>
   /^member (.+)/.exec(fingerprint)?.[1];

@@ -9,7 +9,7 @@ import { Value } from 'typebox/value';
 import type { Networks } from '#cloud/network';
 import { Failure, isFailure, joinStreams, messageOf, pollUntil } from '#common';
 import type { Compute, ComputeHost } from '#compute-hooks';
-import { Asking } from '#wire';
+import { RpcClient } from '#wire';
 import { alpn, type HostConnection, type KnownHost, metadataPath } from '../cluster-port.ts';
 import type { MembershipContext } from '../context.ts';
 import { PeerWork } from '../status/peer-work.ts';
@@ -35,7 +35,7 @@ const Hello = Type.Object({
 const membersWaitMs = 3_000;
 
 interface Session {
-  readonly asking: Asking;
+  readonly asking: RpcClient;
   readonly isMember: boolean;
   readonly sinceUs: number;
   leave(): void;
@@ -115,7 +115,7 @@ export class HostSessions {
     const { RemoteHypervisor, directMigration } = await import('#compute-hooks');
     // A host that reconnects before its loss was noticed replaces its old session.
     this.joined.get(name)?.leave();
-    const client = new Asking(socket, { clock: this.parts.context.clock });
+    const client = new RpcClient(socket, { clock: this.parts.context.clock });
     const hello = await client.call('hello', {
       ...(await members?.greeting()),
       ...(own && { identity: { name, tunnel, tag: own.tag } }),
@@ -221,7 +221,7 @@ export class HostSessions {
 }
 
 /** Hosts up to release 0.3 report no version. Of those, only 0.3 serves `failing-work`. */
-async function hostRelease(hello: ProgramIdentity, client: Asking): Promise<string> {
+async function hostRelease(hello: ProgramIdentity, client: RpcClient): Promise<string> {
   if (hello.version !== undefined) return releaseOf(hello);
   try {
     await client.call('failing-work', {});

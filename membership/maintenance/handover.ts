@@ -1,14 +1,14 @@
 /** What must happen before a planned stop of a machine. Runs on the controller. */
 import { isFailure, messageOf } from '#common';
 import type { MemberContext } from '../members/member-interfaces.ts';
-import { reasonsToStay } from '../status/machine-problems.ts';
+import { stopBlockersOf } from '../status/machine-problems.ts';
 
 /**
  * Why the cloud cannot do without the machine. A planned stop closes its volumes cleanly, and its
  * servers are the caller's concern.
  */
-export async function whyNeeded(member: MemberContext, name: string): Promise<string[]> {
-  return reasonsToStay(await member.status(), name, ['servers', 'volumes']);
+export async function findStopBlockers(member: MemberContext, name: string): Promise<string[]> {
+  return stopBlockersOf(await member.status(), name, ['servers', 'volumes']);
 }
 
 /** Moves the controller off the machine. Returns what is still pending. */

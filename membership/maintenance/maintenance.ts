@@ -4,7 +4,7 @@
  */
 import { Failure } from '#common';
 import type { MembershipArguments, MembershipResult } from '../call-table.ts';
-import type { MaintenanceLine } from '../call-types.ts';
+import type { MaintenanceStatus } from '../call-types.ts';
 import type { MemberContext } from '../members/member-interfaces.ts';
 import {
   findMaintenance,
@@ -14,7 +14,7 @@ import {
 } from '../record/planned-work.ts';
 import { getMachine } from '../status/machine-problems.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
-import { asPending, handOver, whyNeeded } from './handover.ts';
+import { asPending, findStopBlockers, handOver } from './handover.ts';
 
 export class Maintenance {
   private readonly member: MemberContext;
@@ -25,7 +25,7 @@ export class Maintenance {
   }
 
   /** May be repeated. A machine that is down already is always accepted. */
-  async start(request: MembershipArguments<'maintenance-start'>): Promise<MaintenanceLine> {
+  async start(request: MembershipArguments<'maintenance-start'>): Promise<MaintenanceStatus> {
     const { member } = this;
     const { name, leaveServers = false } = request;
     const known = findMaintenance(member.shared);
@@ -48,7 +48,7 @@ export class Maintenance {
     return this.lineOf(entry);
   }
 
-  show(name: string): MaintenanceLine {
+  show(name: string): MaintenanceStatus {
     return this.lineOf(this.get(name));
   }
 
@@ -93,7 +93,7 @@ export class Maintenance {
     throw new Failure('missing', 'not-in-maintenance', message);
   }
 
-  private lineOf({ state, since, reason }: MaintenanceEntry): MaintenanceLine {
+  private lineOf({ state, since, reason }: MaintenanceEntry): MaintenanceStatus {
     return { state, since, reason, pending: state === 'active' ? [] : this.pending };
   }
 
@@ -104,7 +104,7 @@ export class Maintenance {
       throw new Failure('conflict', 'node-needed', message);
     };
     refuse(
-      await whyNeeded(this.member, entry.machine),
+      await findStopBlockers(this.member, entry.machine),
       'Retry when pileus status shows that the cloud survives its loss',
     );
     if (!entry.leaveServers)
@@ -119,7 +119,7 @@ export class Maintenance {
     const servers = await this.callHost(entry, entry.leaveServers ? 'disable' : 'migrate');
     if (servers.length > 0) return servers;
     const isDown = getMachine(await member.status(), entry.machine).state === 'down';
-    return isDown ? [] : whyNeeded(member, entry.machine);
+    return isDown ? [] : findStopBlockers(member, entry.machine);
   }
 
   private async callHost(

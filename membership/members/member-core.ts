@@ -17,7 +17,11 @@ import {
 } from '../record/replicated-record.ts';
 import { abilities, version } from '../version.ts';
 import { type FileEdit, type FileReplica, withEdits } from './file-replica.ts';
-import { inTime, type MemberIdentity, openIdentity } from './identity/open-identity.ts';
+import {
+  type MemberIdentity,
+  openIdentity,
+  withTransferDeadline,
+} from './identity/open-identity.ts';
 import { Listeners } from './listeners.ts';
 import type { CheckSettings } from './member-parts.ts';
 import { type MemberStore, openMemberStore, removedText } from './member-store.ts';
@@ -92,7 +96,7 @@ export class MemberCore {
       votersOf,
       membersOf: ({ members }) => members.map(({ name }) => name),
       peer: (name) => this.mesh.of(name, 'record'),
-      catchUp: (member) => inTime(clock, this.identity.replica.catchUpWith(member)),
+      catchUp: (member) => withTransferDeadline(clock, this.identity.replica.catchUpWith(member)),
       save: async (state) => {
         // The files are written first. After a crash in between, the record is learned again.
         await this.files.apply(this.record.value.files, state.committed.value.files);

@@ -10,10 +10,10 @@ import type { membershipCallTable } from '../call-table.ts';
 import type { ClusterMap } from '../cluster-map.ts';
 import type { HostSessions } from '../cluster-port.ts';
 import type { MembershipContext } from '../context.ts';
-import type { Only } from '../endpoints.ts';
+import type { ServiceSet } from '../endpoints.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import type { Membership } from '../membership.ts';
-import type { Place } from '../ports.ts';
+import type { BaseAddress } from '../ports.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
 import type { RingControl } from './controller/ring-control.ts';
@@ -125,7 +125,7 @@ export interface SharedAddress {
 }
 
 /** A machine that requests to join. */
-export interface Applicant extends Member {
+export interface JoiningMember extends Member {
   readonly version: string;
   /** From `join-facts.ts` on that machine. */
   readonly facts: Readonly<Record<string, string>>;
@@ -148,8 +148,8 @@ export interface ControllerMember {
 
 export interface MemberContext {
   readonly folder: DataFolder;
-  readonly place: Place;
-  readonly only: Only;
+  readonly place: BaseAddress;
+  readonly only: ServiceSet;
   readonly context: MembershipContext;
   readonly salt: Buffer;
   readonly peers: Peers;
@@ -197,7 +197,7 @@ export interface MemberContext {
   /** Called at each start of the control plane. The result may be sent to another process. */
   addToControlPlane(part: () => Partial<ControllerMember>): void;
   /** Runs on the controller before a machine is admitted; a failure refuses it. */
-  onJoin(check: (applicant: Applicant) => Promise<void>): void;
+  onJoin(check: (applicant: JoiningMember) => Promise<void>): void;
   /** Runs on the controller before a removal and after the drain. A failure refuses it. */
   onRemove(check: (member: Member) => Promise<void>): void;
   /** `pileus join` waits and shows the text, while `pending` returns one. */

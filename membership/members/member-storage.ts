@@ -9,7 +9,7 @@ import type { DeviceService, RingEpochs } from '#wire';
 import { decodeMap, encodeMap } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
-import type { Told } from '../membership.ts';
+import type { MapPublisher } from '../membership.ts';
 import { addressOf } from '../ports.ts';
 import type { MemberDevice } from '../record/cluster-record.ts';
 import { notTheController } from '../record/replicated-record.ts';
@@ -33,7 +33,7 @@ const adoptMsMax = 60_000;
 
 export async function openMemberStorage(
   core: MemberCore,
-  nodes: Told,
+  nodes: MapPublisher,
   serve: ServeDevices,
 ): Promise<void> {
   const { membership, mesh, record, clock, log } = core;
@@ -72,7 +72,7 @@ export async function openMemberStorage(
         return { ...known, map: encodeMap(map) };
       }),
   });
-  const members: Told = {
+  const members: MapPublisher = {
     tell: async ({ epoch }) => {
       await mesh.gather('map', (peer: MapCalls) => unlessLate(clock, adoptMsMax, peer.adopt()));
       const [fenced] = await Promise.all([
@@ -88,7 +88,7 @@ export async function openMemberStorage(
 }
 
 /** Folders on one file system share its size. One that is missing has none. */
-export function sizesOf(paths: readonly string[]): number[] {
+export function deviceSizes(paths: readonly string[]): number[] {
   const systems = paths.map((path) => fs.statSync(path, { throwIfNoEntry: false })?.dev);
   return paths.map((path, at) => {
     if (systems[at] === undefined) return 0;
@@ -98,6 +98,6 @@ export function sizesOf(paths: readonly string[]): number[] {
 }
 
 export function measureDevices(folder: DataFolder, ids: readonly number[]): MemberDevice[] {
-  const sizes = sizesOf(ids.map((id) => folder.path('devices', deviceName(id))));
+  const sizes = deviceSizes(ids.map((id) => folder.path('devices', deviceName(id))));
   return ids.map((id, at) => ({ id, sizeBytes: sizes[at] ?? 0 }));
 }

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { ifThere, isFailure, type Logger } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
-import { keepFiles } from '../folder/kept-files.ts';
+import { scrubFiles } from '../folder/kept-files.ts';
 import { savePrivate } from '../folder/save-private.ts';
 import { FileReplica, type LocalFiles } from './file-replica.ts';
 import type { CheckSettings } from './member-parts.ts';
@@ -33,7 +33,7 @@ function filesIn(folder: DataFolder, checkSettings: CheckSettings): LocalFiles {
       else writePrivate(path, Buffer.from(content, 'base64'));
     },
     save: (path, content) => savePrivate(folder.path(path), Buffer.from(content, 'base64')),
-    repair: (path) => path.startsWith('secrets/') && keepFiles(folder).includes(path),
+    repair: (path) => path.startsWith('secrets/') && scrubFiles(folder).includes(path),
     findError: (path) => {
       try {
         if (path.endsWith('.yaml')) readYamlFile(folder.path(path), anyYaml);

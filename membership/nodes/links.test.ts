@@ -6,7 +6,7 @@ import { buildRing, parseRingSpec } from '#ring';
 import { serveCalls } from '#wire';
 import type { Membership } from '../membership.ts';
 import { abilities, version } from '../version.ts';
-import { Links } from './links.ts';
+import { NodeSessions } from './links.ts';
 
 const devices = [{ id: 0, region: 1, zone: 1, ip: '10.0.0.1', port: 1, device: 'd1', weight: 1 }];
 const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 1, overload: 0, devices }));
@@ -18,7 +18,7 @@ const previous = { version: '0.1.0', abilities: abilities.filter((name) => name 
 function controller() {
   const map = { clusterId: 'some-cluster', epoch: 1, ring, nodes: [{ name: 'disks' }] };
   const change = async () => void map.epoch++;
-  const links = new Links(
+  const links = new NodeSessions(
     { map, change, clock: systemClock } as unknown as Membership,
     silentLogger,
   );
@@ -63,7 +63,10 @@ test('a node of the previous release is accepted, and gets no repair work', asyn
 
 test('a node with a newer map than the controller is reported, with a remedy', async () => {
   const map = { clusterId: 'some-cluster', epoch: 3, ring, nodes: [] };
-  const links = new Links({ map, clock: systemClock } as unknown as Membership, silentLogger);
+  const links = new NodeSessions(
+    { map, clock: systemClock } as unknown as Membership,
+    silentLogger,
+  );
   const parts = { clock: systemClock, log: silentLogger };
   for (const [name, epoch] of [
     ['even', 3],

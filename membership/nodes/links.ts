@@ -3,9 +3,9 @@ import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Logger, messageOf } from '#common';
-import { Asking, lastingFingerprint } from '#wire';
+import { lastingFingerprint, RpcClient } from '#wire';
 import { type ClusterMap, encodeMap } from '../cluster-map.ts';
-import type { Membership, Told } from '../membership.ts';
+import type { MapPublisher, Membership } from '../membership.ts';
 import { PeerWork } from '../status/peer-work.ts';
 import { abilities, ProgramIdentity, releaseMismatch, releaseOf, version } from '../version.ts';
 
@@ -25,14 +25,14 @@ interface Link {
   readonly version: string;
   readonly abilities: readonly string[];
   readonly sinceUs: number;
-  readonly asking: Asking;
+  readonly asking: RpcClient;
   epoch: number;
 }
 
 /** A node adopts a map only after its operations on the previous one have ended. */
 const mapMsMax = 60_000;
 
-export class Links implements Told {
+export class NodeSessions implements MapPublisher {
   /** The jobs and failing work of the connected processes. */
   readonly work: PeerWork;
   private readonly membership: Membership;
@@ -56,7 +56,7 @@ export class Links implements Told {
   async welcome(socket: TLSSocket): Promise<void> {
     // The node tries the next member.
     if (this.membership.isMember && this.membership.isFollower) return void socket.destroy();
-    const client = new Asking(socket, { clock: this.membership.clock });
+    const client = new RpcClient(socket, { clock: this.membership.clock });
     const hello = await client.call('hello', { version, abilities });
     if (!Value.Check(Hello, hello)) {
       const message =

@@ -4,8 +4,8 @@ import type { TLSSocket } from 'node:tls';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random } from '#common';
-import { Asking, issueCertificate } from '#wire';
-import type { MembershipHandlers, NodeLine } from '../call-table.ts';
+import { issueCertificate, RpcClient } from '#wire';
+import type { MembershipHandlers, NodeListEntry } from '../call-table.ts';
 import type { ClusterNode } from '../cluster-map.ts';
 import type { DeviceIds } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
@@ -18,7 +18,7 @@ import { checkMayStop } from '../status/machine-problems.ts';
 import { ensureCa, fingerprintOf } from '../tls/certificates.ts';
 import { acceptsVersion, version } from '../version.ts';
 import { JoinTokens } from './join-tokens.ts';
-import type { Links } from './links.ts';
+import type { NodeSessions } from './links.ts';
 
 export interface NodeCallsParts {
   readonly folder: DataFolder;
@@ -26,7 +26,7 @@ export interface NodeCallsParts {
   readonly random: Random;
   readonly membership: Membership;
   readonly deviceIds: DeviceIds;
-  readonly links: Links;
+  readonly links: NodeSessions;
   readonly change: RingChange;
   /** On a member: stores the tokens and device numbers on a majority. */
   shareFiles(): Promise<void>;
@@ -95,7 +95,10 @@ export function nodeCalls(parts: NodeCallsParts): MembershipHandlers<'node-'> {
   };
 }
 
-function lineOf({ name, host, port, devices }: ClusterNode, { links }: NodeCallsParts): NodeLine {
+function lineOf(
+  { name, host, port, devices }: ClusterNode,
+  { links }: NodeCallsParts,
+): NodeListEntry {
   const link = links.find(name);
   return {
     name,
@@ -113,7 +116,7 @@ function lineOf({ name, host, port, devices }: ClusterNode, { links }: NodeCalls
 /** The machine serves `joining` and `welcome`. Its token is consumed before it gets anything. */
 export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<void> {
   const { folder, random, clusterId, membership, change } = parts;
-  const client = new Asking(socket, { clock: membership.clock });
+  const client = new RpcClient(socket, { clock: membership.clock });
   const joining = await client.call('joining', {});
   if (!Value.Check(Joining, joining))
     throw new Failure(

@@ -5,7 +5,7 @@ import type { ClusterNode } from '../cluster-map.ts';
 import type { MembershipContext } from '../context.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { ensureCertificate, keepRenewed } from '../tls/certificates.ts';
-import { fitsSocket, nearbyAt } from './node-socket.ts';
+import { fitsSocket, localSocketAt } from './node-socket.ts';
 
 /** For a cloud of `pileus up`. It is renewed in place. */
 export async function openControllerCertificate(
@@ -25,7 +25,7 @@ export function connectNodes(
   return ({ socket, host, port, devices }, ringEpoch) =>
     connectNode({
       ...(socket !== undefined && salt !== undefined && fitsSocket(socket)
-        ? { nearby: nearbyAt(socket, salt) }
+        ? { nearby: localSocketAt(socket, salt) }
         : {}),
       address: { host, port },
       tls,

@@ -7,9 +7,9 @@ import { type ClusterMap, decodeMap } from '../cluster-map.ts';
 import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
 import { workCalls } from '../status/peer-work.ts';
 import { abilities, ProgramIdentity, releaseMismatch, releaseOf, versionFor } from '../version.ts';
-import { Outage } from './outage.ts';
+import { OutageLog } from './outage.ts';
 
-export interface NodeLinkParts {
+export interface ControllerConnectionParts {
   readonly clock: Clock;
   readonly name: string;
   readonly role: 'storage' | 'front';
@@ -33,7 +33,7 @@ export interface NodeLinkParts {
 const retryMs = 1000;
 const connectMsMax = 5000;
 
-export function stayLinked(parts: NodeLinkParts, opened: Undo): void {
+export function stayConnected(parts: ControllerConnectionParts, opened: Undo): void {
   const closing = new AbortController();
   const running = link(parts, closing.signal);
   opened.add(async () => {
@@ -42,7 +42,7 @@ export function stayLinked(parts: NodeLinkParts, opened: Undo): void {
   });
 }
 
-async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
+async function link(parts: ControllerConnectionParts, signal: AbortSignal): Promise<void> {
   const { name, role, log, clock } = parts;
   let mismatch: Failure | undefined;
   const calls = {
@@ -62,7 +62,7 @@ async function link(parts: NodeLinkParts, signal: AbortSignal): Promise<void> {
       return { epoch: await parts.takeUp(map) };
     },
   };
-  const outage = new Outage('the controller', log);
+  const outage = new OutageLog('the controller', log);
   for (let turn = 0; !signal.aborted; turn++) {
     const controllers = parts.controllers();
     const controller = controllers[turn % controllers.length];

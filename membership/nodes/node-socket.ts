@@ -3,7 +3,7 @@
  * Only the process's user can open it, and both ends prove that they have the cluster's salt.
  */
 import { hkdfSync } from 'node:crypto';
-import type { Nearby } from '#wire';
+import type { LocalNodeSocket } from '#wire';
 
 /** In the process's `run` folder. */
 export const nodeSocketName = 'wire.sock';
@@ -16,7 +16,7 @@ export function fitsSocket(path: string): boolean {
   return Buffer.byteLength(path) <= pathBytesMax;
 }
 
-export function nearbyAt(path: string, salt: Buffer): Nearby {
+export function localSocketAt(path: string, salt: Buffer): LocalNodeSocket {
   const secret = hkdfSync('sha256', salt, '', 'pileus node socket', secretBytes);
   return { address: { path }, tls: { secret: Buffer.from(secret) } };
 }

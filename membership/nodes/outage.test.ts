@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { Outage } from './outage.ts';
+import { OutageLog } from './outage.ts';
 
 test('an outage is logged when it begins, when its cause changes, and when it ends', () => {
   const told: string[] = [];
   const note = (line: string) => void told.push(line);
-  const outage = new Outage('the mill', { info: note, warn: note });
+  const outage = new OutageLog('the mill', { info: note, warn: note });
   outage.over();
   for (const why of ['refused', 'refused', 'timed out', 'timed out']) outage.failed(new Error(why));
   outage.over();

@@ -6,7 +6,7 @@ interface Log {
   warn(line: string): void;
 }
 
-export class Outage {
+export class OutageLog {
   private readonly what: string;
   private readonly log: Log;
   private why: string | undefined;

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { stringify } from 'yaml';
 import { Failure, type Random, randomUuid } from '#common';
 import { buildClusterRing, encodeRingFile, parseRingSpec } from '#ring';
-import { createAuthority, issueCertificate } from '#wire';
+import { createCa, issueCertificate } from '#wire';
 import { randomSecret, writePrivate } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { machineClock } from '../folder/machine-clock.ts';
@@ -131,7 +131,7 @@ interface CertificatesFor {
 
 async function writeCertificates(parts: CertificatesFor, random: Random): Promise<void> {
   const { folder, cluster, named } = parts;
-  const authority = await createAuthority({ cluster, clock: machineClock, random });
+  const authority = await createCa({ cluster, clock: machineClock, random });
   // The controller needs the CA to verify and to issue certificates.
   fs.mkdirSync(join(folder, 'front', 'secrets'), { recursive: true, mode: 0o700 });
   for (const secrets of ['secrets', 'front/secrets']) {

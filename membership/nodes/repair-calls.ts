@@ -5,14 +5,14 @@ import { Failure } from '#common';
 import { type RepairMachine, type RepairService, repairSchemas } from '#replicator';
 import type { CallHandler } from '#wire';
 import type { Membership } from '../membership.ts';
-import type { Links } from './links.ts';
+import type { NodeSessions } from './links.ts';
 
 type Method = keyof RepairService;
 
 /** On the controller. A cloud without members does not serve its own devices to the nodes. */
 export function repairingNodes(
   { map, view }: Pick<Membership, 'map' | 'view'>,
-  links: Links,
+  links: NodeSessions,
 ): RepairMachine[] {
   const served = new Set(map.nodes.flatMap(({ devices }) => devices));
   const cannotReach = view.devices.flatMap((one) => (one && !served.has(one.id) ? [one.id] : []));

@@ -9,7 +9,7 @@ import type { RingChangeRequest } from '../call-types.ts';
 import type { DeviceIds } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
-import { checkPlace, linkDevice } from '../folder/link-device.ts';
+import { checkDevicePath, linkDevice } from '../folder/link-device.ts';
 import { type Membership, nodeName } from '../membership.ts';
 import { checkShrink, policiesLost, weightedDevices } from './code-width.ts';
 import type { RingChange } from './ring-change.ts';
@@ -108,7 +108,7 @@ async function addDevice(
   if (change.isRunning) throw ringChangeRunning();
   const { clusterId, ring } = membership.map;
   // Checked first, so that a refused path consumes no ID.
-  if (path !== undefined) checkPlace({ clusterId, path, mounted });
+  if (path !== undefined) checkDevicePath({ clusterId, path, mounted });
   const [id = 0] = deviceIds.give(membership.map, 1);
   const device = deviceName(id);
   if (path !== undefined) linkDevice(folder, { clusterId, device, path, mounted });

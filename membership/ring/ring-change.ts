@@ -24,12 +24,12 @@ import type { Replicator } from '#replicator';
 import { countWaves, decodeRingFile, encodeRingFile, nextWave, Ring } from '#ring';
 import type { RingProgress } from '../call-types.ts';
 import type { ClusterMap } from '../cluster-map.ts';
-import type { ChangeFile, KeptChange } from '../folder/change-file.ts';
+import type { ChangeFile, RingChangeStore } from '../folder/change-file.ts';
 import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
 
 export interface RingChangeParts {
-  readonly kept: KeptChange;
+  readonly kept: RingChangeStore;
   readonly membership: Membership;
   readonly replicator: Pick<Replicator, 'status' | 'follow' | 'bringFences' | 'holds'>;
   readonly partitionsMax: number;

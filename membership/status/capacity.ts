@@ -1,10 +1,10 @@
 /** Raw and usable capacity, from the devices that respond. Pure. */
 import type { Ring } from '#ring';
-import type { DeviceLine } from './cloud-status.ts';
-import type { CapacityLine } from './machine-types.ts';
+import type { RingDeviceStatus } from './cloud-status.ts';
+import type { CapacityStatus } from './machine-types.ts';
 
 export type DeviceUsage = Pick<
-  DeviceLine,
+  RingDeviceStatus,
   'name' | 'state' | 'usedBytes' | 'freeBytes' | 'refilled'
 >;
 type Placement = Pick<Ring, 'rows' | 'partitionCount'>;
@@ -19,8 +19,8 @@ const knownShares = new WeakMap<Placement, ReadonlyMap<number, number>>();
 export function capacityOf(
   ring: Placement,
   devices: ReadonlyMap<number, DeviceUsage>,
-  sharedFileSystems: CapacityLine['sharedFileSystems'],
-): CapacityLine {
+  sharedFileSystems: CapacityStatus['sharedFileSystems'],
+): CapacityStatus {
   const shares = sharesOf(ring);
   const living = [...devices]
     .map(([id, device]) => ({ ...device, share: shares.get(id) ?? 0 }))

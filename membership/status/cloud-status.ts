@@ -1,14 +1,19 @@
 /** The status of a running cloud. `up --json` and `status --json` print it, so names are stable. */
 
 import type { ShardState } from '#objects';
-import type { RegionLine } from '#replicator/regions/region-lines';
+import type { JoinedRegionStatus } from '#replicator/regions/region-lines';
 import type { DeviceState, DiskHealth, DiskStatus } from '#wire';
 import type { RingProgress } from '../call-types.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';
-import type { CapacityLine, MachineLine, RedundancyLine, RingRegionLine } from './machine-types.ts';
+import type {
+  CapacityStatus,
+  ClusterMachineStatus,
+  RedundancyStatus,
+  RingRegionStatus,
+} from './machine-types.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
 
-export interface ServiceLine {
+export interface CloudServiceStatus {
   readonly name: string;
   /** `waiting`: a service that it needs has failed. `disabled`: `--only storage` leaves it out. */
   readonly state: 'running' | 'failed' | 'waiting' | 'disabled';
@@ -17,7 +22,7 @@ export interface ServiceLine {
   readonly remedy?: string;
 }
 
-export interface ProcessLine {
+export interface ProcessStatus {
   /** `data plane`, `control plane`, or `data and control plane` when they share a process. */
   readonly name: string;
   readonly state: 'running' | 'starting' | 'unresponsive' | 'stopped';
@@ -39,7 +44,7 @@ export type DeviceCondition =
   | 'refilling'
   | 'catching-up';
 
-export interface DeviceLine {
+export interface RingDeviceStatus {
   readonly name: string;
   /** The device's machine; `controller` stands for this one. */
   readonly node: string;
@@ -79,7 +84,7 @@ export interface DeviceLine {
 }
 
 /** The state of repair, scrubbing and garbage collection. */
-export interface CopiesLine {
+export interface RepairSummary {
   /** The age of the last pass that reached every device; undefined before the first. */
   readonly comparedSecondsAgo: number | undefined;
   readonly copiedRows: number;
@@ -136,7 +141,7 @@ export interface CloudStatus {
   /** Failing background work of this process and its peers. `problems` lists it too. */
   readonly failingWork: readonly NodeWork[];
   /** The clouds that `pileus region join` has connected, including this one. */
-  readonly joinedRegions?: readonly RegionLine[];
+  readonly joinedRegions?: readonly JoinedRegionStatus[];
   /** The replica count of the current ring. */
   readonly replicas: number;
   /** Damage that was found and repaired. */
@@ -150,19 +155,19 @@ export interface CloudStatus {
   readonly uptimeSeconds: number;
   /** The PID of the supervisor. */
   readonly pid: number;
-  readonly processes: readonly ProcessLine[];
+  readonly processes: readonly ProcessStatus[];
   readonly version: string;
-  readonly machines: readonly MachineLine[];
+  readonly machines: readonly ClusterMachineStatus[];
   /** The ring's regions. Their `ifLost` covers stored data. */
-  readonly regions: readonly RingRegionLine[];
-  readonly redundancy: RedundancyLine;
-  readonly capacity: CapacityLine;
-  readonly devices: readonly DeviceLine[];
+  readonly regions: readonly RingRegionStatus[];
+  readonly redundancy: RedundancyStatus;
+  readonly capacity: CapacityStatus;
+  readonly devices: readonly RingDeviceStatus[];
   /** Replaced devices whose refill cannot finish until `pileus disk accept-loss`. */
   readonly lostDevices: readonly string[];
   /** The jobs of all reachable machines. */
   readonly jobs: readonly NodeJob[];
-  readonly copies: CopiesLine;
+  readonly copies: RepairSummary;
   readonly ring: RingProgress;
   /** The containers that are being resharded. */
   readonly containers: readonly ShardState[];
@@ -176,6 +181,6 @@ export interface CloudStatus {
   /** Alias of `missingRequirements`. */
   readonly lacks: readonly MissingRequirement[];
   /** `problems` also lists the services that have failed or are waiting. */
-  readonly services: readonly ServiceLine[];
+  readonly services: readonly CloudServiceStatus[];
   readonly endpoints: PublishedEndpoints;
 }

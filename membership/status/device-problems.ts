@@ -1,8 +1,8 @@
 /** The problems that `status` lists about single devices, each with its remedy. Pure. */
 import { printable } from '#common';
 import type { Drive } from '#wire';
-import type { DeviceLine } from './cloud-status.ts';
-import type { MachineLine } from './machine-types.ts';
+import type { RingDeviceStatus } from './cloud-status.ts';
+import type { ClusterMachineStatus } from './machine-types.ts';
 
 export interface DeviceProblem {
   readonly text: string;
@@ -10,8 +10,8 @@ export interface DeviceProblem {
   readonly isTolerated: boolean;
 }
 
-export interface Surroundings {
-  readonly machines: readonly Pick<MachineLine, 'name' | 'kind' | 'state'>[];
+export interface DeviceProblemContext {
+  readonly machines: readonly Pick<ClusterMachineStatus, 'name' | 'kind' | 'state'>[];
   readonly replicas: number;
   /** Devices whose refill waits for `pileus disk accept-loss`. */
   readonly lostDevices: readonly string[];
@@ -19,7 +19,7 @@ export interface Surroundings {
   readonly suspended: ReadonlySet<string>;
 }
 
-interface Setting extends Surroundings {
+interface Setting extends DeviceProblemContext {
   /** The phrase that names the machine for a command; empty on a single machine. */
   readonly there: string;
   readonly replace: string;
@@ -28,8 +28,8 @@ interface Setting extends Surroundings {
 
 /** A machine that is down is one problem, not one for each of its devices. */
 export function deviceProblems(
-  devices: readonly DeviceLine[],
-  around: Surroundings,
+  devices: readonly RingDeviceStatus[],
+  around: DeviceProblemContext,
 ): DeviceProblem[] {
   const machines = new Map(around.machines.map((machine) => [machine.name, machine]));
   const isCluster = new Set(devices.map(({ node }) => node)).size > 1;
@@ -54,7 +54,10 @@ export function deviceProblems(
 }
 
 /** Identifies the disk within its machine. `/health` shows it only to trusted callers. */
-export function locationOf({ disk, lastDisk }: Pick<DeviceLine, 'disk' | 'lastDisk'>): string {
+export function locationOf({
+  disk,
+  lastDisk,
+}: Pick<RingDeviceStatus, 'disk' | 'lastDisk'>): string {
   const { blockDevice, mountPoint, drives = [] } = disk ?? lastDisk ?? {};
   const details = [
     ...(blockDevice === undefined ? [] : [blockDevice]),
@@ -64,7 +67,7 @@ export function locationOf({ disk, lastDisk }: Pick<DeviceLine, 'disk' | 'lastDi
   return details.length === 0 ? '' : ` (${details.join(', ')})`;
 }
 
-function problemsOf(device: DeviceLine, setting: Setting): DeviceProblem[] {
+function problemsOf(device: RingDeviceStatus, setting: Setting): DeviceProblem[] {
   const { name, refilled, quarantined, disk } = device;
   const problems = stateProblems(device, setting);
   if (problems.length === 0 && setting.suspended.has(name))
@@ -92,7 +95,7 @@ function problemsOf(device: DeviceLine, setting: Setting): DeviceProblem[] {
   return problems;
 }
 
-function stateProblems(device: DeviceLine, setting: Setting): DeviceProblem[] {
+function stateProblems(device: RingDeviceStatus, setting: Setting): DeviceProblem[] {
   const { name, condition, state } = device;
   const { there } = setting;
   const location = locationOf(device);
@@ -130,7 +133,7 @@ function stateProblems(device: DeviceLine, setting: Setting): DeviceProblem[] {
   }
 }
 
-function diskProblem(device: DeviceLine, setting: Setting): DeviceProblem {
+function diskProblem(device: RingDeviceStatus, setting: Setting): DeviceProblem {
   const { condition, disk } = device;
   const service = disk?.isSetAside ? 'is set aside' : 'stays in service because quorums need it';
   const cause = condition === 'slow' ? 'its other load and its cable' : 'its cable';
@@ -142,7 +145,7 @@ function diskProblem(device: DeviceLine, setting: Setting): DeviceProblem {
 
 function refillProblem(
   name: string,
-  { done, partitions }: NonNullable<DeviceLine['refilled']>,
+  { done, partitions }: NonNullable<RingDeviceStatus['refilled']>,
   { lostDevices, isAnyDown }: Setting,
 ): DeviceProblem {
   const what = 'was replaced by an empty disk and is being refilled';
@@ -163,10 +166,10 @@ export const acceptLossCommand = (devices: readonly string[]): string =>
   `pileus disk accept-loss ${devices.join(' ')}`;
 
 /** The only replica must be copied before its disk is removed. */
-const replacement = ({ name }: DeviceLine, { replicas, replace }: Setting): string =>
+const replacement = ({ name }: RingDeviceStatus, { replicas, replace }: Setting): string =>
   replicas > 1 ? replace : `add a disk and run \`pileus ring apply --drain ${name} --wait\``;
 
-const restartOf = ({ name, node }: DeviceLine, { machines, there }: Setting): string =>
+const restartOf = ({ name, node }: RingDeviceStatus, { machines, there }: Setting): string =>
   machines.some((one) => one.name === node && one.kind === 'storage')
     ? `restart ${node}`
     : `run \`pileus disk start ${name}\`${there}`;

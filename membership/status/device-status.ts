@@ -4,7 +4,7 @@ import type { Replicator } from '#replicator';
 import type { RingDevice } from '#ring';
 import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';
 import { type Membership, nodeName } from '../membership.ts';
-import type { DeviceCondition, DeviceLine } from './cloud-status.ts';
+import type { DeviceCondition, RingDeviceStatus } from './cloud-status.ts';
 import type { NodeJob } from './peer-work.ts';
 
 export interface DeviceParts {
@@ -13,7 +13,10 @@ export interface DeviceParts {
 }
 
 type Repair = Pick<ReturnType<Replicator['status']>, 'done' | 'partitions' | 'catchingUp'>;
-type Observation = Omit<DeviceLine, 'name' | 'node' | 'region' | 'zone' | 'weight' | 'condition'>;
+type Observation = Omit<
+  RingDeviceStatus,
+  'name' | 'node' | 'region' | 'zone' | 'weight' | 'condition'
+>;
 
 /** How long `status` waits for another machine. */
 export const remoteWaitMs = 1200;
@@ -32,10 +35,10 @@ const stoppedCodes = new Set(['device-stopped', 'device-closed']);
 const lastDisks = new WeakMap<DeviceParts['membership'], Map<number, DiskStatus>>();
 
 /** By ring ID. */
-export async function deviceLines(
+export async function deviceStatuses(
   { membership, replicator }: DeviceParts,
   isIncluded: (id: number) => boolean = () => true,
-): Promise<ReadonlyMap<number, DeviceLine>> {
+): Promise<ReadonlyMap<number, RingDeviceStatus>> {
   const known = lastDisks.get(membership) ?? new Map<number, DiskStatus>();
   lastDisks.set(membership, known);
   const repair = replicator.status();
@@ -114,9 +117,9 @@ function conditionOf(device: Observation): DeviceCondition {
 
 /** Only its job distinguishes a device that rebuilds its index from a failed one. */
 export function withRebuilds(
-  devices: readonly DeviceLine[],
+  devices: readonly RingDeviceStatus[],
   jobs: readonly NodeJob[],
-): DeviceLine[] {
+): RingDeviceStatus[] {
   const rebuilds = jobs.filter(({ name, state }) => name === 'index rebuild' && state !== 'idle');
   const subjects = new Set(rebuilds.map(({ subject }) => subject));
   return devices.map((device) =>
@@ -134,7 +137,7 @@ function printableDisk(disk: DiskStatus): DiskStatus {
   );
 }
 
-export function repairsOf({ name, state, notice }: DeviceLine): string[] {
+export function repairsOf({ name, state, notice }: RingDeviceStatus): string[] {
   return notice === undefined || state === 'failed' ? [] : [`device ${name}: ${notice}`];
 }
 

@@ -8,13 +8,14 @@ import {
   type RingDevice,
   redundantDomainsMin,
 } from '#ring';
-import type { DeviceLine } from './cloud-status.ts';
+import type { RingDeviceStatus } from './cloud-status.ts';
 import { exposureOf } from './ring-exposure.ts';
 
 /** By ring ID. */
 export type Weights = Readonly<Record<number, number>>;
 
-export interface DeviceSpace extends Pick<DeviceLine, 'name' | 'node' | 'usedBytes' | 'freeBytes'> {
+export interface DeviceSpace
+  extends Pick<RingDeviceStatus, 'name' | 'node' | 'usedBytes' | 'freeBytes'> {
   /** Devices of one machine with the same value share their free space. */
   readonly fileSystem: string;
 }

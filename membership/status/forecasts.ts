@@ -1,20 +1,20 @@
 /** Forecasts the effect of losing a device or a zone. */
 import { Failure } from '#common';
 import type { Membership } from '../membership.ts';
-import { deviceLines } from './device-status.ts';
+import { deviceStatuses } from './device-status.ts';
 import { forecastOf, storageStateOf } from './machine-status.ts';
 import type { LossForecast } from './machine-types.ts';
 import { storageConsequences } from './storage-loss.ts';
 import { codesInUse } from './watch-status.ts';
 
-type LossParts = Parameters<typeof deviceLines>[0] &
+type LossParts = Parameters<typeof deviceStatuses>[0] &
   Parameters<typeof codesInUse>[0] & { readonly membership: Membership };
 
 export async function forecastLoss(
   parts: LossParts,
   { of, name }: { readonly of: 'device' | 'zone'; readonly name: string },
 ): Promise<LossForecast> {
-  const devices = await deviceLines(parts);
+  const devices = await deviceStatuses(parts);
   const lost = [...devices].flatMap(([id, one]) =>
     (of === 'device' ? one.name : `r${one.region}z${one.zone}`) === name ? id : [],
   );

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildRing, parseRingSpec } from '#ring';
-import type { DeviceLine } from './cloud-status.ts';
+import type { RingDeviceStatus } from './cloud-status.ts';
 import { checkMayReplace, checkMayStopDevice, findLostDevices, planLoss } from './lost-devices.ts';
 
 const lines = {
@@ -21,7 +21,7 @@ function ringOf(states: readonly (keyof typeof lines)[], replicas = 3) {
   }));
   const { ring } = buildRing(parseRingSpec({ part_power: 4, replicas, devices: specs }));
   const devices = states.map(
-    (state, id) => ({ name: `d${id + 1}`, ...lines[state] }) as DeviceLine,
+    (state, id) => ({ name: `d${id + 1}`, ...lines[state] }) as RingDeviceStatus,
   );
   return { view: ring, devices: new Map(devices.entries()) };
 }

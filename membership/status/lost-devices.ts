@@ -5,14 +5,14 @@ import type { RingView } from '#ring';
 import type { LossReport } from '../call-types.ts';
 import { noSuchDevice } from '../membership.ts';
 import { weightedDevices } from '../ring/code-width.ts';
-import type { DeviceLine } from './cloud-status.ts';
+import type { RingDeviceStatus } from './cloud-status.ts';
 import { acceptLossCommand } from './device-problems.ts';
 import { exposureOf } from './ring-exposure.ts';
 
 export interface RingState {
   readonly view: RingView;
   /** By ring ID. */
-  readonly devices: ReadonlyMap<number, DeviceLine>;
+  readonly devices: ReadonlyMap<number, RingDeviceStatus>;
 }
 
 /** Devices that were replaced together with so many others that acknowledged writes may be gone. */
@@ -20,7 +20,10 @@ export function findLostDevices(state: RingState): string[] {
   return namesOf(state, lostIds(state));
 }
 
-export function getDevice({ devices }: RingState, name: string): readonly [number, DeviceLine] {
+export function getDevice(
+  { devices }: RingState,
+  name: string,
+): readonly [number, RingDeviceStatus] {
   const entry = [...devices].find(([, device]) => device.name === name);
   if (entry === undefined) throw noSuchDevice(name);
   return entry;
@@ -113,7 +116,7 @@ function codesAtRisk({ view }: RingState, missing: ReadonlySet<number>, codes: r
   return [...new Set(atRisk.map(({ k, m }) => `${k}+${m}`))];
 }
 
-function whyNotLost(device: DeviceLine): string {
+function whyNotLost(device: RingDeviceStatus): string {
   const { name, refilled } = device;
   if (isAway(device))
     return `${name} is not in service, but its data may still come back. If its disk is lost for good, replace it first: \`pileus disk replace ${name} MOUNT_POINT\``;
@@ -129,10 +132,10 @@ function lostIds(state: RingState): ReadonlySet<number> {
 
 const refusal = (message: string) => new Failure('conflict', 'loss-not-certain', message);
 
-const isAway = (device: DeviceLine | undefined): boolean =>
+const isAway = (device: RingDeviceStatus | undefined): boolean =>
   device === undefined || device.state === 'failed' || device.state === 'closed';
 
-const idsOf = ({ devices }: RingState, matches: (device: DeviceLine) => boolean) =>
+const idsOf = ({ devices }: RingState, matches: (device: RingDeviceStatus) => boolean) =>
   new Set([...devices].flatMap(([id, device]) => (matches(device) ? id : [])));
 
 const namesOf = ({ devices }: RingState, ids: Iterable<number>): string[] =>

@@ -2,12 +2,12 @@
 import { Failure } from '#common';
 import type { CloudStatus } from './cloud-status.ts';
 import { acceptLossCommand } from './device-problems.ts';
-import type { MachineStatus } from './machine-status.ts';
-import type { MachineLine } from './machine-types.ts';
+import type { MachinesSummary } from './machine-status.ts';
+import type { ClusterMachineStatus } from './machine-types.ts';
 import { rebalanceRemedy } from './storage-loss.ts';
 
 export function machineProblems(
-  { machines, redundancy }: MachineStatus,
+  { machines, redundancy }: MachinesSummary,
   lostDevices: readonly string[] = [],
 ): string[] {
   const { partitions, unavailable, repair } = redundancy;
@@ -29,7 +29,7 @@ export function machineProblems(
   return problems;
 }
 
-function downProblem({ name, since, kind, devices, maintenance }: MachineLine): string {
+function downProblem({ name, since, kind, devices, maintenance }: ClusterMachineStatus): string {
   if (maintenance !== undefined)
     return `machine ${name} is down for maintenance. Remedy: start it when the work is done, and run: pileus maintenance end ${name}`;
   const start = kind === 'member' ? 'pileus up' : 'pileus run storage';
@@ -39,7 +39,7 @@ function downProblem({ name, since, kind, devices, maintenance }: MachineLine): 
 }
 
 /** Machines on which the ring depends although there are enough others. */
-export function placementProblems({ machines }: MachineStatus): string[] {
+export function placementProblems({ machines }: MachinesSummary): string[] {
   return machines.flatMap(({ name, ifLost }) =>
     ifLost.consequences
       .filter(({ remedy }) => remedy === rebalanceRemedy)
@@ -55,12 +55,15 @@ export function checkMayStop(
   status: Pick<CloudStatus, 'machines' | 'devices'>,
   name: string,
 ): void {
-  const reasons = reasonsToStay(status, name);
+  const reasons = stopBlockersOf(status, name);
   if (reasons.length > 0)
     throw new Failure('busy', 'node-needed', `${name} is needed: ${reasons.join('; ')}`);
 }
 
-export function getMachine({ machines }: Pick<CloudStatus, 'machines'>, name: string): MachineLine {
+export function getMachine(
+  { machines }: Pick<CloudStatus, 'machines'>,
+  name: string,
+): ClusterMachineStatus {
   const machine = machines.find((one) => one.name === name);
   if (machine !== undefined) return machine;
   const message = `There is no node ${name}. List the nodes with pileus node list`;
@@ -68,7 +71,7 @@ export function getMachine({ machines }: Pick<CloudStatus, 'machines'>, name: st
 }
 
 /** Empty if the machine may stop. Consequences for the `ignored` subjects do not count. */
-export function reasonsToStay(
+export function stopBlockersOf(
   status: Pick<CloudStatus, 'machines' | 'devices'>,
   name: string,
   ignored: readonly string[] = [],

@@ -5,7 +5,7 @@ import { systemClock } from '#common';
 import { until } from '#common/testing/until';
 import { parseCodingPolicies } from '#objects';
 import { buildClusterRing, buildRing, parseRingSpec } from '#ring';
-import { World } from '../../replicator/devices/testing/world.ts';
+import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
 import { checkMayStop } from './machine-problems.ts';
 import type { MachineReport } from './machine-types.ts';
 import { joinStatus } from './status-parts.ts';
@@ -44,7 +44,7 @@ async function clusterOf({
   );
   const spec = parseRingSpec({ part_power: 4, replicas: 3, devices });
   const ring = isUneven === true ? buildRing(spec).ring : buildClusterRing(spec);
-  const world = new World({ ring, devices: devices.length });
+  const world = new ReplicatorFixture({ ring, devices: devices.length });
   let connections = 0;
   const setUp = (machine: number, isResponsive: boolean) => {
     connections += 1;

@@ -1,22 +1,22 @@
 /** Computes the machines, regions and redundancy of `status` from devices and roles. Pure. */
 import type { Code } from '#cluster';
 import type { Membership } from '../membership.ts';
-import type { DeviceLine } from './cloud-status.ts';
+import type { RingDeviceStatus } from './cloud-status.ts';
 import type {
+  ClusterMachineStatus,
   Consequence,
   LossForecast,
-  MachineLine,
   MachineReport,
-  RedundancyLine,
-  RingRegionLine,
+  RedundancyStatus,
+  RingRegionStatus,
 } from './machine-types.ts';
 import { exposureOf } from './ring-exposure.ts';
 import { type StorageState, storageConsequences } from './storage-loss.ts';
 
-export interface MachineFacts {
+export interface MachineStatusInput {
   readonly membership: Pick<Membership, 'map' | 'view' | 'devices'>;
   /** By ring ID. */
-  readonly devices: ReadonlyMap<number, DeviceLine>;
+  readonly devices: ReadonlyMap<number, RingDeviceStatus>;
   readonly reports: readonly MachineReport[];
   readonly codes: readonly Code[];
   /** Partitions that the running repair pass has finished. */
@@ -25,10 +25,10 @@ export interface MachineFacts {
   readonly self: { readonly host: string; readonly sinceUs: number };
 }
 
-export interface MachineStatus {
-  readonly machines: readonly MachineLine[];
-  readonly regions: readonly RingRegionLine[];
-  readonly redundancy: RedundancyLine;
+export interface MachinesSummary {
+  readonly machines: readonly ClusterMachineStatus[];
+  readonly regions: readonly RingRegionStatus[];
+  readonly redundancy: RedundancyStatus;
 }
 
 /** A cloud without members has one machine that runs its APIs. */
@@ -47,7 +47,7 @@ const soleController: MachineReport = {
 };
 
 export function storageStateOf(
-  input: Pick<MachineFacts, 'membership' | 'devices' | 'codes'>,
+  input: Pick<MachineStatusInput, 'membership' | 'devices' | 'codes'>,
 ): StorageState {
   const { view, map } = input.membership;
   const unusable = idsOf(
@@ -57,7 +57,7 @@ export function storageStateOf(
   return { view, unusable, replicas: map.ring.replicaCount, codes: input.codes };
 }
 
-export function machineStatus(input: MachineFacts): MachineStatus {
+export function machineStatus(input: MachineStatusInput): MachinesSummary {
   const { map } = input.membership;
   const storage = storageStateOf(input);
   const hasMembers = input.reports.some(({ kind }) => kind === 'member');
@@ -77,7 +77,11 @@ export function machineStatus(input: MachineFacts): MachineStatus {
   };
 }
 
-function machineLine(name: string, input: MachineFacts, storage: StorageState): MachineLine {
+function machineLine(
+  name: string,
+  input: MachineStatusInput,
+  storage: StorageState,
+): ClusterMachineStatus {
   const { membership, self } = input;
   const reports = input.reports.filter((report) => report.name === name);
   const reported: MachineReport = Object.assign({}, ...reports);
@@ -111,17 +115,20 @@ function machineLine(name: string, input: MachineFacts, storage: StorageState): 
   };
 }
 
-function stateOf(devices: readonly DeviceLine[], { up }: MachineReport): MachineLine['state'] {
+function stateOf(
+  devices: readonly RingDeviceStatus[],
+  { up }: MachineReport,
+): ClusterMachineStatus['state'] {
   if (devices.length === 0) return up === false ? 'down' : 'up';
   if (devices.every(({ offline }) => offline === true)) return 'down';
   return devices.some(isBeingRepaired) ? 'catching-up' : 'up';
 }
 
 function regionLines(
-  input: MachineFacts,
+  input: MachineStatusInput,
   storage: StorageState,
-  machines: readonly MachineLine[],
-): RingRegionLine[] {
+  machines: readonly ClusterMachineStatus[],
+): RingRegionStatus[] {
   const regions = new Set(machines.flatMap(({ region }) => region ?? []));
   return [...regions]
     .sort((one, other) => one - other)
@@ -135,7 +142,7 @@ function regionLines(
     });
 }
 
-function redundancyOf(input: MachineFacts, unusable: ReadonlySet<number>): RedundancyLine {
+function redundancyOf(input: MachineStatusInput, unusable: ReadonlySet<number>): RedundancyStatus {
   const { view } = input.membership;
   const partitions = view.partitionCount;
   const incomplete = new Set([...unusable, ...idsOf(input, isBeingRepaired)]);
@@ -155,10 +162,10 @@ export function forecastOf(all: readonly Consequence[]): LossForecast {
   return { survives: consequences.every(({ severity }) => severity === 'degraded'), consequences };
 }
 
-const isBeingRepaired = ({ catchingUp, refilled }: DeviceLine): boolean =>
+const isBeingRepaired = ({ catchingUp, refilled }: RingDeviceStatus): boolean =>
   catchingUp === true || refilled !== undefined;
 
 const idsOf = (
-  { devices }: Pick<MachineFacts, 'devices'>,
-  matches: (device: DeviceLine) => boolean,
+  { devices }: Pick<MachineStatusInput, 'devices'>,
+  matches: (device: RingDeviceStatus) => boolean,
 ): Set<number> => new Set([...devices].flatMap(([id, device]) => (matches(device) ? id : [])));

@@ -1,5 +1,5 @@
 /** The machines of a cloud as `status --json` and the control API show them. */
-import type { MaintenanceLine } from '../call-types.ts';
+import type { MaintenanceStatus } from '../call-types.ts';
 
 /** `member` runs every role; the others were added with `node add` or `host add`. */
 export type MachineKind = 'member' | 'storage' | 'compute';
@@ -25,14 +25,14 @@ export interface LossForecast {
 }
 
 /** The automatic drain of a machine that is down, or was. */
-export interface DrainLine {
+export interface DrainStatus {
   readonly state: 'scheduled' | 'blocked' | 'draining' | 'drained' | 'restoring';
   /** When a scheduled drain begins; ISO 8601. */
   readonly at: string | null;
   readonly text: string;
 }
 
-export interface MachineLine {
+export interface ClusterMachineStatus {
   readonly name: string;
   readonly address: string;
   /** Null for a machine without devices. */
@@ -48,13 +48,13 @@ export interface MachineLine {
   readonly roundTripMs: number | null;
   readonly devices: readonly string[];
   readonly ifLost: LossForecast;
-  readonly maintenance?: MaintenanceLine;
-  readonly drain?: DrainLine;
+  readonly maintenance?: MaintenanceStatus;
+  readonly drain?: DrainStatus;
   /** The dashboard's URL on this member, while it responds. */
   readonly dashboard?: string;
 }
 
-export interface RingRegionLine {
+export interface RingRegionStatus {
   readonly region: number;
   readonly machines: readonly string[];
   readonly ifLost: LossForecast;
@@ -64,7 +64,8 @@ export interface RingRegionLine {
  * What a role contributes about one machine, in `ControlStatus.machines`. Reports with the same
  * name are merged.
  */
-export interface MachineReport extends Pick<MachineLine, 'maintenance' | 'drain' | 'dashboard'> {
+export interface MachineReport
+  extends Pick<ClusterMachineStatus, 'maintenance' | 'drain' | 'dashboard'> {
   readonly name: string;
   /** A report with a kind also lists a machine that has no devices. */
   readonly kind?: MachineKind;
@@ -72,12 +73,12 @@ export interface MachineReport extends Pick<MachineLine, 'maintenance' | 'drain'
   readonly controller?: boolean;
   /** Used for a machine without devices. */
   readonly up?: boolean;
-  readonly sharedFileSystems?: CapacityLine['sharedFileSystems'];
+  readonly sharedFileSystems?: CapacityStatus['sharedFileSystems'];
   readonly ifLost?: readonly Consequence[];
 }
 
 /** Ring partitions by how many of their replicas are usable now. */
-export interface RedundancyLine {
+export interface RedundancyStatus {
   readonly partitions: number;
   /** A replica is on a device that is down, being refilled or catching up. */
   readonly degraded: number;
@@ -92,7 +93,7 @@ export interface RedundancyLine {
 }
 
 /** Failed devices are not counted. */
-export interface CapacityLine {
+export interface CapacityStatus {
   readonly rawUsedBytes: number;
   readonly rawFreeBytes: number;
   /** Stored data, counting one replica. */

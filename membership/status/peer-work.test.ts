@@ -2,7 +2,7 @@ import { duplexPair } from 'node:stream';
 import { expect, test } from 'vitest';
 import { type FailingWork, silentLogger, systemClock, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
-import { Asking, type CallHandler, serveCalls } from '#wire';
+import { type CallHandler, RpcClient, serveCalls } from '#wire';
 import { PeerWork, workCalls } from './peer-work.ts';
 
 const work = {
@@ -17,7 +17,7 @@ const work = {
 function link(calls: Readonly<Record<string, CallHandler>>) {
   const [near, far] = duplexPair();
   const serving = serveCalls(far, calls, { clock: systemClock, log: silentLogger });
-  const asking = new Asking(near, { clock: systemClock });
+  const asking = new RpcClient(near, { clock: systemClock });
   const clock = new VirtualClock();
   const peers = new PeerWork(clock, silentLogger);
   const following = peers.follow('second', asking);

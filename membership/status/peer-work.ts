@@ -12,7 +12,7 @@ import {
   type JobStatus,
   type Logger,
 } from '#common';
-import type { Asking, CallHandler } from '#wire';
+import type { CallHandler, RpcClient } from '#wire';
 
 export interface NodeWork extends FailingWork {
   /** The process that runs it. */
@@ -24,7 +24,7 @@ export interface NodeJob extends JobStatus {
   readonly node: string;
 }
 
-type Peer = Pick<Asking, 'call' | 'ended'>;
+type Peer = Pick<RpcClient, 'call' | 'ended'>;
 
 export const jobsReportedMax = 200;
 const pollMs = 5000;

@@ -2,7 +2,7 @@
 import {
   type Code,
   FailureDomains,
-  fragmentsOver,
+  fragmentPlacementOfRing,
   fragmentsToWrite,
   ownersOf,
   stayingPrimaries,
@@ -133,7 +133,7 @@ class RingExposure {
   private stripesOf(width: number): readonly (readonly number[])[] {
     const known = this.stripes.get(width);
     if (known !== undefined) return known;
-    const { primariesOf } = fragmentsOver(this.view)(width);
+    const { primariesOf } = fragmentPlacementOfRing(this.view)(width);
     const affordable = Math.max(
       fragmentSamplesMin,
       Math.floor(sampledDevicesMax / this.groupsOf.size),

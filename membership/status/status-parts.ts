@@ -1,6 +1,11 @@
 /** The parts of `status` that services and roles contribute. */
 
-import type { CloudStatus, MissingRequirement, ProcessLine, ServiceLine } from './cloud-status.ts';
+import type {
+  CloudServiceStatus,
+  CloudStatus,
+  MissingRequirement,
+  ProcessStatus,
+} from './cloud-status.ts';
 import type { MachineReport } from './machine-types.ts';
 import type { NodeJob } from './peer-work.ts';
 
@@ -15,8 +20,8 @@ export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datap
   readonly repaired: readonly string[];
   readonly notes: readonly string[];
   readonly missingRequirements: readonly MissingRequirement[];
-  readonly services: readonly ServiceLine[];
-  readonly processes: readonly ProcessLine[];
+  readonly services: readonly CloudServiceStatus[];
+  readonly processes: readonly ProcessStatus[];
   /** Facts about machines, and what losing each would cause. */
   readonly machines: readonly MachineReport[];
   /** Of the other members, and of a separate control plane, whose `node` is empty. */

@@ -6,8 +6,8 @@ import { usableSpace } from '#server/control-plane/usable-space';
 import { adminRoutes } from '#server/data-plane/admin-listener';
 import { meterWork } from '#server/data-plane/work-metrics';
 import type { DeviceStatus, DiskStatus } from '#wire';
-import { World } from '../../replicator/devices/testing/world.ts';
-import { meterDisks } from '../disks/disk-metrics.ts';
+import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
+import { registerDiskMetrics } from '../disks/disk-metrics.ts';
 import type { NodeWork } from './peer-work.ts';
 import { joinStatus } from './status-parts.ts';
 import { type StatusParts, watchStatus } from './watch-status.ts';
@@ -25,7 +25,7 @@ let close = async (): Promise<unknown> => undefined;
 afterEach(() => close());
 
 function cloudWith(failing: readonly NodeWork[], weighted = 4, replicas = 2) {
-  const world = new World();
+  const world = new ReplicatorFixture();
   const devices = [0, 1, 2, 3].map((id) => ({
     id,
     region: 1,
@@ -56,7 +56,7 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4, replicas = 2) {
   } as unknown as StatusParts);
   const metrics = createMetrics();
   meterWork(async () => failing, metrics, systemClock);
-  meterDisks(async () => (await status()).devices, metrics);
+  registerDiskMetrics(async () => (await status()).devices, metrics);
   const app = adminRoutes({ metrics, status, metricsToken: 'sesame' });
   close = () => app.close();
   const ask = (url: string, remoteAddress = '127.0.0.1') => app.inject({ url, remoteAddress });

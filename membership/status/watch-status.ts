@@ -10,10 +10,15 @@ import type { Membership } from '../membership.ts';
 import { weightedDevices, widthProblems } from '../ring/code-width.ts';
 import { version } from '../version.ts';
 import { capacityOf } from './capacity.ts';
-import type { CloudStatus, CopiesLine, DeviceLine, ProcessLine } from './cloud-status.ts';
+import type {
+  CloudStatus,
+  ProcessStatus,
+  RepairSummary,
+  RingDeviceStatus,
+} from './cloud-status.ts';
 import { type DeviceProblem, deviceProblems } from './device-problems.ts';
 import {
-  deviceLines,
+  deviceStatuses,
   localWaitMs,
   remoteWaitMs,
   repairsOf,
@@ -22,7 +27,7 @@ import {
 import { workProblem } from './failing-work.ts';
 import { findLostDevices } from './lost-devices.ts';
 import { machineProblems, placementProblems } from './machine-problems.ts';
-import { type MachineStatus, machineStatus } from './machine-status.ts';
+import { type MachinesSummary, machineStatus } from './machine-status.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
 import { downServices, outageText } from './service-problems.ts';
 import type { ControlStatus } from './status-parts.ts';
@@ -61,7 +66,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
   return async () => {
     const { membership, policies } = parts;
     const [lines, control, allFailing, containers, ownJobs] = await Promise.all([
-      deviceLines(parts),
+      deviceStatuses(parts),
       parts.control(),
       parts.failingWork(),
       movingContainers(parts),
@@ -154,7 +159,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
   };
 }
 
-function ownLine(control: ControlStatus, supervisor: StatusParts['supervisor']): ProcessLine {
+function ownLine(control: ControlStatus, supervisor: StatusParts['supervisor']): ProcessStatus {
   const name = control.processes.length > 0 ? 'data plane' : 'data and control plane';
   return { name, state: 'running', pid: process.pid, restarts: supervisor?.restarts ?? 0 };
 }
@@ -180,8 +185,8 @@ async function movingContainers({
 
 function storageProblems(
   parts: StatusParts,
-  devices: readonly DeviceLine[],
-  machineReport: MachineStatus & Pick<CloudStatus, 'lostDevices'>,
+  devices: readonly RingDeviceStatus[],
+  machineReport: MachinesSummary & Pick<CloudStatus, 'lostDevices'>,
 ): DeviceProblem[] {
   const suspended = parts.cluster
     .health()
@@ -214,7 +219,7 @@ function nameOf({ membership }: StatusParts, device: number): string {
   return membership.view.devices[device]?.device ?? String(device);
 }
 
-function copiesOf(parts: StatusParts): Omit<CopiesLine, 'healed'> {
+function copiesOf(parts: StatusParts): Omit<RepairSummary, 'healed'> {
   const now = parts.replicator.status();
   const { copiedRows, copiedBlobs, copiedBytes, handedBack, scrubbedBytes } = now;
   return {
@@ -237,13 +242,13 @@ function copiesOf(parts: StatusParts): Omit<CopiesLine, 'healed'> {
   };
 }
 
-function fragmentsOf({ fragments }: ReturnType<Replicator['status']>): CopiesLine['fragments'] {
+function fragmentsOf({ fragments }: ReturnType<Replicator['status']>): RepairSummary['fragments'] {
   const { lagMs, stripes, lacking, rebuilt } = fragments;
   const lookedSecondsAgo = lagMs === undefined ? undefined : Math.round(lagMs / 1000);
   return { lookedSecondsAgo, stripes, lacking, rebuilt };
 }
 
-function reclaimOf(now: ReturnType<Replicator['status']>): CopiesLine['reclaim'] {
+function reclaimOf(now: ReturnType<Replicator['status']>): RepairSummary['reclaim'] {
   const { lagMs, suspects, due, mode, blocked } = now.reclaim;
   const { freedBlobs, freedBytes, forgottenRows } = now;
   return {

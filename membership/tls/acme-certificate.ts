@@ -27,13 +27,13 @@ import {
 import { AcmeClient, parseAs, type ServeChallenge } from '#common/http/acme-client';
 import { type CertificateAndKey, requestCertificate } from '#wire';
 import { type DataFolder, ensureSecret, writePrivate } from '../folder/data-folder.ts';
-import type { Place } from '../ports.ts';
+import type { BaseAddress } from '../ports.ts';
 import { findPair, writePair } from './certificates.ts';
 
 export interface AcmeCertificateParts {
   readonly net: Net;
   readonly folder: DataFolder;
-  readonly place: Place;
+  readonly place: BaseAddress;
   readonly settings: ApiSettings;
   readonly clock: Clock;
   readonly log: Logger;

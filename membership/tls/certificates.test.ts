@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock as clock, systemRandom as random, systemClock } from '#common';
-import { createAuthority, issueCertificate, lastingFingerprint, renewCertificate } from '#wire';
+import { createCa, issueCertificate, lastingFingerprint, renewCertificate } from '#wire';
 import { dataFolder } from '../folder/data-folder.ts';
 import {
   ensureCertificate,
@@ -20,7 +20,7 @@ test('an expiring CA and certificate are renewed, and old and new ones accept ea
   const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-certificates-')));
   onTestFinished(() => fs.rmSync(folder.root, { recursive: true }));
   const soon = { clock, random, validDays: 10 };
-  const authority = writePair(folder, 'authority', await createAuthority({ cluster, ...soon }));
+  const authority = writePair(folder, 'authority', await createCa({ cluster, ...soon }));
   const old = await issueCertificate({ authority, name: 'n', hosts: ['10.0.0.1', '::1'], ...soon });
   writePair(folder, 'own', old);
   const ensure = () =>
@@ -45,7 +45,7 @@ test('an expiring CA and certificate are renewed, and old and new ones accept ea
 });
 
 test('a machine keeps its first fingerprint through renewals', async () => {
-  const signer = { authority: await createAuthority({ cluster, clock, random }), clock, random };
+  const signer = { authority: await createCa({ cluster, clock, random }), clock, random };
   const { certificate } = await issueCertificate({ ...signer, name: 'n' });
   const twice = await renewCertificate(await renewCertificate(certificate, signer), signer);
   for (const one of [certificate, twice])

@@ -7,7 +7,7 @@ import * as fs from 'node:fs';
 import { type Clock, type Logger, type ProcessContext, startWorker, type Undo } from '#common';
 import {
   type CertificateAndKey,
-  createAuthority,
+  createCa,
   issueCertificate,
   renewCertificate,
   type TlsIdentity,
@@ -52,7 +52,7 @@ export async function ensureCa(
   const common = { clock, random };
   const known = findPair(folder, 'authority');
   if (known === undefined)
-    return writePair(folder, 'authority', await createAuthority({ cluster, ...common }));
+    return writePair(folder, 'authority', await createCa({ cluster, ...common }));
   if (!isCaRenewalDue(known.certificate, clock)) return known;
   const certificate = await renewCertificate(known.certificate, { authority: known, ...common });
   return writePair(folder, 'authority', { ...known, certificate });

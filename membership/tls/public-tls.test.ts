@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, expect, test } from 'vitest';
 import { ServerTls, silentLogger, systemClock, systemRandom, Undo, VirtualClock } from '#common';
-import { createAuthority, issueCertificate } from '#wire';
+import { createCa, issueCertificate } from '#wire';
 import { expiryReport, followCertificate, ownCertificate } from './public-tls.ts';
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'pileus-tls-'));
@@ -18,7 +18,7 @@ const file = (name: string, text: string) => {
 
 test("an operator's certificate is accepted with its key, and refused with another or none", async () => {
   const parts = { clock: systemClock, random: systemRandom };
-  const authority = await createAuthority({ cluster: 'another', ...parts });
+  const authority = await createCa({ cluster: 'another', ...parts });
   const issue = () =>
     issueCertificate({ authority, name: 'x', hosts: ['cloud.example.org'], ...parts });
   const [one, other] = await Promise.all([issue(), issue()]);
@@ -33,7 +33,7 @@ test("an operator's certificate is accepted with its key, and refused with anoth
 
 test('a renewed certificate is in use within a minute, and a half-written one never', async () => {
   const parts = { clock: systemClock, random: systemRandom };
-  const authority = await createAuthority({ cluster: 'renewing', ...parts });
+  const authority = await createCa({ cluster: 'renewing', ...parts });
   const issue = () =>
     issueCertificate({ authority, name: 'x', hosts: ['127.0.0.1'], ...parts, validDays: 30 });
   const [old, renewed] = await Promise.all([issue(), issue()]);

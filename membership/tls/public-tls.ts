@@ -24,7 +24,7 @@ import {
 import { type CertificateAndKey, issueCertificate } from '#wire';
 import type { MembershipContext } from '../context.ts';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
-import type { Place } from '../ports.ts';
+import type { BaseAddress } from '../ports.ts';
 import { ensureCa, findPair, writePair } from './certificates.ts';
 
 export interface PublicTls extends CertificateAndKey {
@@ -42,7 +42,7 @@ const warnDays = 14;
 
 export interface PublicTlsParts {
   readonly folder: DataFolder;
-  readonly place: Place;
+  readonly place: BaseAddress;
   /** This process's certificate, if `prepare` wrote one. */
   readonly prepared?: PublicTls | undefined;
   readonly sharedAddress?: () => string | undefined;
@@ -130,7 +130,7 @@ async function openAcme(
   return { tls, report };
 }
 
-export interface Following {
+export interface CertificateWatch {
   readonly tls: ServerTls;
   /** Finds the certificate that should be in use. */
   readonly look: () => Promise<PublicTls>;
@@ -139,7 +139,7 @@ export interface Following {
 }
 
 /** Switches to each new certificate. An invalid one leaves the last one in use. */
-export function followCertificate({ tls, look, clock, log }: Following, opened: Undo): void {
+export function followCertificate({ tls, look, clock, log }: CertificateWatch, opened: Undo): void {
   let timer: Timer;
   let isClosed = false;
   let lastLogged = '';

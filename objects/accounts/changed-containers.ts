@@ -2,14 +2,14 @@
 import type { Container } from '../containers/container-service.ts';
 
 /** The creation or deletion of a container. */
-export interface ContainerFact extends Pick<Container, 'account' | 'id' | 'policy'> {
+export interface ContainerEvent extends Pick<Container, 'account' | 'id' | 'policy'> {
   readonly isDeleted: boolean;
 }
 
 export interface Changes {
   /** The IDs of containers whose rows were written. */
   readonly written: readonly string[];
-  readonly facts: readonly ContainerFact[];
+  readonly facts: readonly ContainerEvent[];
 }
 
 /** Older changes are dropped, and found by the next count of the whole account. */
@@ -17,7 +17,7 @@ const changesMax = 4_096;
 
 export class ChangedContainers {
   private readonly written = new Set<string>();
-  private facts: ContainerFact[] = [];
+  private facts: ContainerEvent[] = [];
 
   noteWritten(id: string): void {
     if (this.written.has(id)) return;

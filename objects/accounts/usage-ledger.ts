@@ -8,7 +8,7 @@ import { inParallel, messageOf } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { objectTable } from '../rows/tables.ts';
 import type { AccountUsage } from './account-service.ts';
-import type { ContainerFact } from './changed-containers.ts';
+import type { ContainerEvent } from './changed-containers.ts';
 import { containerPages, UsageSums } from './count-account.ts';
 
 interface Entry {
@@ -53,7 +53,7 @@ export class UsageLedger {
     if (this.entries.has(id)) this.changed.add(id);
   }
 
-  note(fact: Omit<ContainerFact, 'account'>): void {
+  note(fact: Omit<ContainerEvent, 'account'>): void {
     const entry = this.see(fact);
     if (entry.isDeleted) return;
     this.changed.add(fact.id);
@@ -125,7 +125,7 @@ export class UsageLedger {
     this.counted = { atMs, reuseMs: Math.max(reuseMsMin, reuseRatio * (atMs - startedMs)) };
   }
 
-  private see({ id, policy }: Pick<ContainerFact, 'id' | 'policy'>): Entry {
+  private see({ id, policy }: Pick<ContainerEvent, 'id' | 'policy'>): Entry {
     let entry = this.entries.get(id);
     if (entry === undefined) {
       entry = { policy, totals: empty, countedTick: 0, seenTick: 0, isDeleted: false };

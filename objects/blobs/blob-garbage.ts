@@ -20,7 +20,7 @@ import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import { listAll } from '../rows/list-all.ts';
 import { type BodyBlob, blobsOf } from '../rows/object-row.ts';
 import { claimLifeUs, objectTable, partTable, uploadOf, versionTable } from '../rows/tables.ts';
-import { writeAgain } from '../rows/write-again.ts';
+import { rewriteRow } from '../rows/write-again.ts';
 import type { ObjectSettings } from '../settings.ts';
 import { partBlobs } from '../uploads/upload-rows.ts';
 import { type BlobHolds, localHolds } from './blob-holds.ts';
@@ -35,7 +35,7 @@ interface Origin {
   readonly uploadId?: string | undefined;
 }
 
-export interface BlobGarbageOptions {
+export interface DeletionQueueOptions {
   readonly tables: Tables;
   readonly blobs: Blobs;
   readonly clock: Clock;
@@ -64,8 +64,8 @@ const soonMsMax = 2_000;
 /** With the default delay, an outage of an hour loses no entry. */
 const failuresMax = 60;
 
-export class BlobGarbage {
-  private readonly options: BlobGarbageOptions;
+export class DeletionQueue {
+  private readonly options: DeletionQueueOptions;
   private readonly shares: BlobShares;
   private readonly soon: DelayQueue<Waiting>;
   private readonly late: DelayQueue<Waiting>;
@@ -80,7 +80,7 @@ export class BlobGarbage {
   /** Entries that did not fit and were left to garbage collection. */
   overflowed = 0;
 
-  constructor(options: BlobGarbageOptions) {
+  constructor(options: DeletionQueueOptions) {
     this.options = options;
     this.held = options.holds ?? localHolds();
     this.shares = new BlobShares(options.tables);
@@ -222,7 +222,7 @@ export class BlobGarbage {
         return false;
       }
     }
-    await writeAgain(tables, upload.object);
+    await rewriteRow(tables, upload.object);
     return true;
   }
 

@@ -15,7 +15,7 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { createHash, hash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { BlobRef, Blobs, ClusterBlobWriter, Code, Release } from '#cluster';
+import type { BlobRef, Blobs, ChunkRelease, ClusterBlobWriter, Code } from '#cluster';
 import { type Clock, directBlockBytes, giveBack, Md5, type Shares, shareLoan } from '#common';
 import { objectFailure } from '../failures.ts';
 import type { BodySource } from '../object-service.ts';
@@ -79,7 +79,7 @@ export async function storeBody(
     assert(blobBytes + stored.inline.length === stored.size, 'a body is stored in full');
     checkBody(request, stored);
     // Garbage collection may already treat the blobs of a slower upload as unreferenced.
-    if (tookMs() > settings.bodyDurationMsMax) throw tooSlow(settings);
+    if (tookMs() > settings.bodyDurationMsMax) throw uploadTimedOut(settings);
     return stored;
   } catch (error) {
     discard(await writer.abandon());
@@ -108,7 +108,9 @@ export function stopwatch(clock: Clock): () => number {
   return () => Math.max(clock.monotonicMs() - fromMs, (clock.nowUs() - fromUs) / 1000);
 }
 
-export function tooSlow({ bodyDurationMsMax }: Pick<BodySettings, 'bodyDurationMsMax'>): Error {
+export function uploadTimedOut({
+  bodyDurationMsMax,
+}: Pick<BodySettings, 'bodyDurationMsMax'>): Error {
   const facts = { bodyDurationMsMax };
   return objectFailure('body-timeout', 'The upload timed out. Send the object in smaller parts', {
     facts,
@@ -239,7 +241,7 @@ class BodyWriter {
     this.pending = [];
     // A multi-lane MD5 is not needed until the body is stored.
     const early = this.md5 === undefined ? this.wholeSum(pending) : undefined;
-    const onReleased = (how: Release) => {
+    const onReleased = (how: ChunkRelease) => {
       if (how === 'free') this.release(pending);
     };
     const storing = this.blobs.put(pending, { onReleased, code });

@@ -16,7 +16,7 @@ import { createObjectService } from '../create-service.ts';
 import { objectRef, partRef } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
-import { BlobGarbage } from './blob-garbage.ts';
+import { DeletionQueue } from './blob-garbage.ts';
 
 const settings = { ...defaultsOf(objectSettings), inlineBytesMax: 0, partBytesMin: 1 };
 const random = seededRandom(1);
@@ -39,7 +39,7 @@ function parts(blobDeletesMax = 1000) {
 }
 
 const queueOf = (blobDeletesMax?: number, threads = { self: 0, count: 1 }) =>
-  new BlobGarbage({ ...parts(blobDeletesMax), sole: { isActive: false }, workers: { threads } });
+  new DeletionQueue({ ...parts(blobDeletesMax), sole: { isActive: false }, workers: { threads } });
 
 /** The timers of the killed process never fire. */
 function restartWith(next: MemoryDisk): void {
@@ -47,7 +47,7 @@ function restartWith(next: MemoryDisk): void {
   clock = new VirtualClock(clock.nowUs());
 }
 
-async function addBlobs(queue: BlobGarbage, count: number): Promise<void> {
+async function addBlobs(queue: DeletionQueue, count: number): Promise<void> {
   for (let n = 0; n < count; n++)
     queue.add(undefined, [await cluster.blobs.put([Buffer.alloc(1)])]);
   await clock.advance(0);

@@ -3,16 +3,16 @@ import type { ObjectContext } from '../context.ts';
 import { deleteObject } from '../delete-object.ts';
 import { encryptionField } from '../encryption/object-encryption.ts';
 import { findLive } from '../live-rows.ts';
-import type { HeldBlob, LendBlobs } from '../object-service.ts';
+import type { HeldBlob, ShareBlobs } from '../object-service.ts';
 import { objectRef } from '../rows/tables.ts';
-import { lendBlobs } from './lend-blobs.ts';
+import { shareBlobs } from './lend-blobs.ts';
 
 export async function holdBlobs(
   context: ObjectContext,
-  request: LendBlobs,
+  request: ShareBlobs,
 ): Promise<readonly HeldBlob[] | undefined> {
   const { target } = request;
-  if ((await lendBlobs(context, request)) === undefined) return undefined;
+  if ((await shareBlobs(context, request)) === undefined) return undefined;
   const stored = await context.tables.get(objectRef(target.container, target.name));
   const held = findLive(context, stored);
   // Direct readers support neither encrypted nor erasure-coded blobs.

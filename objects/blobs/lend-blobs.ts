@@ -1,23 +1,23 @@
 /** Creates an object that shares the blobs of others (`blob-shares.ts`). */
 import { Buffer } from 'node:buffer';
 import { isFailure } from '#common';
-import { byPresentContainer } from '../containers/present-container.ts';
+import { withCurrentContainer } from '../containers/present-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { deleteObject } from '../delete-object.ts';
 import { encryptionField, encryptionFields } from '../encryption/object-encryption.ts';
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
 import { findLive, infoOf, missing } from '../live-rows.ts';
-import type { LendBlobs, ObjectInfo, ObjectRef } from '../object-service.ts';
-import { replaceOnly } from '../replace-only.ts';
+import type { ObjectInfo, ObjectRef, ShareBlobs } from '../object-service.ts';
+import { replaceUnversioned } from '../replace-only.ts';
 import { type BodyBlob, encodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { objectRef } from '../rows/tables.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import { BlobShares, borrowedField } from './blob-shares.ts';
 
-export async function lendBlobs(
+export async function shareBlobs(
   context: ObjectContext,
-  { sources, target }: LendBlobs,
+  { sources, target }: ShareBlobs,
 ): Promise<ObjectInfo | undefined> {
   const rows = await Promise.all(sources.map((source) => currentRow(context, source)));
   const borrowed = borrow(target.name, rows, context.clock.nowUs());
@@ -27,12 +27,12 @@ export async function lendBlobs(
   const value = { meta: encodeObjectRow(borrowed), bytes: info.size, body: Buffer.alloc(0) };
   let isKept = true;
   try {
-    await byPresentContainer(context, target, async (present) => {
+    await withCurrentContainer(context, target, async (present) => {
       isKept = versioningOf(present.container) === 'off';
       const now = { ...target, ...present };
       if (isKept)
         await context.cache.writing(now.container, () =>
-          replaceOnly(context, now, ref, () => value),
+          replaceUnversioned(context, now, ref, () => value),
         );
     });
   } catch (error) {
@@ -44,7 +44,7 @@ export async function lendBlobs(
   try {
     await new BlobShares(context.tables).note(blobs, ref);
     for (const [at, source] of sources.entries())
-      await checkSame(context, source, rows[at]?.blobs ?? []);
+      await checkSourceUnchanged(context, source, rows[at]?.blobs ?? []);
   } catch (error) {
     await deleteObject(context, target, {});
     throw error;
@@ -89,7 +89,7 @@ const keysOf = (system: Fields): Fields =>
   Object.fromEntries(Object.entries(system).filter(([name]) => encryptionFields.includes(name)));
 
 /** Step 3 of `blob-shares.ts`: a quorum read after the share rows were written. */
-export async function checkSame(
+export async function checkSourceUnchanged(
   context: ObjectContext,
   source: ObjectRef,
   blobs: readonly BodyBlob[],

@@ -1,16 +1,16 @@
 /** Copies an object by sharing its blobs. That takes one row, so full devices accept it. */
 import { Buffer } from 'node:buffer';
-import { byPresentContainer } from '../containers/present-container.ts';
+import { withCurrentContainer } from '../containers/present-container.ts';
 import type { ObjectContext } from '../context.ts';
-import { dropPrevious } from '../drop-previous.ts';
+import { discardReplaced } from '../drop-previous.ts';
 import { checkName, liveRow } from '../live-rows.ts';
 import type { ObjectRef } from '../object-service.ts';
-import { replaceOnly } from '../replace-only.ts';
+import { replaceUnversioned } from '../replace-only.ts';
 import { encodeObjectRow } from '../rows/object-row.ts';
 import { objectRef } from '../rows/tables.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import { BlobShares, borrowedField } from './blob-shares.ts';
-import { checkSame } from './lend-blobs.ts';
+import { checkSourceUnchanged } from './lend-blobs.ts';
 
 export async function linkObject(
   context: ObjectContext,
@@ -40,13 +40,13 @@ export async function linkObject(
     // The share rows come first, so that an existing target is never replaced by an object whose
     // blobs can still be deleted.
     await new BlobShares(context.tables).note(blobs, ref);
-    await checkSame(context, source, blobs);
-    return await byPresentContainer(context, target, async (present) => {
+    await checkSourceUnchanged(context, source, blobs);
+    return await withCurrentContainer(context, target, async (present) => {
       if (versioningOf(present.container) !== 'off') return false;
       const { previous } = await context.cache.writing(present.container, () =>
-        replaceOnly(context, { ...target, ...present, frees: true }, ref, () => value),
+        replaceUnversioned(context, { ...target, ...present, frees: true }, ref, () => value),
       );
-      dropPrevious(context, ref, previous, row);
+      discardReplaced(context, ref, previous, row);
       return true;
     });
   } finally {

@@ -10,9 +10,9 @@ import { patterned, readAll } from '../object-service.contract.ts';
 import type { ObjectService } from '../object-service.ts';
 import { objectRef } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
-import { placeRow, wholeMap } from '../shards/shard-map.ts';
+import { locateRow, unshardedMap } from '../shards/shard-map.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
-import { lentBlobs, objectReferrers } from './references.ts';
+import { objectReferrers, sharedBlobCheck } from './references.ts';
 
 const settings = {
   ...defaultsOf(objectSettings),
@@ -35,7 +35,7 @@ async function reclaim(cluster: MemoryCluster): Promise<number> {
     for (const { sort, meta } of rows.values())
       await references({ table, partition, sort, meta }, (id) => candidates.delete(id));
   }
-  const isLent = lentBlobs(cluster.tables, new VirtualClock());
+  const isLent = sharedBlobCheck(cluster.tables, new VirtualClock());
   let count = 0;
   for (const id of candidates)
     if (!(await isLent(id))) {
@@ -226,7 +226,7 @@ test('a blob counts as shared until its last borrower is deleted', async () => {
   const at = (name: string) => ({ container, name });
   await service.objects.put({ ...at('owner'), body: patterned(3000, 1) });
   const [id = ''] = cluster.stored.keys();
-  const isLent = lentBlobs(cluster.tables, new VirtualClock());
+  const isLent = sharedBlobCheck(cluster.tables, new VirtualClock());
   expect(await isLent(id)).toBe(false);
   await service.objects.lend({ sources: [at('owner')], target: at('one') });
   expect(await isLent(id)).toBe(true);
@@ -242,8 +242,8 @@ test('a blob counts as shared until its last borrower is deleted', async () => {
       return await cluster.tables.get(ref, want);
     },
   };
-  expect(await lentBlobs(passing, new VirtualClock())(id)).toBe(true);
-  const rowOf = (name: string) => placeRow(objectRef(container, name), wholeMap);
+  expect(await sharedBlobCheck(passing, new VirtualClock())(id)).toBe(true);
+  const rowOf = (name: string) => locateRow(objectRef(container, name), unshardedMap);
   expect(await cluster.tables.get(rowOf('one'))).toBe(undefined);
   await cluster.tables.delete(rowOf('two'));
   expect(await isLent(id)).toBe(false);

@@ -4,7 +4,7 @@ import type { Clock } from '#common';
 import { ContainerFences } from '../epochs/container-fences.ts';
 import { blobsOf } from '../rows/object-row.ts';
 import { mapLifeMs, ShardMaps } from '../shards/shard-maps.ts';
-import { SpreadTables } from '../shards/spread-tables.ts';
+import { ShardedTables } from '../shards/spread-tables.ts';
 import { partBlobs } from '../uploads/upload-rows.ts';
 import { BlobShares } from './blob-shares.ts';
 
@@ -41,7 +41,10 @@ export const objectReferrers: Referrers = {
  * The last check before a blob is freed. Sharing can move a reference from one object to another
  * faster than a pass reads their rows.
  */
-export function lentBlobs(tables: Tables, clock: Clock): (blobId: string) => Promise<boolean> {
+export function sharedBlobCheck(
+  tables: Tables,
+  clock: Clock,
+): (blobId: string) => Promise<boolean> {
   const maps = new ShardMaps({
     tables,
     clock,
@@ -49,7 +52,7 @@ export function lentBlobs(tables: Tables, clock: Clock): (blobId: string) => Pro
     lifeMs: mapLifeMs,
     max: 1_000,
   });
-  const shares = new BlobShares(new SpreadTables(tables, maps));
+  const shares = new BlobShares(new ShardedTables(tables, maps));
   return (blobId) => shares.isLent(blobId);
 }
 

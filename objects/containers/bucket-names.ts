@@ -6,7 +6,7 @@ import type { StoredRow } from '#cluster';
 import type { ObjectContext } from '../context.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
 import { nameRef } from '../rows/tables.ts';
-import { untilKnown } from '../rows/until-known.ts';
+import { retryUnknownOutcome } from '../rows/until-known.ts';
 import type { Container } from './container-service.ts';
 
 export interface NameRegistry {
@@ -53,10 +53,10 @@ export function createNames(context: ObjectContext, findContainer: FindContainer
       bucketName.test(name) ? ownerOf(await tables.get(nameRef(name))) : undefined,
     claim: async (name, account) => {
       if (!bucketName.test(name)) return account;
-      const owner = await untilKnown(() => take(name, account, undefined));
+      const owner = await retryUnknownOutcome(() => take(name, account, undefined));
       if (owner === account || (await findContainer(owner, name)) !== undefined) return owner;
       // The registration was left by a creation or deletion that crashed halfway.
-      return await untilKnown(() => take(name, account, owner));
+      return await retryUnknownOutcome(() => take(name, account, owner));
     },
     release: async (name, account) => {
       if (!bucketName.test(name)) return;

@@ -16,11 +16,11 @@ import { objectFailure } from '../failures.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { versioningOf } from '../versions/versioning.ts';
-import { believedMs } from './container-cache.ts';
+import { containerLeaseMs } from './container-cache.ts';
 import type { Container, ContainerService } from './container-service.ts';
 
 /** The margin covers the drift between the monotonic clocks of processes. */
-export const leaseWaitMs: number = believedMs + 100;
+export const leaseWaitMs: number = containerLeaseMs + 100;
 
 type Change = Parameters<ContainerService['update']>[2];
 

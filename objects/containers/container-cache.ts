@@ -8,7 +8,7 @@ import { objectFailure } from '../failures.ts';
 import type { Container } from './container-service.ts';
 
 /** The time and the change counters at the start of a read of a container's row. */
-export interface Asked {
+export interface CacheReadStart {
   readonly atMs: number;
   readonly change: number;
   readonly fenceTick: number;
@@ -16,7 +16,7 @@ export interface Asked {
 
 export interface CachedContainer {
   readonly container: Container;
-  readonly asked: Asked;
+  readonly asked: CacheReadStart;
 }
 
 export interface CacheEntry extends CachedContainer {
@@ -34,7 +34,7 @@ interface Writers {
  * How long requests may rely on a container's row. A change that cannot fence waits this long. It
  * is part of the protocol, not a setting.
  */
-export const believedMs = 1_500;
+export const containerLeaseMs = 1_500;
 const busyUses = 8;
 const deletedMax = 10_000;
 
@@ -81,12 +81,12 @@ export class ContainerCache {
 
   /** Counts a use. True once for an entry that is busy in the second half of its lease. */
   isDueForRenewal(entry: CacheEntry): boolean {
-    const isLate = this.ageMs(entry.asked) > Math.min(believedMs, this.lifeMs) / 2;
+    const isLate = this.ageMs(entry.asked) > Math.min(containerLeaseMs, this.lifeMs) / 2;
     return isLate && ++entry.lateUses === busyUses;
   }
 
   /** Called before a container's row is read. */
-  ask(): Asked {
+  ask(): CacheReadStart {
     return {
       atMs: this.clock.monotonicMs() - this.lagMs,
       change: this.change,
@@ -94,18 +94,18 @@ export class ContainerCache {
     };
   }
 
-  ageMs({ atMs }: Asked): number {
+  ageMs({ atMs }: CacheReadStart): number {
     return this.clock.monotonicMs() - atMs;
   }
 
   /** Whether the container may have changed since its row was read. */
-  hasChanged({ account, name, id }: Container, { change, fenceTick }: Asked): boolean {
+  hasChanged({ account, name, id }: Container, { change, fenceTick }: CacheReadStart): boolean {
     if (this.fences.hasRisen(id, fenceTick)) return true;
     if (change === this.change) return false;
     return (this.changes.get(`${account}/${name}`) ?? this.changedBefore) > change;
   }
 
-  remember(container: Container, readStart: Asked): void {
+  remember(container: Container, readStart: CacheReadStart): void {
     if (this.lifeMs === 0 || this.hasChanged(container, readStart)) return;
     const key = `${container.account}/${container.name}`;
     this.entries.delete(key);

@@ -6,7 +6,7 @@ import { noFields } from '../fields.ts';
 import { listObjects } from '../object-listing.ts';
 import { decodeContainer, encodeContainer } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
-import { untilKnown } from '../rows/until-known.ts';
+import { retryUnknownOutcome } from '../rows/until-known.ts';
 import { listVersions } from '../versions/list-versions.ts';
 import { createNames, type NameRegistry } from './bucket-names.ts';
 import { changeContainer, containerMissing } from './change-container.ts';
@@ -106,7 +106,7 @@ async function createContainer(
   }
   // Each attempt has a new ID, because an earlier one's container may have been deleted.
   const ours = new Set<string>();
-  const container = await untilKnown(() => insertContainer(context, request, ours));
+  const container = await retryUnknownOutcome(() => insertContainer(context, request, ours));
   context.cache.forget(request.account, request.name);
   context.changed.note('created', container);
   return { container, created: ours.has(container.id) };

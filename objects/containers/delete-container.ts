@@ -22,7 +22,7 @@ import type { NameRegistry } from './bucket-names.ts';
 import { announceChange, containerMissing } from './change-container.ts';
 import type { Container } from './container-service.ts';
 import { countContainer, isEmpty } from './count-container.ts';
-import { setMark } from './present-container.ts';
+import { setDeletionMark } from './present-container.ts';
 
 const triesMax = 3;
 
@@ -61,13 +61,13 @@ async function removeBesideOthers(context: ObjectContext, container: Container):
   // Most refusals need no fence.
   await checkEmpty(context, container);
   for (let tries = 0; tries < triesMax; tries++) {
-    const marked = await setMark(context, container, true);
+    const marked = await setDeletionMark(context, container, true);
     context.cache.forget(container.account, container.name);
     try {
       await context.fences.raise(container.id);
       await checkEmpty(context, marked.container);
     } catch (error) {
-      await setMark(context, container, false);
+      await setDeletionMark(context, container, false);
       throw error;
     }
     if (await removeRow(context, container, (now) => sameVersion(now, marked.version))) return;

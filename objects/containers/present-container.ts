@@ -3,7 +3,7 @@
  * before versioning was enabled.
  *
  * `isPresent` is checked whenever the write takes a row version. It is false after a higher fence,
- * for a row of a later epoch, and `believedMs` after the container was read. The write is then
+ * for a row of a later epoch, and `containerLeaseMs` after the container was read. The write is then
  * decided again or, if it has finished, rereads the container before it is acknowledged.
  */
 
@@ -14,15 +14,15 @@ import { isRefusal } from '../failures.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { isStarting, versioningOf } from '../versions/versioning.ts';
-import { type Asked, believedMs } from './container-cache.ts';
+import { type CacheReadStart, containerLeaseMs } from './container-cache.ts';
 import type { Container } from './container-service.ts';
 import {
+  containerDeletedError,
   containerTriesMax,
-  deletedMeanwhile,
+  containerUnstableError,
   fetchContainer,
   fetchSuccessor,
   isSameState,
-  keepsChanging,
   leasedContainer,
 } from './read-container.ts';
 
@@ -34,7 +34,7 @@ interface Target {
   readonly needsVersions?: boolean;
 }
 
-export interface PresentContainer {
+export interface CurrentContainer {
   readonly container: Container;
   /** False if the container may have changed, in which case the write is decided again. */
   readonly isPresent: (version?: Version) => boolean;
@@ -50,10 +50,10 @@ export function containerChanged(): Error {
   return new ContainerChanged("The container's settings changed. Retry the request");
 }
 
-export async function byPresentContainer<T>(
+export async function withCurrentContainer<T>(
   context: ObjectContext,
   target: Target,
-  write: (present: PresentContainer) => Promise<T>,
+  write: (present: CurrentContainer) => Promise<T>,
 ): Promise<T> {
   let found = remembered(context, target) ?? (await find(context, target));
   for (let tries = 1; tries <= containerTriesMax; tries++) {
@@ -73,10 +73,10 @@ export async function byPresentContainer<T>(
     if ((await find(context, target)).container.id === container.id) return written;
     break;
   }
-  throw keepsChanging(target.container);
+  throw containerUnstableError(target.container);
 }
 
-function remembered(context: ObjectContext, target: Target): PresentContainer | undefined {
+function remembered(context: ObjectContext, target: Target): CurrentContainer | undefined {
   const { id } = target.container;
   const known = leasedContainer(context, target.container);
   if (known?.container.id !== id || isStarting(known.container)) return undefined;
@@ -88,16 +88,16 @@ function remembered(context: ObjectContext, target: Target): PresentContainer | 
 async function find(
   context: ObjectContext,
   { container, followsName }: Target,
-): Promise<PresentContainer> {
+): Promise<CurrentContainer> {
   const fetched = await (followsName ? fetchSuccessor : fetchContainer)(context, container);
   if (fetched === undefined || (!followsName && fetched.container.id !== container.id))
-    throw deletedMeanwhile(container);
-  if (fetched.deleting) await setMark(context, fetched.container, false);
+    throw containerDeletedError(container);
+  if (fetched.deleting) await setDeletionMark(context, fetched.container, false);
   return present(context, fetched.container, fetched.asked);
 }
 
 /** Sets or clears the deletion mark in the container's row. */
-export async function setMark(
+export async function setDeletionMark(
   context: ObjectContext,
   expected: Container,
   deleting: boolean,
@@ -107,9 +107,9 @@ export async function setMark(
   const { version } = await context.tables.update(
     containerRef(account, name),
     (row) => {
-      if (row === undefined) throw deletedMeanwhile(expected);
+      if (row === undefined) throw containerDeletedError(expected);
       container = decodeContainer(account, row);
-      if (container.id !== expected.id) throw deletedMeanwhile(expected);
+      if (container.id !== expected.id) throw containerDeletedError(expected);
       return isDeleting(row) === deleting ? 'keep' : encodeContainer(container, deleting);
     },
     { frees: true },
@@ -117,16 +117,20 @@ export async function setMark(
   return { container, version };
 }
 
-function present(context: ObjectContext, container: Container, readStart: Asked): PresentContainer {
+function present(
+  context: ObjectContext,
+  container: Container,
+  readStart: CacheReadStart,
+): CurrentContainer {
   const { cache, sole } = context;
-  let renewed: PresentContainer | undefined;
+  let renewed: CurrentContainer | undefined;
   return {
     container,
     isPresent: (version) =>
       renewed?.isPresent(version) ??
       (!isOutdatedBy(container, version) &&
         !cache.hasChanged(container, readStart) &&
-        (sole.isActive || cache.ageMs(readStart) <= believedMs)),
+        (sole.isActive || cache.ageMs(readStart) <= containerLeaseMs)),
     renew: async () => {
       const now = await find(context, { container });
       const isSame =

@@ -1,5 +1,5 @@
 import type { ObjectContext } from '../context.ts';
-import type { DutyPlace } from '../duties.ts';
+import type { ContainerName } from '../duties.ts';
 import { decodeContainer } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import type { Container } from './container-service.ts';
@@ -7,7 +7,7 @@ import type { Container } from './container-service.ts';
 /** Reads a container's row, bypassing the cache. */
 export async function readContainer(
   { tables }: ObjectContext,
-  { account, name }: DutyPlace,
+  { account, name }: ContainerName,
 ): Promise<Container | undefined> {
   const row = await tables.get(containerRef(account, name));
   return row && decodeContainer(account, row);

@@ -6,7 +6,7 @@ import { objectFailure } from '../failures.ts';
 import { decodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { versioningField, versioningOf } from '../versions/versioning.ts';
-import { believedMs, type CachedContainer } from './container-cache.ts';
+import { type CachedContainer, containerLeaseMs } from './container-cache.ts';
 import type { Container } from './container-service.ts';
 
 export const containerTriesMax = 20;
@@ -34,7 +34,7 @@ export function leasedContainer(
   { account, name }: Container,
 ): CachedContainer | undefined {
   const { cache, log } = context;
-  const entry = cache.entryOf(account, name, believedMs);
+  const entry = cache.entryOf(account, name, containerLeaseMs);
   if (entry !== undefined && cache.isDueForRenewal(entry))
     // The lease then expires, and requests get the failure themselves.
     fetchContainer(context, entry.container).catch((error: unknown) =>
@@ -82,7 +82,7 @@ async function readBesideOthers<T>(
     current = await fetchSuccessor(context, opened);
     if (isSameState(current.container, container)) return await reading;
   }
-  throw keepsChanging(opened);
+  throw containerUnstableError(opened);
 }
 
 export function isSameState(a: Container, b: Container): boolean {
@@ -99,7 +99,7 @@ export async function fetchSuccessor(
   const fetched = await fetchContainer(context, opened);
   if (fetched?.container.id === opened.id) return fetched;
   if (fetched === undefined || context.sole.isActive || !context.cache.mayHaveBeenStale(opened))
-    throw deletedMeanwhile(opened);
+    throw containerDeletedError(opened);
   // The deleted container's settings authorized the request and chose its defaults.
   const settingsOf = ({ policy, metadata, system }: Container) => [
     policy,
@@ -112,12 +112,12 @@ export async function fetchSuccessor(
   throw objectFailure('version-contended', message, { facts: { container: opened.name } });
 }
 
-export function deletedMeanwhile({ name }: Container): Error {
+export function containerDeletedError({ name }: Container): Error {
   const message = 'The container was deleted during the request. Create it again';
   return objectFailure('container-missing', message, { facts: { container: name } });
 }
 
-export function keepsChanging({ name }: Container): Error {
+export function containerUnstableError({ name }: Container): Error {
   const message = "The container's settings kept changing during the request. Retry the request";
   return objectFailure('version-contended', message, { facts: { container: name } });
 }

@@ -9,7 +9,7 @@ import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
 import { type Clock, decryptGcm, encryptGcm, gcmNonceBytes, type Random } from '#common';
 import { objectFailure } from '../failures.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
-import { untilKnown } from '../rows/until-known.ts';
+import { retryUnknownOutcome } from '../rows/until-known.ts';
 
 const table = 'object-key';
 export const defaultKeyName = 'default';
@@ -127,7 +127,7 @@ export class KeyStore {
     const wrapped = wrap(this.root, fresh, this.options.random);
     const meta = encodeJsonRow('k', { createdUs: this.options.clock.nowUs(), sealed: wrapped });
     const value: RowValue = { meta, bytes: 0, body: Buffer.alloc(0) };
-    await untilKnown(() =>
+    await retryUnknownOutcome(() =>
       this.options.tables.update(refOf(name, version), (present) =>
         present === undefined ? value : 'keep',
       ),

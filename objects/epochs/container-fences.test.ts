@@ -5,7 +5,7 @@
 import { Buffer } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
 import { defaultsOf, Failure, silentLogger } from '#common';
-import { World } from '../../cluster/testing/world.ts';
+import { TestReplicas } from '../../cluster/testing/world.ts';
 import { createObjectService, type ObjectServiceOptions } from '../create-service.ts';
 import type { ObjectService, PutObject } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
@@ -16,7 +16,7 @@ const box = { account: 'a', name: 'box' };
 const { signal } = new AbortController();
 
 async function open(options: Partial<ObjectServiceOptions> = {}, devices = 3) {
-  const world = new World({ devices });
+  const world = new TestReplicas({ devices });
   const { clock, random } = world;
   const start = (more: Partial<ObjectServiceOptions>, skewUs = 0) => {
     const settings = defaultsOf(objectSettings);

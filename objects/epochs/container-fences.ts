@@ -16,8 +16,8 @@ import type { RaisedFence, RowRef, RowValue, StoredRow, Tables } from '#cluster'
 import type { Fence } from '#wire';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
 import { fenceTable, objectTable, uploadTable, versionTable } from '../rows/tables.ts';
-import { untilKnown } from '../rows/until-known.ts';
-import { decodeShardRow, partitionsOf, shardMapRef, wholeMap } from '../shards/shard-map.ts';
+import { retryUnknownOutcome } from '../rows/until-known.ts';
+import { decodeShardRow, partitionsOf, shardMapRef, unshardedMap } from '../shards/shard-map.ts';
 
 interface Slot {
   fence: Fence;
@@ -76,11 +76,13 @@ export class ContainerFences {
       return encodeCounter(epoch);
     };
     const counter = counterRef(this.of(id));
-    await untilKnown(() => tables.update(counter, increment, { frees: true, wasRead: true }));
+    await retryUnknownOutcome(() =>
+      tables.update(counter, increment, { frees: true, wasRead: true }),
+    );
     this.learn(id, epoch);
     // A move that begins after this read raises a higher fence on its new shards.
     const row = await tables.get(shardMapRef(id));
-    const { now, move } = row === undefined ? wholeMap : decodeShardRow(row).map;
+    const { now, move } = row === undefined ? unshardedMap : decodeShardRow(row).map;
     const shards = [...partitionsOf(id, now), ...(move ? partitionsOf(id, move.to) : [])];
     return await tables.raiseFence({ scope: counter.partition, epoch }, [
       { table: uploadTable, partition: id },

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { decodeContainer, encodeContainer } from '../rows/container-row.ts';
 import { objectRef } from '../rows/tables.ts';
-import { decodeShardRow, encodeShardRow, placeRow } from '../shards/shard-map.ts';
+import { decodeShardRow, encodeShardRow, locateRow } from '../shards/shard-map.ts';
 import { decodeCounter, encodeCounter } from './container-fences.ts';
 
 function golden(name: string) {
@@ -25,7 +25,7 @@ test("a row's epoch combines the container's epoch and the shard generation", ()
   ];
   const [container, shards] = [decodeContainer('a', row), decodeShardRow(mapRow)];
   expect(container.system).toEqual({ versioning: 'enabled' });
-  expect(placeRow(objectRef(container, 'k'), shards.map).epoch).toBe(0x3002);
+  expect(locateRow(objectRef(container, 'k'), shards.map).epoch).toBe(0x3002);
   expect(encodeContainer(container, false).meta).toEqual(row.meta);
   expect(encodeShardRow(shards).meta).toEqual(mapRow.meta);
 });

@@ -21,7 +21,7 @@ interface Scope {
 }
 
 /** Replaces the version ID in a record: the key may have a local delete marker. */
-export const maybeMarker = '';
+export const possibleDeleteMarker = '';
 
 const pageMax = 1_000;
 const noBody = Buffer.alloc(0);
@@ -39,7 +39,7 @@ export async function recordImportDeletion(
 ): Promise<void> {
   const value = { meta: encodeJsonRow('i', {}), bytes: 0, body: noBody };
   await tables.put(refOf(container, name, versionId), value, { frees: true });
-  if (versionId === maybeMarker) return;
+  if (versionId === possibleDeleteMarker) return;
   await tables.update(
     objectRef(container, name),
     (head) =>
@@ -68,7 +68,7 @@ export async function deletedVersions(
 }
 
 /** Which of a page's sorted names and collapsed prefixes have records. */
-export async function withRecords(
+export async function namesWithDeletions(
   { context, container }: Scope,
   keys: readonly string[],
   { prefix, delimiter }: { readonly prefix: string; readonly delimiter: string },

@@ -9,7 +9,7 @@ import { originOf } from './origin.ts';
 import { type ReconcileOptions, reconcileKey } from './reconcile-key.ts';
 import { historyOf, type OrderedVersion, type SourceKey } from './source-keys.ts';
 
-export interface Uncopied extends SourceKey {
+export interface UncopiedVersion extends SourceKey {
   readonly version: OrderedVersion;
 }
 
@@ -26,7 +26,7 @@ export async function findUncopied(
   active: ActiveImport,
   local: NameVersions,
   versionId?: string,
-): Promise<Uncopied | undefined> {
+): Promise<UncopiedVersion | undefined> {
   const { name } = local.ref;
   const localVersion = await (versionId === undefined ? local.top() : local.find(versionId));
   // The source may have written a version above a delete marker that was copied.

@@ -20,7 +20,7 @@ const Config = Type.Object({
 });
 export type ImportConfig = Static<typeof Config>;
 
-const Tally = Type.Object({
+const PassCounts = Type.Object({
   /** The source's objects, versions and delete markers. */
   objects: Type.Number(),
   bytes: Type.Number(),
@@ -31,7 +31,7 @@ const Tally = Type.Object({
   failed: Type.Number(),
   failures: Type.Array(Type.Object({ name: Type.String(), reason: Type.String() })),
 });
-export type Tally = Static<typeof Tally>;
+export type PassCounts = Static<typeof PassCounts>;
 
 const Progress = Type.Object({
   id: Type.String(),
@@ -41,8 +41,8 @@ const Progress = Type.Object({
   phase: Type.Enum(['counting', 'copying', 'comparing', 'verifying']),
   /** The pass has finished the names up to this one. */
   cursor: Type.String(),
-  pass: Tally,
-  lastPass: Tally,
+  pass: PassCounts,
+  lastPass: PassCounts,
   /** Consecutive passes in which a key failed. */
   failedPasses: Type.Number(),
   transferredBytes: Type.Number(),
@@ -59,7 +59,7 @@ export const progressRef = ({ id }: Container): RowRef => ({ ...progressRows, so
 export const configOf = ({ system }: Pick<Container, 'system'>): ImportConfig =>
   checked(Config, JSON.parse(system[importField] ?? 'null'));
 
-export const emptyTally = (): Tally => ({
+export const emptyPassCounts = (): PassCounts => ({
   objects: 0,
   bytes: 0,
   differences: 0,
@@ -83,8 +83,8 @@ export function progressOf(
     holder: '',
     phase: 'counting',
     cursor: '',
-    pass: emptyTally(),
-    lastPass: emptyTally(),
+    pass: emptyPassCounts(),
+    lastPass: emptyPassCounts(),
     failedPasses: 0,
     transferredBytes: 0,
     error: '',

@@ -6,7 +6,7 @@ import type {
   PrefixEntry,
   Versioning,
 } from '../containers/container-service.ts';
-import type { DutyPlace } from '../duties.ts';
+import type { ContainerName } from '../duties.ts';
 import type { EncryptionRequest } from '../encryption/object-encryption.ts';
 import type { Fields } from '../fields.ts';
 import type { ObjectInfo, ObjectRef } from '../object-service.ts';
@@ -15,7 +15,7 @@ import type { ImportConfig, ImportProgress } from './import-rows.ts';
 /** System fields of a container: its last import, and that import's ID while it is active. */
 export const importField = 'import';
 export const importingField = 'importing';
-export const importDuty = 'import';
+export const importWorkKind = 'import';
 
 export const isImporting = ({ system }: Container): boolean => system[importingField] !== undefined;
 /** True also after the import has ended, when versions may still have foreign IDs. */
@@ -78,7 +78,7 @@ export interface ImportSource {
   find(name: string, versionId?: string): Promise<SourceObject | undefined>;
 }
 
-export interface OpenSource {
+export interface OpenSourceRequest {
   readonly source: string;
   readonly bucket: string;
   /** Whether manifests and symlinks can refer to this container of the source. */
@@ -88,14 +88,14 @@ export interface OpenSource {
 
 /** What an import needs from outside this module. `server/` provides it. */
 export interface ImportHost {
-  open(request: OpenSource): ImportSource;
+  open(request: OpenSourceRequest): ImportSource;
   defaultEncryption(container: Container): EncryptionRequest | undefined;
   scheduleExpiry(ref: ObjectRef, deleteAtS: number): Promise<void>;
 }
 
 export type ImportOptions = Partial<Pick<ImportConfig, 'bytesPerSecond' | 'follows'>>;
 
-export interface StartImport extends DutyPlace, ImportOptions {
+export interface StartImportRequest extends ContainerName, ImportOptions {
   readonly source: string;
   readonly bucket: string;
   /** Allows an import into a container that was imported before. */

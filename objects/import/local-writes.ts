@@ -1,11 +1,11 @@
 /** Writes during an import. A write that depends on an object copies it first. */
-import { checkConditions, checkDeletion, notJustified } from '../conditions.ts';
+import { checkConditions, checkDeletion, ruleNoLongerApplies } from '../conditions.ts';
 import { readInContainer } from '../containers/read-container.ts';
 import type { DeleteOptions, DeleteOutcome, WriteConditions } from '../object-service.ts';
 import { checkUnlocked, keepsLocks } from '../versions/version-lock.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import type { ActiveImport } from './active-import.ts';
-import { deletedVersions, maybeMarker, recordImportDeletion } from './deletion-records.ts';
+import { deletedVersions, possibleDeleteMarker, recordImportDeletion } from './deletion-records.ts';
 import { copyNow, findUncopied, readLocal } from './find-uncopied.ts';
 import { findAtSource, historyOf } from './source-keys.ts';
 
@@ -42,7 +42,7 @@ export async function deleteImported(
 ): Promise<DeleteOutcome> {
   const { versionId, conditions, leaves } = options;
   // A lifecycle rule must not be evaluated against an incomplete history.
-  if (options.onlyIf !== undefined) throw notJustified();
+  if (options.onlyIf !== undefined) throw ruleNoLongerApplies();
   const container = await readInContainer(
     active.context,
     active.container,
@@ -63,7 +63,11 @@ export async function deleteImported(
   if (versionId !== undefined && active.config.hasVersions)
     await copyUncovered(active, name, versionId);
   const onlyHides = versioning === 'enabled' && leaves === undefined;
-  await recordImportDeletion(active, name, versionId ?? (onlyHides ? maybeMarker : 'null'));
+  await recordImportDeletion(
+    active,
+    name,
+    versionId ?? (onlyHides ? possibleDeleteMarker : 'null'),
+  );
   const outcome = await deleteLocal();
   if (uncopied === undefined) return outcome;
   if (!uncopied.version.isDeleteMarker) return { ...outcome, existed: true };

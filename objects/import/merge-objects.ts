@@ -4,7 +4,7 @@ import type { ListObjects, ObjectListEntry } from '../containers/container-servi
 import type { Page } from '../fields.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import type { ActiveImport } from './active-import.ts';
-import { withRecords } from './deletion-records.ts';
+import { namesWithDeletions } from './deletion-records.ts';
 import { findUncopied, readLocal } from './find-uncopied.ts';
 import { type SourceEntry, type SourceRange, sourceFailure } from './import-service.ts';
 import { keyOf, sourcePages } from './source-keys.ts';
@@ -61,14 +61,14 @@ async function listRemote(active: ActiveImport, request: ListObjects): Promise<O
 async function* visible(active: ActiveImport, range: SourceRange): AsyncIterable<SourceEntry> {
   let lastKey: string | undefined;
   for await (const page of sourcePages(active, range)) {
-    const touched = await withRecords(active, page.map(keyOf), range);
+    const touched = await namesWithDeletions(active, page.map(keyOf), range);
     for (const entry of page) {
       // A collapsed prefix can end one page and begin the next.
       if (keyOf(entry) === lastKey) continue;
       lastKey = keyOf(entry);
       if (!touched.has(lastKey)) yield entry;
       else if (entry.prefix !== undefined) {
-        if (await hasAny(visible(active, { ...range, prefix: entry.prefix, delimiter: '' })))
+        if (await hasAnyEntry(visible(active, { ...range, prefix: entry.prefix, delimiter: '' })))
           yield entry;
       } else if (versioningOf(active.container) !== 'off') {
         const current = (await findUncopied(active, await readLocal(active, entry.name)))?.version;
@@ -78,7 +78,7 @@ async function* visible(active: ActiveImport, range: SourceRange): AsyncIterable
   }
 }
 
-export async function hasAny(entries: AsyncIterable<unknown>): Promise<boolean> {
+export async function hasAnyEntry(entries: AsyncIterable<unknown>): Promise<boolean> {
   for await (const _ of entries) return true;
   return false;
 }

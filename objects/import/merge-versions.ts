@@ -8,9 +8,9 @@ import type {
 import type { Page } from '../fields.ts';
 import { isOrder } from '../rows/version-block.ts';
 import type { ActiveImport } from './active-import.ts';
-import { deletedVersions, withRecords } from './deletion-records.ts';
+import { deletedVersions, namesWithDeletions } from './deletion-records.ts';
 import type { SourceRange } from './import-service.ts';
-import { hasAny } from './merge-objects.ts';
+import { hasAnyEntry } from './merge-objects.ts';
 import { localVersions } from './reconcile-key.ts';
 import { type History, historyOf, keyOf, sourceKeys } from './source-keys.ts';
 
@@ -89,7 +89,7 @@ async function* visible(
   range: Omit<SourceRange, 'versions'>,
 ): AsyncIterable<VersionListEntry> {
   for await (const page of sourceKeys(active, range)) {
-    const touched = await withRecords(active, page.map(keyOf), range);
+    const touched = await namesWithDeletions(active, page.map(keyOf), range);
     for (const key of page) {
       const isTouched = touched.has(keyOf(key));
       if (key.prefix === undefined)
@@ -99,7 +99,7 @@ async function* visible(
         );
       else if (
         !isTouched ||
-        (await hasAny(visible(active, { ...range, prefix: key.prefix, delimiter: '' })))
+        (await hasAnyEntry(visible(active, { ...range, prefix: key.prefix, delimiter: '' })))
       )
         yield key;
     }

@@ -6,7 +6,7 @@ import type { ObjectInfo, ObjectRef, StoredObject } from '../object-service.ts';
 import { tooManyChanges } from '../versions/version-table.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import type { ActiveImport } from './active-import.ts';
-import { copyNow, findUncopied, readLocal, type Uncopied } from './find-uncopied.ts';
+import { copyNow, findUncopied, readLocal, type UncopiedVersion } from './find-uncopied.ts';
 import { type SourceObject, sourceFailureCode } from './import-service.ts';
 import { findAtSource } from './source-keys.ts';
 
@@ -14,7 +14,7 @@ import { findAtSource } from './source-keys.ts';
 const storedOnReadBytesMax = 4 * 2 ** 20;
 const attemptsMax = 20;
 
-export interface Read<T> {
+export interface ReadThroughRequest<T> {
   readonly name: string;
   readonly versionId: string | undefined;
   readonly stores: boolean;
@@ -22,7 +22,10 @@ export interface Read<T> {
   readonly remote: (object: StoredObject) => T;
 }
 
-export async function readThrough<T>(active: ActiveImport, read: Read<T>): Promise<T> {
+export async function readThrough<T>(
+  active: ActiveImport,
+  read: ReadThroughRequest<T>,
+): Promise<T> {
   const ref = { container: active.container, name: read.name };
   let stores = read.stores && read.versionId === undefined;
   let vanished: string | undefined;
@@ -55,7 +58,7 @@ export async function readThrough<T>(active: ActiveImport, read: Read<T>): Promi
 /** A full cluster still serves the object from the source. */
 async function tryToStore(
   active: ActiveImport,
-  uncopied: Uncopied,
+  uncopied: UncopiedVersion,
   sourceObject: SourceObject,
 ): Promise<void> {
   try {
@@ -73,7 +76,7 @@ async function tryToStore(
 
 async function infoOf(
   { container }: ActiveImport,
-  { version }: Uncopied,
+  { version }: UncopiedVersion,
   object: SourceObject,
 ): Promise<ObjectInfo> {
   const sizes = await object.partSizes?.(false);
@@ -86,7 +89,7 @@ async function infoOf(
 
 function markerFailure(
   ref: ObjectRef,
-  { version }: Uncopied,
+  { version }: UncopiedVersion,
   requestedId: string | undefined,
 ): Error {
   const facts = {

@@ -6,14 +6,14 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isFailure } from '#common';
-import { notJustified } from '../conditions.ts';
+import { ruleNoLongerApplies } from '../conditions.ts';
 import { checkName } from '../live-rows.ts';
 import type { ObjectInfo } from '../object-service.ts';
 import { publicVersionId, type RowVersion } from '../rows/version-block.ts';
 import { updateObject } from '../update-object.ts';
 import { NameVersions } from '../versions/name-versions.ts';
 import { isLocked } from '../versions/version-lock.ts';
-import { bytelessEntry, type Entry } from '../versions/version-rows.ts';
+import { type Entry, entryWithoutBody } from '../versions/version-rows.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import type { ActiveImport } from './active-import.ts';
 import { deletedVersions } from './deletion-records.ts';
@@ -134,7 +134,7 @@ async function reconcileVersion(
   const isListedAlike = before?.listed === listedDigest(version);
   if (isListedAlike && (version.isDeleteMarker || !options.verifies)) return false;
   if (version.isDeleteMarker) {
-    const marker = bytelessEntry(name, rowVersionOf(pair));
+    const marker = entryWithoutBody(name, rowVersionOf(pair));
     const info = withOrigin(
       { ...marker.info, modifiedUs },
       originFor(active.config.id, version, marker.info),
@@ -186,7 +186,7 @@ async function updateFields(
   info: ObjectInfo,
 ): Promise<boolean> {
   const change = (present: ObjectInfo) => {
-    if (!isDeepStrictEqual(originOf(present), originOf(old.info))) throw notJustified();
+    if (!isDeepStrictEqual(originOf(present), originOf(old.info))) throw ruleNoLongerApplies();
     return info;
   };
   const options = { versionId: publicVersionId(old.version), keepModified: true };

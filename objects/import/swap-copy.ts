@@ -2,16 +2,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { sameVersion } from '#wire';
 import {
-  byPresentContainer,
+  type CurrentContainer,
   containerChanged,
-  type PresentContainer,
+  withCurrentContainer,
 } from '../containers/present-container.ts';
-import { dropPrevious } from '../drop-previous.ts';
+import { discardReplaced } from '../drop-previous.ts';
 import { encodeObjectRow } from '../rows/object-row.ts';
 import { objectRef } from '../rows/tables.ts';
 import { changeVersions } from '../versions/change-versions.ts';
 import { NameVersions } from '../versions/name-versions.ts';
-import { placeVersion } from '../versions/place-version.ts';
+import { insertVersion } from '../versions/place-version.ts';
 import type { Entry } from '../versions/version-rows.ts';
 import { tooManyChanges } from '../versions/version-table.ts';
 import { versioningOf } from '../versions/versioning.ts';
@@ -19,7 +19,7 @@ import type { ActiveImport } from './active-import.ts';
 import { isDeleted } from './deletion-records.ts';
 import { originOf } from './origin.ts';
 
-export interface Swap {
+export interface CopySwap {
   readonly name: string;
   readonly versionId: string;
   /** The local copy from before the source was read. */
@@ -30,11 +30,11 @@ export interface Swap {
 const attemptsMax = 20;
 
 /** After a failure the outcome is unknown, and the new blobs are left to garbage collection. */
-export async function swapCopy(active: ActiveImport, swap: Swap): Promise<void> {
+export async function swapCopy(active: ActiveImport, swap: CopySwap): Promise<void> {
   const { context } = active;
   const blobs = swap.next?.blobs ?? [];
   const release = context.garbage.hold(blobs);
-  const isSwapped = await byPresentContainer(context, active, (present) => {
+  const isSwapped = await withCurrentContainer(context, active, (present) => {
     const write = versioningOf(present.container) === 'off' ? swapObject : swapVersion;
     return context.cache.writing(present.container, () => write(active, present, swap));
   }).finally(release);
@@ -43,7 +43,7 @@ export async function swapCopy(active: ActiveImport, swap: Swap): Promise<void> 
 
 async function maySwap(
   active: ActiveImport,
-  { name, versionId, old }: Swap,
+  { name, versionId, old }: CopySwap,
   existing: Entry | undefined,
 ): Promise<boolean> {
   const isExpected =
@@ -55,8 +55,8 @@ async function maySwap(
 
 async function swapObject(
   active: ActiveImport,
-  { container, isPresent }: PresentContainer,
-  swap: Swap,
+  { container, isPresent }: CurrentContainer,
+  swap: CopySwap,
 ): Promise<boolean> {
   const { context } = active;
   const { name, next } = swap;
@@ -78,7 +78,7 @@ async function swapObject(
       { wasRead: true },
     );
     if (!changed) continue;
-    dropPrevious(context, row, previous);
+    discardReplaced(context, row, previous);
     return true;
   }
   throw tooManyChanges({ ref: { container, name } });
@@ -86,15 +86,15 @@ async function swapObject(
 
 function swapVersion(
   active: ActiveImport,
-  { container }: PresentContainer,
-  swap: Swap,
+  { container }: CurrentContainer,
+  swap: CopySwap,
 ): Promise<boolean> {
   const { name, versionId, old, next } = swap;
   return changeVersions(active.context, { container, name }, async (versions, top) => {
     const order = (old ?? next)?.version.order ?? '';
     const existing = await (versionId === 'null' ? versions.find(versionId) : versions.at(order));
     if (!(await maySwap(active, swap, existing))) return { answer: false };
-    const change = await placeVersion(versions, top, { add: next, remove: existing });
+    const change = await insertVersion(versions, top, { add: next, remove: existing });
     return change && { answer: true, change };
   });
 }

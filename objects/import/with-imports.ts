@@ -1,6 +1,6 @@
 /** Routes requests to containers that are being imported, and loads this folder lazily. */
 import type { Container } from '../containers/container-service.ts';
-import type { LendBlobs, ObjectRef, ObjectService } from '../object-service.ts';
+import type { ObjectRef, ObjectService, ShareBlobs } from '../object-service.ts';
 import { isImporting } from './import-service.ts';
 import type { ImportingService } from './importing-service.ts';
 
@@ -22,7 +22,7 @@ export function withImports(local: ObjectService): ObjectService {
         ? load().then((service) => pick(service)(first, ...rest))
         : usual(first, ...rest);
   const isIn = ({ container }: { readonly container: Container }) => isImporting(container);
-  const isFrom = ({ sources }: LendBlobs) => sources.some(isIn);
+  const isFrom = ({ sources }: ShareBlobs) => sources.some(isIn);
   const isInto = ({ target }: { readonly target: ObjectRef }) => isIn(target);
   const { objects, containers, uploads } = local;
 

@@ -5,17 +5,17 @@ import type { Container } from '../containers/container-service.ts';
 import type { Fields } from '../fields.ts';
 import { checked } from '../rows/typed-row.ts';
 
-const Copy = Type.Object({
+const RegionCopy = Type.Object({
   /** The region's name, a dot and a random ID: new each time a region gains a copy. */
   tag: Type.String(),
   region: Type.String(),
   regionId: Type.String(),
   isLeaving: Type.Boolean(),
 });
-export type Copy = Static<typeof Copy>;
+export type RegionCopy = Static<typeof RegionCopy>;
 
 /** Only the home changes this part. */
-const Shared = Type.Object({
+const SharedRegionState = Type.Object({
   uid: Type.String(),
   policy: Type.String(),
   home: Type.String(),
@@ -23,32 +23,32 @@ const Shared = Type.Object({
   term: Type.Integer(),
   /** Rises with each change of this record or of the container's settings. */
   revision: Type.Integer(),
-  copies: Type.Array(Copy),
+  copies: Type.Array(RegionCopy),
   /** Copies that must still send everything home: leaving ones, or all if the home moved. */
   awaited: Type.Array(Type.String()),
   /** The bucket takes no writes: it is being deleted or, at revision 0, created. */
   isClosing: Type.Boolean(),
 });
-export type Shared = Static<typeof Shared>;
+export type SharedRegionState = Static<typeof SharedRegionState>;
 
-const Local = Type.Object({
+const LocalRegionState = Type.Object({
   self: Type.String(),
   /** The latest time of any deletion record that was purged in this region. */
   floorUs: Type.Number(),
   /** This copy is leaving, and the home has received all its data. */
   isDrained: Type.Boolean(),
 });
-export type Local = Static<typeof Local>;
+export type LocalRegionState = Static<typeof LocalRegionState>;
 
-export type BucketRegions = Shared & Local;
+export type BucketRegions = SharedRegionState & LocalRegionState;
 
 export const sharedField = 'regions';
 export const localField = 'regions-local';
 
 const parsed = new WeakMap<Fields, BucketRegions>();
 
-export const sharedOf = (system: Fields): Shared =>
-  checked(Shared, JSON.parse(system[sharedField] ?? 'null'));
+export const sharedOf = (system: Fields): SharedRegionState =>
+  checked(SharedRegionState, JSON.parse(system[sharedField] ?? 'null'));
 
 /** Undefined for a container that has no copies. */
 export function regionsOf({ system }: Pick<Container, 'system'>): BucketRegions | undefined {
@@ -56,7 +56,7 @@ export function regionsOf({ system }: Pick<Container, 'system'>): BucketRegions 
   if (local === undefined) return undefined;
   const regions = parsed.get(system) ?? {
     ...sharedOf(system),
-    ...checked(Local, JSON.parse(local)),
+    ...checked(LocalRegionState, JSON.parse(local)),
   };
   parsed.set(system, regions);
   return regions;
@@ -65,7 +65,7 @@ export function regionsOf({ system }: Pick<Container, 'system'>): BucketRegions 
 export function getRegions(container: Container): BucketRegions {
   const regions = regionsOf(container);
   if (regions !== undefined) return regions;
-  throw notYet(
+  throw deferredFailure(
     `Container ${container.name} no longer has copies in other regions. Retry the request`,
   );
 }
@@ -87,25 +87,27 @@ export function isAtHome(container: Container): boolean {
   return regions === undefined || regions.home === regions.self;
 }
 
-export const isBeingCreated = ({ isClosing, revision }: Shared): boolean =>
+export const isBeingCreated = ({ isClosing, revision }: SharedRegionState): boolean =>
   isClosing && revision === 0;
 
 export function checkCreated(container: Container): void {
   const regions = regionsOf(container);
   if (regions !== undefined && isBeingCreated(regions))
-    throw notYet(`Container ${container.name} is being created in its regions. Retry the request`);
+    throw deferredFailure(
+      `Container ${container.name} is being created in its regions. Retry the request`,
+    );
 }
 
-export const copyOf = ({ copies }: Shared, tag: string): Copy | undefined =>
+export const copyOf = ({ copies }: SharedRegionState, tag: string): RegionCopy | undefined =>
   copies.find((copy) => copy.tag === tag);
 
-export const peersOf = ({ copies, self }: BucketRegions): readonly Copy[] =>
+export const peersOf = ({ copies, self }: BucketRegions): readonly RegionCopy[] =>
   copies.filter(({ tag }) => tag !== self);
 
-type Revised = Pick<Shared, 'term' | 'revision'>;
+type Revised = Pick<SharedRegionState, 'term' | 'revision'>;
 export const compareRevisions = (a: Revised, b: Revised): number =>
   a.term - b.term || a.revision - b.revision;
 
 /** A failure that ends when the regions catch up. Background work retries it silently. */
-export const notYet = (message: string): Failure =>
+export const deferredFailure = (message: string): Failure =>
   new Failure('busy', 'region-pending', message, { worded: true, facts: { isDeferred: true } });

@@ -4,7 +4,7 @@
  */
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
-import type { DutyPlace } from '../duties.ts';
+import type { ContainerName } from '../duties.ts';
 
 export interface ScanPage {
   readonly names: readonly string[];
@@ -13,7 +13,7 @@ export interface ScanPage {
 }
 
 /** One target to which one container is replicated. */
-export interface Destination {
+export interface FeedDestination {
   /** Unique within the consumer and the container. A new key starts with a scan. */
   readonly key: string;
   readonly inFlightMax: number;
@@ -33,15 +33,15 @@ export interface Destination {
   readonly retryMsMax?: number;
 }
 
-export interface Consumer {
+export interface FeedConsumer {
   /** Shown to operators, and part of stored keys. */
   readonly name: string;
   readonly remedy: string;
   /** Depends only on the container's row. */
-  destinations(container: Container): readonly Destination[];
+  destinations(container: Container): readonly FeedDestination[];
 }
 
-export interface JobProgress extends DutyPlace {
+export interface JobProgress extends ContainerName {
   readonly id: string;
   /** Everything that was acknowledged before this time is at the destination. */
   readonly throughUs: number;
@@ -51,7 +51,7 @@ export interface JobProgress extends DutyPlace {
   readonly errors: readonly string[];
 }
 
-export interface Progress {
+export interface FeedProgress {
   /** Applies to every job that is not in `behind`. */
   readonly throughUs: number;
   readonly behind: readonly JobProgress[];
@@ -63,19 +63,19 @@ export interface Progress {
 
 export interface Replication {
   /** The result unregisters it. The process with the most consumers becomes the follower. */
-  register(consumer: Consumer): () => Promise<void>;
+  register(consumer: FeedConsumer): () => Promise<void>;
   /** Must precede a change that gives the container a destination. */
-  follow(container: DutyPlace): Promise<void>;
+  follow(container: ContainerName): Promise<void>;
   /** Works in any process, and may be a second old. */
-  progress(): Promise<Progress>;
+  progress(): Promise<FeedProgress>;
   /** Undefined unless this process is the follower. It reads no row. */
-  localProgress(): Promise<Progress | undefined>;
+  localProgress(): Promise<FeedProgress | undefined>;
 }
 
 /** Called once, when the object service is created. `replicator/feed/` implements it. */
 export type OpenReplication = (context: ObjectContext) => Replication & { close(): Promise<void> };
 
-export const replicationDuty = 'replication';
+export const replicationWorkKind = 'replication';
 
 export const jobIdOf = (container: Container, consumer: string, key: string): string =>
   `${container.id}/${consumer}/${key}`;

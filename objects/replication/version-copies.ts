@@ -2,7 +2,7 @@
 
 import { borrowedField } from '../blobs/blob-shares.ts';
 import type { Container } from '../containers/container-service.ts';
-import { byPresentContainer } from '../containers/present-container.ts';
+import { withCurrentContainer } from '../containers/present-container.ts';
 import type { ObjectContext } from '../context.ts';
 import type { Fields } from '../fields.ts';
 import { rewriteBlobs } from '../move-object.ts';
@@ -12,7 +12,7 @@ import type { BodyBlob } from '../rows/object-row.ts';
 import { isOrder, orderTimeUs } from '../rows/version-block.ts';
 import { changeVersions } from '../versions/change-versions.ts';
 import { readVersions, type VersionedRef, versionMissing } from '../versions/find-version.ts';
-import { placeVersion, reviseVersion } from '../versions/place-version.ts';
+import { insertVersion, reviseVersion } from '../versions/place-version.ts';
 
 export interface ListedVersion {
   /** As stored: encrypted metadata is not decrypted. */
@@ -88,7 +88,7 @@ export class VersionCopies {
           version,
           body: original.body,
         };
-        const change = await placeVersion(versions, top, { add });
+        const change = await insertVersion(versions, top, { add });
         return change && { answer: undefined, change };
       });
     if (copied !== undefined) return await write();
@@ -102,7 +102,7 @@ export class VersionCopies {
     decide: Parameters<typeof changeVersions<void>>[2],
   ): Promise<void> {
     const { context } = this;
-    return byPresentContainer(context, ref, ({ container }) =>
+    return withCurrentContainer(context, ref, ({ container }) =>
       context.cache.writing(container, () =>
         changeVersions(context, { ...ref, container }, decide),
       ),

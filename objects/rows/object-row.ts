@@ -37,10 +37,10 @@ export interface ObjectRow {
   /** Absent if the container was never versioned. */
   readonly version?: RowVersion;
   /** In a head: the effect of its last change on other versions of the name. */
-  readonly pending?: Pending | undefined;
+  readonly pending?: PendingChange | undefined;
 }
 
-export interface Pending {
+export interface PendingChange {
   /** Orders of the versions that are deleted. */
   readonly deleted: readonly string[];
   /** A noncurrent version's new fields, encoded without parts and without unchanged blobs. */
@@ -396,7 +396,7 @@ export function decodeObjectRow(row: StoredRow): ObjectRow {
   };
 }
 
-function pendingOf(deleted: readonly string[], { r, i }: Tail): Pending {
+function pendingOf(deleted: readonly string[], { r, i }: Tail): PendingChange {
   if (r === undefined) return { deleted };
   const pending = { deleted, replaced: Buffer.from(r, 'base64') };
   return i === undefined ? pending : { ...pending, insertedBody: Buffer.from(i, 'base64') };

@@ -3,7 +3,7 @@ import { isFailure } from '#common';
 
 const triesMax = 10;
 
-export async function untilKnown<T>(update: () => Promise<T>): Promise<T> {
+export async function retryUnknownOutcome<T>(update: () => Promise<T>): Promise<T> {
   for (let tries = 1; ; tries++)
     try {
       return await update();

@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
 
 /** Writes the row, or its tombstone, as it is under a newer version. Returns the row. */
-export async function writeAgain(tables: Tables, ref: RowRef): Promise<StoredRow | undefined> {
+export async function rewriteRow(tables: Tables, ref: RowRef): Promise<StoredRow | undefined> {
   let stored: StoredRow | undefined;
   await tables.update(
     ref,

@@ -5,7 +5,7 @@ import type { Container } from '../containers/container-service.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { fullDevices } from './running-moves.ts';
-import { type KeeperParts, ShardKeeper } from './shard-keeper.ts';
+import { ShardPlanner, type ShardPlannerParts } from './shard-keeper.ts';
 import { layoutOf, type ShardMap, type ShardRow } from './shard-map.ts';
 import type { ShardMaps } from './shard-maps.ts';
 import { type MoverParts, ShardMover } from './shard-mover.ts';
@@ -42,14 +42,14 @@ export interface ContainerShards {
 
 export interface ContainerShardsParts
   extends Omit<MoverParts, 'mark'>,
-    Omit<KeeperParts, 'mover' | 'slices'> {
+    Omit<ShardPlannerParts, 'mover' | 'slices'> {
   readonly maps: ShardMaps;
   readonly threads: ThreadCalls;
 }
 
 export function createContainerShards(
   parts: ContainerShardsParts,
-): ContainerShards & Pick<ShardKeeper, 'noteWrite' | 'noteRequest'> {
+): ContainerShards & Pick<ShardPlanner, 'noteWrite' | 'noteRequest'> {
   const { tables, maps, threads } = parts;
   let hadRequests = false;
   threads.offer('had requests', () => {
@@ -59,7 +59,7 @@ export function createContainerShards(
   });
   const slices = threads.count;
   const mover = new ShardMover({ ...parts, mark: (row) => markSpread(tables, row) });
-  const keeper = new ShardKeeper({ ...parts, mover, slices });
+  const keeper = new ShardPlanner({ ...parts, mover, slices });
   const stateOf = (row: ShardRow) => shardState(row, keeper.moves.isPaused(row.id));
   return {
     show: async (container) => stateOf(await keeper.find(container)),

@@ -12,10 +12,10 @@ import {
   type Random,
   type StepOutcome,
 } from '#common';
-import { createDuties } from '../duties.ts';
+import { createWorkIndex } from '../duties.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import { RunningMoves } from './running-moves.ts';
-import { evenCount, planSpread, ShardLoad, slicesUsed } from './shard-load.ts';
+import { evenCount, planShardsByLoad, ShardLoad, slicesUsed } from './shard-load.ts';
 import {
   allMaps,
   decodeShardRow,
@@ -26,13 +26,13 @@ import {
   type ShardRow,
   shardMapRef,
   shardsMax,
-  wholeMap,
+  unshardedMap,
 } from './shard-map.ts';
-import type { Place } from './shard-maps.ts';
+import type { ShardedContainer } from './shard-maps.ts';
 import type { ShardMover } from './shard-mover.ts';
 import { sumOf } from './spread-tables.ts';
 
-export interface KeeperParts {
+export interface ShardPlannerParts {
   readonly tables: Tables;
   readonly clock: Clock;
   readonly random: Random;
@@ -54,11 +54,11 @@ const cursorNote = 'shard upkeep';
 /** New shards are at most a quarter full, so that the next split is far off. */
 const growthFactor = 4;
 
-export class ShardKeeper {
+export class ShardPlanner {
   /** Why a container was skipped in the last step. */
   lastError: unknown;
   readonly moves: RunningMoves;
-  private readonly parts: KeeperParts;
+  private readonly parts: ShardPlannerParts;
   /** Containers to be counted. */
   private readonly due = new Set<string>();
   private nextRoundMs: number;
@@ -67,7 +67,7 @@ export class ShardKeeper {
   /** Undefined with a single slice. */
   private load: ShardLoad | undefined;
 
-  constructor(parts: KeeperParts) {
+  constructor(parts: ShardPlannerParts) {
     this.parts = parts;
     this.moves = new RunningMoves(parts);
     this.nextRoundMs = parts.clock.monotonicMs() + roundMs;
@@ -82,21 +82,25 @@ export class ShardKeeper {
     if (move === undefined && wanted === undefined) this.load?.note(id, now);
   }
 
-  async find({ id, account, name }: Place): Promise<ShardRow> {
+  async find({ id, account, name }: ShardedContainer): Promise<ShardRow> {
     const row = await this.parts.tables.get(shardMapRef(id));
-    return row === undefined ? { id, account, name, map: wholeMap } : decodeShardRow(row);
+    return row === undefined ? { id, account, name, map: unshardedMap } : decodeShardRow(row);
   }
 
   /** Requests a layout. The request is dropped if the map has changed since `planned`. */
-  async want(container: Place, layout: ShardLayout, planned?: ShardMap): Promise<ShardRow> {
+  async want(
+    container: ShardedContainer,
+    layout: ShardLayout,
+    planned?: ShardMap,
+  ): Promise<ShardRow> {
     const { count, slices } = layout;
     if (!Number.isInteger(count) || count < 1 || count > shardsMax) {
       const message = 'A container must have between 1 and 256 shards';
       throw new Failure('invalid', 'shards-invalid', message, { facts: { shards: count } });
     }
-    let row: ShardRow = { ...container, map: wholeMap };
+    let row: ShardRow = { ...container, map: unshardedMap };
     await this.parts.tables.update(shardMapRef(container.id), (present) => {
-      const { map } = present === undefined ? { map: wholeMap } : decodeShardRow(present);
+      const { map } = present === undefined ? { map: unshardedMap } : decodeShardRow(present);
       row = { ...container, map };
       if (planned && (map.epoch !== planned.epoch || map.wanted !== undefined)) return 'keep';
       if (map.move !== undefined) {
@@ -121,7 +125,7 @@ export class ShardKeeper {
   /** One bounded step of background work. `containerOf` resolves a container's ID. */
   async step(
     signal: AbortSignal,
-    containerOf: (id: string) => Place | undefined,
+    containerOf: (id: string) => ShardedContainer | undefined,
   ): Promise<StepOutcome> {
     await this.watch(containerOf);
     this.lastError = undefined;
@@ -141,7 +145,7 @@ export class ShardKeeper {
   /** Continues the periodic round over all sharded containers. True while it lasts. */
   private async visitSome(signal: AbortSignal): Promise<boolean> {
     const { clock, mover, tables } = this.parts;
-    const workIndex = createDuties(this.parts);
+    const workIndex = createWorkIndex(this.parts);
     this.cursor ??= (await workIndex.recall(cursorNote)) ?? '';
     const marker = this.cursor;
     if (marker === '' && clock.monotonicMs() < this.nextRoundMs) return false;
@@ -162,20 +166,20 @@ export class ShardKeeper {
   }
 
   /** Requests resharding based on this worker's load. Reads nothing while idle. */
-  async watch(containerOf: (id: string) => Place | undefined): Promise<void> {
+  async watch(containerOf: (id: string) => ShardedContainer | undefined): Promise<void> {
     await this.countGrown(containerOf);
     const { clock, slices, rowsMax, requestsMax: perSecondMax } = this.parts;
     if (slices === 1 || rowsMax === 0 || perSecondMax === 0) return;
     this.load ??= new ShardLoad(clock.monotonicMs());
     const loads = this.load.sample(clock.monotonicMs());
-    for (const [id, layout] of planSpread(loads, { slices, perSecondMax })) {
+    for (const [id, layout] of planShardsByLoad(loads, { slices, perSecondMax })) {
       const container = containerOf(id);
       if (container !== undefined)
         await this.attempt(container, () => this.widen(container, layout));
     }
   }
 
-  private async widen(container: Place, layout: ShardLayout): Promise<void> {
+  private async widen(container: ShardedContainer, layout: ShardLayout): Promise<void> {
     const { map } = await this.find(container);
     const { now } = map;
     const isWider = now.slices === undefined || slicesUsed(layout) > slicesUsed(now);
@@ -184,7 +188,7 @@ export class ShardKeeper {
   }
 
   /** A container with unreachable devices must not delay the others. */
-  private async attempt({ name }: Place, work: () => Promise<void>): Promise<void> {
+  private async attempt({ name }: ShardedContainer, work: () => Promise<void>): Promise<void> {
     try {
       await work();
     } catch (error) {
@@ -209,7 +213,9 @@ export class ShardKeeper {
     }
   }
 
-  private async countGrown(containerOf: (id: string) => Place | undefined): Promise<void> {
+  private async countGrown(
+    containerOf: (id: string) => ShardedContainer | undefined,
+  ): Promise<void> {
     for (const id of this.due) {
       this.due.delete(id);
       const container = containerOf(id);
@@ -221,19 +227,27 @@ export class ShardKeeper {
   }
 
   /** Starts resharding a container that has too many rows per shard, or far too few. */
-  private async fit(container: Place, map: ShardMap): Promise<void> {
+  private async fit(container: ShardedContainer, map: ShardMap): Promise<void> {
     const { tables, rowsMax } = this.parts;
     if (rowsMax === 0 || map.move !== undefined || map.wanted !== undefined) return;
     const objects = await sumOf(tables, objectTable, container.id, { map });
     const versions = await sumOf(tables, versionTable, container.id, { map });
-    const targetCount = fittingCount(Math.max(objects.rows, versions.rows), map.now.count, rowsMax);
+    const targetCount = targetShardCount(
+      Math.max(objects.rows, versions.rows),
+      map.now.count,
+      rowsMax,
+    );
     if (targetCount === map.now.count) return;
     // A shard stays in every slice, or the next burst would undo the merge.
     const count = evenCount(targetCount, slicesUsed(map.now));
     if (count !== map.now.count) await this.start(container, layoutOf(count, map.now.slices), map);
   }
 
-  private async start(container: Place, layout: ShardLayout, planned: ShardMap): Promise<void> {
+  private async start(
+    container: ShardedContainer,
+    layout: ShardLayout,
+    planned: ShardMap,
+  ): Promise<void> {
     const { log } = this.parts;
     try {
       await this.want(container, layout, planned);
@@ -251,7 +265,7 @@ const isSame = (a: ShardLayout, b: ShardLayout): boolean =>
   a.count === b.count && a.slices === b.slices;
 
 /** Grows when shards are full, and shrinks when a quarter of them would be half empty. */
-export function fittingCount(rows: number, count: number, rowsMax: number): number {
+export function targetShardCount(rows: number, count: number, rowsMax: number): number {
   const best = Math.min(
     shardsMax,
     2 ** Math.ceil(Math.log2(Math.max(1, (rows * growthFactor) / rowsMax))),

@@ -4,7 +4,7 @@ import { sliceOfPartition } from '#wire';
 import { createObjectService, type ObjectWorkers } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster } from '../testing/memory-cluster.ts';
-import { planSpread } from './shard-load.ts';
+import { planShardsByLoad } from './shard-load.ts';
 
 const { signal } = new AbortController();
 const roundSeconds = 4;
@@ -91,7 +91,7 @@ test('containers that are busy only together move out of slice 0 unsplit, until 
     layout: { count: 1 },
   }));
   const moved = { id: 'moved', perSecond: 45, layout: { count: 1, slices: 4 } };
-  expect([...planSpread([...loads, moved], { slices: 4, perSecondMax: 50 })]).toEqual([
+  expect([...planShardsByLoad([...loads, moved], { slices: 4, perSecondMax: 50 })]).toEqual([
     ['40', { count: 1, slices: 4 }],
     ['30', { count: 1, slices: 4 }],
   ]);

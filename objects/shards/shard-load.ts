@@ -58,7 +58,7 @@ export class ShardLoad {
  * A container above the limit gets a shard in every slice. If the others exceed it only together,
  * the busiest move out of slice 0 unsplit, which keeps their listings cheap.
  */
-export function planSpread(
+export function planShardsByLoad(
   loads: readonly ContainerLoad[],
   { slices, perSecondMax }: { readonly slices: number; readonly perSecondMax: number },
 ): Map<string, ShardLayout> {

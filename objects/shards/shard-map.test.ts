@@ -1,16 +1,16 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { fittingCount } from './shard-keeper.ts';
+import { targetShardCount } from './shard-keeper.ts';
 import {
   decodeShardRow,
   encodeShardRow,
+  locateRow,
   partitionOf,
   partitionsOf,
-  placeRow,
+  partitionsToList,
   type ShardRow,
-  spreadOf,
-  wholeMap,
+  unshardedMap,
 } from './shard-map.ts';
 
 const golden = join(import.meta.dirname, '../rows/golden/container-shards-v1.bin');
@@ -43,13 +43,13 @@ describe('a shard map', () => {
   test('matches its golden file', () => {
     expect(encodeShardRow(moving).meta).toEqual(fs.readFileSync(golden));
     expect(decodeShardRow(rowOf(moving))).toEqual(moving);
-    const still = { ...moving, map: wholeMap };
+    const still = { ...moving, map: unshardedMap };
     expect(decodeShardRow(rowOf(still))).toEqual(still);
   });
 
   test('with slices has version 2, and its shards name their slices', () => {
     const now = { generation: 2, count: 4, slices: 3 };
-    const left = [wholeMap.now, { generation: 1, count: 1, slices: 2 }];
+    const left = [unshardedMap.now, { generation: 1, count: 1, slices: 2 }];
     const sliced = { ...moving, map: { epoch: 8, now, left, wanted: 8, wantedSlices: 8 } };
     const meta = fs.readFileSync(golden.replace('v1.bin', 'v2.bin'));
     expect(encodeShardRow(sliced).meta).toEqual(meta);
@@ -71,7 +71,7 @@ describe('a shard map', () => {
 
   test('locates each row before and after it has moved', () => {
     const place = (table: string, sort: string) =>
-      placeRow({ table, partition: 'id', sort }, moving.map);
+      locateRow({ table, partition: 'id', sort }, moving.map);
     expect(place('object', 'm').passage).toBe(undefined);
     expect(place('object', 'm').partition).toMatch(/^id\/2\./);
     expect(place('object', 'n').partition).toMatch(/^id\/1\./);
@@ -84,16 +84,18 @@ describe('a shard map', () => {
   });
 
   test('lists moved rows only in their new shard', () => {
-    const { leaving, partitions } = spreadOf('id', moving.map, 'object');
+    const { leaving, partitions } = partitionsToList('id', moving.map, 'object');
     expect([partitions.length, leaving?.partitions.length, leaving?.after]).toEqual([16, 4, 'm']);
-    expect(spreadOf('id', moving.map, 'object-version', 'n').leaving?.partitions.length).toBe(1);
+    expect(
+      partitionsToList('id', moving.map, 'object-version', 'n').leaving?.partitions.length,
+    ).toBe(1);
   });
 });
 
 test('shards are split when full, and merged when few are needed', () => {
   const counts = (count: number) =>
     [0, 1_000, 250_000, 1_000_001, 4_000_001, 10_000_000, 16_000_001].map((rows) =>
-      fittingCount(rows, count, 1_000_000),
+      targetShardCount(rows, count, 1_000_000),
     );
   expect(counts(1)).toEqual([1, 1, 1, 8, 32, 64, 128]);
   expect(counts(16)).toEqual([1, 1, 1, 16, 16, 16, 128]);

@@ -6,7 +6,7 @@
  * rows.
  */
 import { Buffer } from 'node:buffer';
-import type { PassageStep, RowRef, RowValue, Spread, StoredRow } from '#cluster';
+import type { ListedShards, RowMoveStep, RowRef, RowValue, StoredRow } from '#cluster';
 import { compareUtf8 } from '#common';
 import { type Fence, partitionInSlice } from '#wire';
 import { inGeneration } from '../epochs/row-epoch.ts';
@@ -25,7 +25,7 @@ export interface ShardSet extends ShardLayout {
 
 export interface ShardMove {
   readonly to: ShardSet;
-  readonly step: PassageStep;
+  readonly step: RowMoveStep;
   readonly startedUs: number;
   readonly rowsMoved: number;
   /** For each table, the last key that has moved. Undefined once all have. */
@@ -56,9 +56,9 @@ export interface ShardRow {
 }
 
 /** The map of a container that was never sharded. */
-export const wholeMap: ShardMap = { epoch: 0, now: { generation: 0, count: 1 }, left: [] };
+export const unshardedMap: ShardMap = { epoch: 0, now: { generation: 0, count: 1 }, left: [] };
 export const shardsMax = 256;
-export const leftMax = 16;
+export const retiredShardSetsMax = 16;
 
 const slicedVersion = 2;
 const shardTable = 'container-shards';
@@ -147,7 +147,7 @@ export function decodeShardRow(row: StoredRow): ShardRow {
   return { id: row.sort, account: values.text('account'), name: values.text('name'), map };
 }
 
-function stepOf(text: string): PassageStep | undefined {
+function stepOf(text: string): RowMoveStep | undefined {
   return text === 'heed' || text === 'seal' || text === 'carry' ? text : undefined;
 }
 
@@ -157,7 +157,7 @@ export function partitionsOf(id: string, set: ShardSet): readonly string[] {
 
 /** The partition key of an unsharded container. References from other rows always use it. */
 export function firstPartition(id: string): string {
-  return partitionAt(id, wholeMap.now, 0);
+  return partitionAt(id, unshardedMap.now, 0);
 }
 
 /** The ID of the container that a partition key belongs to. */
@@ -198,7 +198,7 @@ function hasMoved(move: ShardMove, table: string, sort: string): boolean {
 }
 
 /** Maps a row that is addressed by container ID to its shard, or to both during a move. */
-export function placeRow(ref: RowRef, map: ShardMap, fence?: Fence): RowRef {
+export function locateRow(ref: RowRef, map: ShardMap, fence?: Fence): RowRef {
   const { now, move } = map;
   if (ref.table === uploadTable) return { ...ref, fence };
   if (move === undefined) return locateIn(ref, map, now, fence);
@@ -216,12 +216,12 @@ function locateIn(ref: RowRef, map: ShardMap, set: ShardSet, fence: Fence | unde
 }
 
 /** The partitions to list for a whole table, or for one name. */
-export function spreadOf(
+export function partitionsToList(
   id: string,
   { now, move }: ShardMap,
   table: string,
   name?: string,
-): Spread {
+): ListedShards {
   const partitions = (set: ShardSet) =>
     name === undefined ? partitionsOf(id, set) : [partitionOf(id, set, name)];
   if (move === undefined) return { partitions: partitions(now) };

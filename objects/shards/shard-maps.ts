@@ -5,25 +5,25 @@
 import type { Tables } from '#cluster';
 import type { Clock } from '#common';
 import type { Fence } from '#wire';
-import type { Asked } from '../containers/container-cache.ts';
+import type { CacheReadStart } from '../containers/container-cache.ts';
 import type { Container } from '../containers/container-service.ts';
 import type { ContainerFences } from '../epochs/container-fences.ts';
-import { decodeShardRow, type ShardMap, shardMapRef, wholeMap } from './shard-map.ts';
+import { decodeShardRow, type ShardMap, shardMapRef, unshardedMap } from './shard-map.ts';
 
 /** Part of the protocol, not a setting: all processes must use the same value. */
 export const mapLifeMs = 3_000;
 
-export interface KnownMap {
+export interface CachedShardMap {
   readonly map: ShardMap;
   readonly untilMs: number;
   /** The fence that requests under this map carry, and the tick at which it was current. */
   readonly fence: Fence;
   readonly fenceTick: number;
   /** The container's account and name, if known. */
-  readonly place: Place | undefined;
+  readonly place: ShardedContainer | undefined;
 }
 
-export interface Place {
+export interface ShardedContainer {
   readonly id: string;
   readonly account: string;
   readonly name: string;
@@ -40,9 +40,9 @@ export interface ShardMapsOptions {
 export class ShardMaps {
   readonly fences: ContainerFences;
   private readonly options: ShardMapsOptions;
-  private readonly known = new Map<string, KnownMap>();
-  private readonly reading = new Map<string, Promise<KnownMap>>();
-  private readonly next = new Map<string, Promise<KnownMap>>();
+  private readonly known = new Map<string, CachedShardMap>();
+  private readonly reading = new Map<string, Promise<CachedShardMap>>();
+  private readonly next = new Map<string, Promise<CachedShardMap>>();
 
   constructor(options: ShardMapsOptions) {
     this.options = options;
@@ -50,14 +50,14 @@ export class ShardMaps {
   }
 
   /** Caches the trivial map if the container's row shows that it was never sharded. */
-  learn(container: Container, { atMs, fenceTick }: Asked): void {
+  learn(container: Container, { atMs, fenceTick }: CacheReadStart): void {
     const { id, shards } = container;
     if (shards !== 1 || this.fences.hasRisen(id, fenceTick)) return;
     const before = this.find(id);
     const untilMs = atMs + this.options.lifeMs;
     if (before !== undefined && (before.map.epoch > 0 || before.untilMs >= untilMs)) return;
     this.remember(id, {
-      map: wholeMap,
+      map: unshardedMap,
       untilMs,
       place: container,
       fence: this.fences.of(id),
@@ -66,22 +66,22 @@ export class ShardMaps {
   }
 
   /** Undefined unless the container was used recently. */
-  placeOf(id: string): Place | undefined {
+  placeOf(id: string): ShardedContainer | undefined {
     return this.known.get(id)?.place;
   }
 
-  find(id: string): KnownMap | undefined {
+  find(id: string): CachedShardMap | undefined {
     const cached = this.known.get(id);
     if (cached === undefined || this.fences.hasRisen(id, cached.fenceTick)) return undefined;
     return this.isCurrent(cached) ? cached : undefined;
   }
 
-  isCurrent({ untilMs }: KnownMap): boolean {
+  isCurrent({ untilMs }: CachedShardMap): boolean {
     return this.options.clock.monotonicMs() < untilMs;
   }
 
   /** Fetches the map again; concurrent callers share the request. */
-  read(id: string): Promise<KnownMap> {
+  read(id: string): Promise<CachedShardMap> {
     const under = this.reading.get(id);
     if (under !== undefined) return under;
     const reading = this.fetch(id).finally(() => this.reading.delete(id));
@@ -90,7 +90,7 @@ export class ShardMaps {
   }
 
   /** Fetches the map with a request that starts after this call. */
-  readAgain(id: string): Promise<KnownMap> {
+  readAgain(id: string): Promise<CachedShardMap> {
     const under = this.reading.get(id);
     if (under === undefined) return this.read(id);
     const waiting = this.next.get(id);
@@ -104,18 +104,18 @@ export class ShardMaps {
     return next;
   }
 
-  private async fetch(id: string): Promise<KnownMap> {
+  private async fetch(id: string): Promise<CachedShardMap> {
     const untilMs = this.options.clock.monotonicMs() + this.options.lifeMs;
     const [fence, fenceTick] = [this.fences.of(id), this.fences.tick];
     const row = await this.options.tables.get(shardMapRef(id));
     const read = row === undefined ? undefined : decodeShardRow(row);
     const container = read ?? this.placeOf(id);
-    const known = { map: read?.map ?? wholeMap, untilMs, place: container, fence, fenceTick };
+    const known = { map: read?.map ?? unshardedMap, untilMs, place: container, fence, fenceTick };
     this.remember(id, known);
     return known;
   }
 
-  private remember(id: string, known: KnownMap): void {
+  private remember(id: string, known: CachedShardMap): void {
     this.known.delete(id);
     if (this.known.size >= this.options.max) {
       const [oldest] = this.known.keys();

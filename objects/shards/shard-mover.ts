@@ -16,10 +16,10 @@ import {
   decodeShardRow,
   encodeShardRow,
   layoutOf,
-  leftMax,
   nameIn,
   partitionOf,
   partitionsOf,
+  retiredShardSetsMax,
   type ShardMap,
   type ShardMove,
   type ShardRow,
@@ -261,7 +261,7 @@ export function nextStep(map: ShardMap, versionUs: number): ShardMap {
 }
 
 function arrived({ epoch, now, left, move: _, ...rest }: ShardMap, { to }: ShardMove): ShardMap {
-  return { ...rest, epoch: epoch + 1, now: to, left: [...left, now].slice(-leftMax) };
+  return { ...rest, epoch: epoch + 1, now: to, left: [...left, now].slice(-retiredShardSetsMax) };
 }
 
 function restartCarry(map: ShardMap, move: ShardMove): ShardMap {

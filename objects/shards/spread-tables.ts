@@ -8,14 +8,14 @@
  * unknown outcome.
  */
 import type {
-  Carried,
-  CarryRequest,
-  FoundRow,
   ListPage,
   ListRequest,
+  MovedRowsPage,
+  MoveRowsRequest,
   PartitionTotals,
-  PutAt,
+  PutAtOptions,
   RowChange,
+  RowLookup,
   RowRef,
   RowValue,
   StoredRow,
@@ -31,10 +31,10 @@ import { Failure, isFailure } from '#common';
 import type { Fence } from '#wire';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import { objectTable, uploadTable, versionTable } from '../rows/tables.ts';
-import { firstPartition, placeRow, type ShardMap, spreadOf } from './shard-map.ts';
-import type { KnownMap, ShardMaps } from './shard-maps.ts';
+import { firstPartition, locateRow, partitionsToList, type ShardMap } from './shard-map.ts';
+import type { CachedShardMap, ShardMaps } from './shard-maps.ts';
 
-export interface SpreadOptions {
+export interface ShardedTablesOptions {
   readonly onWrite?: (id: string) => void;
   /** Called when a write has ended, whatever its outcome. */
   readonly onWritten?: (id: string) => void;
@@ -47,12 +47,12 @@ const triesMax = 20;
 const isFenced = (table: string) =>
   table === objectTable || table === versionTable || table === uploadTable;
 
-export class SpreadTables implements Tables {
+export class ShardedTables implements Tables {
   private readonly tables: Tables;
   private readonly maps: ShardMaps;
-  private readonly options: SpreadOptions;
+  private readonly options: ShardedTablesOptions;
 
-  constructor(tables: Tables, maps: ShardMaps, options: SpreadOptions = {}) {
+  constructor(tables: Tables, maps: ShardMaps, options: ShardedTablesOptions = {}) {
     this.tables = tables;
     this.maps = maps;
     this.options = options;
@@ -61,14 +61,14 @@ export class SpreadTables implements Tables {
   get(ref: RowRef, readOptions?: { readonly body?: boolean }): Promise<StoredRow | undefined> {
     if (!isFenced(ref.table)) return this.tables.get(ref, readOptions);
     return this.within(ref.partition, true, ({ map, fence }) =>
-      this.tables.get(placeRow(ref, map, fence), readOptions),
+      this.tables.get(locateRow(ref, map, fence), readOptions),
     );
   }
 
-  lookUp(ref: RowRef, readOptions?: { readonly body?: boolean }): Promise<FoundRow> {
+  lookUp(ref: RowRef, readOptions?: { readonly body?: boolean }): Promise<RowLookup> {
     if (!isFenced(ref.table)) return this.tables.lookUp(ref, readOptions);
     return this.within(ref.partition, true, ({ map, fence }) =>
-      this.tables.lookUp(placeRow(ref, map, fence), readOptions),
+      this.tables.lookUp(locateRow(ref, map, fence), readOptions),
     );
   }
 
@@ -78,11 +78,11 @@ export class SpreadTables implements Tables {
     return this.write(ref, value, options);
   }
 
-  putAt(ref: RowRef, value: RowValue | undefined, options: PutAt): Promise<boolean> {
+  putAt(ref: RowRef, value: RowValue | undefined, options: PutAtOptions): Promise<boolean> {
     if (!isFenced(ref.table)) return this.tables.putAt(ref, value, options);
     this.options.onWrite?.(ref.partition);
     return this.within(ref.partition, false, ({ map, fence }) =>
-      this.tables.putAt(placeRow(ref, map, fence), value, options),
+      this.tables.putAt(locateRow(ref, map, fence), value, options),
     );
   }
 
@@ -96,7 +96,7 @@ export class SpreadTables implements Tables {
     this.options.onWrite?.(ref.partition);
     return this.within(ref.partition, false, ({ map, fence }, resume) =>
       this.tables.update(
-        placeRow(ref, map, fence),
+        locateRow(ref, map, fence),
         change,
         resume ? { ...options, resume } : options,
       ),
@@ -114,7 +114,7 @@ export class SpreadTables implements Tables {
     return this.within(id, true, ({ map, fence }) => {
       const whole = { ...request, partition: firstPartition(id), fence };
       return this.tables.list(
-        isWhole(map) ? whole : { ...whole, spread: spreadOf(id, map, table, name) },
+        isWhole(map) ? whole : { ...whole, spread: partitionsToList(id, map, table, name) },
       );
     });
   }
@@ -126,7 +126,7 @@ export class SpreadTables implements Tables {
 
   readonly raiseFence: Tables['raiseFence'] = (fence, over) => this.tables.raiseFence(fence, over);
 
-  carry(request: CarryRequest): Promise<Carried> {
+  carry(request: MoveRowsRequest): Promise<MovedRowsPage> {
     return this.tables.carry(request);
   }
 
@@ -136,7 +136,7 @@ export class SpreadTables implements Tables {
     input: WriteOptions | undefined,
   ): Promise<WriteOutcome> {
     return this.within(ref.partition, false, ({ map, fence }, resume) => {
-      const placed = placeRow(ref, map, fence);
+      const placed = locateRow(ref, map, fence);
       const options = resume ? { ...input, resume } : input;
       const writing =
         value === undefined
@@ -168,7 +168,7 @@ export class SpreadTables implements Tables {
   private async within<T>(
     id: string,
     isRepeatable: boolean,
-    run: (known: KnownMap, resume: WriteAttempts | undefined) => Promise<T>,
+    run: (known: CachedShardMap, resume: WriteAttempts | undefined) => Promise<T>,
   ): Promise<T> {
     let known = this.maps.find(id) ?? (await this.maps.read(id));
     this.options.onRequest?.(id, known.map);
@@ -222,7 +222,7 @@ export async function sumOf(
   id: string,
   { map, fence }: { readonly map: ShardMap; readonly fence?: Fence },
 ): Promise<PartitionTotals> {
-  const { partitions, leaving } = spreadOf(id, map, table);
+  const { partitions, leaving } = partitionsToList(id, map, table);
   let rows = 0;
   let bytes = 0;
   for (const group of [leaving?.partitions ?? [], partitions]) {

@@ -4,10 +4,10 @@ import { Buffer } from 'node:buffer';
 import type {
   BlobRef,
   Blobs,
-  FoundRow,
   ListEntry,
   ListPage,
   ListRequest,
+  RowLookup,
   RowRef,
   RowValue,
   StoredRow,
@@ -121,7 +121,7 @@ function createTables(
     move(table, sort, partition, passage.to);
     return { table, partition: passage.to, sort, epoch: passage.epoch };
   };
-  const find = (ref: RowRef, readOptions: { readonly body?: boolean } | undefined): FoundRow => {
+  const find = (ref: RowRef, readOptions: { readonly body?: boolean } | undefined): RowLookup => {
     const row = partitionOf(ref.table, ref.partition).get(ref.sort);
     const deletedAs = row === undefined ? tombstones.get(describe(ref)) : undefined;
     return { row: readOptions?.body === true ? row : withoutBody(row), deletedAs };

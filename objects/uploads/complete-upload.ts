@@ -26,7 +26,7 @@ import { writeRow } from '../objects.ts';
 import { decodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
 import { claimLifeUs, objectRef, partRef, uploadRef } from '../rows/tables.ts';
 import { orderTimeUs } from '../rows/version-block.ts';
-import { writeAgain } from '../rows/write-again.ts';
+import { rewriteRow } from '../rows/write-again.ts';
 import { readVersions } from '../versions/find-version.ts';
 import { chooseParts, combinedEtag } from './upload-parts.ts';
 import {
@@ -193,7 +193,7 @@ export async function abortUpload(context: ObjectContext, ref: UploadRef): Promi
   const seen = await getUpload(context, ref);
   const isBusy = isClaimed(context, seen, await context.sharedProcessId());
   if (seen.state === 'completing') {
-    if (!isBusy) await writeAgain(context.tables, objectRef(ref.container, ref.name));
+    if (!isBusy) await rewriteRow(context.tables, objectRef(ref.container, ref.name));
     if ((await findCompleted(context, ref)) !== undefined) throw uploadMissing(ref);
   }
   let isOpen = false;

@@ -9,7 +9,7 @@
  * never reused. So an owner is deleted for good if one pass finds a row that names it, and a later
  * pass does not find the owner.
  */
-import type { OwnerNotes, ReferringRow, RowSweep, Tables } from '#cluster';
+import type { OwnerRecorder, ReferringRow, RowSweep, Tables } from '#cluster';
 import { JsonRow } from '../rows/json-row.ts';
 import { listAll } from '../rows/list-all.ts';
 import { containerTable, partTable, uploadTable } from '../rows/tables.ts';
@@ -26,7 +26,7 @@ export class OrphanUploads implements RowSweep {
     this.tables = tables;
   }
 
-  see({ table, partition, sort, meta }: ReferringRow, notes: OwnerNotes): void {
+  see({ table, partition, sort, meta }: ReferringRow, notes: OwnerRecorder): void {
     if (table === containerTable) notes.found(ofContainer + new JsonRow('c', meta).text('id'));
     else if (table === partTable) notes.named(ofUpload + partition);
     else if (table === uploadTable) {

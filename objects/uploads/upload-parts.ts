@@ -4,13 +4,13 @@ import { objectFailure } from '../failures.ts';
 import type { ObjectPart } from '../object-service.ts';
 import type { PartRow } from './upload-rows.ts';
 
-export interface WantedPart {
+export interface RequestedPart {
   readonly number: number;
   readonly etag: string;
 }
 
 export function chooseParts(
-  listed: readonly WantedPart[],
+  listed: readonly RequestedPart[],
   present: readonly PartRow[],
   partBytesMin: number,
 ): readonly PartRow[] {

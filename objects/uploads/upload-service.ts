@@ -3,10 +3,10 @@
 import type { Container } from '../containers/container-service.ts';
 import type { Fields, Page } from '../fields.ts';
 import type {
-  BodyFacts,
   ObjectFields,
   ObjectRef,
   PutOutcome,
+  ReceivedBody,
   WriteConditions,
 } from '../object-service.ts';
 
@@ -44,7 +44,7 @@ export interface PutPart extends UploadRef {
   /** Receives the upload's fields before the body is read, and throws to refuse. */
   readonly onUpload?: (system: Fields) => void;
   /** As for `PutObject`; only `checksums` of what it returns is kept. */
-  readonly onBodyEnd?: (facts: BodyFacts) => { readonly checksums?: Fields } | undefined;
+  readonly onBodyEnd?: (facts: ReceivedBody) => { readonly checksums?: Fields } | undefined;
 }
 
 export interface CompleteUpload extends UploadRef {

@@ -11,7 +11,7 @@ import type { RowRef } from '#cluster';
 import { afterPrefix, isFailure, randomHex } from '#common';
 import { storeBody } from '../blobs/body-writer.ts';
 import type { Container } from '../containers/container-service.ts';
-import { byPresentContainer, containerChanged } from '../containers/present-container.ts';
+import { containerChanged, withCurrentContainer } from '../containers/present-container.ts';
 import { fetchSuccessor, readInContainer } from '../containers/read-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { encryptBody } from '../encryption/body-cipher.ts';
@@ -123,7 +123,7 @@ async function createUpload(
   let written: RowRef | undefined;
   try {
     const target = { container: ref.container, followsName: true };
-    await byPresentContainer(context, target, async ({ container, isPresent }) => {
+    await withCurrentContainer(context, target, async ({ container, isPresent }) => {
       const at = uploadRef(container, ref.name, uploadId);
       const allow = () => {
         if (!isPresent()) throw containerChanged();

@@ -16,7 +16,7 @@ import assert from 'node:assert/strict';
 import type { RowValue, UpdateOutcome } from '#cluster';
 import { isFailure, messageOf } from '#common';
 import { sameVersion } from '#wire';
-import { containerChanged, type PresentContainer } from '../containers/present-container.ts';
+import { type CurrentContainer, containerChanged } from '../containers/present-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { isOutdatedBy } from '../epochs/row-epoch.ts';
 import { isRefusal } from '../failures.ts';
@@ -28,8 +28,8 @@ import { deleteLeftovers, migrate } from './legacy-versions.ts';
 import { NameVersions } from './name-versions.ts';
 import { isUnsettled, settleHead } from './settle-head.ts';
 import {
-  bytelessEntry,
   type Entry,
+  entryWithoutBody,
   noncurrentValue,
   nullOrderOf,
   rowValue,
@@ -43,7 +43,7 @@ import {
   writePending,
 } from './version-table.ts';
 
-export interface Change {
+export interface VersionChange {
   /** The next top entry; undefined when no version is left. */
   readonly top: Entry | undefined;
   readonly deleted?: readonly Entry[];
@@ -58,13 +58,13 @@ export interface Change {
   /**
    * For a new version: the container whose versioning state applies, and a last check that throws.
    */
-  readonly under?: PresentContainer & { readonly allow?: () => void };
+  readonly under?: CurrentContainer & { readonly allow?: () => void };
 }
 
 /** The result for the caller, and the change to commit, if any. */
 export interface Decision<T> {
   readonly answer: T;
-  readonly change?: Change;
+  readonly change?: VersionChange;
 }
 
 /** Throws to refuse. Returns undefined if the name has changed meanwhile. */
@@ -125,7 +125,7 @@ export async function finishChanges(context: ObjectContext, ref: ObjectRef): Pro
 async function commit(
   versions: NameVersions,
   top: VersionRow | undefined,
-  unstamped: Change,
+  unstamped: VersionChange,
 ): Promise<boolean> {
   const { context, ref } = versions;
   const needsStamps = regionsOf(ref.container) !== undefined && unstamped.isMerge !== true;
@@ -144,7 +144,7 @@ async function commit(
   const isKept = leaving !== undefined && !orders.includes(leaving.version.order);
   const next =
     change.top ??
-    bytelessEntry(ref.name, { order: await versions.nextOrder(), isNull: false, kind: 'none' });
+    entryWithoutBody(ref.name, { order: await versions.nextOrder(), isNull: false, kind: 'none' });
   const { legacy: _, ...version } = next.version;
   const value = rowValue({
     ...next,
@@ -202,7 +202,7 @@ async function finish(versions: NameVersions): Promise<void> {
 function swapHead(
   versions: NameVersions,
   next: RowValue | 'delete',
-  { frees = false, under }: Pick<Change, 'frees' | 'under'>,
+  { frees = false, under }: Pick<VersionChange, 'frees' | 'under'>,
 ): Promise<UpdateOutcome> {
   const { context, ref, stamp } = versions;
   let isPresent = true;

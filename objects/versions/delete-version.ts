@@ -3,10 +3,10 @@ import { checkDeletion } from '../conditions.ts';
 import type { ObjectContext } from '../context.ts';
 import type { DeleteOptions, DeleteOutcome, ObjectRef } from '../object-service.ts';
 import { changeVersions, type Decision } from './change-versions.ts';
-import { checkJustified } from './deletion-facts.ts';
+import { checkDeletionRule } from './deletion-facts.ts';
 import type { NameVersions } from './name-versions.ts';
 import { checkUnlocked } from './version-lock.ts';
-import { bytelessEntry, type Entry, type VersionRow } from './version-rows.ts';
+import { type Entry, entryWithoutBody, type VersionRow } from './version-rows.ts';
 
 export function deleteVersion(
   context: ObjectContext,
@@ -23,7 +23,7 @@ export function deleteVersion(
         : versionId === undefined;
     if (leaves === 'nothing' && meansCurrent && found?.version.kind !== 'marker')
       return await hideCurrent(versions, top, options);
-    await checkJustified(versions, options, { found, top });
+    await checkDeletionRule(versions, options, { found, top });
     if (found === undefined) return { answer: outcome(options, false) };
     checkUnlocked(found.info, context.clock.nowUs(), bypassGovernance);
     if (conditions !== undefined) checkDeletion(conditions, found.info, false);
@@ -47,7 +47,7 @@ async function hideCurrent(
   top: VersionRow | undefined,
   options: DeleteOptions,
 ): Promise<Decision<DeleteOutcome> | undefined> {
-  await checkJustified(versions, options, { found: top, top });
+  await checkDeletionRule(versions, options, { found: top, top });
   if (options.conditions !== undefined) checkDeletion(options.conditions, versions.live, false);
   const answer = outcome(options, versions.live !== undefined);
   if (top?.version.kind !== 'object') return { answer };
@@ -73,7 +73,7 @@ async function topWithout(
   if (newest?.version.kind !== 'object') return { top: newest };
   if (isCovered) {
     const version = { order: await versions.nextOrder(), isNull: false, kind: 'absence' as const };
-    return { top: bytelessEntry(versions.ref.name, version) };
+    return { top: entryWithoutBody(versions.ref.name, version) };
   }
   const top = await versions.withBody(newest);
   return top && { top };

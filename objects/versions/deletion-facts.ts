@@ -1,16 +1,16 @@
 /** Checks a lifecycle deletion against the state that the compare-and-set confirms. */
-import { notJustified } from '../conditions.ts';
+import { ruleNoLongerApplies } from '../conditions.ts';
 import type { DeleteOptions } from '../object-service.ts';
 import type { NameVersions } from './name-versions.ts';
 import type { Entry } from './version-rows.ts';
 
-export async function checkJustified(
+export async function checkDeletionRule(
   versions: NameVersions,
   { onlyIf, newerCountedMax = 0 }: Pick<DeleteOptions, 'onlyIf' | 'newerCountedMax'>,
   { found, top }: { readonly found: Entry | undefined; readonly top: Entry | undefined },
 ): Promise<void> {
   if (onlyIf === undefined) return;
-  if (found === undefined || found.version.kind === 'absence') throw notJustified();
+  if (found === undefined || found.version.kind === 'absence') throw ruleNoLongerApplies();
   const { order, kind } = found.version;
   const isLatest = order === top?.version.order;
   const isDeleteMarker = kind === 'marker';
@@ -28,5 +28,5 @@ export async function checkJustified(
     (await versions.first(({ version }) => version.order !== order)) === undefined;
   const { container } = versions.ref;
   const facts = { container, info: found.info, isLatest, isDeleteMarker, isExpiredMarker };
-  if (!onlyIf({ ...facts, noncurrentSinceUs, newerNoncurrent })) throw notJustified();
+  if (!onlyIf({ ...facts, noncurrentSinceUs, newerNoncurrent })) throw ruleNoLongerApplies();
 }

@@ -1,7 +1,7 @@
 /** Listings of versions over real tombstones. */
 import { expect, test } from 'vitest';
 import { defaultsOf, silentLogger } from '#common';
-import { World } from '../../cluster/testing/world.ts';
+import { TestReplicas } from '../../cluster/testing/world.ts';
 import type { ListVersions } from '../containers/container-service.ts';
 import { createObjectService } from '../create-service.ts';
 import { objectSettings } from '../settings.ts';
@@ -9,7 +9,7 @@ import { objectSettings } from '../settings.ts';
 const keys = Array.from({ length: 600 }, (_, at) => `d${Math.floor(at / 200)}/${1_000 + at}`);
 
 async function open() {
-  const world = new World({ devices: 1, replicas: 1 });
+  const world = new TestReplicas({ devices: 1, replicas: 1 });
   const { containers, objects } = createObjectService({
     ...world.cluster(),
     clock: world.clock,

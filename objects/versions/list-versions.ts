@@ -20,7 +20,7 @@ import { objectTable, versionTable } from '../rows/tables.ts';
 import { isOrder, publicVersionId } from '../rows/version-block.ts';
 import { isLeftover } from './legacy-versions.ts';
 import { NameVersions } from './name-versions.ts';
-import { nullOrderOf, toVersionRow, underHead, type VersionRow } from './version-rows.ts';
+import { applyPendingChange, nullOrderOf, toVersionRow, type VersionRow } from './version-rows.ts';
 
 const windowMax = 1_000;
 /**
@@ -202,7 +202,7 @@ class NameLines {
       return;
     }
     const head = this.head?.version;
-    const row = underHead(this.head, stored);
+    const row = applyPendingChange(this.head, stored);
     if (row === undefined || isLeftover(row.version, head, this.hasNull)) {
       this.markUnfinished();
       return;

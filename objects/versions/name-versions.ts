@@ -7,7 +7,7 @@
  * version that moves from the head to the table between the reads would be missed.
  */
 
-import type { FoundRow } from '#cluster';
+import type { RowLookup } from '#cluster';
 import { randomHex } from '#common';
 import { sameVersion, type Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
@@ -17,7 +17,7 @@ import type { ObjectInfo, ObjectRef } from '../object-service.ts';
 import { listAll } from '../rows/list-all.ts';
 import { objectRef, versionRef, versionTable } from '../rows/tables.ts';
 import { isOrder, orderOf, orderTimeUs } from '../rows/version-block.ts';
-import { nullOrderOf, toVersionRow, underHead, type VersionRow } from './version-rows.ts';
+import { applyPendingChange, nullOrderOf, toVersionRow, type VersionRow } from './version-rows.ts';
 
 export class NameVersions {
   readonly context: ObjectContext;
@@ -30,7 +30,7 @@ export class NameVersions {
   hasReadTable = false;
   private newestRow: Promise<VersionRow | undefined> | undefined;
 
-  constructor(context: ObjectContext, ref: ObjectRef, lookup: FoundRow, readMs: number) {
+  constructor(context: ObjectContext, ref: ObjectRef, lookup: RowLookup, readMs: number) {
     this.context = context;
     this.ref = ref;
     this.head = lookup.row && toVersionRow(lookup.row);
@@ -76,7 +76,7 @@ export class NameVersions {
     this.hasReadTable = true;
     const row = versionRef(this.ref.container, this.ref.name, order);
     const stored = await this.context.tables.get(row, { body: true });
-    return stored && underHead(this.head, stored);
+    return stored && applyPendingChange(this.head, stored);
   }
 
   /** Undefined when the version has been deleted since it was listed. */
@@ -115,7 +115,7 @@ export class NameVersions {
     this.hasReadTable = true;
     const range = { ...tableOf(ref), ...from };
     for await (const stored of listAll(context.tables, range, from ? undefined : this.newestKey)) {
-      const row = underHead(head, stored);
+      const row = applyPendingChange(head, stored);
       if (row === undefined || !matches(row) || row.version.order === head?.version.order) continue;
       if (waiting !== undefined && isBefore(waiting.version.order, row.version.order)) {
         yield waiting;

@@ -1,5 +1,5 @@
 /** Inserts a version at an order that was decided elsewhere, such as in another region. */
-import type { Change } from './change-versions.ts';
+import type { VersionChange } from './change-versions.ts';
 import type { NameVersions } from './name-versions.ts';
 import { asReplacement, type Entry, type VersionRow } from './version-rows.ts';
 
@@ -9,11 +9,11 @@ interface Placing {
 }
 
 /** Undefined when the name has changed meanwhile. */
-export async function placeVersion(
+export async function insertVersion(
   versions: NameVersions,
   top: VersionRow | undefined,
   { add, remove }: Placing,
-): Promise<Change | undefined> {
+): Promise<VersionChange | undefined> {
   const change = { deleted: remove === undefined ? [] : [remove], frees: add === undefined };
   const removedOrder = remove?.version.order;
   const staysTop = top === undefined || top.version.order !== removedOrder;
@@ -30,7 +30,11 @@ export async function placeVersion(
 }
 
 /** Replaces the fields of a version. */
-export function reviseVersion(top: Entry | undefined, entry: Entry, info: Entry['info']): Change {
+export function reviseVersion(
+  top: Entry | undefined,
+  entry: Entry,
+  info: Entry['info'],
+): VersionChange {
   const next = { ...entry, info };
   const isTop = entry.version.order === top?.version.order;
   return isTop ? { top: next } : { top, replaced: asReplacement(entry, next) };

@@ -1,7 +1,7 @@
 /** Adds a new top entry: an object, a delete marker, or a restored version. */
 import type { WriteOptions } from '#cluster';
 import { checkConditions, checkDeletion } from '../conditions.ts';
-import type { PresentContainer } from '../containers/present-container.ts';
+import type { CurrentContainer } from '../containers/present-container.ts';
 import type { ObjectContext } from '../context.ts';
 import type {
   DeleteOptions,
@@ -12,17 +12,17 @@ import type {
 } from '../object-service.ts';
 import type { ObjectRow } from '../rows/object-row.ts';
 import { publicVersionId, type RowVersion } from '../rows/version-block.ts';
-import { type Change, changeVersions } from './change-versions.ts';
-import { checkJustified } from './deletion-facts.ts';
+import { changeVersions, type VersionChange } from './change-versions.ts';
+import { checkDeletionRule } from './deletion-facts.ts';
 import { type VersionedRef, versionMissing } from './find-version.ts';
 import type { NameVersions } from './name-versions.ts';
 import { checkUnlocked } from './version-lock.ts';
-import { bytelessEntry, type Entry, nullOrderOf } from './version-rows.ts';
+import { type Entry, entryWithoutBody, nullOrderOf } from './version-rows.ts';
 import { byRuleField, versioningOf } from './versioning.ts';
 
-export interface Adding
+export interface NewVersion
   extends ObjectRef,
-    PresentContainer,
+    CurrentContainer,
     Pick<WriteOptions, 'allow'>,
     Pick<DeleteOptions, 'conditions' | 'onlyIf'> {
   /** An earlier completion of the same upload may have taken effect. */
@@ -31,7 +31,7 @@ export interface Adding
 
 export function putVersion(
   context: ObjectContext,
-  request: Adding,
+  request: NewVersion,
   row: ObjectRow,
   body: Buffer,
 ): Promise<PutOutcome> {
@@ -49,10 +49,10 @@ export function putVersion(
   });
 }
 
-export function putMarker(context: ObjectContext, request: Adding): Promise<DeleteOutcome> {
+export function putMarker(context: ObjectContext, request: NewVersion): Promise<DeleteOutcome> {
   return changeVersions<DeleteOutcome>(context, request, async (versions, top) => {
     const { conditions } = request;
-    await checkJustified(versions, request, { found: top, top });
+    await checkDeletionRule(versions, request, { found: top, top });
     if (conditions !== undefined)
       checkDeletion(conditions, versions.live, top?.version.kind === 'marker');
     if (conditions !== undefined && top === undefined) return { answer: { existed: false } };
@@ -67,7 +67,7 @@ export function putMarker(context: ObjectContext, request: Adding): Promise<Dele
       },
       change: {
         ...change,
-        top: bytelessEntry(request.name, version, request.onlyIf && { [byRuleField]: '1' }),
+        top: entryWithoutBody(request.name, version, request.onlyIf && { [byRuleField]: '1' }),
         frees,
       },
     };
@@ -78,9 +78,9 @@ export function putMarker(context: ObjectContext, request: Adding): Promise<Dele
 async function addVersion(
   versions: NameVersions,
   top: Entry | undefined,
-  request: Adding,
+  request: NewVersion,
   kind: 'object' | 'marker',
-): Promise<Required<Pick<Change, 'deleted' | 'under'>> & { readonly version: RowVersion }> {
+): Promise<Required<Pick<VersionChange, 'deleted' | 'under'>> & { readonly version: RowVersion }> {
   const isNull = versioningOf(request.container) !== 'enabled';
   const nullOrder = isNull ? nullOrderOf(top) : undefined;
   const replaced = nullOrder === undefined ? undefined : await versions.at(nullOrder);

@@ -3,8 +3,8 @@ import { Buffer } from 'node:buffer';
 import { describe, expect, test } from 'vitest';
 import type { Tables } from '#cluster';
 import { defaultsOf, Failure, isFailure, silentLogger } from '#common';
-import { forgottenScope } from '#wire';
-import { World } from '../../cluster/testing/world.ts';
+import { purgeFenceScope } from '#wire';
+import { TestReplicas } from '../../cluster/testing/world.ts';
 import { createObjectService, type ObjectServiceOptions } from '../create-service.ts';
 import type { DeleteOptions, PutObject } from '../object-service.ts';
 import { objectSettings } from '../settings.ts';
@@ -13,7 +13,7 @@ import { withVersioning } from './versioning.ts';
 const broken = new Failure('unreachable', 'no-quorum', 'Too few devices answered');
 
 async function open(versioning?: 'enabled' | 'suspended', devices = 3) {
-  const world = new World({ devices });
+  const world = new TestReplicas({ devices });
   const start = (more: Partial<ObjectServiceOptions> = {}) =>
     createObjectService({
       ...world.cluster(),
@@ -86,7 +86,7 @@ describe('round trips', () => {
     await put('3');
     await world.clock.advance(1);
     for (const { memory } of world.devices)
-      await memory.raiseFence({ scope: forgottenScope, epoch: world.clock.nowUs() });
+      await memory.raiseFence({ scope: purgeFenceScope, epoch: world.clock.nowUs() });
     counted['PUT over a version that is older than forgotten tombstones'] = await trips(() =>
       put('4'),
     );

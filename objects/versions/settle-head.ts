@@ -4,11 +4,11 @@
  * for repair, the first read of a name rewrites its head. That adopts or supersedes the write.
  */
 import { isFailure } from '#common';
-import { believedMs } from '../containers/container-cache.ts';
+import { containerLeaseMs } from '../containers/container-cache.ts';
 import { containerEpochOf } from '../epochs/row-epoch.ts';
 import { objectRef } from '../rows/tables.ts';
-import { untilKnown } from '../rows/until-known.ts';
-import { writeAgain } from '../rows/write-again.ts';
+import { retryUnknownOutcome } from '../rows/until-known.ts';
+import { rewriteRow } from '../rows/write-again.ts';
 import type { NameVersions } from './name-versions.ts';
 
 const settlingUs = 3_600_000_000;
@@ -19,12 +19,12 @@ export function isUnsettled({ context, ref, stamp }: NameVersions): boolean {
   const ageUs = context.clock.nowUs() - sinceUs;
   if (ageUs >= settlingUs) return false;
   if (epoch !== undefined) return containerEpochOf(stamp) < epoch;
-  return (stamp?.timeUs ?? 0) <= sinceUs && ageUs >= -believedMs * 1000;
+  return (stamp?.timeUs ?? 0) <= sinceUs && ageUs >= -containerLeaseMs * 1000;
 }
 
 export async function settleHead({ context, ref }: NameVersions): Promise<void> {
   try {
-    await untilKnown(() => writeAgain(context.tables, objectRef(ref.container, ref.name)));
+    await retryUnknownOutcome(() => rewriteRow(context.tables, objectRef(ref.container, ref.name)));
   } catch (error) {
     // Completely full devices must still serve reads.
     if (!isFailure(error) || error.code !== 'device-full') throw error;

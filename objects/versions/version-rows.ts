@@ -36,7 +36,10 @@ export function toVersionRow(stored: StoredRow): VersionRow {
 }
 
 /** Applies the head's pending change to a table row. Undefined if the row is not a version. */
-export function underHead(head: Entry | undefined, stored: StoredRow): VersionRow | undefined {
+export function applyPendingChange(
+  head: Entry | undefined,
+  stored: StoredRow,
+): VersionRow | undefined {
   const row = toVersionRow(stored);
   const { order, kind } = row.version;
   if (kind === 'none' || head?.pending?.deleted.includes(order) === true) return undefined;
@@ -75,7 +78,7 @@ export function noncurrentValue(entry: Entry): RowValue {
 }
 
 /** A delete marker, an absence, or the head of a name without versions. */
-export function bytelessEntry(name: string, version: RowVersion, system = noFields): Entry {
+export function entryWithoutBody(name: string, version: RowVersion, system = noFields): Entry {
   const info: ObjectInfo = {
     name,
     kind: 'plain',

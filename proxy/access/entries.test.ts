@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Identity } from '../authenticator.ts';
-import { namesCaller } from './entries.ts';
+import { entryMatchesCaller } from './entries.ts';
 
 const ann: Identity = {
   userId: 'u',
@@ -15,7 +15,9 @@ const ann: Identity = {
 };
 const entries = ['shop:ann', 'shop:*', '*:ann', 'p:ann', 'p:u'];
 const matching = (identity: Identity) =>
-  entries.filter((entry) => namesCaller({ identity, referer: undefined }, entry, 'AUTH_other'));
+  entries.filter((entry) =>
+    entryMatchesCaller({ identity, referer: undefined }, entry, 'AUTH_other'),
+  );
 
 test('a name that meant someone else before a region join grants nothing', () => {
   expect(matching(ann)).toEqual(entries);

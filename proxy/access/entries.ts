@@ -6,7 +6,7 @@ import { type Caller, isOwnAccount, isOwner, rulesOf } from './caller.ts';
  * An entry is `project:user` (IDs, names in the default domain, or `*`), a role, an account (for
  * its owners), or a project name (for all its users, as in TempAuth).
  */
-export function namesCaller(caller: Caller, entry: string, account: string): boolean {
+export function entryMatchesCaller(caller: Caller, entry: string, account: string): boolean {
   const { identity } = caller;
   if (identity === undefined || entry.startsWith('.')) return false;
   const grant = decodePercent(toHeader(entry)) ?? entry;

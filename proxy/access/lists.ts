@@ -1,28 +1,28 @@
 /** Authorization by project roles, reseller admin rights and Swift ACLs, for both APIs. */
 import type { Container } from '#objects';
 import { type Caller, hasRole, isOwner, ownPrefix, rulesOf } from './caller.ts';
-import { isPublicEntry, isReferrerAllowed, namesCaller } from './entries.ts';
+import { entryMatchesCaller, isPublicEntry, isReferrerAllowed } from './entries.ts';
 
 /**
  * `object`: read an object; `listing`: list a container; `write`: change objects; `container`:
  * create, change or delete containers; `look`: read the account; `owner`: change it.
  */
-export type Need = 'object' | 'listing' | 'write' | 'container' | 'look' | 'owner';
+export type RequiredAccess = 'object' | 'listing' | 'write' | 'container' | 'look' | 'owner';
 
 export const readAclField = 'read-acl';
 export const writeAclField = 'write-acl';
 
-export interface Asked {
+export interface AclRequest {
   readonly account: string;
   readonly container: Container | undefined;
-  readonly need: Need;
+  readonly need: RequiredAccess;
   /** True if S3's Block Public Access disables the container's public ACL entries. */
   readonly ignoresPublicEntries: () => boolean;
 }
 
-const reads: ReadonlySet<Need> = new Set(['object', 'listing', 'look']);
+const reads: ReadonlySet<RequiredAccess> = new Set(['object', 'listing', 'look']);
 
-export function mayByLists(caller: Caller, request: Asked): boolean {
+export function isAllowedByAcls(caller: Caller, request: AclRequest): boolean {
   const { account, container, need } = request;
   const { grant } = caller;
   if (grant !== undefined)
@@ -45,7 +45,7 @@ function isReader(caller: Caller, account: string): boolean {
   return hasRole(caller.identity, rulesOf(caller).readers);
 }
 
-function hasAccountRight(caller: Caller, account: string, need: Need): boolean {
+function hasAccountRight(caller: Caller, account: string, need: RequiredAccess): boolean {
   const right = caller.rights?.get(account);
   if (right === 'read-only') return reads.has(need);
   return right === 'read-write' && need !== 'owner';
@@ -54,7 +54,7 @@ function hasAccountRight(caller: Caller, account: string, need: Need): boolean {
 function isGranted(
   caller: Caller,
   container: Container,
-  { need, ignoresPublicEntries }: Asked,
+  { need, ignoresPublicEntries }: AclRequest,
 ): boolean {
   if (need !== 'object' && need !== 'listing' && need !== 'write') return false;
   if (caller.syncKey !== undefined && caller.syncKey === container.system['sync-key']) return true;
@@ -62,7 +62,7 @@ function isGranted(
   if (acl === undefined || acl === '') return false;
   const all = acl.split(',');
   const entries = ignoresPublicEntries() ? all.filter((entry) => !isPublicEntry(entry)) : all;
-  if (entries.some((entry) => namesCaller(caller, entry, container.account))) return true;
+  if (entries.some((entry) => entryMatchesCaller(caller, entry, container.account))) return true;
   if (need === 'write' || !isReferrerAllowed(caller.referer, entries)) return false;
   return need === 'object' || entries.includes('.rlistings');
 }

@@ -19,7 +19,7 @@ export function quotasOf({ metadata, system }: Account): readonly Quota[] {
   });
 }
 
-export function fits(
+export function fitsQuota(
   { kind, policy, limit }: Quota,
   usage: AccountUsage,
   object: { readonly bytes: number; readonly policy: string },

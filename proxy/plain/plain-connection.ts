@@ -24,12 +24,12 @@ import { startTogether } from './start-together.ts';
 import { streamHead, wholeReply, writeWhole } from './whole-reply.ts';
 
 /** A parsed request, from either parser. */
-export interface Asked extends Omit<Exchange, 'transactionId' | 'startedMs'> {
+export interface ParsedRequest extends Omit<Exchange, 'transactionId' | 'startedMs'> {
   readonly body: WireBody;
 }
 
 /** The destination of its response. */
-export interface Way {
+export interface ResponseChannel {
   readonly socket: Socket;
   /** `isLast` closes the connection afterwards. */
   send(reply: Reply, isLast: boolean): Promise<unknown> | undefined;
@@ -40,7 +40,7 @@ export interface PlainParts {
   readonly clock: Clock;
   readonly settings: ProxySettings;
   /** Never rejects. */
-  readonly answer: (incoming: Asked, channel: Way) => Promise<void>;
+  readonly answer: (incoming: ParsedRequest, channel: ResponseChannel) => Promise<void>;
   /** Passes the socket to Node's server. `isBehind`: its unread bytes were pipelined. */
   readonly handOver: (socket: Socket, isBehind: boolean) => void;
   /** Rejects a request that was truncated or timed out. */
@@ -50,7 +50,7 @@ export interface PlainParts {
 /** Node waits this much longer than it advertises, so that no request races with the close. */
 const keepAliveSpareMs = 1_000;
 
-export class PlainConnection implements Way {
+export class PlainConnection implements ResponseChannel {
   private readonly parts: PlainParts;
   readonly socket: Socket;
   private readonly secure: boolean;

@@ -14,10 +14,10 @@ import { ownerId } from './access/owner-id.ts';
 import { logKey } from './config/access-log-key.ts';
 import { documentOf } from './config/bucket-document.ts';
 import { type LogTarget, loggingDocument } from './config/logging.ts';
-import { isSubject } from './request/find-route.ts';
+import { isSubresource } from './request/find-route.ts';
 import { regionName } from './request/region.ts';
 import type { S3Request } from './request/request.ts';
-import { withoutProofs } from './request/without-proofs.ts';
+import { withoutSignatures } from './request/without-proofs.ts';
 
 export interface AccessLine {
   readonly request: S3Request;
@@ -158,7 +158,7 @@ function operationLabel({ request, operation }: AccessLine): string {
   if (operation === 'UploadPartCopy') return 'REST.COPY.PART';
   if (query.has('uploadId'))
     return `REST.${head.method}.${query.has('partNumber') ? 'PART' : 'UPLOAD'}`;
-  const [subject] = [...query].find(([name, value]) => value === '' && isSubject(name)) ?? [];
+  const [subject] = [...query].find(([name, value]) => value === '' && isSubresource(name)) ?? [];
   const resource = subject?.toUpperCase().replaceAll('-', '_');
   return `REST.${head.method}.${resource ?? (key === '' ? 'BUCKET' : 'OBJECT')}`;
 }
@@ -179,14 +179,14 @@ function renderLine(line: AccessLine, nowUs: number): string {
     request.requestId,
     operationLabel(line),
     request.key === '' ? '-' : encodeURIComponent(request.key).replaceAll('%2F', '/'),
-    quoted(`${method} ${withoutProofs(url)} HTTP/1.1`),
+    quoted(`${method} ${withoutSignatures(url)} HTTP/1.1`),
     status,
     errorCode ?? '-',
     bytesSent ?? '-',
     '-',
     Math.round(tookMs),
     '-',
-    quoted(referer && withoutProofs(referer)),
+    quoted(referer && withoutSignatures(referer)),
     quoted(head.headers.get('user-agent')),
     plain(query.get('versionId')),
     '-',

@@ -6,12 +6,12 @@ import { Failure } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { accountNumber } from './access/account-number.ts';
-import { blueReader, redKey, type S3World, startS3World } from './testing/s3-world.ts';
+import { blueReader, redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
 import { type Call, send, texts } from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World({ proxy: { partBytesMin: 1 }, s3: { baseDomains: 's3.test' } });
+  world = await startS3TestServer({ proxy: { partBytesMin: 1 }, s3: { baseDomains: 's3.test' } });
   await call('PUT', '/apps');
 });
 afterAll(() => world.close());

@@ -3,10 +3,17 @@ import * as http from 'node:http';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { redKey, type S3World, startS3World } from './testing/s3-world.ts';
-import { type Answer, type Call, send, sendRaw, signCall, texts } from './testing/signed-client.ts';
+import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import {
+  type Call,
+  type S3TestResponse,
+  send,
+  sendRaw,
+  signCall,
+  texts,
+} from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 let hook: http.Server;
 const heard: { name: string; key: string; id: string }[] = [];
 const unanswered: http.ServerResponse[] = [];
@@ -28,7 +35,7 @@ beforeAll(async () => {
   await new Promise<void>((resolve) => hook.listen(0, '127.0.0.1', resolve));
   const address = hook.address();
   const port = typeof address === 'object' ? address?.port : 0;
-  world = await startS3World({
+  world = await startS3TestServer({
     s3: {
       lifecycleDayS: 1,
       lifecycleRestS: 1,
@@ -42,7 +49,7 @@ afterAll(async () => {
   hook.close();
 });
 
-const call = (method: string, path: string, more: Partial<Call> = {}): Promise<Answer> =>
+const call = (method: string, path: string, more: Partial<Call> = {}): Promise<S3TestResponse> =>
   send(world, { method, path, ...more });
 
 async function put(path: string, body = '', headers: Record<string, string> = {}): Promise<void> {
@@ -241,7 +248,7 @@ describe('static website hosting', () => {
 });
 
 test('access logs go to the target bucket, and headers cannot inject lines', async () => {
-  const own = await startS3World();
+  const own = await startS3TestServer();
   try {
     await send(own, { method: 'PUT', path: '/logged' });
     await send(own, { method: 'PUT', path: '/logs' });
@@ -281,7 +288,7 @@ test('access logs go to the target bucket, and headers cannot inject lines', asy
 });
 
 test('access logs by account, region, bucket and day', async () => {
-  const own = await startS3World();
+  const own = await startS3TestServer();
   try {
     await send(own, { method: 'PUT', path: '/parted' });
     await send(own, { method: 'PUT', path: '/logs' });

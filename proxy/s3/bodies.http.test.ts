@@ -4,12 +4,12 @@ import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { systemClock } from '#common';
 import { deriveSigningKey } from './sigv4/signing-key.ts';
-import { blueKey, type S3World, startS3World } from './testing/s3-world.ts';
-import { type Answer, send, sendRaw, signCall } from './testing/signed-client.ts';
+import { blueKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { type S3TestResponse, send, sendRaw, signCall } from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World();
+  world = await startS3TestServer();
   await send(world, { method: 'PUT', path: '/bodies' });
 });
 afterAll(() => world.close());
@@ -28,7 +28,7 @@ async function putWire(
   name: string,
   headers: Readonly<Record<string, string>>,
   wire: Buffer | ((seed: string, amzDate: string) => Buffer),
-): Promise<Answer> {
+): Promise<S3TestResponse> {
   const path = `/bodies/${name}`;
   const signed = signCall(world, { method: 'PUT', path, headers });
   const all: Record<string, string> = {};

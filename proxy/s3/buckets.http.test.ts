@@ -1,12 +1,18 @@
 import { createHmac } from 'node:crypto';
 import { pino } from 'pino';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { blueKey, blueReader, redKey, type S3World, startS3World } from './testing/s3-world.ts';
+import {
+  blueKey,
+  blueReader,
+  redKey,
+  type S3TestServer,
+  startS3TestServer,
+} from './testing/s3-world.ts';
 import { type Call, send, sendRaw, signCall, texts } from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World();
+  world = await startS3TestServer();
 });
 afterAll(() => world.close());
 
@@ -220,7 +226,7 @@ describe('error responses', () => {
   test('logs contain no secret key and no valid signature', async () => {
     const lines: string[] = [];
     const log = pino({ level: 'trace' }, { write: (line) => void lines.push(line) });
-    const logged = await startS3World({ log });
+    const logged = await startS3TestServer({ log });
     try {
       const signed = signCall(logged, { path: '/', presign: true });
       const [, right = ''] = /X-Amz-Signature=(\w+)/.exec(signed.path ?? '') ?? [];
@@ -260,7 +266,7 @@ describe('error responses', () => {
 });
 
 test('buckets can be addressed by host name', async () => {
-  const virtual = await startS3World({ s3: { baseDomains: 's3.example,other.example' } });
+  const virtual = await startS3TestServer({ s3: { baseDomains: 's3.example,other.example' } });
   try {
     const to = (method: string, path: string, bucket: string, body?: string) =>
       send(virtual, {

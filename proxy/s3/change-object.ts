@@ -2,11 +2,11 @@
 import type { Container, ObjectInfo } from '#objects';
 import { withChanges } from './config/bucket-document.ts';
 import type { S3Services } from './context.ts';
-import type { Wanted } from './find-object.ts';
+import type { ObjectLookup } from './find-object.ts';
 
 export interface ChangeTarget {
   readonly container: Container;
-  readonly wanted: Wanted;
+  readonly wanted: ObjectLookup;
   /** Lets full devices accept the change, because a deletion may depend on it. */
   readonly frees?: boolean;
   readonly changesLock?: boolean;

@@ -7,12 +7,12 @@ import {
   checksumAlgorithms,
   startChecksum,
 } from './body/checksum-algorithms.ts';
-import { type S3World, startS3World } from './testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
 import { type Call, send, texts } from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World({ proxy: { partBytesMin: 1 } });
+  world = await startS3TestServer({ proxy: { partBytesMin: 1 } });
   await call('PUT', '/sums');
 });
 afterAll(() => world.close());
@@ -50,7 +50,7 @@ describe('without a declared checksum', () => {
   });
 
   test('an object gets none if the default checksum is disabled', async () => {
-    const other = await startS3World({ s3: { defaultChecksum: 'none' } });
+    const other = await startS3TestServer({ s3: { defaultChecksum: 'none' } });
     try {
       await send(other, { method: 'PUT', path: '/sums' });
       const put = await send(other, { method: 'PUT', path: '/sums/plain', body: 'hello' });

@@ -5,9 +5,9 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { programs, pythonWithBoto3, run, tree } from './testing/clients.ts';
-import { blueKey, type S3World, startS3World } from './testing/s3-world.ts';
+import { blueKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
 
-let world: S3World;
+let world: S3TestServer;
 let folder: string;
 const files = [
   ['plain.txt', 'plain'],
@@ -19,7 +19,7 @@ const files = [
 const big = Buffer.alloc(9_000_000, Buffer.from(Array.from({ length: 253 }, (_, at) => at)));
 
 beforeAll(async () => {
-  world = await startS3World();
+  world = await startS3TestServer();
   folder = fs.mkdtempSync(path.join(os.tmpdir(), 'pileus-s3-clients-'));
   for (const [name, body] of files) {
     const file = path.join(folder, 'up', name);

@@ -3,17 +3,17 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { redKey, type S3World, startS3World } from './testing/s3-world.ts';
-import { type Answer, type Call, send, texts } from './testing/signed-client.ts';
+import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { type Call, type S3TestResponse, send, texts } from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World({ proxy: { partBytesMin: 5 } });
+  world = await startS3TestServer({ proxy: { partBytesMin: 5 } });
   await s3('PUT', '/both');
 });
 afterAll(() => world.close());
 
-const s3 = (method: string, path: string, more: Partial<Call> = {}): Promise<Answer> =>
+const s3 = (method: string, path: string, more: Partial<Call> = {}): Promise<S3TestResponse> =>
   send(world, { method, path, ...more });
 
 interface SwiftCall {

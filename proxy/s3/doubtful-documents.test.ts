@@ -1,23 +1,19 @@
 /** Documents stored by earlier releases still load, and suspect ones are reported. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { doubtfulS3Documents } from './doubtful-documents.ts';
-import { type S3World, startS3World } from './testing/s3-world.ts';
+import { suspectS3Documents } from './doubtful-documents.ts';
+import { type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
 import { send } from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World();
+  world = await startS3TestServer();
 });
 afterAll(() => world.close());
 
 async function doubtful(pattern: RegExp) {
   const found = [];
   const projects = async () => ['red', 'blue'];
-  for await (const one of doubtfulS3Documents(
-    world.objects,
-    projects,
-    new AbortController().signal,
-  ))
+  for await (const one of suspectS3Documents(world.objects, projects, new AbortController().signal))
     if (pattern.test(one.resource)) found.push(one);
   return found;
 }

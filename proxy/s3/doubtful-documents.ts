@@ -1,5 +1,5 @@
 /** Reports lifecycle rules and policies of earlier releases that may not work as intended. */
-import { type DoubtfulDocument, isFailure } from '#common';
+import { isFailure, type SuspectDocument } from '#common';
 import type { Container, ObjectService } from '#objects';
 import { policyField } from './access/bucket-rights.ts';
 import { type PolicyBounds, parsePolicy } from './access/policy-document.ts';
@@ -15,11 +15,11 @@ import { parseStoredXml } from './xml/parse.ts';
 
 type Objects = Pick<ObjectService, 'accounts' | 'containers' | 'records'>;
 
-export async function* doubtfulS3Documents(
+export async function* suspectS3Documents(
   objects: Objects,
   projectIds: () => Promise<readonly string[]>,
   signal: AbortSignal,
-): AsyncGenerator<DoubtfulDocument> {
+): AsyncGenerator<SuspectDocument> {
   for (const project of await projectIds()) {
     const ofBuckets = ofBucketsOf(objects, `AUTH_${project}`, signal);
     for (const found of [ofBuckets, ofIam(new IamStore(objects.records), `AUTH_${project}`)])
@@ -32,7 +32,7 @@ async function* ofBucketsOf(
   { accounts, containers }: Objects,
   account: string,
   signal: AbortSignal,
-): AsyncGenerator<DoubtfulDocument> {
+): AsyncGenerator<SuspectDocument> {
   for (let marker: string | undefined = ''; marker !== undefined; ) {
     signal.throwIfAborted();
     const page = await accounts.listContainers(account, { limit: 1_000, marker });
@@ -57,7 +57,7 @@ async function* ofBucketsOf(
 }
 
 /** Only parsed rules were stored, so a mistyped element shows only as a missing condition. */
-function* ofLifecycle(bucket: Container): Generator<DoubtfulDocument> {
+function* ofLifecycle(bucket: Container): Generator<SuspectDocument> {
   if (bucket.system[lifecycleCheckedField] !== undefined) return;
   const rules = (documentOf(lifecycleDocument, bucket) ?? []).filter(mayHaveLostCondition);
   if (rules.length === 0) return;
@@ -86,7 +86,7 @@ function mayHaveLostCondition({
   return conditions.length < (and === undefined ? 1 : 2);
 }
 
-async function* ofIam(store: IamStore, account: string): AsyncGenerator<DoubtfulDocument> {
+async function* ofIam(store: IamStore, account: string): AsyncGenerator<SuspectDocument> {
   const { users, groups, roles, policies } = store;
   for (const [kind, shelf] of [
     ['user', users],
@@ -115,7 +115,7 @@ function* ofPolicy(
   bounds: PolicyBounds,
   resource: string,
   command: string,
-): Generator<DoubtfulDocument> {
+): Generator<SuspectDocument> {
   try {
     parsePolicy(text, { ...bounds, isNew: true });
   } catch (error) {

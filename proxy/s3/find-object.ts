@@ -11,7 +11,7 @@ import {
   type StoredObject,
   segmentBounds,
 } from '#objects';
-import { checkMayDo, findBucket, mayDo, rememberedBucket } from './access/access.ts';
+import { cachedBucket, checkMayDo, findBucket, mayDo } from './access/access.ts';
 import type { Action } from './access/actions.ts';
 import type { S3Services } from './context.ts';
 import { manifestEtag } from './reply/manifest-etag.ts';
@@ -20,7 +20,7 @@ import { httpDate } from './request/http-date.ts';
 import type { S3Request } from './request/request.ts';
 import { customerKeyOf } from './sse.ts';
 
-export interface Wanted {
+export interface ObjectLookup {
   readonly bucket: string;
   readonly key: string;
   readonly versionId: string | undefined;
@@ -36,7 +36,7 @@ export interface FoundObject<T> {
 }
 
 export async function openObject(
-  lookup: Wanted,
+  lookup: ObjectLookup,
   request: S3Request,
   services: S3Services,
 ): Promise<FoundObject<StoredObject>> {
@@ -55,7 +55,7 @@ export async function openObject(
 }
 
 export async function describeObject(
-  lookup: Wanted,
+  lookup: ObjectLookup,
   request: S3Request,
   services: S3Services,
 ): Promise<FoundObject<ObjectInfo>> {
@@ -70,20 +70,28 @@ export async function describeObject(
 
 /** Does not assemble large objects. For tags, ACLs and locks. */
 export async function describeStored(
-  lookup: Wanted,
+  lookup: ObjectLookup,
   request: S3Request,
   services: S3Services,
 ): Promise<FoundObject<ObjectInfo>> {
   return await find(lookup, request, services);
 }
 
-export function readWanted(request: S3Request, action: Action, versionAction: Action): Wanted {
+export function readLookupOf(
+  request: S3Request,
+  action: Action,
+  versionAction: Action,
+): ObjectLookup {
   const customerKey = customerKeyOf(request.head);
-  const lookup = wantedOf(request, action, versionAction);
+  const lookup = objectLookupOf(request, action, versionAction);
   return customerKey === undefined ? lookup : { ...lookup, customerKey };
 }
 
-export function wantedOf(request: S3Request, action: Action, versionAction: Action): Wanted {
+export function objectLookupOf(
+  request: S3Request,
+  action: Action,
+  versionAction: Action,
+): ObjectLookup {
   const versionId = request.query.get('versionId');
   checkVersionIdText(versionId);
   return { bucket: request.bucket, key: request.key, versionId, action, versionAction };
@@ -99,7 +107,7 @@ export function checkVersionIdText(versionId: string | undefined): void {
 
 const currentVersion: ReadChoice = {};
 
-function choiceOf({ versionId, customerKey }: Wanted): ReadChoice {
+function choiceOf({ versionId, customerKey }: ObjectLookup): ReadChoice {
   if (versionId === undefined && customerKey === undefined) return currentVersion;
   return {
     ...(versionId === undefined ? {} : { versionId }),
@@ -107,21 +115,21 @@ function choiceOf({ versionId, customerKey }: Wanted): ReadChoice {
   };
 }
 
-function actionOf({ versionId, action, versionAction }: Wanted): Action {
+function actionOf({ versionId, action, versionAction }: ObjectLookup): Action {
   return versionId === undefined ? action : versionAction;
 }
 
 function bucketOf(
-  { bucket }: Wanted,
+  { bucket }: ObjectLookup,
   request: S3Request,
   services: S3Services,
 ): Container | Promise<Container> {
-  return rememberedBucket(bucket, request, services) ?? findBucket(bucket, request, services);
+  return cachedBucket(bucket, request, services) ?? findBucket(bucket, request, services);
 }
 
 /** `check` may reject the object before authorization. */
 async function find(
-  lookup: Wanted,
+  lookup: ObjectLookup,
   request: S3Request,
   services: S3Services,
   check?: (info: ObjectInfo) => Promise<void>,
@@ -143,7 +151,7 @@ async function find(
 interface Miss {
   readonly request: S3Request;
   readonly container: Container;
-  readonly wanted: Wanted;
+  readonly wanted: ObjectLookup;
 }
 
 /** Whether the caller could list this key. A policy may allow only some prefixes. */

@@ -7,12 +7,12 @@ import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } fr
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { createMemoryDevice } from '#storage-node';
-import { type S3World, startS3World } from './testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
 import { send, texts } from './testing/signed-client.ts';
 
 const devices = [0, 1, 2].map(() => createMemoryDevice());
 const large = 'x'.repeat(70_000);
-let world: S3World;
+let world: S3TestServer;
 
 beforeAll(async () => {
   const store = createCluster({
@@ -26,7 +26,7 @@ beforeAll(async () => {
     devices: new Map(devices.entries()),
     settings: defaultsOf(clusterSettings),
   });
-  world = await startS3World({
+  world = await startS3TestServer({
     store,
     s3: { lifecycleDayS: 1, lifecycleRestS: 1 },
     proxy: { blobDeleteDelayMs: 0 },

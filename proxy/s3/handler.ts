@@ -10,7 +10,7 @@
 import { hash } from 'node:crypto';
 import {
   type Clock,
-  type Count,
+  type CounterSeries,
   Counts,
   type Logger,
   type Metrics,
@@ -40,7 +40,7 @@ import {
   refuseEventStream,
 } from './operations/service/minio.ts';
 import type { ForeignStores } from './replication/foreign-stores.ts';
-import { asksAcross, crossOrigin, preflight } from './reply/cross-origin.ts';
+import { crossOrigin, isCrossOrigin, preflight } from './reply/cross-origin.ts';
 import { errorDocument, renderedError } from './reply/render-error.ts';
 import { S3Failure } from './reply/s3-failure.ts';
 import { serveWebsite } from './reply/serve-website.ts';
@@ -51,7 +51,7 @@ import {
   type S3Address,
   virtualBucket,
 } from './request/address.ts';
-import { findRoute, methodsOf, refuseMisspelt, unknownSubject } from './request/find-route.ts';
+import { findRoute, methodsOf, refuseMisspelt, unknownSubresource } from './request/find-route.ts';
 import { isMethodRefusal, methodNotAllowed, refuseMisplaced } from './request/misplaced.ts';
 import { decodePercent, parseQuery } from './request/query.ts';
 import type { RequestTrace, S3Reply, S3Request } from './request/request.ts';
@@ -141,7 +141,7 @@ export function createS3Handler(options: S3Options): Handler {
     count(operation, reply.status);
     if (options.accessLog !== undefined)
       note(options.accessLog, exchange, { progress, reply, clock });
-    const cors = asksAcross(exchange)
+    const cors = isCrossOrigin(exchange)
       ? await crossOrigin(exchange, progress.bucket, services)
       : undefined;
     const headers = {
@@ -313,7 +313,7 @@ function operationOf(head: RequestHead, address: S3Address, query: ReadonlyMap<s
     throw new S3Failure('NotImplemented', { details: { Operation: route.operation } });
   const isRead = head.method === 'GET' || head.method === 'HEAD';
   if (!isRead) refuseMisspelt(query);
-  const unknown = isRead || route.query !== undefined ? undefined : unknownSubject(query);
+  const unknown = isRead || route.query !== undefined ? undefined : unknownSubresource(query);
   if (unknown !== undefined)
     throw new S3Failure('NotImplemented', { details: { Parameter: unknown } });
   return { name: route.operation, run: route.run };
@@ -351,7 +351,7 @@ function countOperations({ metrics }: S3Options): (operation: string, status: nu
     registry: metrics,
   });
   // Cached by operation and status, because looking up a label set costs more than counting.
-  const counted = new Map<string, Map<number, Count>>();
+  const counted = new Map<string, Map<number, CounterSeries>>();
   return (operation, status) => {
     let line = counted.get(operation)?.get(status);
     if (line === undefined) {

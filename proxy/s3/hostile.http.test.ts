@@ -2,18 +2,18 @@
 import * as http from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { exchangeRaw } from '../testing/raw-http.ts';
-import { redKey, type S3World, startS3World } from './testing/s3-world.ts';
-import { type Answer, type Call, send, signCall } from './testing/signed-client.ts';
+import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { type Call, type S3TestResponse, send, signCall } from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World();
+  world = await startS3TestServer();
   await call('PUT', '/bucket');
   await call('PUT', '/bucket/secret', { body: 'a secret' });
 });
 afterAll(() => world.close());
 
-const call = (method: string, path: string, more: Partial<Call> = {}): Promise<Answer> =>
+const call = (method: string, path: string, more: Partial<Call> = {}): Promise<S3TestResponse> =>
   send(world, { method, path, ...more });
 
 describe('XML', () => {

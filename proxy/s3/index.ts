@@ -2,7 +2,7 @@
 
 export { AccessLog } from './access-log.ts';
 export { startS3Work } from './background.ts';
-export { doubtfulS3Documents } from './doubtful-documents.ts';
+export { suspectS3Documents } from './doubtful-documents.ts';
 export { createS3Handler, type S3Options } from './handler.ts';
 export { Accounts } from './iam/accounts.ts';
 export { queryActions } from './iam/query-api.ts';

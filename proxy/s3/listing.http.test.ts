@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type S3World, startS3World } from './testing/s3-world.ts';
-import { type Answer, send, texts } from './testing/signed-client.ts';
+import { type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { type S3TestResponse, send, texts } from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 const names = [
   'a',
   'b/1',
@@ -19,7 +19,7 @@ const names = [
 ];
 
 beforeAll(async () => {
-  world = await startS3World();
+  world = await startS3TestServer();
   await send(world, { method: 'PUT', path: '/list' });
   for (const name of names)
     await send(world, { method: 'PUT', path: `/list/${encodeURIComponent(name)}`, body: name });
@@ -33,8 +33,8 @@ const unescaped = (text: string) =>
     .replaceAll('&gt;', '>')
     .replaceAll('&quot;', '"')
     .replaceAll('&amp;', '&');
-const keys = (answer: Answer) => texts(answer, 'Key').map(unescaped);
-const prefixes = (answer: Answer) =>
+const keys = (answer: S3TestResponse) => texts(answer, 'Key').map(unescaped);
+const prefixes = (answer: S3TestResponse) =>
   [...answer.text.matchAll(/<CommonPrefixes><Prefix>([^<]*)</g)].map((match) =>
     unescaped(match[1] ?? ''),
   );

@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type S3World, startS3World } from './testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
 import { type Call, send, sendRaw, signCall, texts } from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World();
+  world = await startS3TestServer();
   await call('PUT', '/bucket');
 });
 afterAll(() => world.close());

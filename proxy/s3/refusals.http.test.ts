@@ -4,12 +4,19 @@ import * as net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { exchangeRaw } from '../testing/raw-http.ts';
-import { redKey, type S3World, startS3World } from './testing/s3-world.ts';
-import { type Answer, type Call, send, sendRaw, signCall, texts } from './testing/signed-client.ts';
+import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import {
+  type Call,
+  type S3TestResponse,
+  send,
+  sendRaw,
+  signCall,
+  texts,
+} from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World();
+  world = await startS3TestServer();
   await call('PUT', '/words');
   await call('PUT', '/words/o', { body: 'abc' });
 });
@@ -26,13 +33,13 @@ const plain = (text: string) =>
     .replaceAll('&gt;', '>');
 
 /** Status, code and message. */
-const said = (answer: Answer) => [
+const said = (answer: S3TestResponse) => [
   answer.status,
   answer.code,
   plain(texts(answer, 'Message')[0] ?? ''),
 ];
 
-const detail = (answer: Answer, name: string) => texts(answer, name)[0];
+const detail = (answer: S3TestResponse, name: string) => texts(answer, name)[0];
 
 describe('requests with misplaced parameters', () => {
   const copySource = { 'x-amz-copy-source': '/words/o' };
@@ -251,7 +258,7 @@ test('listings show the checksum algorithm', async () => {
 });
 
 test('a request over the concurrency limit gets Retry-After', async () => {
-  const busy = await startS3World({ proxy: { requestsInFlightMax: 1 } });
+  const busy = await startS3TestServer({ proxy: { requestsInFlightMax: 1 } });
   try {
     const { port } = busy;
     await send(busy, { method: 'PUT', path: '/busy' });

@@ -1,12 +1,12 @@
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { redKey, type S3World, startS3World } from './testing/s3-world.ts';
+import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
 import { type Call, send, texts } from './testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World({ proxy: { partBytesMin: 1000 } });
+  world = await startS3TestServer({ proxy: { partBytesMin: 1000 } });
   await call('PUT', '/ups');
 });
 afterAll(() => world.close());

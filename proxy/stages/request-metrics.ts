@@ -1,5 +1,12 @@
 /** Counts and times requests by dialect, method and status class. */
-import { type Count, Counts, Durations, durationBuckets, type Metrics, type Times } from '#common';
+import {
+  type CounterSeries,
+  Counts,
+  Durations,
+  durationBuckets,
+  type HistogramSeries,
+  type Metrics,
+} from '#common';
 import type { Stage } from '../exchange.ts';
 import type { PipelineOptions } from '../pipeline.ts';
 
@@ -43,8 +50,8 @@ function instrumentsOn(registry: Metrics): Instruments {
 
 /** The time series of one method, by status. */
 interface Lines {
-  readonly counts: Map<number, Count>;
-  readonly times: Times;
+  readonly counts: Map<number, CounterSeries>;
+  readonly times: HistogramSeries;
 }
 
 export function createRequestMetrics(options: PipelineOptions): Stage {
@@ -60,7 +67,7 @@ export function createRequestMetrics(options: PipelineOptions): Stage {
     }
     return lines;
   };
-  const countOf = ({ counts }: Lines, method: string, status: number): Count => {
+  const countOf = ({ counts }: Lines, method: string, status: number): CounterSeries => {
     let count = counts.get(status);
     if (count === undefined) {
       count = instruments.requests.line({ dialect, method, status: String(status) });

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runTool } from '#common/system/tools';
-import { quickly } from '../../common/testing/python-programs.ts';
+import { preloadedClient } from '../../common/testing/python-programs.ts';
 import { startSwiftServer, type TestSwiftServer } from '../testing/swift-server.ts';
 
 const run = (program: string, args: readonly string[]) =>
@@ -43,7 +43,7 @@ afterAll(async () => {
 
 async function swift(...args: string[]): Promise<string> {
   const auth = ['-A', `${door.origin}/auth/v1.0`, '-U', 'demo:alice', '-K', 'alice-key'];
-  return await run(await quickly('swift'), [...auth, ...args]);
+  return await run(await preloadedClient('swift'), [...auth, ...args]);
 }
 
 test('swift: a directory tree round-trips', async () => {

@@ -143,7 +143,7 @@ export function describeCluster(services: SwiftServices, admin: boolean): unknow
 }
 
 /** Whether the query has an unexpired signature by the admin key for this method. */
-export function isForAdmins(
+export function isAdminInfoRequest(
   method: string,
   query: Query,
   { swift, clock }: Pick<SwiftServices, 'swift' | 'clock'>,

@@ -2,7 +2,7 @@
 import type { Logger, Random } from '#common';
 import { accessRules, type Caller, isOwner } from '../access/caller.ts';
 import type { Exchange, Handler, Reply } from '../exchange.ts';
-import { learnRight } from './access/account-acl.ts';
+import { loadAccountRight } from './access/account-acl.ts';
 import { startAccountReaper } from './accounts/account-reaper.ts';
 import { deleteAccount, getAccount, postAccount, putAccount } from './accounts/accounts.ts';
 import { allowedMethods } from './allowed-methods.ts';
@@ -148,7 +148,7 @@ function createServe(services: SwiftServices): Handler {
     const caller = await identify(exchange, query, services);
     exchange.admit?.(caller.identity?.projectId);
     if (caller.identity !== undefined && !isOwner(caller, path.account))
-      await learnRight(caller, path.account, services);
+      await loadAccountRight(caller, path.account, services);
     return await handle({ exchange, path, query, caller, found: {} });
   };
   return byHostName === undefined ? serve : (exchange) => byHostName(exchange, serve);

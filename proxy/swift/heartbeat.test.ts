@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { silentLogger, VirtualClock } from '#common';
 import type { Reply } from '../exchange.ts';
-import { heartbeatSeconds, replyOrBlanks } from './heartbeat.ts';
+import { heartbeatSeconds, replyOrHeartbeat } from './heartbeat.ts';
 
 const servicesOn = (clock: VirtualClock) => ({ clock, log: silentLogger });
 const done: Reply = { status: 200, headers: { 'Content-Type': 'text/plain' }, body: 'report' };
@@ -15,18 +15,18 @@ async function textOf({ body }: Reply): Promise<string> {
 
 test('fast work gets its normal response', async () => {
   expect(
-    await replyOrBlanks(servicesOn(new VirtualClock()), 'text/plain', Promise.resolve(done)),
+    await replyOrHeartbeat(servicesOn(new VirtualClock()), 'text/plain', Promise.resolve(done)),
   ).toBe(done);
   const failed = Promise.reject(new Error('no storage'));
-  await expect(replyOrBlanks(servicesOn(new VirtualClock()), 'text/plain', failed)).rejects.toThrow(
-    'no storage',
-  );
+  await expect(
+    replyOrHeartbeat(servicesOn(new VirtualClock()), 'text/plain', failed),
+  ).rejects.toThrow('no storage');
 });
 
 test('slow work gets whitespace heartbeats, then its body', async () => {
   const clock = new VirtualClock();
   const work = clock.sleep(heartbeatSeconds * 3500).then(() => done);
-  const waiting = replyOrBlanks(servicesOn(clock), 'application/json', work);
+  const waiting = replyOrHeartbeat(servicesOn(clock), 'application/json', work);
   await clock.advance(heartbeatSeconds * 1000);
   const reply = await waiting;
   expect(reply.headers).toEqual({ 'Content-Type': 'application/json' });
@@ -38,7 +38,7 @@ test('slow work gets whitespace heartbeats, then its body', async () => {
 test('a late failure aborts the response', async () => {
   const clock = new VirtualClock();
   const work = clock.sleep(heartbeatSeconds * 1500).then(() => Promise.reject(new Error('gone')));
-  const waiting = replyOrBlanks(servicesOn(clock), 'text/plain', work);
+  const waiting = replyOrHeartbeat(servicesOn(clock), 'text/plain', work);
   await clock.advance(heartbeatSeconds * 1000);
   const read = textOf(await waiting);
   const outcome = expect(read).rejects.toThrow('gone');

@@ -23,7 +23,7 @@ export async function* withHeartbeat(
 }
 
 /** Returns the normal response if the work ends before the first heartbeat is due. */
-export async function replyOrBlanks(
+export async function replyOrHeartbeat(
   { clock, log }: HeartbeatServices,
   type: string,
   work: Promise<Reply>,

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { cleanAcl } from './access/container-acl.ts';
-import { bestOf } from './containers/listing.ts';
+import { negotiateType } from './containers/listing.ts';
 import { parseRange } from './objects/range.ts';
 import { parsePath, parseQuery } from './swift-path.ts';
 import {
@@ -127,11 +127,11 @@ describe('ranges', () => {
 describe('content negotiation and ACLs', () => {
   test('Accept selects the best offered type', () => {
     const offers = ['text/plain', 'application/json', 'text/xml'] as const;
-    expect(bestOf('*/*', offers)).toBe('text/plain');
-    expect(bestOf('application/json', offers)).toBe('application/json');
-    expect(bestOf('text/plain;q=0.5, application/*;q=0.9', offers)).toBe('application/json');
-    expect(bestOf('image/png', offers)).toBeUndefined();
-    expect(bestOf('application/json;q=0', offers)).toBeUndefined();
+    expect(negotiateType('*/*', offers)).toBe('text/plain');
+    expect(negotiateType('application/json', offers)).toBe('application/json');
+    expect(negotiateType('text/plain;q=0.5, application/*;q=0.9', offers)).toBe('application/json');
+    expect(negotiateType('image/png', offers)).toBeUndefined();
+    expect(negotiateType('application/json;q=0', offers)).toBeUndefined();
   });
 
   test('ACLs are normalized', () => {

@@ -178,7 +178,7 @@ export function statusLine(status: number): string {
 }
 
 /** Turns a handler's failures into responses. Internal errors are rethrown. */
-export async function settled(answer: () => Promise<Reply>): Promise<Reply> {
+export async function renderingFailures(answer: () => Promise<Reply>): Promise<Reply> {
   try {
     return await answer();
   } catch (error) {

@@ -1,6 +1,6 @@
 /** `/info`, `/healthcheck`, `/recon/…`, `/crossdomain.xml` and TempAuth's `/auth/v1.0`. */
 import type { Exchange, Reply } from '../exchange.ts';
-import { describeCluster, isForAdmins } from './cluster-info.ts';
+import { describeCluster, isAdminInfoRequest } from './cluster-info.ts';
 import { createRecon } from './recon.ts';
 import { page, refusal } from './refusal.ts';
 import type { Query } from './swift-path.ts';
@@ -65,7 +65,7 @@ async function info({ exchange, query }: EndpointRequest, services: SwiftService
         }),
   };
   const admin = Boolean(query.get('swiftinfo_sig') || query.get('swiftinfo_expires'));
-  if (admin && !isForAdmins(method, query, services))
+  if (admin && !isAdminInfoRequest(method, query, services))
     return page(services.swift.infoAdminKey === '' ? 403 : 401, {
       'WWW-Authenticate': 'Swift realm="unknown"',
     });

@@ -7,7 +7,7 @@ import { until } from '#common/testing/until';
 import { SwiftClient } from '../testing/swift-client.ts';
 import { deletionSet, withDeletionNotes } from './containers/synced-writes.ts';
 import { readNote, writeNote } from './notes.ts';
-import { noteExpiry } from './objects/expirer.ts';
+import { queueExpiry } from './objects/expirer.ts';
 
 const account = 'AUTH_id-demo';
 
@@ -220,7 +220,7 @@ describe('expiring objects', () => {
     ] as const) {
       await objects.objects.put({ container, name: object, body: Buffer.from('x'), deleteAtS });
       const noted = { account, container: container.name, object };
-      await noteExpiry({ objects }, noted, deleteAtS, { frees: false });
+      await queueExpiry({ objects }, noted, deleteAtS, { frees: false });
     }
     const cursor = { key: 'hour', value: String(Math.floor(nowS / 3_600) - 3) };
     await writeNote(objects, 'expirer', cursor);

@@ -5,14 +5,14 @@ import type { Clock } from '#common';
 import { fetch } from '#common/testing/http';
 import { startSwiftServer, type TestSwiftServer } from './swift-server.ts';
 
-export interface Answer {
+export interface SwiftTestResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
   readonly bytes: Buffer;
 }
 
-export interface AskOptions {
+export interface SwiftRequestOptions {
   /** A user name; null for an anonymous request. */
   readonly as?: string | null;
   readonly headers?: Record<string, string>;
@@ -39,7 +39,11 @@ export class SwiftClient {
   }
 
   /** `path` below the account, or (with `/v1` or another root) below the server. */
-  async ask(method: string, path: string, options: AskOptions = {}): Promise<Answer> {
+  async ask(
+    method: string,
+    path: string,
+    options: SwiftRequestOptions = {},
+  ): Promise<SwiftTestResponse> {
     const { as = 'alice', headers = {}, body, account = 'AUTH_id-demo' } = options;
     const below = /^\/(?:v1|info|auth|healthcheck|recon|crossdomain)/.test(path);
     const url = `${this.door.origin}${below ? path : `/v1/${account}${path}`}`;
@@ -54,7 +58,7 @@ export class SwiftClient {
     return { status: response.status, headers: response.headers, bytes, text: bytes.toString() };
   }
 
-  async status(method: string, path: string, options: AskOptions = {}): Promise<number> {
+  async status(method: string, path: string, options: SwiftRequestOptions = {}): Promise<number> {
     return (await this.ask(method, path, options)).status;
   }
 

@@ -4,18 +4,18 @@
  * devices start in this state.
  */
 import type { Layout } from './layout.ts';
-import type { Peer } from './peer.ts';
+import type { DeviceClient } from './peer.ts';
 
 /** Each device's count of reconnections at the start of a pass. */
-export type Returns = ReadonlyMap<Peer, number>;
+export type ReconnectCounts = ReadonlyMap<DeviceClient, number>;
 
 /** A device that cannot catch up, such as a full one, must not keep repair at full speed. */
 const urgentPassesMax = 5;
 
 export class CatchUp {
   private readonly layout: Pick<Layout, 'peers'>;
-  private readonly confirmed = new WeakMap<Peer, number>();
-  private readonly failed = new WeakMap<Peer, { returns: number; passes: number }>();
+  private readonly confirmed = new WeakMap<DeviceClient, number>();
+  private readonly failed = new WeakMap<DeviceClient, { returns: number; passes: number }>();
 
   constructor(layout: Pick<Layout, 'peers'>) {
     this.layout = layout;
@@ -30,23 +30,23 @@ export class CatchUp {
     return this.pending().some((peer) => this.failedPasses(peer, peer.returns) < urgentPassesMax);
   }
 
-  begin(): Returns {
+  begin(): ReconnectCounts {
     return new Map(this.pending().map((peer) => [peer, peer.returns]));
   }
 
-  end(begun: Returns, isComplete: (device: number) => boolean): void {
+  end(begun: ReconnectCounts, isComplete: (device: number) => boolean): void {
     for (const [peer, returns] of begun)
       if (isComplete(peer.device)) this.confirmed.set(peer, returns);
       else this.failed.set(peer, { returns, passes: this.failedPasses(peer, returns) + 1 });
   }
 
-  private pending(): Peer[] {
+  private pending(): DeviceClient[] {
     const { peers } = this.layout;
     if (!peers.some(({ isRemote }) => isRemote)) return [];
     return peers.filter((peer) => !peer.isSilent && this.confirmed.get(peer) !== peer.returns);
   }
 
-  private failedPasses(peer: Peer, returns: number): number {
+  private failedPasses(peer: DeviceClient, returns: number): number {
     const failed = this.failed.get(peer);
     return failed?.returns === returns ? failed.passes : 0;
   }

@@ -1,7 +1,7 @@
 /** Decides whether a drained device is empty, and so safe to unplug. */
 import { isFailure } from '#common';
 import type { Layout } from './layout.ts';
-import type { Peer } from './peer.ts';
+import type { DeviceClient } from './peer.ts';
 
 const badMax = 1000;
 
@@ -20,7 +20,7 @@ export async function holdsAnything(layout: Layout, device: number): Promise<boo
 }
 
 /** Corrupt records that could not be repaired are of no use. */
-async function hasGoodBlob(peer: Peer): Promise<boolean> {
+async function hasGoodBlob(peer: DeviceClient): Promise<boolean> {
   const { quarantined } = await peer.survey({ what: 'quarantined', limit: badMax });
   const bad = new Set(quarantined.map(({ blob }) => blob?.id));
   const blobs = await peer.call((service) => service.listBlobs({ limit: badMax + 1 }));

@@ -41,7 +41,7 @@ export class IrreparableList {
 }
 
 /** Removes duplicates, and returns at most `most` entries. */
-export function joinIrreparable(entries: readonly Irreparable[], most: number): Irreparable[] {
+export function mergeIrreparable(entries: readonly Irreparable[], most: number): Irreparable[] {
   const joined = new IrreparableList(most);
   for (const entry of entries) joined.add(entry);
   return joined.list();

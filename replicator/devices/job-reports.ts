@@ -53,7 +53,7 @@ export class JobReports {
 
   private jobs(): Listed[] {
     const { layout, repair, rebuild, moves } = this.parts;
-    const full = refusedBy(repair.passes);
+    const full = fullDevicesOf(repair.passes);
     const jobs: Listed[] = [{ name: 'repair', progress: this.progressOf(repair.passes) }];
     if (rebuild.progress().codes.length > 0)
       jobs.push({ name: 'fragment repair', progress: this.progressOf(rebuild.passes) });
@@ -80,7 +80,7 @@ export class JobReports {
 }
 
 /** Devices that are missing data because they are full. */
-export function refusedBy({ current, refused }: Passes): number[] {
+export function fullDevicesOf({ current, refused }: Passes): number[] {
   const still = refused.filter((device) => current?.full.has(device) ?? true);
   return [...new Set([...still, ...(current?.refused ?? [])])];
 }

@@ -4,13 +4,13 @@ import {
   type Code,
   FailureDomains,
   type FragmentDevice,
-  fragmentsOver,
+  type FragmentPlacementOf,
+  fragmentPlacementOfRing,
   ownersOf,
-  type PlaceFragments,
 } from '#cluster';
 import { type Clock, Failure } from '#common';
 import type { DeviceService } from '#wire';
-import { Peer } from './peer.ts';
+import { DeviceClient } from './peer.ts';
 
 /** The part of a ring that the replicator uses. */
 export interface ReplicatorRing {
@@ -48,14 +48,14 @@ export class Layout {
   epoch: number;
   /** The latest epoch for which no commit under an earlier one is in flight. */
   settledEpoch: number;
-  peers: readonly Peer[] = [];
+  peers: readonly DeviceClient[] = [];
   /** Whether fragment placement changes. Former primaries keep theirs while the ring is joint. */
   fragmentsMove = false;
   private readonly parts: Pick<LayoutParts, 'clock' | 'timeoutMs'>;
   private ring: ReplicatorRing;
-  private placeFragments: PlaceFragments = fragmentsOver({});
-  private readonly fragmentRings = new Map<number, ReturnType<PlaceFragments>>();
-  private byDevice: ReadonlyMap<number, Peer> = new Map();
+  private placeFragments: FragmentPlacementOf = fragmentPlacementOfRing({});
+  private readonly fragmentRings = new Map<number, ReturnType<FragmentPlacementOf>>();
+  private byDevice: ReadonlyMap<number, DeviceClient> = new Map();
   private formerRing: ReplicatorRing | undefined;
   /** Only the coordinator needs them, and finding them reads the whole ring. */
   private readonly knownMoves = new WeakMap<ReplicatorRing, ReadonlyMap<number, Move>>();
@@ -87,13 +87,13 @@ export class Layout {
     // All waves of a ring change have the same devices, and so the same fragment placement.
     if (fragmentDevices !== this.fragmentDevices) {
       this.fragmentDevices = fragmentDevices;
-      this.placeFragments = fragmentsOver(ring);
+      this.placeFragments = fragmentPlacementOfRing(ring);
       this.fragmentRings.clear();
     }
     this.peers = [...devices].map(([device, service]) => {
       const known = this.byDevice.get(device);
       if (known?.isWayTo(service) === true) return known;
-      return new Peer({ device, service, clock, timeoutMs });
+      return new DeviceClient({ device, service, clock, timeoutMs });
     });
     this.byDevice = new Map(this.peers.map((peer) => [peer.device, peer]));
     this.fragmentsMove = weightsOf(ring.before) !== weightsOf(ring.after);
@@ -176,7 +176,7 @@ export class Layout {
   }
 
   /** The primary of each fragment; undefined if this process has no connection to it. */
-  fragmentOwners({ k, m }: Code, hash: number): readonly (Peer | undefined)[] {
+  fragmentOwners({ k, m }: Code, hash: number): readonly (DeviceClient | undefined)[] {
     const width = k + m;
     const ring = this.fragmentRings.get(width) ?? this.placeFragments(width);
     this.fragmentRings.set(width, ring);
@@ -191,13 +191,13 @@ export class Layout {
     if (devices.length <= code.m) return devices.length;
     const ring = this.ring.before ?? this.ring;
     const width = code.k + code.m;
-    const owners = ownersOf(fragmentsOver(ring)(width).primariesOf(hash), width);
+    const owners = ownersOf(fragmentPlacementOfRing(ring)(width).primariesOf(hash), width);
     const dispersion = new FailureDomains(ring.devices).ofFragments(code, owners);
     const isOneDomain = dispersion && new Set(devices.map(dispersion.domainOf)).size === 1;
     return isOneDomain ? code.m : devices.length;
   }
 
-  peersOf(devices: readonly number[]): Peer[] {
+  peersOf(devices: readonly number[]): DeviceClient[] {
     return devices.flatMap((device) => this.byDevice.get(device) ?? []);
   }
 

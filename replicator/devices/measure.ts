@@ -3,12 +3,12 @@
  * since each may be missing some.
  */
 import { Failure, isFailure } from '#common';
-import { type BlobInfo, type SurveyedPartition, surveyEntriesMax } from '#wire';
+import { type BlobInfo, deviceScanEntriesMax, type ScannedPartition } from '#wire';
 import { blobPages, compareBlobs } from './compare/blob-differences.ts';
 import { merged, paged } from './compare/merge.ts';
 import { partitionPages } from './compare/row-differences.ts';
 import type { Layout } from './layout.ts';
-import type { Peer } from './peer.ts';
+import type { DeviceClient } from './peer.ts';
 
 /** Each partition takes several round trips, which add up between regions. */
 const partitionsAtOnce = 32;
@@ -33,7 +33,7 @@ async function weightOf(layout: Layout, partition: number): Promise<number> {
   const range = layout.hashesOf(partition);
   let failed: unknown;
   let rows: number | undefined;
-  const awake: Peer[] = [];
+  const awake: DeviceClient[] = [];
   for (const owner of owners) {
     try {
       rows ??= await rowBytes(owner, range);
@@ -52,12 +52,12 @@ async function weightOf(layout: Layout, partition: number): Promise<number> {
   return rows + (await blobBytes(awake, range));
 }
 
-async function rowBytes(owner: Peer, range: readonly [number, number]): Promise<number> {
+async function rowBytes(owner: DeviceClient, range: readonly [number, number]): Promise<number> {
   let sum = 0;
-  for await (const of of paged<SurveyedPartition>(partitionPages(owner, range))) {
+  for await (const of of paged<ScannedPartition>(partitionPages(owner, range))) {
     let after: string | undefined;
     do {
-      const page = { what: 'versions', of, limit: surveyEntriesMax } as const;
+      const page = { what: 'versions', of, limit: deviceScanEntriesMax } as const;
       const reply = await owner.survey(after === undefined ? page : { ...page, after });
       sum += reply.bytes;
       after = reply.next;
@@ -67,7 +67,7 @@ async function rowBytes(owner: Peer, range: readonly [number, number]): Promise<
 }
 
 async function blobBytes(
-  owners: readonly Peer[],
+  owners: readonly DeviceClient[],
   range: readonly [number, number],
 ): Promise<number> {
   let sum = 0;

@@ -1,8 +1,8 @@
 /** Wraps a device for the replicator: adds a deadline to every call, and counts the traffic. */
 import { type Clock, Failure, isFailure } from '#common';
-import type { DeviceService, DeviceStatus, SurveyReply, SurveyRequest } from '#wire';
+import type { DeviceScanReply, DeviceScanRequest, DeviceService, DeviceStatus } from '#wire';
 
-export interface PeerParts {
+export interface DeviceClientParts {
   readonly device: number;
   readonly service: DeviceService;
   readonly clock: Clock;
@@ -11,15 +11,15 @@ export interface PeerParts {
 
 const distantMs = 10;
 
-export class Peer {
+export class DeviceClient {
   readonly device: number;
   calls = 0;
   /** The bytes of the copies that this machine has made. */
   readBytes = 0;
   writtenBytes = 0;
-  private readonly parts: PeerParts;
+  private readonly parts: DeviceClientParts;
 
-  constructor(parts: PeerParts) {
+  constructor(parts: DeviceClientParts) {
     this.device = parts.device;
     this.parts = parts;
   }
@@ -81,12 +81,12 @@ export class Peer {
     }
   }
 
-  survey(request: SurveyRequest): Promise<SurveyReply> {
+  survey(request: DeviceScanRequest): Promise<DeviceScanReply> {
     return this.call((service) => service.survey(request));
   }
 }
 
-export function nearFirst(peers: readonly Peer[]): Peer[] {
+export function nearFirst(peers: readonly DeviceClient[]): DeviceClient[] {
   return peers.toSorted((one, other) => one.remoteness - other.remoteness);
 }
 

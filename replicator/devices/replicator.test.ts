@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '#common';
 import type { RowKey, Version } from '#wire';
-import { World } from './testing/world.ts';
+import { ReplicatorFixture } from './testing/world.ts';
 
 const nothing = Buffer.alloc(0);
 
@@ -10,13 +10,13 @@ function rowWrite(key: RowKey, timeUs: number, text = `v${timeUs}`) {
   return { key, version, deleted: false, meta: Buffer.from(text), bytes: 1, body: nothing };
 }
 
-function keyIn(world: World, partition: string, sort: string): RowKey {
+function keyIn(world: ReplicatorFixture, partition: string, sort: string): RowKey {
   return { table: 't', partition, sort, hash: world.hasher.ofPartition('t', partition) };
 }
 
 describe('repair', () => {
   test('a device that was unreachable receives the rows, tombstones and blobs it missed', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const cluster = world.cluster();
     const value = (text: string) => ({
       meta: Buffer.from(text),
@@ -53,7 +53,7 @@ describe('repair', () => {
   });
 
   test('an older version never replaces a newer one', async () => {
-    const world = new World({ devices: 3 });
+    const world = new ReplicatorFixture({ devices: 3 });
     const key = keyIn(world, 'p', 's');
     await world.memory(0).acceptRow(rowWrite(key, 5));
     await world.memory(1).acceptRow(rowWrite(key, 9));
@@ -66,7 +66,7 @@ describe('repair', () => {
   });
 
   test('comparing equal replicas costs one message each, regardless of their size', async () => {
-    const world = new World({ devices: 3 });
+    const world = new ReplicatorFixture({ devices: 3 });
     for (let at = 0; at < 1500; at++)
       for (const device of [0, 1, 2])
         await world
@@ -79,7 +79,7 @@ describe('repair', () => {
   });
 
   test('the cost of repair grows with the differing rows, not with all rows', async () => {
-    const world = new World({ devices: 3, power: 0 });
+    const world = new ReplicatorFixture({ devices: 3, power: 0 });
     const rows = 6000;
     const sortOf = (at: number) => String(at).padStart(6, '0');
     for (let at = 0; at < rows; at++)
@@ -99,7 +99,7 @@ describe('repair', () => {
 
 describe('handoff cleanup', () => {
   test('a blob is deleted from a handoff only after its primary has it', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const cluster = world.cluster();
     world.away.add(2);
     const kept = [];
@@ -123,7 +123,7 @@ describe('handoff cleanup', () => {
   });
 
   test('rows are deleted from a handoff only after their primaries have them', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const cluster = world.cluster();
     const refOf = (at: number) => ({ table: 't', partition: `p${at % 7}`, sort: `s${at}` });
     const value = { meta: Buffer.from('m'), bytes: 1, body: nothing };
@@ -162,7 +162,7 @@ describe('handoff cleanup', () => {
   });
 
   test('lists only the rows that a handoff holds of a large partition key', async () => {
-    const world = new World({ devices: 4, power: 0 });
+    const world = new ReplicatorFixture({ devices: 4, power: 0 });
     const sortOf = (at: number) => String(at).padStart(6, '0');
     for (let at = 0; at < 5000; at++)
       for (const device of [0, 1, 2])
@@ -177,7 +177,7 @@ describe('handoff cleanup', () => {
   });
 
   test("a handoff keeps its blob while a primary's replica is corrupt", async () => {
-    const world = new World({ devices: 4, power: 0 });
+    const world = new ReplicatorFixture({ devices: 4, power: 0 });
     const key = world.blobKey('ab'.repeat(16));
     const [one, two, three] = world.primariesOf(key.hash);
     const stranger = [0, 1, 2, 3].find((device) => ![one, two, three].includes(device)) ?? 3;
@@ -195,7 +195,7 @@ describe('handoff cleanup', () => {
 
 describe('a replaced device', () => {
   test('serves reads only after it is refilled', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const cluster = world.cluster();
     const refOf = (at: number) => ({ table: 't', partition: `p${at % 9}`, sort: `s${at}` });
     for (let at = 0; at < 90; at++)
@@ -221,7 +221,7 @@ describe('a replaced device', () => {
   });
 
   test('keeps refilling while too few other replicas are reachable', async () => {
-    const world = new World({ devices: 3 });
+    const world = new ReplicatorFixture({ devices: 3 });
     const key = keyIn(world, 'p', 's');
     await world.memory(1).acceptRow(rowWrite(key, 1));
     world.replace(0);
@@ -238,7 +238,7 @@ describe('a replaced device', () => {
   });
 
   test('stops refilling when there is no other replica to wait for', async () => {
-    const world = new World({ replicas: 1 });
+    const world = new ReplicatorFixture({ replicas: 1 });
     world.replace(1);
     expect((await world.memory(1).status()).refilling).toBe(true);
     await world.replicator().repairOnce();
@@ -246,7 +246,7 @@ describe('a replaced device', () => {
   });
 
   test('receives all fences again', async () => {
-    const world = new World({ devices: 3 });
+    const world = new ReplicatorFixture({ devices: 3 });
     const fence = { scope: 'volume', epoch: 7 };
     await world.memory(0).raiseFence(fence);
     await world.memory(1).raiseFence(fence);
@@ -261,7 +261,7 @@ describe('a replaced device', () => {
 
 describe('corrupt replicas', () => {
   test('are replaced by intact ones', async () => {
-    const world = new World({ devices: 3 });
+    const world = new ReplicatorFixture({ devices: 3 });
     const key = keyIn(world, 'p', 's');
     const blob = world.blobKey('ef'.repeat(16));
     for (const device of [0, 1, 2]) {
@@ -278,7 +278,7 @@ describe('corrupt replicas', () => {
   });
 
   test('without an intact replica are reported, and do not block other repairs', async () => {
-    const world = new World({ devices: 3 });
+    const world = new ReplicatorFixture({ devices: 3 });
     const lost = keyIn(world, 'p', 'lost');
     const fine = keyIn(world, 'p', 'fine');
     for (const device of [0, 1, 2]) await world.memory(device).acceptRow(rowWrite(lost, 3));
@@ -295,7 +295,7 @@ describe('corrupt replicas', () => {
   });
 
   test('without an intact replica are retried after a minute', async () => {
-    const world = new World({ devices: 3 });
+    const world = new ReplicatorFixture({ devices: 3 });
     let laterMs = 0;
     world.clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + laterMs };
     const key = keyIn(world, 'p', 's');
@@ -312,7 +312,7 @@ describe('corrupt replicas', () => {
   });
 
   test('without an intact replica are reported until they are overwritten or deleted', async () => {
-    const world = new World({ devices: 3 });
+    const world = new ReplicatorFixture({ devices: 3 });
     const cluster = world.cluster();
     const keys = ['written', 'deleted', 'neither'].map((sort) => keyIn(world, 'p', sort));
     for (const device of [0, 1, 2])
@@ -338,7 +338,7 @@ describe('corrupt replicas', () => {
 
 describe('random histories', () => {
   test.each([1, 2, 3, 4, 5, 6])('converge, seed %i', async (seed) => {
-    const world = new World({ seed, devices: 3 + (seed % 3), replicas: 3 });
+    const world = new ReplicatorFixture({ seed, devices: 3 + (seed % 3), replicas: 3 });
     const cluster = world.cluster();
     const acknowledged = new Map<string, string | undefined>();
     const uncertain = new Set<string>();
@@ -392,7 +392,7 @@ describe('random histories', () => {
 
 describe('a row on a handoff', () => {
   test('is deleted even if it matches the primaries', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const key = keyIn(world, 'p', 's');
     for (const device of [0, 1, 2, 3]) await world.memory(device).acceptRow(rowWrite(key, 5));
     await world.replicator().runOnce();
@@ -406,7 +406,7 @@ describe('a row on a handoff', () => {
   });
 
   test('reaches primaries that hold a promise for an abandoned ballot', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const cluster = world.cluster();
     const key = keyIn(world, 'p', 's');
     const [first = 0, second = 0, third = 0] = world.primariesOf(key.hash);
@@ -434,7 +434,7 @@ test.each([
   { holders: 'one owner', places: [0] },
   { holders: 'a stand-in', places: [3] },
 ])('primaries with a promise but no row receive the row from $holders', async ({ places }) => {
-  const world = new World();
+  const world = new ReplicatorFixture();
   const cluster = world.cluster();
   const key = keyIn(world, 'p', 's');
   const owners = world.primariesOf(key.hash);
@@ -456,7 +456,7 @@ test.each([
 test.each(['is being refilled', 'has a bad copy'])(
   'a primary with a promise receives the row although it %s',
   async (trouble) => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const cluster = world.cluster();
     const key = keyIn(world, 'p', 's');
     const [first = 0, ...others] = world.primariesOf(key.hash);

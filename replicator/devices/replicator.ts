@@ -22,8 +22,8 @@ import type { RenewRow } from './copy/row-copy.ts';
 import { StripeRepairer } from './copy/stripe-repairer.ts';
 import type { CursorStore } from './cursor.ts';
 import { holdsAnything } from './holdings.ts';
-import { type Irreparable, IrreparableList, joinIrreparable } from './irreparable.ts';
-import { JobReports, refusedBy } from './job-reports.ts';
+import { type Irreparable, IrreparableList, mergeIrreparable } from './irreparable.ts';
+import { fullDevicesOf, JobReports } from './job-reports.ts';
 import { Layout, type ReplicatorRing } from './layout.ts';
 import { Executor } from './machines/executor.ts';
 import { Machines } from './machines/machines.ts';
@@ -32,7 +32,7 @@ import { Scheduler } from './machines/scheduler.ts';
 import { Throttle } from './machines/throttle.ts';
 import { measureMoves } from './measure.ts';
 import { declareMetrics } from './metrics.ts';
-import { Tally } from './tally.ts';
+import { RepairCounters } from './tally.ts';
 import { Heal } from './workers/heal.ts';
 import { type MoveProgress, Moves } from './workers/moves.ts';
 import { Rebuild, type RebuildProgress } from './workers/rebuild.ts';
@@ -152,7 +152,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
   const { callTimeoutMs: timeoutMs, copyBytesPerSecond: bytesPerSecond } = settings;
   const log = parts.log.child({ room: 'replicator' });
   const layout = new Layout({ ...parts, timeoutMs });
-  const tally = new Tally();
+  const tally = new RepairCounters();
   const irreparable = new IrreparableList(settings.irreparableMax);
   const throttle = new Throttle({ clock, bytesPerSecond, clientCalls });
   const nowUs = () => clock.nowUs();
@@ -206,7 +206,7 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
     ];
   };
   const total = () => {
-    const sum = new Tally();
+    const sum = new RepairCounters();
     if (isCoordinator()) for (const one of [tally, machines.tally]) sum.addSince({}, one.shared());
     return sum;
   };
@@ -217,14 +217,14 @@ export function createReplicator(parts: ReplicatorParts): Replicator {
       ...(one.current?.irreparable ?? []),
     ]);
     const ofOthers = isCoordinator() ? [...machines.irreparable, ...found] : [];
-    return joinIrreparable([...irreparable.list(), ...ofOthers], settings.irreparableMax);
+    return mergeIrreparable([...irreparable.list(), ...ofOthers], settings.irreparableMax);
   };
   const status = (): ReplicatorStatus => {
     const sum = total();
     return {
       ...repair.progress(),
       catchingUp: settings.enabled && isCoordinator() ? catchingUp() : [],
-      full: [...new Set(passes.flatMap(refusedBy))],
+      full: [...new Set(passes.flatMap(fullDevicesOf))],
       copiedRows: sum.rows,
       copiedBlobs: sum.blobs,
       copiedBytes: sum.bytes,

@@ -4,7 +4,7 @@ import type { Cluster } from '#cluster';
 import { Failure, isFailure, type Random } from '#common';
 import { buildRing, JointRing, nextWave, parseRingSpec, type Ring } from '#ring';
 import type { Replicator } from '../index.ts';
-import { World } from './testing/world.ts';
+import { ReplicatorFixture } from './testing/world.ts';
 
 function ringOf(weights: readonly number[], replicas = 3, old?: Ring): Ring {
   const devices = weights.map((weight, id) => ({
@@ -71,7 +71,12 @@ const refOf = (sort: string) => ({
 async function move(
   ring: Ring,
   next: Ring,
-  parts: { cluster: Cluster; replicator: Replicator; world: World; during(): Promise<void> },
+  parts: {
+    cluster: Cluster;
+    replicator: Replicator;
+    world: ReplicatorFixture;
+    during(): Promise<void>;
+  },
 ): Promise<void> {
   const { cluster, replicator, world, during } = parts;
   const joint = new JointRing(ring, next);
@@ -99,7 +104,7 @@ describe('a ring change', () => {
     test(`${name}: no acknowledged write is lost if any one device fails afterwards`, async () => {
       const first = ringOf([100, 100, 100, 100, 0]);
       const target = ringOf(weights, replicas, first);
-      const world = new World({ devices: 5, ring: first });
+      const world = new ReplicatorFixture({ devices: 5, ring: first });
       const cluster = world.cluster();
       const replicator = world.replicator();
       const written = new Written(cluster, world.random);
@@ -135,7 +140,7 @@ describe('a ring change', () => {
   test('the bytes to move are predicted exactly', async () => {
     const first = ringOf([100, 100, 100, 0]);
     const target = ringOf([100, 100, 100, 100], 3, first);
-    const world = new World({ devices: 4, ring: first });
+    const world = new ReplicatorFixture({ devices: 4, ring: first });
     const cluster = world.cluster();
     const replicator = world.replicator();
     const written = new Written(cluster, world.random);
@@ -157,7 +162,7 @@ describe('a ring change', () => {
   test('does not finish while too few old primaries are reachable', async () => {
     const first = ringOf([100, 100, 100, 0]);
     const target = ringOf([100, 100, 0, 100], 3, first);
-    const world = new World({ devices: 4, ring: first });
+    const world = new ReplicatorFixture({ devices: 4, ring: first });
     const cluster = world.cluster();
     const replicator = world.replicator();
     await new Written(cluster, world.random).more(50);
@@ -179,7 +184,7 @@ describe('a ring change', () => {
   test('reports a device that has no space for its new replicas', async () => {
     const first = ringOf([100, 100, 100, 0]);
     const target = ringOf([100, 100, 100, 100], 3, first);
-    const world = new World({ devices: 4, ring: first });
+    const world = new ReplicatorFixture({ devices: 4, ring: first });
     await new Written(world.cluster(), world.random).more(50);
     world.memory(3).setState('full');
     const replicator = world.replicator();

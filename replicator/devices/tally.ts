@@ -15,7 +15,7 @@ const sharedNames = [
 ] as const;
 type Counters = Readonly<Record<string, number>>;
 
-export class Tally {
+export class RepairCounters {
   rows = 0;
   blobs = 0;
   bytes = 0;

@@ -1,7 +1,7 @@
 /** Elects the one process that follows the change feed. The checkpoint row is its lease. */
 import type { StoredRow } from '#cluster';
 import { messageOf, reportSuccess } from '#common';
-import type { ObjectContext, Progress } from '#objects';
+import type { FeedProgress, ObjectContext } from '#objects';
 import { leaseInRow, type Observation, RowLease, whileLeased } from '../lease/row-lease.ts';
 import { type Checkpoint, checkpointRef, checkpointRow } from './feed-rows.ts';
 import { checkpointPolls, Follower, type FollowerOptions } from './follower.ts';
@@ -19,11 +19,11 @@ const empty: Checkpoint = {
   behind: [],
 };
 
-export class Candidate {
+export class FollowerElection {
   private readonly context: ObjectContext;
   follower: Follower | undefined;
   private readonly lease: RowLease<Checkpoint>;
-  private cached: { readonly progress: Promise<Progress>; readonly atMs: number } | undefined;
+  private cached: { readonly progress: Promise<FeedProgress>; readonly atMs: number } | undefined;
 
   constructor(context: ObjectContext) {
     const { tables, clock, processId: holder } = context;
@@ -35,7 +35,7 @@ export class Candidate {
     });
   }
 
-  async progress(): Promise<Progress> {
+  async progress(): Promise<FeedProgress> {
     if (this.follower !== undefined) return this.follower.progress();
     const { clock, tables } = this.context;
     const atMs = clock.monotonicMs();

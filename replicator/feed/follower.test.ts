@@ -1,15 +1,15 @@
 import './candidate.ts';
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, silentLogger } from '#common';
-import { createObjectService, type Destination } from '#objects';
+import { createObjectService, type FeedDestination } from '#objects';
 import { objectSettings } from '#objects/settings';
-import { World } from '../../cluster/testing/world.ts';
+import { TestReplicas } from '../../cluster/testing/world.ts';
 import { feedReplication } from './lazy-replication.ts';
 
 const place = { account: 'a', name: 'c' };
 
 function setUp() {
-  const world = new World();
+  const world = new TestReplicas();
   const { clock, random } = world;
   const sent: string[] = [];
   const refused = new Set(['bad']);
@@ -21,7 +21,7 @@ function setUp() {
       ...common,
       replication: feedReplication({ open: cluster.openFeed }),
     });
-    const destination: Destination = {
+    const destination: FeedDestination = {
       key: 'k',
       inFlightMax: 1,
       scan: async () => ({ names: [], next: undefined }),

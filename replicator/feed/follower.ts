@@ -10,14 +10,14 @@
  */
 import type { FeedCursors, FeedReader, OpenFeed, RowRef } from '#cluster';
 import { isFailure, messageOf, randomHex, reportFailure, reportSuccess } from '#common';
-import type { Consumer, ObjectContext, Progress } from '#objects';
+import type { FeedConsumer, FeedProgress, ObjectContext } from '#objects';
 import { containerAt, containerTable } from '#objects/for-replicator';
 import type { Checkpoint } from './feed-rows.ts';
 import { JobSet } from './job-set.ts';
 
 export interface FollowerOptions {
   readonly open: OpenFeed;
-  readonly consumers: readonly Consumer[];
+  readonly consumers: readonly FeedConsumer[];
   readonly pollMs: number;
   readonly signal: AbortSignal;
 }
@@ -73,7 +73,7 @@ export class Follower {
     }
   }
 
-  progress(): Progress {
+  progress(): FeedProgress {
     if (!this.jobs.isLoaded) return this.taken;
     const behind = this.jobs.all().flatMap((job) => job.progress(this.throughUs) ?? []);
     const { consumers } = this.taken;

@@ -1,27 +1,27 @@
 /** The follower's jobs, one per container and destination, kept in line with container rows. */
 import {
-  allPlaces,
-  type Consumer,
   type Container,
-  createDuties,
-  type DutyPlace,
+  type ContainerName,
+  createWorkIndex,
+  type FeedConsumer,
+  indexedContainers,
   jobIdOf,
   type ObjectContext,
-  replicationDuty,
+  replicationWorkKind,
 } from '#objects';
 import { listAll, readContainer } from '#objects/for-replicator';
 import { allJobs, backlogOf, type Checkpoint, type Scan, scanRow } from './feed-rows.ts';
 import { Job, settingsName } from './job.ts';
 
 interface Options {
-  readonly consumers: readonly Consumer[];
+  readonly consumers: readonly FeedConsumer[];
   readonly pollMs: number;
 }
 
 /** A container is registered before it gets a destination, so an unused one is kept a while. */
 const unusedPolls = 300;
 const clearRows = 200;
-const keyOf = ({ account, name }: DutyPlace): string => `${account}/${name}`;
+const keyOf = ({ account, name }: ContainerName): string => `${account}/${name}`;
 
 export class JobSet {
   isLoaded = false;
@@ -30,8 +30,8 @@ export class JobSet {
   private readonly taken: Checkpoint;
   private readonly byContainer = new Map<string, readonly Job[]>();
   private readonly byName = new Map<string, Container>();
-  private readonly unused = new Map<string, DutyPlace & { readonly sinceMs: number }>();
-  private readonly stale = new Map<string, DutyPlace>();
+  private readonly unused = new Map<string, ContainerName & { readonly sinceMs: number }>();
+  private readonly stale = new Map<string, ContainerName>();
   /** Job rows that no job has claimed. Their backlogs are deleted page by page. */
   private readonly orphans = new Map<string, Scan | undefined>();
   private readonly stopping = new Set<Promise<void>>();
@@ -63,7 +63,7 @@ export class JobSet {
     return this.byContainer.get(containerId) ?? [];
   }
 
-  markStale(named: DutyPlace): void {
+  markStale(named: ContainerName): void {
     this.stale.set(keyOf(named), named);
   }
 
@@ -83,7 +83,7 @@ export class JobSet {
       if (clock.monotonicMs() - named.sinceMs < unusedPolls * this.options.pollMs) continue;
       // Read once more afterwards: it may have been registered again just now.
       this.markStale(named);
-      await createDuties(this.context).drop(replicationDuty, named);
+      await createWorkIndex(this.context).drop(replicationWorkKind, named);
       this.unused.delete(key);
     }
     await this.readStale(epoch, throughUs);
@@ -96,7 +96,10 @@ export class JobSet {
 
   private async readStale(epoch: string, throughUs: number): Promise<void> {
     if (this.listedEpoch !== epoch)
-      for await (const named of allPlaces(createDuties(this.context), replicationDuty)) {
+      for await (const named of indexedContainers(
+        createWorkIndex(this.context),
+        replicationWorkKind,
+      )) {
         this.markStale(named);
         this.markUnused(named);
       }
@@ -107,19 +110,19 @@ export class JobSet {
     }
   }
 
-  private markUnused({ account, name }: DutyPlace): void {
+  private markUnused({ account, name }: ContainerName): void {
     const sinceMs = this.context.clock.monotonicMs();
     this.unused.set(keyOf({ account, name }), { account, name, sinceMs });
   }
 
-  private async reload(named: DutyPlace, throughUs: number): Promise<void> {
+  private async reload(named: ContainerName, throughUs: number): Promise<void> {
     const key = keyOf(named);
     const container = await readContainer(this.context, named);
     const beforeId = this.byName.get(key)?.id ?? '';
     const before = this.of(beforeId);
     const jobs = container === undefined ? [] : this.jobsOf(container, before);
     if (this.isLoaded && before.length === 0 && jobs.length > 0)
-      await createDuties(this.context).ensure(replicationDuty, named);
+      await createWorkIndex(this.context).ensure(replicationWorkKind, named);
     const ended = before.filter((job) => !jobs.includes(job));
     for (const job of ended) await this.abandon(job.id);
     for (const job of ended) {

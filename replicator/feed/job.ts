@@ -10,7 +10,13 @@
 import { setMaxListeners } from 'node:events';
 import type { StoredRow } from '#cluster';
 import { inParallel } from '#common';
-import type { Consumer, Container, Destination, JobProgress, ObjectContext } from '#objects';
+import type {
+  Container,
+  FeedConsumer,
+  FeedDestination,
+  JobProgress,
+  ObjectContext,
+} from '#objects';
 import { Backlog } from './backlog.ts';
 import { allJobs, type Scan, scanRow } from './feed-rows.ts';
 import { JobFailures, wholeJob } from './job-failures.ts';
@@ -18,8 +24,8 @@ import { JobFailures, wholeJob } from './job-failures.ts';
 interface JobOptions {
   readonly id: string;
   readonly container: Container;
-  readonly consumer: Consumer;
-  readonly destination: Destination;
+  readonly consumer: FeedConsumer;
+  readonly destination: FeedDestination;
   readonly scan: Scan | undefined;
   /** As the last follower reported it. */
   readonly throughUs: number;
@@ -39,7 +45,7 @@ const savesInFlightMax = 32;
 
 export class Job {
   readonly id: string;
-  destination: Destination;
+  destination: FeedDestination;
   private readonly context: ObjectContext;
   private readonly options: JobOptions;
   private readonly backlog: Backlog;

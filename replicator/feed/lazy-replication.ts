@@ -2,16 +2,16 @@
 import type { OpenFeed } from '#cluster';
 import { KeyedLocks, type RunningWorker, type StepOutcome, startWorker } from '#common';
 import {
-  type Consumer,
-  createDuties,
-  type DutyPlace,
+  type ContainerName,
+  createWorkIndex,
+  type FeedConsumer,
+  type FeedProgress,
   type ObjectContext,
   type OpenReplication,
-  type Progress,
   type Replication,
-  replicationDuty,
+  replicationWorkKind,
 } from '#objects';
-import type { Candidate } from './candidate.ts';
+import type { FollowerElection } from './candidate.ts';
 
 export interface FeedOptions {
   readonly open: OpenFeed;
@@ -29,9 +29,9 @@ export function feedReplication(feed: FeedOptions): OpenReplication {
 class LazyReplication implements Replication {
   private readonly context: ObjectContext;
   private readonly feed: FeedOptions;
-  private readonly consumers = new Set<Consumer>();
+  private readonly consumers = new Set<FeedConsumer>();
   private readonly restarts = new KeyedLocks();
-  private candidate: Promise<Candidate> | undefined;
+  private candidate: Promise<FollowerElection> | undefined;
   private worker: RunningWorker | undefined;
   private isActive = false;
 
@@ -40,7 +40,7 @@ class LazyReplication implements Replication {
     this.feed = feed;
   }
 
-  register(consumer: Consumer): () => Promise<void> {
+  register(consumer: FeedConsumer): () => Promise<void> {
     this.consumers.add(consumer);
     void this.restart();
     return async () => {
@@ -49,16 +49,16 @@ class LazyReplication implements Replication {
     };
   }
 
-  async follow(container: DutyPlace): Promise<void> {
-    await createDuties(this.context).ensure(replicationDuty, container);
+  async follow(container: ContainerName): Promise<void> {
+    await createWorkIndex(this.context).ensure(replicationWorkKind, container);
     if (!this.isActive) void this.restart();
   }
 
-  async progress(): Promise<Progress> {
+  async progress(): Promise<FeedProgress> {
     return await (await this.load()).progress();
   }
 
-  async localProgress(): Promise<Progress | undefined> {
+  async localProgress(): Promise<FeedProgress | undefined> {
     return (await this.candidate)?.follower?.progress();
   }
 
@@ -84,16 +84,16 @@ class LazyReplication implements Replication {
     feed: FeedOptions & { readonly pollMs: number },
     signal: AbortSignal,
   ): Promise<StepOutcome> {
-    const { entries } = await createDuties(this.context).list(replicationDuty, undefined, 1);
+    const { entries } = await createWorkIndex(this.context).list(replicationWorkKind, undefined, 1);
     this.isActive = entries.length > 0;
     if (this.isActive && !signal.aborted)
       await (await this.load()).run({ ...feed, consumers: [...this.consumers], signal });
     return 'idle';
   }
 
-  private load(): Promise<Candidate> {
+  private load(): Promise<FollowerElection> {
     this.candidate ??= import('./candidate.ts').then(
-      ({ Candidate }) => new Candidate(this.context),
+      ({ FollowerElection }) => new FollowerElection(this.context),
     );
     return this.candidate;
   }

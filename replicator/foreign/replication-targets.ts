@@ -20,12 +20,12 @@ export function replicationTargets(path: string): ReplicationTargets {
   let readTargets: (() => BackupTargets) | undefined;
   return {
     find: async (account, { target: name, bucket }) => {
-      const { allows, readBackupTargets } = await import('#common/http/s3-targets');
+      const { allowsBucket, readBackupTargets } = await import('#common/http/s3-targets');
       const { sendS3 } = await import('#common/http/s3-client');
       readTargets ??= cachedFile(path, readBackupTargets);
       const targets = readTargets();
       const target = Object.hasOwn(targets, name) ? targets[name] : undefined;
-      if (target === undefined || !allows({ target, bucket }, account.replace(/^AUTH_/, '')))
+      if (target === undefined || !allowsBucket({ target, bucket }, account.replace(/^AUTH_/, '')))
         return undefined;
       return (request) => sendS3(target, request, responseLimit);
     },

@@ -1,6 +1,6 @@
 /** The JSON output of `pileus policy` and `pileus conflict`. */
 
-export interface BucketCopies {
+export interface BucketRegionsStatus {
   readonly account: string;
   readonly container: string;
   readonly policy: string;

@@ -25,9 +25,9 @@ const region = {
 export const regionCallTable = {
   'region-invite': takes(region).returns<regions.RegionInvited>(),
   'region-join': takes({ ...region, token: path }).returns<regions.RegionJoined>(),
-  'region-status': takes({}).returns<regions.RegionLine[]>(),
+  'region-status': takes({}).returns<regions.JoinedRegionStatus[]>(),
   'region-wait': takes({ name: optional(name), timeoutS: Type.Number({ minimum: 0 }) }).returns<
-    regions.RegionLine[]
+    regions.JoinedRegionStatus[]
   >(),
   'region-set': takes({
     ...region,
@@ -35,6 +35,6 @@ export const regionCallTable = {
     bytesPerSecond: optional(Type.Union([Type.Integer({ minimum: 65_536 }), Type.Null()])),
     identityHome: flag,
     force: flag,
-  }).returns<regions.RegionLine[]>(),
+  }).returns<regions.JoinedRegionStatus[]>(),
   'region-remove': takes({ name, lost: flag }).returns<regions.RegionRemoved>(),
 };

@@ -18,7 +18,7 @@ const Invitation = Type.Object({
 });
 export type Invitation = Static<typeof Invitation>;
 
-export interface Claim {
+export interface InvitationClaim {
   readonly secret: string;
   /** The fingerprint of the joining region's certificate. */
   readonly fingerprint: string;
@@ -54,7 +54,7 @@ export function parseInvitation(token: string): Invitation {
 /** Returns the invitations with this one marked as used. Throws if the claim is invalid. */
 export function claimInvitation(
   { invitations, directory }: Pick<RegionRecord, 'invitations' | 'directory'>,
-  { secret, fingerprint }: Claim,
+  { secret, fingerprint }: InvitationClaim,
   nowUs: number,
 ): RegionRecord['invitations'] {
   const invitation = invitations.find(({ secretHash }) => secretHash === hashOf(secret));

@@ -6,7 +6,7 @@ import { type Clock, Failure, isFailure, type Logger } from '#common';
 import { Directory, mergeDirectories, type RegionEntry, withoutRegions } from './directory.ts';
 import { LagBoard } from './lag-board.ts';
 import { type Connection, regionUnreachable } from './link/connection.ts';
-import type { Access } from './link/listener.ts';
+import type { CallerAccess } from './link/listener.ts';
 import { Peer } from './link/peer.ts';
 import { type Invocation, remoteCalls } from './link/remote-calls.ts';
 import type { Transport } from './link/transport.ts';
@@ -117,7 +117,7 @@ export class JoinedRegions implements Regions {
     await Promise.allSettled([...this.peers.values()].map((peer) => peer.call(invocation, true)));
   }
 
-  authenticate(fingerprint: string): Access {
+  authenticate(fingerprint: string): CallerAccess {
     const { peers, directory, self } = this.parts.store;
     const from = peers.find((peer) => peer.fingerprint === fingerprint);
     if (from !== undefined) return this.accessOf(from);
@@ -134,7 +134,7 @@ export class JoinedRegions implements Regions {
     for (const peer of this.peers.values()) peer.close();
   }
 
-  private accessOf(from: Region): Access {
+  private accessOf(from: Region): CallerAccess {
     return {
       bandwidth: this.peers.get(from.id)?.bandwidth,
       findService: (name) => this.services.get(name)?.(from),

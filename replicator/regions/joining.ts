@@ -13,11 +13,11 @@
 import { Value } from 'typebox/value';
 import { type Clock, Failure, messageOf, type Random, randomHex } from '#common';
 import { chooseName, Directory, RegionEntry, regionsMax } from './directory.ts';
-import { type Claim, claimInvitation, parseInvitation } from './invitations.ts';
+import { claimInvitation, type InvitationClaim, parseInvitation } from './invitations.ts';
 import type { JoinedRegions } from './joined-regions.ts';
 import { Bandwidth } from './link/bandwidth.ts';
 import { dialAny } from './link/connection.ts';
-import type { Access } from './link/listener.ts';
+import type { CallerAccess } from './link/listener.ts';
 import { invitationHeader } from './link/messages.ts';
 import { remoteCalls } from './link/remote-calls.ts';
 import type { Transport } from './link/transport.ts';
@@ -83,7 +83,10 @@ export async function joinRegion(
 }
 
 /** The calls that the holder of an invitation may make. */
-export async function admissionAccess(parts: JoiningParts, claim: Claim): Promise<Access> {
+export async function admissionAccess(
+  parts: JoiningParts,
+  claim: InvitationClaim,
+): Promise<CallerAccess> {
   const { store, clock } = parts;
   await store.refresh();
   claimInvitation(store.record, claim, clock.nowUs());
@@ -100,7 +103,11 @@ export async function admissionAccess(parts: JoiningParts, claim: Claim): Promis
   return { findService: (name) => (name === 'admission' ? calls : undefined) };
 }
 
-function nameFor(directory: Directory, claim: Claim, requested: string | undefined): string {
+function nameFor(
+  directory: Directory,
+  claim: InvitationClaim,
+  requested: string | undefined,
+): string {
   const { regions, removed } = directory;
   const known = regions.find(({ fingerprint }) => fingerprint === claim.fingerprint);
   if (known !== undefined) return known.name;
@@ -136,7 +143,7 @@ async function checkReachable(
 
 async function admit(
   { store, regions, identity, clock, random }: JoiningParts,
-  claim: Claim,
+  claim: InvitationClaim,
   { entry, directoryId, tables }: Parameters<AdmissionCalls['admit']>[0],
 ): ReturnType<AdmissionCalls['admit']> {
   Value.Assert(RegionEntry, entry);

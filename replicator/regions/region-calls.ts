@@ -5,8 +5,8 @@ import type { RegionArguments, RegionHandlers } from './call-table.ts';
 import { chooseName, withHome, withoutRegions } from './directory.ts';
 import { createInvitation } from './invitations.ts';
 import { type JoiningParts, joinRegion } from './joining.ts';
-import type { RegionJoined, RegionLine, RegionRemoved } from './region-lines.ts';
-import { regionLines } from './region-report.ts';
+import type { JoinedRegionStatus, RegionJoined, RegionRemoved } from './region-lines.ts';
+import { regionStatuses } from './region-report.ts';
 
 export interface RegionCallParts extends JoiningParts {
   /** Resolves when the roles are open and the region port listens. */
@@ -36,9 +36,9 @@ export function regionCalls(parts: RegionCallParts): RegionHandlers {
   regions.offer('operator', () => own);
   const at = (region: string): OperatorCalls =>
     region === store.self.name ? own : regions.of(region, 'operator', { urgent: true });
-  const status = async (): Promise<RegionLine[]> => {
+  const status = async (): Promise<JoinedRegionStatus[]> => {
     await regions.lag.poll();
-    return regionLines(parts);
+    return regionStatuses(parts);
   };
   return {
     'region-status': status,
@@ -49,7 +49,7 @@ export function regionCalls(parts: RegionCallParts): RegionHandlers {
     'region-join': (args) => locks.within('join', () => join(parts, args)),
     'region-wait': async (args, report) => {
       await wait(parts, args, report);
-      return regionLines(parts);
+      return regionStatuses(parts);
     },
     'region-set': async (args) => {
       await set(parts, args, at);

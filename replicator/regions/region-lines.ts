@@ -10,7 +10,7 @@ export interface ResourceLag {
 }
 
 /** Replication from the local region to another. */
-export interface ReplicationLine {
+export interface RegionReplicationStatus {
   readonly lag_seconds: number;
   /** Everything that the local region acknowledged before this time is in the other one. */
   readonly sent_until: string;
@@ -29,7 +29,7 @@ export interface ReplicationLine {
   readonly resources: readonly ResourceLag[];
 }
 
-export interface RegionLine {
+export interface JoinedRegionStatus {
   readonly name: string;
   readonly state: 'local' | 'connected' | 'unreachable';
   readonly identity_home: boolean;
@@ -37,7 +37,7 @@ export interface RegionLine {
   readonly dashboard: string;
   readonly addresses: readonly string[];
   /** Null for the local region. */
-  readonly replication: ReplicationLine | null;
+  readonly replication: RegionReplicationStatus | null;
 }
 
 export interface RegionInvited {

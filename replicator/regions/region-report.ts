@@ -2,7 +2,7 @@
 import { type Clock, Counter, Gauge, isoSeconds, type Metrics } from '#common';
 import type { RegionEntry } from './directory.ts';
 import type { JoinedRegions } from './joined-regions.ts';
-import type { RegionLine, ReplicationLine } from './region-lines.ts';
+import type { JoinedRegionStatus, RegionReplicationStatus } from './region-lines.ts';
 import type { RegionStore } from './region-store.ts';
 
 export interface ReportParts {
@@ -16,7 +16,7 @@ const meteredResourcesMax = 100;
 /** `status` lists a greater lag as a problem. */
 const lagSecondsMax = 60;
 
-export function regionLines(parts: ReportParts): RegionLine[] {
+export function regionStatuses(parts: ReportParts): JoinedRegionStatus[] {
   const { directory, self } = parts.store;
   return directory.regions.map((entry) => {
     const { name, api, dashboard, addresses } = entry;
@@ -36,7 +36,7 @@ export function regionLines(parts: ReportParts): RegionLine[] {
 function replicationOf(
   { store, regions, clock }: ReportParts,
   entry: RegionEntry,
-): ReplicationLine {
+): RegionReplicationStatus {
   const report = regions.lag.reportOf(entry);
   const peer = regions.findPeer(entry.name);
   // Rounded up, so that the lag is never understated.
@@ -63,7 +63,7 @@ function replicationOf(
   };
 }
 
-export function regionProblems(lines: readonly RegionLine[]): string[] {
+export function regionProblems(lines: readonly JoinedRegionStatus[]): string[] {
   return lines.flatMap(({ name, state, identity_home, replication }) => {
     if (replication === null) return [];
     const { lag_seconds, last_contact, error } = replication;
@@ -75,7 +75,7 @@ export function regionProblems(lines: readonly RegionLine[]): string[] {
   });
 }
 
-const gauges: readonly (readonly [string, string, (line: ReplicationLine) => number])[] = [
+const gauges: readonly (readonly [string, string, (line: RegionReplicationStatus) => number])[] = [
   ['pileus_region_up', '1 while the region answers.', (line) => Number(line.error === null)],
   [
     'pileus_region_lag_seconds',

@@ -14,7 +14,7 @@ import {
   type Random,
   randomHex,
 } from '#common';
-import { type CertificateAndKey, createAuthority } from '#wire';
+import { type CertificateAndKey, createCa } from '#wire';
 import { chooseName, Directory, type RegionEntry } from './directory.ts';
 
 export const RegionRecord = Type.Object({
@@ -149,7 +149,7 @@ const wrappingKey = (salt: Buffer): Buffer =>
 
 async function firstRecord({ salt, clock, random }: RegionStoreParts): Promise<RegionRecord> {
   const id = randomHex(random, 16);
-  const { certificate, key } = await createAuthority({ cluster: `region ${id}`, clock, random });
+  const { certificate, key } = await createCa({ cluster: `region ${id}`, clock, random });
   const name = chooseName(undefined, []);
   const self: RegionEntry = {
     id,

@@ -3,11 +3,11 @@
 import type { ApiServer } from '#cloud/identity';
 import { followStoredBytes } from '#cloud/usage';
 import { systemClock, type Undo } from '#common';
-import type { Only } from '#membership/endpoints';
+import type { ServiceSet } from '#membership/endpoints';
 import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { ControllerMember } from '#membership/members/member-interfaces';
-import type { Place } from '#membership/ports';
+import type { BaseAddress } from '#membership/ports';
 import { addressOf } from '#membership/ports';
 import { clientCa } from '#membership/tls/public-tls';
 import { accountOf } from '#proxy/authenticator';
@@ -20,7 +20,7 @@ import type {
 } from '../interfaces/plane-interfaces.ts';
 import type { CloudInfo } from '../operator/answers.ts';
 import { dispatch } from '../operator/dispatch.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { AdminAccess } from './admin-access.ts';
 import { doctorCalls } from './calls/doctor-calls.ts';
 import { containerFinder } from './calls/find-containers.ts';
@@ -28,19 +28,19 @@ import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
 import { largestBuckets } from './calls/largest-buckets.ts';
 import { operationCalls } from './calls/operation-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
-import { type Controller, openController } from './controller.ts';
+import { type ControlCore, openControlCore } from './controller.ts';
 import { readFirstStart } from './first-start.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
-import { openControlSide } from './regions.ts';
+import { openRegionCalls } from './regions.ts';
 import { serviceProject } from './service-project.ts';
 import { isEnabled } from './services/service-table.ts';
 import { Services } from './services/services.ts';
 
 export interface ControlPlaneParts {
   readonly folder: DataFolder;
-  readonly place: Place;
+  readonly place: BaseAddress;
   readonly salt: Buffer;
-  readonly only: Only;
+  readonly only: ServiceSet;
   /** True under `pileus up`, which installs packages and maintains `openrc` and `clouds.yaml`. */
   readonly preparesMachine: boolean;
   /** The PID reported for the cloud: the supervisor's, if there is one. */
@@ -53,11 +53,11 @@ export interface ControlPlaneParts {
 
 interface IdentityParts extends ControlPlaneParts {
   readonly data: DataPlane;
-  readonly context: RoleContext;
+  readonly context: ServerContext;
 }
 
 export interface OpenedIdentity extends IdentityParts {
-  readonly core: Controller;
+  readonly core: ControlCore;
   readonly traffic: ObjectTraffic;
   readonly access: AdminAccess;
 }
@@ -85,7 +85,7 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
     (await (
       await import('#failover/database-access')
     ).databaseAccess({ folder, salt, member, tables: data.tables }, context, opened));
-  const core = await openController(
+  const core = await openControlCore(
     folder,
     context,
     {
@@ -139,7 +139,7 @@ export async function openServices(
   const { objects, tls } = data;
   const services = new Services(parts, opened);
   const mirrors = () => services.get('volume').mirrors();
-  const regionCalls = await openControlSide({ identity, data, mirrors }, opened);
+  const regionCalls = await openRegionCalls({ identity, data, mirrors }, opened);
   await services.open();
   // Before `up` returns, since the next command that users type reads these files.
   await access.write();

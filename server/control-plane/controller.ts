@@ -1,10 +1,10 @@
 /** The core that all services share: the database, identity, operations and the API server. */
 
 import {
-  type AskNeighbour,
   type AuditRecord,
   type Caller,
   Creations,
+  type InProcessCall,
   type Policy,
   type PolicyRules,
 } from '#cloud/api';
@@ -13,16 +13,16 @@ import {
   type AdminCredentials,
   type ApiServer,
   type ApiServerOptions,
+  AtRestCipher,
   authenticatorFor,
   type CatalogEntry,
   createIdentity,
   ensureAdminCredentials,
-  ensureSealingKey,
+  ensureEncryptionKey,
   type Identity,
-  Sealer,
   startApiServer,
 } from '#cloud/identity';
-import { AuditTrail, Events, keepJournal, type NewEvent } from '#cloud/journal';
+import { AuditTrail, Events, type NewEvent, startJournalPruning } from '#cloud/journal';
 import {
   createOperations,
   loadWaker,
@@ -36,8 +36,8 @@ import { listUsage, withLabels } from '#cloud/usage';
 import { Failure, type Logger, systemClock, systemDisk, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
-import type { RoleContext } from '../process/context.ts';
-import type { FirstStart } from './first-start.ts';
+import type { ServerContext } from '../process/context.ts';
+import type { FirstStartConfig } from './first-start.ts';
 import { readPolicies } from './policy-file.ts';
 import { allMigrations } from './services/migrations.ts';
 
@@ -49,14 +49,14 @@ export type ListenOptions = Pick<
   readonly ofControl: Pick<ControlParts, 'call' | 'emptying' | 'findContainers'>;
 };
 
-export interface Controller {
+export interface ControlCore {
   readonly state: State;
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly events: Events;
   readonly audit: AuditTrail;
   /** Encrypts secrets before they are stored in the database. */
-  readonly sealer: Sealer;
+  readonly sealer: AtRestCipher;
   /** Validates a token for the services other than identity. */
   authenticate(token: string): Promise<Caller | undefined>;
   readonly identity: Identity;
@@ -66,7 +66,7 @@ export interface Controller {
   /** Starts the API server. All services must be open. */
   listen(at: ListenOptions): Promise<ApiServer>;
   /** Calls a service of this process. Fails with `services-starting` before `listen`. */
-  readonly ask: AskNeighbour;
+  readonly ask: InProcessCall;
   /** Like `ask`, on behalf of a client. */
   readonly askFor: ApiServer['askFor'];
   /** The listener receives the audit record of each mutating request after its response. */
@@ -75,10 +75,10 @@ export interface Controller {
   onOperation(observer: (operation: Operation) => void): void;
 }
 
-export interface ControllerParts {
+export interface ControlCoreParts {
   /** Set on a cluster member. */
   readonly database?: Partial<StateOptions> | undefined;
-  readonly firstKey?: FirstStart['key'];
+  readonly firstKey?: FirstStartConfig['key'];
   readonly catalog: readonly CatalogEntry[];
   readonly catalogOrigin?: ((url: URL) => Promise<string>) | undefined;
   /** Notifies the data plane that its copy of identity has changed. */
@@ -86,9 +86,9 @@ export interface ControllerParts {
   readonly replicateIdentity?: (() => Promise<void>) | undefined;
 }
 
-export async function openController(
+export async function openControlCore(
   folder: DataFolder,
-  context: RoleContext,
+  context: ServerContext,
   {
     catalog,
     catalogOrigin,
@@ -96,9 +96,9 @@ export async function openController(
     firstKey,
     identityChanged,
     replicateIdentity,
-  }: ControllerParts,
+  }: ControlCoreParts,
   opened: Undo,
-): Promise<Controller> {
+): Promise<ControlCore> {
   const { settings, random, metrics } = context;
   const policies = readPolicies(folder.path('policy.yaml'));
   const log = context.log.child({ room: 'controller' });
@@ -113,7 +113,7 @@ export async function openController(
   });
   opened.add(() => state.close());
   const { path: copyPath, sealingKeyPath } = identityFiles(folder);
-  const sealingKey = await ensureSealingKey(systemDisk, sealingKeyPath, random);
+  const sealingKey = await ensureEncryptionKey(systemDisk, sealingKeyPath, random);
   const events = new Events(state, systemClock, random);
   const identity = await createIdentity({
     state,
@@ -170,7 +170,7 @@ export async function openController(
   });
   opened.add(() => operations.close());
   const isHeld = () => operations.restore.holdsDeletions();
-  const keeping = keepJournal({
+  const keeping = startJournalPruning({
     state,
     settings: settings.journal,
     clock: systemClock,
@@ -179,7 +179,7 @@ export async function openController(
   });
   opened.add(() => keeping.stop());
   waker?.listen(() => operations.wake());
-  const sealer = new Sealer(sealingKey, random);
+  const sealer = new AtRestCipher(sealingKey, random);
   const creations = new Creations({ state, owner, sealer, clock: systemClock, random, log });
   const authenticate = authenticatorFor(identity);
   // A true cycle: the server mounts the services, and they call each other through the server.
@@ -194,7 +194,7 @@ export async function openController(
     return server;
   };
   const listeners: ((record: AuditRecord) => void)[] = [];
-  const ask: AskNeighbour = async (request) => started().ask(request);
+  const ask: InProcessCall = async (request) => started().ask(request);
   return {
     state,
     operations,
@@ -254,7 +254,7 @@ export async function openController(
 
 /** The Redis client is loaded only if it is configured. */
 async function wakerOf(
-  { settings, clusterId }: RoleContext,
+  { settings, clusterId }: ServerContext,
   log: Logger,
   opened: Undo,
 ): Promise<Waker | undefined> {

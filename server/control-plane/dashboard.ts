@@ -4,33 +4,33 @@ import { trustedProxiesOf } from '#cloud/api/settings';
 import { Bundler } from '#cloud/dashboard/bundle';
 import { Downloads } from '#cloud/dashboard/downloads';
 import { type DashboardListener, listenDashboard } from '#cloud/dashboard/listener';
-import type { Live } from '#cloud/dashboard/live';
-import { SessionCookies, sessionSealer } from '#cloud/dashboard/session';
+import type { LiveUpdates } from '#cloud/dashboard/live';
+import { SessionCookies, sessionCipher } from '#cloud/dashboard/session';
 import { followSignOns } from '#cloud/dashboard/sign-ons';
 import { SingleSignOn } from '#cloud/dashboard/single-sign-on';
 import type { ApiServer } from '#cloud/identity';
 import { type Address, clientOf, originOf, type ServerTls, systemClock } from '#common';
-import type { Only } from '#membership/endpoints';
-import type { RoleContext } from '../process/context.ts';
-import type { Controller } from './controller.ts';
+import type { ServiceSet } from '#membership/endpoints';
+import type { ServerContext } from '../process/context.ts';
+import type { ControlCore } from './controller.ts';
 
 export interface DashboardOptions {
   readonly address: Address & { readonly host: string; readonly port: number };
   readonly socketPath?: string | undefined;
   readonly tls?: ServerTls;
-  readonly only: Only;
+  readonly only: ServiceSet;
   readonly s3Endpoint: string;
   /** The same on all API nodes, so that each can decrypt the others' cookies. */
   readonly salt: Buffer;
   /** The file that configures single sign-on. */
   readonly signOnsPath: string;
   readonly api: ApiServer;
-  readonly live: Live;
+  readonly live: LiveUpdates;
 }
 
-export function dashboardOf(
-  { authenticate, identity }: Pick<Controller, 'authenticate' | 'identity'>,
-  { settings, random, log }: RoleContext,
+export function openDashboard(
+  { authenticate, identity }: Pick<ControlCore, 'authenticate' | 'identity'>,
+  { settings, random, log }: ServerContext,
   { address, socketPath, tls, only, s3Endpoint, salt, signOnsPath, api, live }: DashboardOptions,
 ): Promise<DashboardListener> {
   const publicUrl = URL.parse(settings.api.publicDashboardUrl);
@@ -44,7 +44,7 @@ export function dashboardOf(
     return isPublic ? publicUrl.origin : own;
   };
   const sealing = {
-    sealer: sessionSealer(salt, random),
+    sealer: sessionCipher(salt, random),
     clock: systemClock,
     // API nodes behind one load balancer must agree on the names of cookies.
     port: publicUrl === null ? address.port : Number(publicUrl.port),

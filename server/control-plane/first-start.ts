@@ -2,7 +2,7 @@
 import { Failure } from '#common/failure';
 import { isBucketName } from '#proxy/bucket-name';
 
-export interface FirstStart {
+export interface FirstStartConfig {
   readonly key: { readonly accessKey: string; readonly secretKey: string } | undefined;
   readonly buckets: readonly string[];
 }
@@ -10,12 +10,12 @@ export interface FirstStart {
 const bucketsMax = 1_000;
 
 /** An empty variable counts as unset, because compose files pass undefined ones as empty. */
-export function readFirstStart(env: NodeJS.ProcessEnv = process.env): FirstStart {
+export function readFirstStart(env: NodeJS.ProcessEnv = process.env): FirstStartConfig {
   const { PILEUS_ACCESS_KEY = '', PILEUS_SECRET_KEY = '', PILEUS_BUCKETS = '' } = env;
   return { key: keyOf(PILEUS_ACCESS_KEY, PILEUS_SECRET_KEY), buckets: bucketsOf(PILEUS_BUCKETS) };
 }
 
-function keyOf(accessKey: string, secretKey: string): FirstStart['key'] {
+function keyOf(accessKey: string, secretKey: string): FirstStartConfig['key'] {
   if (accessKey === '' && secretKey === '') return undefined;
   if (accessKey === '' || secretKey === '')
     throw refusal('Set both PILEUS_ACCESS_KEY and PILEUS_SECRET_KEY, or neither');

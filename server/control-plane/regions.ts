@@ -9,7 +9,7 @@ import type { LinkCalls, PeerCalls } from '../interfaces/region-calls.ts';
 import type { Handlers } from '../operator/call-table.ts';
 import { dispatch } from '../operator/dispatch.ts';
 
-export interface ControlSideParts {
+export interface RegionCallsParts {
   readonly identity: Identity;
   readonly data: Pick<DataPlane, 'calls'>;
   mirrors(): Promise<VolumeMirrors>;
@@ -21,7 +21,7 @@ interface ServiceLink<Calls> extends Omit<LinkCalls, 'callPeer'> {
 
 /** The region link, restricted to one service. */
 export function serviceLink<Calls extends object>(
-  data: ControlSideParts['data'],
+  data: RegionCallsParts['data'],
   service: 'identity' | 'mirrors',
 ): ServiceLink<Calls> {
   const { view, moveHome, callPeer } = remoteCalls<LinkCalls>('link', (call) =>
@@ -34,8 +34,8 @@ export function serviceLink<Calls extends object>(
   };
 }
 
-export async function openControlSide(
-  { identity, data, mirrors }: ControlSideParts,
+export async function openRegionCalls(
+  { identity, data, mirrors }: RegionCallsParts,
   opened: Undo,
 ): Promise<Handlers<'to-control-plane'>> {
   const replication = onceSuccessful(async (): Promise<IdentityReplication> => {

@@ -5,16 +5,16 @@
 import { authenticatorFor } from '#cloud/identity';
 import { createSecrets, type KeyCopies, type MasterKeys, type Secrets } from '#cloud/secret';
 import { systemClock } from '#common';
-import type { RoleContext } from '../process/context.ts';
-import type { Controller } from './controller.ts';
+import type { ServerContext } from '../process/context.ts';
+import type { ControlCore } from './controller.ts';
 
 export interface SecretsParts
-  extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'identity'> {
+  extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'identity'> {
   readonly masterKeys: MasterKeys;
   readonly keyCopies: KeyCopies;
 }
 
-export async function openSecrets(parts: SecretsParts, context: RoleContext): Promise<Secrets> {
+export async function openSecrets(parts: SecretsParts, context: ServerContext): Promise<Secrets> {
   const { state, operations, quotas, identity, masterKeys, keyCopies } = parts;
   return await createSecrets({
     state,

@@ -10,7 +10,7 @@ import { ensureCa } from '#membership/tls/certificates';
 import { renewalResponse } from '#membership/tls/node-certificate';
 import type { Gateway } from '../interfaces/gateway.ts';
 import type { ControlCalls } from '../interfaces/plane-interfaces.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import type { DataPlaneParts } from './parts.ts';
 import type { Storage } from './storage.ts';
 
@@ -27,7 +27,7 @@ export interface ClusterPort {
 
 export async function openClusterPort(
   parts: ClusterPortParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<ClusterPort> {
   const { clusterId, random, log, net } = context;

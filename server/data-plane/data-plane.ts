@@ -6,13 +6,13 @@ import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder'
 import type { Metrics, Undo } from '#common';
 import { ringCalls } from '#membership/ring/ring-calls';
 import { type ListenersTls, openPublicTls } from '#membership/tls/public-tls';
-import { doubtfulS3Documents } from '#proxy';
+import { suspectS3Documents } from '#proxy';
 import { expectedBytesPerSecond } from '#replicator';
 import { endpointsAt } from '../interfaces/endpoints.ts';
 import type { Gateway } from '../interfaces/gateway.ts';
 import type { ControlCalls, DataPlane } from '../interfaces/plane-interfaces.ts';
 import { gatewayCalls, objectCalls, rowCalls } from '../interfaces/storage-calls.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { processMetrics } from '../workers/worker-threads.ts';
 import { containerCalls } from './calls/container-calls.ts';
 import { importCalls } from './calls/import-calls.ts';
@@ -42,7 +42,7 @@ export interface OpenedDataPlane extends DataPlaneParts, Storage, Objects {
 /** Everything that is opened is registered with `opened`, which closes it in reverse. */
 export async function openDataPlane(
   parts: DataPlaneParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<OpenedDataPlane> {
   const { settings } = context;
@@ -76,7 +76,7 @@ export async function openDataPlane(
 
 async function openListenersTls(
   { folder, place, tls: prepared, members }: DataPlaneParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<ListenersTls | undefined> {
   if (!context.settings.api.tls) return undefined;
@@ -86,7 +86,7 @@ async function openListenersTls(
 
 function storageCalls(
   parts: DataPlaneParts & Storage & Objects,
-  { settings }: RoleContext,
+  { settings }: ServerContext,
 ): ControlCalls {
   const { objects, replicator, openDevice } = parts;
   const partitionsMax = settings.cloud.waveMovesMax;
@@ -103,7 +103,7 @@ function storageCalls(
 function forControlPlane(
   plane: Omit<OpenedDataPlane, 'data'>,
   own: Pick<DataPlane, 'endpoints' | 'calls' | 'status'>,
-  { settings }: RoleContext,
+  { settings }: ServerContext,
 ): DataPlane {
   const { objects, authenticator, workers, traffic } = plane;
   const { listener } = plane.clusterPort;
@@ -114,7 +114,7 @@ function forControlPlane(
     objects: objectCalls(objects, { authenticator, settings: settings.swift }),
     gateway: gatewayCalls(plane.gateway),
     hosts: { listen: () => listener.listen(), dismiss: async (name) => listener.dismiss(name) },
-    doubtfulS3Documents: (...call) => doubtfulS3Documents(objects, ...call),
+    doubtfulS3Documents: (...call) => suspectS3Documents(objects, ...call),
     identityChanged: plane.identityChanged,
     takeTraffic: async () => {
       await workers.collectTraffic(traffic);

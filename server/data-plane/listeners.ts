@@ -6,7 +6,7 @@ import { addressOf } from '#membership/ports';
 import type { ControlPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
 import { dispatch } from '../operator/dispatch.ts';
 import { serveControl } from '../operator/server.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { listenAdmin } from './admin-listener.ts';
 import type { OpenedDataPlane } from './data-plane.ts';
 
@@ -23,7 +23,7 @@ export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<
 /** NBD and the cluster port. */
 export async function listenForVolumes(
   { gateway, place, clusterPort }: OpenedDataPlane,
-  { log }: RoleContext,
+  { log }: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const nbd = await gateway.listen(place);
@@ -38,7 +38,7 @@ export async function listenForVolumes(
 /** The admin port: health and metrics. */
 export async function listenForMonitors(
   { folder, place, control, members, data, allMetrics }: OpenedDataPlane,
-  { settings, random, metrics }: RoleContext,
+  { settings, random, metrics }: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const ofBothPlanes = async () =>
@@ -56,7 +56,7 @@ export async function listenForMonitors(
 /** The control socket. On a member, `control` routes every call, the data plane's too. */
 export async function listenForOperators(
   { folder, control, members, data }: OpenedDataPlane,
-  { log }: RoleContext,
+  { log }: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const call: ControlPlane['call'] = (name, ...rest) =>

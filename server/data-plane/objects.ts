@@ -6,7 +6,7 @@ import type { ObjectService } from '#objects';
 import { TrafficCounts } from '#proxy';
 import type { Authenticator } from '#proxy/authenticator';
 import { type LazyImports, startImports } from '#replicator/foreign/import/lazy-imports';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { followIdentity } from '../workers/authenticator.ts';
 import { createObjects } from '../workers/object-api.ts';
 import { startContainerWork } from './calls/container-calls.ts';
@@ -26,7 +26,7 @@ export interface Objects {
 
 export function openObjects(
   parts: DataPlaneParts & Storage,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Objects {
   const { folder, workers, members } = parts;

@@ -1,13 +1,13 @@
 /** Wires the calls of `pileus disk` and the metrics of disks and background jobs. */
 import { systemClock, type Undo } from '#common';
 import { diskCalls } from '#membership/disks/disk-calls';
-import { meterDisks, meterJobs } from '#membership/disks/disk-metrics';
-import { deviceLines, withRebuilds } from '#membership/status/device-status';
+import { registerDiskMetrics, registerJobMetrics } from '#membership/disks/disk-metrics';
+import { deviceStatuses, withRebuilds } from '#membership/status/device-status';
 import type { NodeJob } from '#membership/status/peer-work';
 import { codesInUse } from '#membership/status/watch-status';
 import type { Handlers } from '../operator/call-table.ts';
 import { dispatch } from '../operator/dispatch.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { processJobs } from '../workers/worker-threads.ts';
 import type { DataPlaneParts } from './parts.ts';
 import type { Storage } from './storage.ts';
@@ -20,7 +20,7 @@ export interface Disks {
   jobs(): Promise<NodeJob[]>;
 }
 
-export function openDisks(parts: DisksParts, context: RoleContext, opened: Undo): Disks {
+export function openDisks(parts: DisksParts, context: ServerContext, opened: Undo): Disks {
   const { membership, links, members, control } = parts;
   const { metrics, settings, log } = context;
   const closing = new AbortController();
@@ -34,11 +34,11 @@ export function openDisks(parts: DisksParts, context: RoleContext, opened: Undo)
     const { nodes, members = [] } = membership.map;
     const storageNodes = nodes.filter(({ name }) => !members.some((one) => one.name === name));
     const linked = new Set(membership.isFollower ? [] : storageNodes.flatMap((one) => one.devices));
-    const lines = await deviceLines(parts, (id) => membership.local.has(id) || linked.has(id));
+    const lines = await deviceStatuses(parts, (id) => membership.local.has(id) || linked.has(id));
     return withRebuilds([...lines.values()], await jobs());
   };
-  meterDisks(meteredDevices, metrics);
-  meterJobs(jobs, metrics, systemClock);
+  registerDiskMetrics(meteredDevices, metrics);
+  registerJobMetrics(jobs, metrics, systemClock);
   const calls: Disks['calls'] = diskCalls({
     ...parts,
     log,

@@ -1,10 +1,10 @@
 /** The inputs of `openDataPlane`. */
 import type { OwnDevices } from '#membership/disks/own-devices';
-import type { Only } from '#membership/endpoints';
+import type { ServiceSet } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { MemberSlot } from '#membership/members/member-slot';
 import type { Membership } from '#membership/membership';
-import type { Place } from '#membership/ports';
+import type { BaseAddress } from '#membership/ports';
 import type { PublicTls } from '#membership/tls/public-tls';
 import type { DeviceService, TlsIdentity } from '#wire';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
@@ -12,8 +12,8 @@ import type { Supervisor } from '../process/supervisor.ts';
 
 export interface DataPlaneParts {
   readonly folder: DataFolder;
-  readonly place: Place;
-  readonly only: Only;
+  readonly place: BaseAddress;
+  readonly only: ServiceSet;
   readonly membership: Membership;
   /** Its calls wait for the control plane, or fail `busy`, while that is starting. */
   readonly control: ControlPlane;

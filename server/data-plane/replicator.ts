@@ -9,11 +9,11 @@ import { computeReferrers } from '#compute-hooks/referrers';
 import { openCursors } from '#membership/folder/cursor-files';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
-import { lentBlobs, OrphanUploads, objectReferrers } from '#objects';
+import { OrphanUploads, objectReferrers, sharedBlobCheck } from '#objects';
 import { createReplicator, type Replicator } from '#replicator';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 
-export interface ReplicatorPlace {
+export interface OpenReplicatorParts {
   readonly folder: DataFolder;
   readonly membership: Membership;
   /** Used to find the blobs that rows refer to. */
@@ -22,8 +22,8 @@ export interface ReplicatorPlace {
 }
 
 export async function openReplicator(
-  { folder, membership, cluster, isPaused }: ReplicatorPlace,
-  context: RoleContext,
+  { folder, membership, cluster, isPaused }: OpenReplicatorParts,
+  context: ServerContext,
   opened: Undo,
 ): Promise<Replicator> {
   const { settings, log, metrics } = context;
@@ -49,7 +49,7 @@ export async function openReplicator(
       controlReferrers,
     ),
     renew: (key, held) => cluster.renew(key, held),
-    stillNeeded: lentBlobs(cluster.tables, systemClock),
+    stillNeeded: sharedBlobCheck(cluster.tables, systemClock),
     orphanRows: new OrphanUploads(cluster.tables),
   });
   opened.add(() => replicator.close());

@@ -7,7 +7,7 @@ import { joinStatus } from '#membership/status/status-parts';
 import { watchStatus } from '#membership/status/watch-status';
 import type { ListenersTls } from '#membership/tls/public-tls';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { processFailingWork } from '../workers/worker-threads.ts';
 import { addressWarnings } from './address-warnings.ts';
 import type { Objects } from './objects.ts';
@@ -26,7 +26,7 @@ interface StatusParts extends DataPlaneParts, Storage, Objects {
 
 export async function openStatus(
   parts: StatusParts,
-  context: RoleContext,
+  context: ServerContext,
 ): Promise<() => Promise<CloudStatus>> {
   const { folder, place, membership, links, control, regions, listenersTls: tls } = parts;
   const warnings = await addressWarnings(place.host, context.settings.api);

@@ -2,14 +2,14 @@
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
 import { DeviceIds } from '#membership/device-ids';
-import { changeIn } from '#membership/folder/change-file';
-import { Links } from '#membership/nodes/links';
+import { ringChangeStore } from '#membership/folder/change-file';
+import { NodeSessions } from '#membership/nodes/links';
 import { RingChange } from '#membership/ring/ring-change';
 import { ensureNbdCertificate, keepRenewed } from '#membership/tls/certificates';
 import { type CodingPolicy, parseCodingPolicies } from '#objects';
 import type { Replicator } from '#replicator';
 import type { TlsIdentity } from '#wire';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { openCluster } from '../workers/object-api.ts';
 import { ObjectWorkers } from '../workers/object-workers.ts';
 import type { DataPlaneParts } from './parts.ts';
@@ -20,7 +20,7 @@ export interface Storage {
   readonly workers: ObjectWorkers;
   readonly replicator: Replicator;
   /** The connections of storage nodes and API nodes. */
-  readonly links: Links;
+  readonly links: NodeSessions;
   /** The server certificate of the cluster port and NBD. It is renewed in place. */
   readonly certificates: TlsIdentity;
   readonly change: RingChange;
@@ -32,7 +32,7 @@ export interface Storage {
 
 export async function openStorage(
   parts: DataPlaneParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<Storage> {
   const { folder, membership, members } = parts;
@@ -48,7 +48,7 @@ export async function openStorage(
   );
   membership.followedBy([cluster, workers, replicator]);
   const change = new RingChange({
-    kept: changeIn(folder),
+    kept: ringChangeStore(folder),
     membership,
     replicator,
     log,
@@ -62,7 +62,7 @@ export async function openStorage(
     replicator,
     change,
     isPaused,
-    links: new Links(membership, log),
+    links: new NodeSessions(membership, log),
     deviceIds: new DeviceIds(folder),
     policies: parseCodingPolicies(settings.proxy.erasurePolicies),
   };

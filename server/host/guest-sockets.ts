@@ -8,7 +8,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { DataFolder } from '#membership/folder/data-folder';
 
-export function guestSockets(run: string): string {
+export function ensureGuestSocketFolder(run: string): string {
   const folder = join(run, 'disks');
   fs.mkdirSync(folder, { recursive: true, mode: 0o711 });
   return folder;
@@ -17,7 +17,7 @@ export function guestSockets(run: string): string {
 /** The name is hashed, because socket paths are limited in length. */
 export function hostSocketOf(folder: DataFolder, host: string): string {
   const hash = createHash('sha256').update(host).digest('hex').slice(0, 8);
-  return join(guestSockets(folder.path('run')), `nbd-${hash}.sock`);
+  return join(ensureGuestSocketFolder(folder.path('run')), `nbd-${hash}.sock`);
 }
 
-export const letGuestsIn = (socketPath: string): void => fs.chmodSync(socketPath, 0o666);
+export const allowGuestAccess = (socketPath: string): void => fs.chmodSync(socketPath, 0o666);

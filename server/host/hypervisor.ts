@@ -6,7 +6,7 @@ import { distribution, findProgram } from '#common/system/distribution';
 import { ensureFeature } from '#common/system/packages';
 import {
   containerDriver,
-  type DriverFacts,
+  type DriverDetails,
   FakeHypervisor,
   type Hypervisor,
   libvirtDriver,
@@ -17,15 +17,15 @@ import {
   openDriverSet,
   qemuDriver,
 } from '#compute-hooks/member';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import type { Settings } from '../settings.ts';
 
-type Context = Pick<RoleContext, 'settings' | 'log'>;
+type Context = Pick<ServerContext, 'settings' | 'log'>;
 type DriverName = Settings['compute']['hypervisor'];
 
 interface DriverEntry {
   /** Must not load the driver. */
-  describe(settings: Settings): DriverFacts;
+  describe(settings: Settings): DriverDetails;
   open(folder: string, context: Context): Promise<Hypervisor>;
 }
 

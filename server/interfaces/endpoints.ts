@@ -2,16 +2,21 @@
 
 import type { ApiSettings } from '#cloud/api/settings';
 import type { CatalogEntry } from '#cloud/identity';
-import type { BeyondStorage, Endpoints, Only, PublishedEndpoints } from '#membership/endpoints';
+import type {
+  Endpoints,
+  NonStorageEndpoint,
+  PublishedEndpoints,
+  ServiceSet,
+} from '#membership/endpoints';
 import type { ControllerMember } from '#membership/members/member-interfaces';
-import type { Place } from '#membership/ports';
+import type { BaseAddress } from '#membership/ports';
 import { portOf, type Service } from '#membership/ports';
 import type { Settings } from '../settings.ts';
 
 const publicOrigin = (setting: string): string | undefined => URL.parse(setting)?.origin;
 
 /** The addresses given to clients: the public ones if set, otherwise the listening ones. */
-export function endpointsAt(place: Place, settings: ApiSettings): Endpoints {
+export function endpointsAt(place: BaseAddress, settings: ApiSettings): Endpoints {
   // A wildcard address is for listening; clients on this machine reach it by loopback.
   const local = place.host === '0.0.0.0' || place.host === '::' ? '127.0.0.1' : place.host;
   const at = (service: Service, host: string = settings.publicHost || local): string =>
@@ -59,10 +64,10 @@ const beyondStorage: readonly string[] = [
   'rating',
   'load_balancer',
   'alarming',
-] satisfies BeyondStorage[];
+] satisfies NonStorageEndpoint[];
 
 /** The endpoints of the enabled services. */
-export function publishedEndpoints(endpoints: Endpoints, only: Only): PublishedEndpoints {
+export function publishedEndpoints(endpoints: Endpoints, only: ServiceSet): PublishedEndpoints {
   if (only === 'all') return endpoints;
   const offered = Object.entries(endpoints).filter(([name]) => !beyondStorage.includes(name));
   return Object.fromEntries(offered) as PublishedEndpoints;

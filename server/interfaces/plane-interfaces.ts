@@ -7,7 +7,7 @@ import type { VolumeExportsOptions } from '#block-gateway';
 import type { RawHandler } from '#cloud/api';
 import type { IdentitySource } from '#cloud/identity/follower';
 import type { Rows } from '#cluster';
-import type { DoubtfulDocument } from '#common';
+import type { SuspectDocument } from '#common';
 import type { HostSessions } from '#membership/cluster-port';
 import type { Endpoints } from '#membership/endpoints';
 import type { CloudStatus } from '#membership/status/cloud-status';
@@ -45,7 +45,7 @@ export interface DataPlane {
   doubtfulS3Documents(
     projectIds: () => Promise<readonly string[]>,
     signal: AbortSignal,
-  ): AsyncIterable<DoubtfulDocument>;
+  ): AsyncIterable<SuspectDocument>;
   /** The object traffic counted since the last call. */
   takeTraffic(): Promise<TrafficByContainer>;
   status(): Promise<CloudStatus>;

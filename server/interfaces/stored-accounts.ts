@@ -4,7 +4,9 @@ import { systemClock } from '#common';
 const storedEveryMs = 100;
 
 /** A message for each PUT would cost more than the PUT. */
-export function batched(send: (accounts: readonly string[]) => void): (account: string) => void {
+export function batchAccountChanges(
+  send: (accounts: readonly string[]) => void,
+): (account: string) => void {
   const accounts = new Set<string>();
   const flush = () => {
     send([...accounts]);

@@ -10,7 +10,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Bundler } from '#cloud/dashboard/bundle';
 import { refuse, send, sendPage, setSecurityHeaders } from '#cloud/dashboard/responses';
-import { findAnySession, sessionSealer } from '#cloud/dashboard/session';
+import { findAnySession, sessionCipher } from '#cloud/dashboard/session';
 import { Failure, isFailure, systemClock } from '#common';
 import type { HttpRoute, HttpTarget } from '#common/http/forwarding';
 import { adaptIdentity } from '../workers/authenticator.ts';
@@ -76,7 +76,7 @@ async function isCloudAdministrator(
   { context, dataPlane }: Omit<MemberParts, 'local'>,
 ): Promise<boolean> {
   const session = findAnySession(request, {
-    sealer: sessionSealer(dataPlane.salt, context.random),
+    sealer: sessionCipher(dataPlane.salt, context.random),
     clock: systemClock,
     idleMs: context.settings.cloud.dashboardIdleMs,
   });

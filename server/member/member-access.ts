@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import type { AdminCredentials } from '#cloud/identity';
 import { isFailure } from '#common';
 import type { MembershipContext } from '#membership/context';
-import type { Endpoints, Only } from '#membership/endpoints';
+import type { Endpoints, ServiceSet } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { ControllerClient } from '#membership/members/controller/controller-client';
 import type { MemberCore } from '#membership/members/member-core';
@@ -24,7 +24,7 @@ export interface AccessParts {
   readonly folder: DataFolder;
   readonly context: MembershipContext;
   readonly shared: SharedState;
-  readonly only: Only;
+  readonly only: ServiceSet;
   readonly pid: number;
   /** The CA of the public listeners, if it is the cluster's. */
   readonly authority: string | undefined;

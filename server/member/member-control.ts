@@ -4,12 +4,12 @@ import { Failure, isFailure, joinStreams } from '#common';
 import type { ControllerClient } from '#membership/members/controller/controller-client';
 import {
   type Login,
+  LoginCache,
   type LoginParts,
-  RememberedLogins,
 } from '#membership/members/identity/remembered-logins';
 import type { MemberCore } from '#membership/members/member-core';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
-import { batched } from '../interfaces/stored-accounts.ts';
+import { batchAccountChanges } from '../interfaces/stored-accounts.ts';
 
 const service = 'control-plane';
 
@@ -48,7 +48,7 @@ export function memberControl(
         throw new Failure('busy', 'services-starting', `The ${controller.problem()}`, { cause });
       }
     },
-    stored: batched((accounts) => {
+    stored: batchAccountChanges((accounts) => {
       if (core.controller === undefined) return;
       for (const account of accounts)
         mesh.of<ControlPlane>(core.controller, service).stored(account);
@@ -75,7 +75,7 @@ interface LoginCalls {
 function shareLogins({ mesh, record }: MemberCore, parts: Omit<LoginParts, 'tellOthers'>) {
   const broadcast = (received: readonly Login[]) =>
     void mesh.gather('logins', (peer: LoginCalls) => peer.remember(received));
-  const logins = new RememberedLogins({ ...parts, tellOthers: (login) => broadcast([login]) });
+  const logins = new LoginCache({ ...parts, tellOthers: (login) => broadcast([login]) });
   mesh.offer<LoginCalls>('logins', {
     remember: async (received) => {
       for (const login of received) logins.remember(login);

@@ -2,11 +2,11 @@
 import type { FailoverMember } from '#failover/open-failover';
 import type { MemberContext } from '#membership/members/member-interfaces';
 import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 
 export interface RoleMember
   extends MemberContext,
     Pick<FailoverMember, 'copierProgram'>,
     Pick<OpenedDataPlane, 'objects' | 'gateway' | 'recorder'> {
-  readonly context: RoleContext;
+  readonly context: ServerContext;
 }

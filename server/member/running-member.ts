@@ -17,7 +17,7 @@ import type { ControllerClient } from '#membership/members/controller/controller
 import { ControllerRole, repeatStep } from '#membership/members/controller/controller-role';
 import { memberCalls } from '#membership/members/controller/member-calls';
 import { ringControl } from '#membership/members/controller/ring-control';
-import type { Application, Welcome } from '#membership/members/joining/application';
+import type { JoinRequest, JoinResponse } from '#membership/members/joining/application';
 import { followJoin } from '#membership/members/joining/join-progress';
 import { Listeners } from '#membership/members/listeners';
 import { MemberCore } from '#membership/members/member-core';
@@ -38,7 +38,7 @@ import type { ControlCalls, ControlPlane, DataPlane } from '../interfaces/plane-
 import { dispatch } from '../operator/dispatch.ts';
 import type { ControlInput } from '../planes/control-process.ts';
 import type { LocalControlPlane } from '../planes/local-control-plane.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { findLaunch, relaunch } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
@@ -51,7 +51,7 @@ import type { RoleMember } from './role-member.ts';
 import { listenAlsoAt } from './shared-listeners.ts';
 
 export interface MemberParts {
-  readonly context: RoleContext;
+  readonly context: ServerContext;
   readonly dataPlane: OpenedDataPlane;
   /** This machine's control plane, whether it runs or not. */
   readonly local: LocalControlPlane;
@@ -198,7 +198,7 @@ export class RunningMember {
     );
   }
 
-  async admit(application: Application): Promise<Welcome> {
+  async admit(application: JoinRequest): Promise<JoinResponse> {
     return { only: this.parts.dataPlane.only, record: await this.role.admit(application) };
   }
 

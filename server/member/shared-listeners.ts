@@ -1,7 +1,7 @@
 /** Makes the public listeners of all threads accept connections at the shared address too. */
 import { acceptAlsoAt, Undo } from '#common';
-import { addressOf, isWildcard, type Place, type Service } from '#membership/ports';
-import type { RoleContext } from '../process/context.ts';
+import { addressOf, type BaseAddress, isWildcard, type Service } from '#membership/ports';
+import type { ServerContext } from '../process/context.ts';
 import type { ObjectWorkerCalls } from '../workers/worker-calls.ts';
 import { workerServices } from '../workers/worker-listeners.ts';
 
@@ -9,8 +9,8 @@ const publicServices: readonly Service[] = ['swift', 's3', 'identity', 'dashboar
 
 export async function listenAlsoAt(
   host: string,
-  place: Place,
-  { workers }: RoleContext,
+  place: BaseAddress,
+  { workers }: ServerContext,
 ): Promise<{ close(): void }> {
   const opened = new Undo();
   if (isWildcard(place.host)) return { close: () => {} };

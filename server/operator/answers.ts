@@ -1,20 +1,20 @@
 /** The result types of operator calls. */
 import type { Attachment, AttachmentCredentials, SnapshotInfo } from '#block-gateway';
 import type { auditView, eventView, operationView } from '#cloud/control';
-import type { DoubtfulDocument } from '#common';
-import type { Only, PublishedEndpoints } from '#membership/endpoints';
+import type { SuspectDocument } from '#common';
+import type { PublishedEndpoints, ServiceSet } from '#membership/endpoints';
 import type { ShardState } from '#objects';
 
 /** The invalid stored documents of one kind, for `doctor`. */
-export interface DoubtfulDocuments {
+export interface InvalidDocumentReport {
   readonly kind: string;
-  readonly documents: readonly DoubtfulDocument[];
+  readonly documents: readonly SuspectDocument[];
   /** Why the list may be incomplete. */
   readonly incomplete?: string;
 }
 
 /** A row of `volume create`, `show` and `list`. */
-export interface VolumeLine {
+export interface VolumeSummary {
   readonly id: string;
   readonly name: string;
   readonly size: number;
@@ -40,7 +40,7 @@ export interface CreatedUser {
 }
 
 /** A row of `image create` and `list`. */
-export interface ImageLine {
+export interface ImageSummary {
   readonly id: string;
   readonly name: string;
   readonly status: string;
@@ -63,7 +63,7 @@ export interface ContainerState extends ShardState {
 }
 
 /** A row of `stack plan`: the change of one resource and its properties. */
-export interface StackPlanLine {
+export interface StackPlanEntry {
   readonly resource: string;
   readonly type: string;
   readonly effect: 'create' | 'update' | 'replace' | 'delete' | 'none';
@@ -132,15 +132,15 @@ interface StepLine {
   readonly ended_at: string | null;
 }
 
-export type OperationLine = ReturnType<typeof operationView>;
-export type OperationDetail = OperationLine & { readonly steps: readonly StepLine[] };
-export type EventLine = ReturnType<typeof eventView>;
-export type EventPage = { readonly events: readonly EventLine[]; readonly cursor: string };
-export type AuditLine = ReturnType<typeof auditView>;
-export type SnapshotLine = SnapshotInfo;
-export type AttachmentLine = Attachment & Partial<AttachmentCredentials>;
+export type OperationSummary = ReturnType<typeof operationView>;
+export type OperationDetail = OperationSummary & { readonly steps: readonly StepLine[] };
+export type EventSummary = ReturnType<typeof eventView>;
+export type EventPage = { readonly events: readonly EventSummary[]; readonly cursor: string };
+export type AuditSummary = ReturnType<typeof auditView>;
+export type SnapshotSummary = SnapshotInfo;
+export type AttachmentSummary = Attachment & Partial<AttachmentCredentials>;
 
-export interface UserLine {
+export interface UserSummary {
   readonly id: string;
   readonly name: string;
   readonly enabled: boolean;
@@ -148,7 +148,7 @@ export interface UserLine {
 }
 
 /** NBD has only the attachment and the URI. */
-export interface ExportLine {
+export interface VolumeExportInfo {
   readonly attachment: string;
   readonly portal?: string;
   readonly target?: string;
@@ -167,7 +167,7 @@ export interface RoundReport {
 }
 
 export interface CloudInfo {
-  readonly only: Only;
+  readonly only: ServiceSet;
   readonly endpoints: PublishedEndpoints;
   /** The password is empty if it was changed through the API. So are deleted S3 keys. */
   readonly admin: { username: string; password: string; project: string; domain: string };
@@ -217,7 +217,7 @@ export interface HostAdded {
   readonly secrets: Readonly<Record<string, string>>;
 }
 
-export interface HostLine {
+export interface ComputeHostSummary {
   readonly name: string;
   readonly tunnel: string;
   readonly joined: boolean;

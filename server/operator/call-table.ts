@@ -3,14 +3,14 @@
 import { Type } from 'typebox';
 import type { BackupRecord } from '#block-gateway/backups';
 import type { HistoryReport } from '#cloud/dashboard/history/history-report';
-import type { ActionLine, DifferenceLine, RecoveryReport } from '#cloud/recovery/report';
+import type { ActionResult, DifferenceEntry, RecoveryReport } from '#cloud/recovery/report';
 import { failoverCallTable } from '#failover/call-table';
 import { machine, membershipCallTable } from '#membership/call-table';
 import type { RingPlan } from '#membership/call-types';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { LossForecast } from '#membership/status/machine-types';
 import type { ImportStatus, ShardState } from '#objects';
-import type { BucketCopies, ConflictPage } from '#replicator/regions/bucket-lines';
+import type { BucketRegionsStatus, ConflictPage } from '#replicator/regions/bucket-lines';
 import type { RegionPolicy } from '#replicator/regions/buckets/bucket-calls';
 import { regionCallTable } from '#replicator/regions/call-table';
 import {
@@ -29,8 +29,8 @@ import {
 import type * as answers from './answers.ts';
 import type {
   CloudInfo,
+  ComputeHostSummary,
   HostAdded,
-  HostLine,
   LargestBuckets,
   NetworkStatus,
   ReplicationBacklog,
@@ -75,7 +75,7 @@ export const callTable = {
   ...regionCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
-  'doubtful-documents': takes({}).returns<readonly answers.DoubtfulDocuments[]>(),
+  'doubtful-documents': takes({}).returns<readonly answers.InvalidDocumentReport[]>(),
   'missing-buckets': takes({ names: Type.Array(text(63)) }).returns<string[]>(),
   'stop-guests': takes({ graceMs: Type.Number({ minimum: 0 }) }).returns<object>(),
   'network-status': takes({}).returns<NetworkStatus>(),
@@ -109,14 +109,14 @@ export const callTable = {
   'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
 
   'host-add': takes(machine).returns<HostAdded>(),
-  'host-list': takes({}).returns<HostLine[]>(),
+  'host-list': takes({}).returns<ComputeHostSummary[]>(),
   'host-remove': takes(machine).returns<object>(),
 
   'policy-list': takes({}).returns<readonly RegionPolicy[]>(),
   'policy-add': takes({ name, regions: ids }).returns<RegionPolicy>(),
   'policy-remove': takes({ name }).returns<{ name: string }>(),
-  'policy-show': takes(container).returns<BucketCopies>(),
-  'policy-apply': takes({ ...container, name }).returns<BucketCopies>(),
+  'policy-show': takes(container).returns<BucketRegionsStatus>(),
+  'policy-apply': takes({ ...container, name }).returns<BucketRegionsStatus>(),
   'conflict-list': takes({ ...container, prefix: optional(text(1_024)) }).returns<ConflictPage>(),
   'conflict-restore': takes({
     ...container,
@@ -136,22 +136,22 @@ export const callTable = {
     s3: flag,
   }).returns<answers.CreatedUser>(),
   'user-account': takes({ project: name }).returns<string>(),
-  'user-list': takes({}).returns<answers.UserLine[]>(),
+  'user-list': takes({}).returns<answers.UserSummary[]>(),
   'user-password': takes({ name, password }).returns<void>(),
-  'image-list': takes({}).returns<answers.ImageLine[]>(),
+  'image-list': takes({}).returns<answers.ImageSummary[]>(),
   'image-create': takes({
     name,
     file: optional(path),
     url: optional(path),
     format: optional(text(32)),
     public: flag,
-  }).returns<answers.ImageLine>(),
+  }).returns<answers.ImageSummary>(),
 
   'operation-list': takes({ state: filter, workflow: filter, resource: filter, limit }).returns<
-    answers.OperationLine[]
+    answers.OperationSummary[]
   >(),
   'operation-show': takes({ id: text(64) }).returns<answers.OperationDetail>(),
-  'operation-cancel': takes({ id: text(64) }).returns<answers.OperationLine>(),
+  'operation-cancel': takes({ id: text(64) }).returns<answers.OperationSummary>(),
   'event-list': takes({ after: filter, type: filter, limit }).returns<answers.EventPage>(),
   'event-end': takes({}).returns<{ cursor: string }>(),
   'audit-list': takes({
@@ -162,17 +162,17 @@ export const callTable = {
     since: filter,
     failed: flag,
     limit,
-  }).returns<answers.AuditLine[]>(),
+  }).returns<answers.AuditSummary[]>(),
 
   'recovery-list': takes({}).returns<RecoveryReport>(),
-  'recovery-repair': takes({}).returns<readonly ActionLine[]>(),
-  'recovery-release': takes(idsOrAll).returns<readonly ActionLine[]>(),
-  'recovery-cancel': takes(idsOrAll).returns<readonly ActionLine[]>(),
-  'recovery-adopt': takes({ ids, project: optional(name) }).returns<readonly ActionLine[]>(),
-  'recovery-delete': takes(idsOrAll).returns<readonly ActionLine[]>(),
-  'recovery-finish': takes({ force: Type.Boolean() }).returns<readonly DifferenceLine[]>(),
+  'recovery-repair': takes({}).returns<readonly ActionResult[]>(),
+  'recovery-release': takes(idsOrAll).returns<readonly ActionResult[]>(),
+  'recovery-cancel': takes(idsOrAll).returns<readonly ActionResult[]>(),
+  'recovery-adopt': takes({ ids, project: optional(name) }).returns<readonly ActionResult[]>(),
+  'recovery-delete': takes(idsOrAll).returns<readonly ActionResult[]>(),
+  'recovery-finish': takes({ force: Type.Boolean() }).returns<readonly DifferenceEntry[]>(),
 
-  'stack-plan': takes(stackUpdate).returns<readonly answers.StackPlanLine[]>(),
+  'stack-plan': takes(stackUpdate).returns<readonly answers.StackPlanEntry[]>(),
   'stack-files': takes({ stack: name }).returns<readonly string[]>(),
   'stack-replay': takes({
     ...stackUpdate,
@@ -190,16 +190,16 @@ export const callTable = {
     export: flag,
     encrypt: optional(text(64)),
     ...volumeSettings,
-  }).returns<answers.VolumeLine>(),
-  'volume-list': takes({}).returns<answers.VolumeLine[]>(),
-  'volume-show': takes({ volume }).returns<answers.VolumeLine>(),
+  }).returns<answers.VolumeSummary>(),
+  'volume-list': takes({}).returns<answers.VolumeSummary[]>(),
+  'volume-show': takes({ volume }).returns<answers.VolumeSummary>(),
   'volume-delete': takes({ volume, cascade: flag }).returns<void>(),
-  'volume-snapshot': takes({ volume, name: optional(name) }).returns<answers.SnapshotLine>(),
-  'volume-snapshots': takes({ volume }).returns<readonly answers.SnapshotLine[]>(),
+  'volume-snapshot': takes({ volume, name: optional(name) }).returns<answers.SnapshotSummary>(),
+  'volume-snapshots': takes({ volume }).returns<readonly answers.SnapshotSummary[]>(),
   'volume-snapshot-delete': takes({ volume, snapshot: name }).returns<void>(),
-  'volume-clone': takes({ ...point, name, size: optional(size) }).returns<answers.VolumeLine>(),
-  'volume-revert': takes(point).returns<answers.VolumeLine>(),
-  'volume-extend': takes({ volume, size, reconnect: flag }).returns<answers.VolumeLine>(),
+  'volume-clone': takes({ ...point, name, size: optional(size) }).returns<answers.VolumeSummary>(),
+  'volume-revert': takes(point).returns<answers.VolumeSummary>(),
+  'volume-extend': takes({ volume, size, reconnect: flag }).returns<answers.VolumeSummary>(),
   'volume-set': takes({
     volume,
     name: optional(name),
@@ -208,20 +208,20 @@ export const callTable = {
     bytesPerS: rate,
     burstS: rate,
     unlimited: flag,
-  }).returns<answers.VolumeLine>(),
+  }).returns<answers.VolumeSummary>(),
   'volume-attach': takes({
     volume,
     id: optional(name),
     readOnly: flag,
-  }).returns<answers.AttachmentLine>(),
+  }).returns<answers.AttachmentSummary>(),
   'volume-export': takes({
     volume,
     id: optional(name),
     readOnly: flag,
     iscsi: flag,
-  }).returns<answers.ExportLine>(),
-  'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentLine[]>(),
+  }).returns<answers.VolumeExportInfo>(),
+  'volume-attachments': takes({ volume }).returns<readonly answers.AttachmentSummary[]>(),
   'volume-detach': takes({ volume, attachment: name, force: flag }).returns<void>(),
   'volume-backup': takes({ volume, full: flag, ...backupTarget }).returns<BackupRecord>(),
-  'volume-restore': takes({ backup: name, name, ...backupTarget }).returns<answers.VolumeLine>(),
+  'volume-restore': takes({ backup: name, name, ...backupTarget }).returns<answers.VolumeSummary>(),
 };

@@ -43,12 +43,12 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
     const lost =
       'The control plane exited before it answered. The request may have taken effect: check the resource before you retry';
     const forward = (to: HttpTarget) =>
-      to.request(request, response, () => refuse(response, 502, lost));
+      to.request(request, response, () => sendGatewayError(response, 502, lost));
     const target = route().find();
     if (target !== undefined) return forward(target);
     // A half-closed client counts as gone: it may have given up and repeated the request.
     const hasLeft = () => !request.socket.readable;
-    const giveUp = () => refuse(response, 503, unavailable);
+    const giveUp = () => sendGatewayError(response, 503, unavailable);
     route()
       .get(hasLeft, request)
       .then((to) => (hasLeft() ? giveUp() : forward(to)), giveUp);
@@ -97,7 +97,7 @@ export function serveObjects(
   return true;
 }
 
-export function refuse(response: ServerResponse, code: 502 | 503, message: string): void {
+export function sendGatewayError(response: ServerResponse, code: 502 | 503, message: string): void {
   const title = code === 502 ? 'Bad Gateway' : 'Service Unavailable';
   response.writeHead(code, { 'content-type': 'application/json', 'retry-after': '5' });
   response.end(JSON.stringify({ error: { code, title, message } }));

@@ -4,14 +4,14 @@ import { trustedProxiesOf } from '#cloud/api/settings';
 import { acceptForwarded, type HttpRoute, listenPrivately, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
-import { addressOf, type Place } from '#membership/ports';
+import { addressOf, type BaseAddress } from '#membership/ports';
 import type { ListenersTls } from '#membership/tls/public-tls';
 import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { closeServer, listenForApi, serveObjects } from './api-listener.ts';
 
 interface PortParts {
-  readonly place: Place;
+  readonly place: BaseAddress;
   readonly listenersTls: ListenersTls | undefined;
   route(): HttpRoute;
 }
@@ -25,7 +25,7 @@ interface ApiPortParts extends PortParts {
 /** A separate control plane also gets a socket for its own requests to S3 and Swift. */
 export async function listenAtApiPort(
   { place, listenersTls, route, folder, objectApi, controlPlane }: ApiPortParts,
-  { settings }: RoleContext,
+  { settings }: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const listener = await listenForApi({
@@ -49,7 +49,7 @@ export async function listenAtApiPort(
 /** Only on a member. On a single machine the control plane listens at this port itself. */
 export async function listenAtDashboardPort(
   { place, listenersTls, route }: PortParts,
-  { settings }: RoleContext,
+  { settings }: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const listener = await listenForApi({

@@ -6,11 +6,11 @@ import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { Clock, Logger, Timer } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { Link } from '#wire/rpc/link';
+import { RpcChannel } from '#wire/rpc/link';
 import type { DataPlane } from '../interfaces/plane-interfaces.ts';
 import { pidFileOf, writePidFile } from '../process/pid-files.ts';
 import { controlPlaneFlags, dataPlaneFlags } from '../process/supervisor.ts';
-import type { ControlInput, ControlLife, OpenServices } from './control-process.ts';
+import type { ControlInput, ControlPlaneInstance, OpenServices } from './control-process.ts';
 import { type ControlRoot, linkDescriptor, type ServedDataPlane } from './handover.ts';
 import { serveRows } from './remote-rows.ts';
 
@@ -27,7 +27,7 @@ const pingMs = 1_000;
 /** Shorter than the data plane's own stop timeout. */
 const stopMsMax = 20_000;
 
-export class ControlChild implements ControlLife {
+export class ControlChild implements ControlPlaneInstance {
   /** Resolves to a description of the exit. */
   readonly ended: Promise<string>;
   private readonly root: Promise<ControlRoot>;
@@ -57,7 +57,7 @@ export class ControlChild implements ControlLife {
     });
     this.child = child;
     if (child.pid !== undefined) writePidFile(folder, 'control-plane', child.pid);
-    const link = new Link(child.stdio[linkDescriptor] as Duplex, {
+    const link = new RpcChannel(child.stdio[linkDescriptor] as Duplex, {
       peer: 'control plane',
       root: async () => undefined,
       onError: (error) => log.warn({ err: error }, 'a background call to the control plane failed'),

@@ -5,8 +5,8 @@ import type { HttpTarget } from '#common/http/forwarding';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import type { OpenedControlPlane } from '../control-plane/control-plane.ts';
-import type { RoleContext } from '../process/context.ts';
-import type { ControlInput, ControlLife, OpenServices } from './control-process.ts';
+import type { ServerContext } from '../process/context.ts';
+import type { ControlInput, ControlPlaneInstance, OpenServices } from './control-process.ts';
 import type { ServedControlPlane } from './handover.ts';
 import { receiveHosts } from './host-connections.ts';
 
@@ -14,13 +14,13 @@ import { receiveHosts } from './host-connections.ts';
 const stopMsMax = { orderly: 60_000, kill: 20_000 };
 const requestsMsMax = 5_000;
 
-export class ControlInProcess implements ControlLife {
+export class ControlInProcess implements ControlPlaneInstance {
   readonly pid = process.pid;
   readonly silentMs = 0;
   readonly ended: Promise<string>;
   api: HttpTarget | undefined;
   private readonly folder: DataFolder;
-  private readonly context: RoleContext;
+  private readonly context: ServerContext;
   private readonly end = Promise.withResolvers<string>();
   private readonly opened = new Undo();
   /** The current start step, which a stop waits for. */
@@ -29,7 +29,7 @@ export class ControlInProcess implements ControlLife {
   private waitsFor = 'its start';
   private requests = 0;
 
-  constructor(folder: DataFolder, context: RoleContext) {
+  constructor(folder: DataFolder, context: ServerContext) {
     this.folder = folder;
     this.context = context;
     this.ended = this.end.promise;
@@ -69,7 +69,7 @@ export class ControlInProcess implements ControlLife {
 
   private async serve(
     plane: OpenedControlPlane,
-    context: RoleContext,
+    context: ServerContext,
   ): Promise<ServedControlPlane> {
     const { folder, opened } = this;
     const { takeHost, stored, ...control } = plane.control;

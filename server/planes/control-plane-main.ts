@@ -17,12 +17,12 @@ import { watchIdleMemory } from '#common/system/idle-memory';
 import { dataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import { nodeJobs } from '#membership/status/jobs';
-import { Link } from '#wire/rpc/link';
+import { RpcChannel } from '#wire/rpc/link';
 import { type OpenedIdentity, openIdentity, openServices } from '../control-plane/control-plane.ts';
 import { hostSocketOf } from '../host/guest-sockets.ts';
 import type { DataPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
-import type { RoleContext } from '../process/context.ts';
-import { refuse } from './api-listener.ts';
+import type { ServerContext } from '../process/context.ts';
+import { sendGatewayError } from './api-listener.ts';
 import {
   type ControlRoot,
   type Handover,
@@ -99,7 +99,7 @@ async function serve(base: OpenedIdentity, handover: Handover): Promise<ServedCo
   };
 }
 
-function contextOf({ context }: Handover): RoleContext {
+function contextOf({ context }: Handover): ServerContext {
   const level = context.settings.cloud.logLevel;
   log = createLogger({ level, file: folder.path('log', 'pileus.log') });
   const metrics = createMetrics({ process: true, processPrefix: 'pileus_control_plane_' });
@@ -111,7 +111,7 @@ function remoteObjectApi(): ObjectApi {
   const forwarder = new Forwarder(sockets.objects);
   const forward: ObjectApi['swift'] = (request, response) =>
     forwarder.request(request, response, () =>
-      refuse(
+      sendGatewayError(
         response,
         502,
         'The object store closed the connection before it answered. Retry the request',
@@ -137,7 +137,7 @@ const served: ControlRoot = {
   ping: async () => {},
   open: (handover) => inTurn(() => open(handover)),
 };
-const link = new Link(new Socket({ fd: linkDescriptor }), {
+const link = new RpcChannel(new Socket({ fd: linkDescriptor }), {
   peer: 'data plane',
   root: async () => served,
   onError: (error) => log?.warn({ err: error }, 'a background call to the data plane failed'),

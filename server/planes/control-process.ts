@@ -2,7 +2,7 @@
 import { backoffMs, Failure, isFailure, messageOf } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
 import type { ControlPlaneProcess, Stage } from '#membership/members/member-parts';
-import type { ProcessLine } from '#membership/status/cloud-status';
+import type { ProcessStatus } from '#membership/status/cloud-status';
 import type { DataPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
 import type { CloudInfo } from '../operator/answers.ts';
 import type { ChildParts } from './control-child.ts';
@@ -14,7 +14,7 @@ export type ControlInput = Omit<Handover, 'data'> & { readonly data: DataPlane }
 export type OpenServices = (objectApi: ObjectApi) => Promise<ServedControlPlane>;
 
 /** One run of the control plane, in a child process or in this one. */
-export interface ControlLife {
+export interface ControlPlaneInstance {
   readonly pid: number | undefined;
   /** Resolves to a description of the exit. */
   readonly ended: Promise<string>;
@@ -25,8 +25,8 @@ export interface ControlLife {
   stop(how: 'orderly' | 'kill'): Promise<void>;
 }
 
-export interface ProcessParts extends ChildParts {
-  spawn(): ControlLife;
+export interface ControlSupervisorParts extends ChildParts {
+  spawn(): ControlPlaneInstance;
   /** If false, a control plane that fails before it first listens fails the cloud's start. */
   readonly retriesFirstStart: boolean;
 }
@@ -39,12 +39,12 @@ const restartBackoff = { firstMs: 250, maxMs: 15_250 };
 /** A planned stop waits this long for requests that were just forwarded. */
 const arrivalMs = 500;
 
-export class ControlProcess implements ControlPlaneProcess {
+export class ControlPlaneSupervisor implements ControlPlaneProcess {
   /** Settles when the API listens for the first time. */
   readonly started: Promise<CloudInfo>;
   /** Counted since the API last listened. */
   failedStarts = 0;
-  private readonly parts: ProcessParts;
+  private readonly parts: ControlSupervisorParts;
   private readonly first = Promise.withResolvers<CloudInfo>();
   private readonly handover = Promise.withResolvers<() => ControlInput>();
   private readonly firstIdentity = Promise.withResolvers<void>();
@@ -54,14 +54,14 @@ export class ControlProcess implements ControlPlaneProcess {
   private running: Promise<void> = Promise.resolve();
   /** Undefined while it is stopped or stopping. */
   private enabled: AbortController | undefined;
-  private child: ControlLife | undefined;
+  private child: ControlPlaneInstance | undefined;
   private served: ServedControlPlane | undefined;
   private isListening = false;
   private hasListened = false;
   private restarts = 0;
   private lastEnd: string | undefined;
 
-  constructor(parts: ProcessParts) {
+  constructor(parts: ControlSupervisorParts) {
     this.parts = parts;
     this.started = this.first.promise;
     // If the start fails earlier, nothing awaits this promise.
@@ -134,7 +134,7 @@ export class ControlProcess implements ControlPlaneProcess {
     return new Failure('busy', 'services-starting', `The ${this.problem()}`);
   }
 
-  line(): ProcessLine {
+  line(): ProcessStatus {
     const { restarts, lastEnd, child } = this;
     const state = this.isUnresponsive
       ? 'unresponsive'
@@ -204,7 +204,7 @@ export class ControlProcess implements ControlPlaneProcess {
     return { end, failure, livedMs };
   }
 
-  private async open(child: ControlLife): Promise<void> {
+  private async open(child: ControlPlaneInstance): Promise<void> {
     const handover = await Promise.race([this.handover.promise, child.ended]);
     if (typeof handover === 'string' || this.enabled === undefined) return;
     const openServices = await child.open(handover());

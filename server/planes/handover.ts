@@ -4,7 +4,7 @@ import type { ControlPlaneParts } from '../control-plane/control-plane.ts';
 import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { GatewayCalls } from '../interfaces/storage-calls.ts';
 import type { CloudInfo } from '../operator/answers.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import type { ServedRows } from './remote-rows.ts';
 
 /** The file descriptor of the RPC connection in the control plane's process. */
@@ -26,7 +26,7 @@ export interface Handover {
   readonly data: ServedDataPlane;
   readonly parts: Omit<ControlPlaneParts, 'folder'>;
   /** Includes the data plane's settings, so a restart of the control plane alone changes none. */
-  readonly context: Pick<RoleContext, 'clusterId' | 'name' | 'settings'>;
+  readonly context: Pick<ServerContext, 'clusterId' | 'name' | 'settings'>;
 }
 
 export interface ServedControlPlane {

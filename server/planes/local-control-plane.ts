@@ -3,14 +3,14 @@ import { Forwarder, type HttpRoute, type HttpTarget, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { controlWaitMs } from './api-listener.ts';
 import { ControlChild } from './control-child.ts';
 import { ControlInProcess } from './control-in-process.ts';
-import { ControlProcess } from './control-process.ts';
+import { ControlPlaneSupervisor } from './control-process.ts';
 import { remoteControlPlane } from './remote-control-plane.ts';
 
-export interface LocalOptions {
+export interface LocalControlPlaneOptions {
   readonly folder: DataFolder;
   /** Whether it gets a process of its own. */
   readonly isSeparate: boolean;
@@ -19,7 +19,7 @@ export interface LocalOptions {
 
 export interface LocalControlPlane {
   readonly isSeparate: boolean;
-  readonly process: ControlProcess;
+  readonly process: ControlPlaneSupervisor;
   /** Usable at any time: calls and requests wait for the process, or fail `busy`. */
   readonly control: ControlPlane;
   readonly api: HttpRoute;
@@ -28,15 +28,15 @@ export interface LocalControlPlane {
 
 /** Nothing runs until `process.start()`. */
 export function localControlPlane(
-  { folder, isSeparate, retriesFirstStart }: LocalOptions,
-  context: RoleContext,
+  { folder, isSeparate, retriesFirstStart }: LocalControlPlaneOptions,
+  context: ServerContext,
   opened: Undo,
 ): LocalControlPlane {
   const { log, clock, settings } = context;
   const common = { folder, log, clock, stallMsMax: settings.cloud.controlPlaneStallMs };
   const spawn = () =>
     isSeparate ? new ControlChild(common) : new ControlInProcess(folder, context);
-  const process = new ControlProcess({ ...common, retriesFirstStart, spawn });
+  const process = new ControlPlaneSupervisor({ ...common, retriesFirstStart, spawn });
   opened.add(() => process.close());
   const route = (target: () => HttpTarget): HttpRoute => ({
     find: () => process.find('listening') && target(),

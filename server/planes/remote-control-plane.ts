@@ -3,16 +3,16 @@
 import { isFailure, systemClock, unlessLate } from '#common';
 import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
-import { batched } from '../interfaces/stored-accounts.ts';
+import { batchAccountChanges } from '../interfaces/stored-accounts.ts';
 import { controlWaitMs } from './api-listener.ts';
-import type { ControlProcess } from './control-process.ts';
+import type { ControlPlaneSupervisor } from './control-process.ts';
 import { passHost } from './host-connections.ts';
 
 /** For `status`, `/health` and `/metrics`, which must answer when the control plane does not. */
 const reportMsMax = 5_000;
 
 export function remoteControlPlane(
-  child: ControlProcess,
+  child: ControlPlaneSupervisor,
   hostsSocket: string,
   { isSeparate }: { readonly isSeparate: boolean },
 ): ControlPlane {
@@ -35,7 +35,7 @@ export function remoteControlPlane(
     isDiskAt: async (host, disk) => (await soon()).isDiskAt(host, disk),
     findHost: async (fingerprint) => (await soon()).findHost(fingerprint),
     takeHost: (connection, socket) => passHost(hostsSocket, connection, socket),
-    stored: batched((accounts) => void child.find('listening')?.stored(accounts)),
+    stored: batchAccountChanges((accounts) => void child.find('listening')?.stored(accounts)),
     failingWork: async () => (await report((control) => control.failingWork())) ?? [],
     metrics: async () => (await report((control) => control.metrics())) ?? '',
     status: async (): Promise<ControlStatus> => {

@@ -6,7 +6,7 @@ import type { Settings } from '../settings.ts';
 /** The process name of a cloud's first machine, and of every control plane under `pileus up`. */
 export const firstProcessName = 'pileus';
 
-export interface RoleContext extends ProcessContext<Settings> {
+export interface ServerContext extends ProcessContext<Settings> {
   /** Set only in the main thread of a process with several workers. */
   readonly workers?: WorkerThreads | undefined;
 }

@@ -10,7 +10,7 @@ import {
   statFieldsOf,
 } from '#common/system/processes';
 import { pollUntil } from '#common/time/poll';
-import { type DataFolder, findRunning } from '#membership/folder/data-folder';
+import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
 
 const planes = ['data-plane', 'control-plane'] as const;
 export type Plane = (typeof planes)[number];
@@ -36,7 +36,7 @@ export async function waitForKilledPlanes(folder: DataFolder): Promise<void> {
     const commandLine = commandLineOf(pid);
     return commandLine === '' || commandLine.includes(folder.root);
   };
-  const isClaimedByOther = () => ![undefined, process.ppid].includes(findRunning(folder));
+  const isClaimedByOther = () => ![undefined, process.ppid].includes(findRunningPid(folder));
   const polling = { clock, everyMs: 20, limitMs: waitMsMax };
   await pollUntil(polling, () => !planes.some(isLeft) || isClaimedByOther());
 }

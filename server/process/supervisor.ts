@@ -1,7 +1,7 @@
 /** Runs a cloud under `supervisor.sh`, with the V8 flags of each plane. */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import type { Only } from '#membership/endpoints';
+import type { ServiceSet } from '#membership/endpoints';
 
 export interface Supervisor {
   /** Represents the whole cloud in `run/pid`, `up --json` and `status`. */
@@ -31,14 +31,14 @@ if (availableParallelism() > 8) dataPlaneFlags.push('--v8-pool-size=0');
 export const controlPlaneFlags = isKnownV8 ? ['--heap-growing-percent=50'] : [];
 
 /** Idle work slowly fills the young generation, so a storage-only cloud lets V8 shrink it. */
-const flagsFor = (only: Only): string[] =>
+const flagsFor = (only: ServiceSet): string[] =>
   dataPlaneFlags.filter((flag) => only === 'all' || !flag.startsWith('--min-semi-space-size'));
 
 /** The command line that runs this program with `args` under the supervisor. */
-export function supervised(
+export function supervisedCommand(
   root: string,
   args: readonly string[],
-  only: Only,
+  only: ServiceSet,
 ): [string, ...string[]] {
   // The operator's flags come last, so that they override ours.
   const node = [process.execPath, ...flagsFor(only), ...process.execArgv];
@@ -47,8 +47,8 @@ export function supervised(
 }
 
 /** Replaces this process, so that systemd, a container or a shell holds the supervisor's PID. */
-export function becomeSupervisor(root: string, only: Only): never {
-  const command = supervised(root, process.argv.slice(2), only);
+export function becomeSupervisor(root: string, only: ServiceSet): never {
+  const command = supervisedCommand(root, process.argv.slice(2), only);
   process.execve?.(command[0], command);
   throw new Error('this Node.js cannot replace its process');
 }
@@ -70,7 +70,7 @@ export function takeSupervisor(): Supervisor | undefined {
 }
 
 /** After this call the supervisor restarts this process when it exits. */
-export function tellSupervisorReady({ pid }: Supervisor): void {
+export function notifySupervisorReady({ pid }: Supervisor): void {
   process.kill(pid, 'SIGUSR1');
 }
 

@@ -15,7 +15,7 @@ import {
 import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
 import { closeDevices } from '#membership/disks/close-devices';
 import { OwnDevices } from '#membership/disks/own-devices';
-import type { Only } from '#membership/endpoints';
+import type { ServiceSet } from '#membership/endpoints';
 import {
   type ClusterFile,
   dataFormatVersion,
@@ -29,26 +29,26 @@ import {
   writePrivate,
 } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
-import { keepFiles, startKeeping } from '#membership/folder/kept-files';
+import { scrubFiles, startFileScrubber } from '#membership/folder/kept-files';
 import { linkDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/folder/member-id';
-import { copyMap, takeNewerMap } from '#membership/map-copies';
+import { copyMap, restoreNewerMap } from '#membership/map-copies';
 import { Membership, noSuchDevice } from '#membership/membership';
 import { connectNodes, openControllerCertificate } from '#membership/nodes/node-connections';
-import type { Place } from '#membership/ports';
+import type { BaseAddress } from '#membership/ports';
 import { ensureMap } from '#membership/ring/first-map';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { readFirstStart } from '../control-plane/first-start.ts';
 import { openDevices } from '../data-plane/devices.ts';
 import type { CloudInfo } from '../operator/answers.ts';
 import { localControlPlane } from '../planes/local-control-plane.ts';
-import { firstProcessName, type RoleContext } from '../process/context.ts';
+import { firstProcessName, type ServerContext } from '../process/context.ts';
 import type { Supervisor } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
 import { followCluster } from '../workers/create-stores.ts';
 import { startWorkers } from '../workers/worker-threads.ts';
 import { prepareChecksums } from './prepare-checksums.ts';
-import { onlyOf, placeOf, type StartChoice } from './start-check.ts';
+import { type CloudStartOptions, chooseListenAddress, chooseServiceSet } from './start-check.ts';
 import { startPlanes } from './start-planes.ts';
 
 export interface RunningCloud {
@@ -67,11 +67,11 @@ export interface CloudComponents {
 
 export async function openCloud(
   folder: DataFolder,
-  choice: StartChoice,
+  choice: CloudStartOptions,
   components: CloudComponents,
 ): Promise<RunningCloud> {
   const { onStep, supervisor } = components;
-  keepFiles(folder);
+  scrubFiles(folder);
   const settings = readSettings(folder);
   const log = createLogger({
     level: settings.cloud.logLevel,
@@ -81,8 +81,8 @@ export async function openCloud(
   const opened = new Undo();
   try {
     const existing = findCluster(folder);
-    const place = placeOf(existing, choice);
-    const only = onlyOf(existing, choice);
+    const place = chooseListenAddress(existing, choice);
+    const only = chooseServiceSet(existing, choice);
     const cluster = existing ?? firstCluster(components.random, place);
     // Written first, so that the next start can resume an interrupted first start.
     remember(folder, cluster, existing ?? place, only);
@@ -90,7 +90,7 @@ export async function openCloud(
     const self = isMember
       ? (await import('#membership/members/member-core')).prepareMember(folder, log, readSettings)
       : undefined;
-    const main: RoleContext = {
+    const main: ServerContext = {
       clusterId: cluster.clusterId,
       name: self?.processName ?? firstProcessName,
       settings,
@@ -111,7 +111,7 @@ export async function openCloud(
       ensureSecret(folder, 'salt', () => randomSecret(components.random)),
       'hex',
     );
-    await takeNewerMap(folder, cluster.clusterId, log);
+    await restoreNewerMap(folder, cluster.clusterId, log);
     const { devices: paths = [] } = choice;
     if (loadMap(folder) === undefined && paths.length > 0)
       linkDevices(folder, paths, [...paths.keys()]);
@@ -161,7 +161,7 @@ export async function openCloud(
       context,
       opened,
     );
-    const keeping = startKeeping(folder, systemClock, log);
+    const keeping = startFileScrubber(folder, systemClock, log);
     opened.add(() => keeping.stop());
     remember(folder, { ...cluster, firstBuckets: [] }, place, only);
     log.info({ cluster: cluster.clusterId, place, restarts: supervisor.restarts }, 'up');
@@ -180,12 +180,17 @@ export async function openCloud(
   }
 }
 
-const firstCluster = (random: Random, place: Place): ClusterFile => ({
+const firstCluster = (random: Random, place: BaseAddress): ClusterFile => ({
   ...newCluster(random, place),
   firstBuckets: [...readFirstStart().buckets],
 });
 
-function remember(folder: DataFolder, cluster: ClusterFile, place: Place, only: Only): void {
+function remember(
+  folder: DataFolder,
+  cluster: ClusterFile,
+  place: BaseAddress,
+  only: ServiceSet,
+): void {
   const formatVersion = dataFormatVersion;
   const { firstBuckets = [] } = cluster;
   const file: ClusterFile = {

@@ -26,22 +26,22 @@ import {
 import { installPackages } from '#common/system/packages';
 import { hypervisorCalls } from '#compute-hooks';
 import { alpn, tlsTo } from '#membership/cluster-port';
-import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
+import { claimWhenFree, dataFolder, releaseDataFolder } from '#membership/folder/data-folder';
 import { KnownMembers } from '#membership/hosts/known-members';
 import { metadataRelay } from '#membership/hosts/metadata-relay';
 import { hostTag, uplinkOf } from '#membership/hosts/registry';
-import { Outage } from '#membership/nodes/outage';
+import { OutageLog } from '#membership/nodes/outage';
 import { workCalls } from '#membership/status/peer-work';
 import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
 import { abilities, releaseMismatch, releaseOf, version } from '#membership/version';
 import { type CallHandler, isProtocolRefused, serveCalls, type TlsIdentity } from '#wire';
-import { guestSockets, letGuestsIn } from '../host/guest-sockets.ts';
+import { allowGuestAccess, ensureGuestSocketFolder } from '../host/guest-sockets.ts';
 import { openHypervisor } from '../host/hypervisor.ts';
 import { stopGuests } from '../host/stop-guests.ts';
 import { serveControl } from '../operator/server.ts';
 import { firstSignal } from './first-signal.ts';
 import type { HostConfig } from './host-config.ts';
-import { tellReady } from './start-steps.ts';
+import { notifySystemdReady } from './start-steps.ts';
 
 const reconnectMs = 1_000;
 const connectMs = 5_000;
@@ -58,11 +58,11 @@ export async function runComputeHost(
   try {
     await host.open(opened);
     print(`${config.name} is ready`);
-    tellReady();
+    notifySystemdReady();
     await stopped;
   } finally {
     await opened.run();
-    releaseRunning(folder);
+    releaseDataFolder(folder);
   }
   process.exit(0);
 }
@@ -100,10 +100,10 @@ class ComputeRole {
       log,
     });
     opened.add(() => hypervisor.close());
-    const nbdSocketPath = join(guestSockets(this.run), 'nbd.sock');
+    const nbdSocketPath = join(ensureGuestSocketFolder(this.run), 'nbd.sock');
     const central = join(this.run, 'ovn.sock');
     await this.relay(nbdSocketPath, () => this.toGateway(), opened);
-    letGuestsIn(nbdSocketPath);
+    allowGuestAccess(nbdSocketPath);
     await this.relay(central, () => this.to(alpn.ovn), opened);
     const network = this.openNetwork(central);
     opened.add(() => network.close());
@@ -213,7 +213,7 @@ class ComputeRole {
   }
 
   private async stayJoined(calls: Readonly<Record<string, CallHandler>>): Promise<void> {
-    const outage = new Outage('the controller', this.log);
+    const outage = new OutageLog('the controller', this.log);
     while (!this.closed) {
       let isGreeted = false;
       const hello: CallHandler = async (...call) => {

@@ -3,19 +3,19 @@
  */
 import { dieWithParent, systemClock, systemRandom } from '#common';
 import { watchIdleMemory } from '#common/system/idle-memory';
-import { type DataFolder, releaseRunning } from '#membership/folder/data-folder';
+import { type DataFolder, releaseDataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { CloudInfo } from '../operator/answers.ts';
 import { writePidFile } from '../process/pid-files.ts';
 import type { Supervisor } from '../process/supervisor.ts';
 import { openCloud } from './cloud.ts';
-import type { StartChoice } from './start-check.ts';
-import { sayStep, tellReady } from './start-steps.ts';
+import type { CloudStartOptions } from './start-check.ts';
+import { notifySystemdReady, reportStartStep } from './start-steps.ts';
 
 /** The process exits if the orderly close takes longer than this. */
 const closeMsMax = 30_000;
 
-interface RunOptions extends StartChoice {
+interface RunOptions extends CloudStartOptions {
   readonly supervisor: Supervisor;
   /** Set by `--only` or recorded in the data folder. */
   readonly isStorageOnly: boolean;
@@ -39,11 +39,11 @@ export async function runCloud(
       stopped.resolve();
     });
   try {
-    const components = { random: systemRandom, onStep: sayStep, supervisor };
+    const components = { random: systemRandom, onStep: reportStartStep, supervisor };
     const cloud = await openCloud(folder, choice, components);
     isLast = false;
     if (isFirst) await ready(await cloud.info(), await cloud.status());
-    tellReady();
+    notifySystemdReady();
     const idleMemory = watchIdleMemory(systemClock, {
       shrinksCaches: isStorageOnly,
     });
@@ -51,13 +51,13 @@ export async function runCloud(
     idleMemory.close();
     const limit = setTimeout(() => {
       // The exit itself waits for a hung disk, and `down` must not.
-      if (isCloudStopping) releaseRunning(folder, supervisor.pid);
+      if (isCloudStopping) releaseDataFolder(folder, supervisor.pid);
       process.exit(process.exitCode ?? 1);
     }, closeMsMax);
     await cloud.close();
     clearTimeout(limit);
   } finally {
-    if (isLast || isCloudStopping) releaseRunning(folder, supervisor.pid);
+    if (isLast || isCloudStopping) releaseDataFolder(folder, supervisor.pid);
   }
   // Libraries may leave handles open. All of our own data is closed and synced.
   process.exit(isCloudStopping ? 0 : process.exitCode);

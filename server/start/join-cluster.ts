@@ -16,10 +16,14 @@ import { decodeMap, saveMap } from '#membership/cluster-map';
 import { alpn } from '#membership/cluster-port';
 import { dataFormatVersion, findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
-import { checkPlaces, linkDevices } from '#membership/folder/link-device';
+import { checkDevicePaths, linkDevices } from '#membership/folder/link-device';
 import { findMemberId, saveMemberId } from '#membership/folder/member-id';
-import { type Application, nameFromHost, Welcome } from '#membership/members/joining/application';
-import { sizesOf } from '#membership/members/member-storage';
+import {
+  type JoinRequest,
+  JoinResponse,
+  nameFromHost,
+} from '#membership/members/joining/application';
+import { deviceSizes } from '#membership/members/member-storage';
 import { SharedFiles } from '#membership/members/shared-files';
 import { connectTrusted } from '#membership/nodes/join';
 import { type Invitation, parseToken } from '#membership/nodes/join-tokens';
@@ -27,12 +31,12 @@ import { isWildcard, portOf } from '#membership/ports';
 import { decodeRecord, saveRecord } from '#membership/record/cluster-record';
 import { fingerprintOf } from '#membership/tls/certificates';
 import { version } from '#membership/version';
-import { Asking } from '#wire';
+import { RpcClient } from '#wire';
 import { readSettings } from '../settings.ts';
-import { joinFacts } from './join-facts.ts';
+import { joinDetails } from './join-facts.ts';
 import { checkMachine, checkMemberPorts } from './start-check.ts';
 
-export interface JoinChoice {
+export interface JoinClusterOptions {
   readonly name?: string;
   readonly host?: string;
   readonly portBase?: number;
@@ -44,12 +48,12 @@ export interface JoinChoice {
 export async function writeMemberFolder(
   folder: DataFolder,
   token: string,
-  choice: JoinChoice,
+  choice: JoinClusterOptions,
 ): Promise<void> {
   const invitation = parseToken(token);
   if (hasJoined(folder, invitation)) return;
   if (findMemberId(folder) === undefined) keepOwnSettings(folder);
-  checkPlaces(choice.devices);
+  checkDevicePaths(choice.devices);
   const host = choice.host ?? (await ownAddress(invitation));
   if (isWildcard(host)) {
     const message = `The other members cannot connect to ${host}. Give one address of this machine, or leave --host out`;
@@ -58,7 +62,7 @@ export async function writeMemberFolder(
   const place = { host, portBase: choice.portBase ?? invitation.port - portOf(0, 'hosts') };
   await checkMachine(folder, place);
   await checkMemberPorts(place);
-  const application: Application = {
+  const application: JoinRequest = {
     ...place,
     secret: invitation.secret,
     id: findMemberId(folder) ?? randomHex(systemRandom, 8),
@@ -67,8 +71,8 @@ export async function writeMemberFolder(
     isNameChosen: choice.name !== undefined,
     ...(choice.zone !== undefined && { zone: choice.zone }),
     region: choice.region ?? 1,
-    deviceBytes: sizesOf(choice.devices.length > 0 ? choice.devices : [folder.root]),
-    facts: await joinFacts(),
+    deviceBytes: deviceSizes(choice.devices.length > 0 ? choice.devices : [folder.root]),
+    facts: await joinDetails(),
   };
   saveMemberId(folder, application.id);
   const { only, record } = await apply(invitation, application);
@@ -111,13 +115,13 @@ async function ownAddress(invitation: Invitation): Promise<string> {
   return address;
 }
 
-async function apply(invitation: Invitation, application: Application): Promise<Welcome> {
-  const client = new Asking(await connectTrusted(invitation, alpn.memberJoin), {
+async function apply(invitation: Invitation, application: JoinRequest): Promise<JoinResponse> {
+  const client = new RpcClient(await connectTrusted(invitation, alpn.memberJoin), {
     clock: systemClock,
   });
   try {
     const welcome = await client.call('join', application);
-    if (Value.Check(Welcome, welcome)) return welcome;
+    if (Value.Check(JoinResponse, welcome)) return welcome;
     const message = 'The cluster sent an invalid join response. Install its version of Pileus';
     throw new Failure('invalid', 'bad-welcome', message);
   } finally {

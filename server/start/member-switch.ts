@@ -13,7 +13,7 @@ import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
 import type { RunningMember } from '../member/running-member.ts';
 import { listenAtDashboardPort } from '../planes/api-port.ts';
 import type { LocalControlPlane } from '../planes/local-control-plane.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { readSettings } from '../settings.ts';
 
 export class MemberSwitch implements MemberSlot {
@@ -23,7 +23,7 @@ export class MemberSwitch implements MemberSlot {
   api: HttpRoute;
   current: RunningMember | undefined;
   private readonly local: LocalControlPlane;
-  private readonly context: RoleContext;
+  private readonly context: ServerContext;
   private readonly opened: Undo;
   /** Closes after the data plane, whose volumes write their last checkpoints to other members. */
   private readonly connections = new Undo();
@@ -31,7 +31,7 @@ export class MemberSwitch implements MemberSlot {
   private isClosing = false;
   private becoming: Promise<RunningMember> | undefined;
 
-  constructor(local: LocalControlPlane, context: RoleContext, opened: Undo) {
+  constructor(local: LocalControlPlane, context: ServerContext, opened: Undo) {
     this.local = local;
     this.context = context;
     this.opened = opened;

@@ -18,25 +18,25 @@ import { watchIdleMemory } from '#common/system/idle-memory';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import type { ClusterPort } from '#membership/cluster-port';
 import { closeDevices } from '#membership/disks/close-devices';
-import { claimWhenFree, dataFolder, releaseRunning } from '#membership/folder/data-folder';
+import { claimWhenFree, dataFolder, releaseDataFolder } from '#membership/folder/data-folder';
 import { Membership } from '#membership/membership';
 import { ApiNodeStartup } from '#membership/nodes/api-node-startup';
 import { connectNodes } from '#membership/nodes/node-connections';
-import { stayLinked } from '#membership/nodes/node-link';
+import { stayConnected } from '#membership/nodes/node-link';
 import { NodeRepair } from '#membership/nodes/node-repair';
-import { fitsSocket, nearbyAt, nodeSocketName } from '#membership/nodes/node-socket';
+import { fitsSocket, localSocketAt, nodeSocketName } from '#membership/nodes/node-socket';
 import { addressOf, portOf } from '#membership/ports';
 import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
 import { decodeRingFile } from '#ring';
 import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
 import { processJobs, startWorkers } from '../workers/worker-threads.ts';
 import { firstSignal } from './first-signal.ts';
 import type { NodeConfig } from './node-config.ts';
 import { prepareChecksums } from './prepare-checksums.ts';
-import { tellReady } from './start-steps.ts';
-import { openNode } from './storage-node.ts';
+import { notifySystemdReady } from './start-steps.ts';
+import { openStorageNode } from './storage-node.ts';
 
 type Print = (line: string) => void;
 
@@ -70,7 +70,7 @@ function hasSalt(config: NodeConfig): boolean {
   return fs.existsSync(join(config.secrets, 'salt'));
 }
 
-function contextOf(config: NodeConfig): RoleContext {
+function contextOf(config: NodeConfig): ServerContext {
   const { clusterId, name, settings } = config;
   const file = join(config.data, 'log', 'pileus.log');
   const log = createLogger({ level: settings.cloud.logLevel, file }).child({ node: config.name });
@@ -103,19 +103,19 @@ async function live(
   try {
     await open(opened, refusal);
     print(`${config.name} is ready`);
-    tellReady();
+    notifySystemdReady();
     const idleMemory = watchIdleMemory(systemClock);
     opened.add(() => idleMemory.close());
     await Promise.race([stopped, refused]);
     refusal.signal.throwIfAborted();
   } finally {
     await opened.run();
-    releaseRunning(folder);
+    releaseDataFolder(folder);
   }
   process.exit(0);
 }
 
-const workOf = (context: RoleContext) => ({
+const workOf = (context: ServerContext) => ({
   work: context.work,
   jobs: () => processJobs(context, context.name),
 });
@@ -125,7 +125,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
     const folder = dataFolder(config.data);
     const machine = { folder, devices: Math.max(1, config.devices.length) };
     const context = await startWorkers(contextOf(config), machine, opened);
-    const node = await openNode(folder, config, context);
+    const node = await openStorageNode(folder, config, context);
     opened.add(() => closeDevices(node.devices, context.clock));
     const { devices, epochs } = node;
     const { settings, log } = context;
@@ -142,7 +142,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
     const path = join(config.data, 'run', nodeSocketName);
     // Listens before the port, so that a local client never falls back to TLS.
     if (settings.wire.transport !== 'grpc' && fitsSocket(path) && hasSalt(config)) {
-      nearby = await serveDevices({ ...shared, ...nearbyAt(path, saltOf(config)) });
+      nearby = await serveDevices({ ...shared, ...localSocketAt(path, saltOf(config)) });
       opened.add(() => nearby?.close());
     }
     const address = { host: config.host, port: config.port };
@@ -166,7 +166,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
       await repair.follow(node.map());
       return epochs.current;
     };
-    stayLinked(
+    stayConnected(
       {
         name,
         role: 'storage',
@@ -213,7 +213,7 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
       const takeUp = (map: ClusterMap) => opening.takeUp(map);
       const unheard = () => opening.unheard();
       const parts = { name, role: 'front', controllers, takeUp, unheard, refused } as const;
-      stayLinked(
+      stayConnected(
         { ...parts, tls, log: context.log, clock: context.clock, ...workOf(context) },
         link,
       );
@@ -248,7 +248,7 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
 
 function membershipOf(
   config: NodeConfig,
-  context: RoleContext,
+  context: ServerContext,
   { tls, isFollower }: { readonly tls: TlsIdentity; readonly isFollower: boolean },
 ): Membership {
   const folder = dataFolder(config.data);

@@ -14,20 +14,20 @@ import {
   systemDisk,
   systemNet,
 } from '#common';
-import type { Only } from '#membership/endpoints';
+import type { ServiceSet } from '#membership/endpoints';
 import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { keepFiles } from '#membership/folder/kept-files';
-import { checkPlaces, linkedDevices } from '#membership/folder/link-device';
+import { scrubFiles } from '#membership/folder/kept-files';
+import { checkDevicePaths, linkedDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/folder/member-id';
-import { type Place, portBaseDefault, portOf, type Service } from '#membership/ports';
+import { type BaseAddress, portBaseDefault, portOf, type Service } from '#membership/ports';
 import { waitForKilledPlanes } from '../process/pid-files.ts';
 
 /** The options of `pileus up`. Missing ones come from the data folder or the defaults. */
-export interface StartChoice {
+export interface CloudStartOptions {
   readonly portBase?: number;
   readonly host?: string;
-  readonly only?: Only;
+  readonly only?: ServiceSet;
   /** Overrides `cloud.replicas` for a new folder. */
   readonly replicas?: number;
   /** The ring region of a new folder's devices. */
@@ -45,7 +45,10 @@ const essential: readonly Service[] = ['swift', 's3', 'identity', 'nbd', 'admin'
 /** A cloud starts without these ports, so they are checked only when the ports are chosen. */
 const optional: readonly Service[] = ['dashboard', 'hosts'];
 
-export function placeOf(cluster: ClusterFile | undefined, choice: StartChoice): Place {
+export function chooseListenAddress(
+  cluster: ClusterFile | undefined,
+  choice: CloudStartOptions,
+): BaseAddress {
   return {
     portBase: choice.portBase ?? cluster?.portBase ?? portBaseDefault,
     host: choice.host ?? cluster?.host ?? '127.0.0.1',
@@ -53,7 +56,10 @@ export function placeOf(cluster: ClusterFile | undefined, choice: StartChoice): 
 }
 
 /** A folder can go from `storage` to `all` but not back, which would leave servers unmanaged. */
-export function onlyOf(cluster: ClusterFile | undefined, choice: StartChoice): Only {
+export function chooseServiceSet(
+  cluster: ClusterFile | undefined,
+  choice: CloudStartOptions,
+): ServiceSet {
   if (cluster === undefined) return choice.only ?? 'all';
   if (cluster.only !== undefined) return choice.only ?? cluster.only;
   if (choice.only !== 'storage') return 'all';
@@ -65,12 +71,15 @@ export function onlyOf(cluster: ClusterFile | undefined, choice: StartChoice): O
 }
 
 /** Returns which services will run. */
-export async function checkStart(folder: DataFolder, choice: StartChoice): Promise<Only> {
+export async function checkStart(
+  folder: DataFolder,
+  choice: CloudStartOptions,
+): Promise<ServiceSet> {
   await waitForKilledPlanes(folder);
-  keepFiles(folder);
+  scrubFiles(folder);
   const cluster = findCluster(folder);
-  const only = onlyOf(cluster, choice);
-  const place = placeOf(cluster, choice);
+  const only = chooseServiceSet(cluster, choice);
+  const place = chooseListenAddress(cluster, choice);
   const hasMoved = place.host !== cluster?.host || place.portBase !== cluster.portBase;
   if (hasMoved && findMemberId(folder) !== undefined) {
     const message = `The other members know this one at ${cluster?.host}, port base ${cluster?.portBase}. To move it, remove it with \`pileus node remove\` and join it again`;
@@ -92,7 +101,7 @@ async function checkRegion(folder: DataFolder, region: number): Promise<void> {
 }
 
 /** The same command may be repeated, as a service unit does. */
-function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: StartChoice): void {
+function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: CloudStartOptions): void {
   if (devices.length === 0) return;
   if (fs.existsSync(folder.path('ring', 'map.json'))) {
     const unknown = devices.find((path) => !linkedDevices(folder).has(resolve(path)));
@@ -100,7 +109,7 @@ function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: StartC
     const message = `--device applies only to the first start, and ${unknown} is not a device of this cloud. Add it with \`pileus ring add-device\``;
     throw new Failure('invalid', 'bad-arguments', message);
   }
-  checkPlaces(devices);
+  checkDevicePaths(devices);
   if (replicas <= devices.length) return;
   const message = 'Each replica needs its own device. Add a --device, or lower --replicas';
   throw new Failure('invalid', 'too-few-devices', message);
@@ -109,7 +118,7 @@ function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: StartC
 /** Checks the folder, its free space and the ports. */
 export async function checkMachine(
   folder: DataFolder,
-  place: Place,
+  place: BaseAddress,
   cluster?: ClusterFile,
 ): Promise<void> {
   makeFolder(folder);
@@ -126,7 +135,7 @@ export async function checkMachine(
 }
 
 /** Checks the ports at which the other members connect. */
-export async function checkMemberPorts({ host, portBase }: Place): Promise<void> {
+export async function checkMemberPorts({ host, portBase }: BaseAddress): Promise<void> {
   for (const service of ['hosts', 'storage'] as const)
     await refuseTaken({ host, port: portOf(portBase, service) });
 }

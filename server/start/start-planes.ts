@@ -17,8 +17,8 @@ import type { DataPlaneParts } from '../data-plane/parts.ts';
 import type { CloudInfo } from '../operator/answers.ts';
 import { listenAtApiPort } from '../planes/api-port.ts';
 import type { LocalControlPlane } from '../planes/local-control-plane.ts';
-import type { RoleContext } from '../process/context.ts';
-import { tellSupervisorReady } from '../process/supervisor.ts';
+import type { ServerContext } from '../process/context.ts';
+import { notifySupervisorReady } from '../process/supervisor.ts';
 import { MemberSwitch } from './member-switch.ts';
 
 export interface StartParts extends Omit<DataPlaneParts, 'control' | 'members'> {
@@ -36,7 +36,7 @@ export interface RunningPlanes {
 /** Everything that is opened is registered with `opened`, which closes it in reverse. */
 export async function startPlanes(
   { controlPlane, isMember, controlPlaneName, ...parts }: StartParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<RunningPlanes> {
   const { folder, place, only, salt, supervisor } = parts;
@@ -94,7 +94,7 @@ export async function startPlanes(
   if (!isRestart) await member?.settle();
 
   // 7. Last the control socket and joins, so that a command finds everything ready.
-  if (supervisor !== undefined) tellSupervisorReady(supervisor);
+  if (supervisor !== undefined) notifySupervisorReady(supervisor);
   await listenForOperators(plane, context, opened);
   if (member === undefined) plane.change.start(opened);
   members.acceptJoins(plane);

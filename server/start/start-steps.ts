@@ -5,7 +5,7 @@ import { tryToolSync } from '#common/system/tools';
 
 const mark = 'starting: ';
 
-export function sayStep(what: string): void {
+export function reportStartStep(what: string): void {
   process.stderr.write(`${mark}${what}\n`);
 }
 
@@ -19,7 +19,7 @@ export function lastStep(path: string): string {
 const notifyMsMax = 10_000;
 
 /** Under systemd, this makes `systemctl start` return. */
-export function tellReady(): void {
+export function notifySystemdReady(): void {
   // Child processes must not notify systemd.
   const { NOTIFY_SOCKET: socket } = process.env;
   delete process.env.NOTIFY_SOCKET;

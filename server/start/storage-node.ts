@@ -3,14 +3,14 @@
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import type { OwnDevice } from '#membership/disks/own-devices';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { keepFiles } from '#membership/folder/kept-files';
-import { copyMap, takeNewerMap } from '#membership/map-copies';
+import { scrubFiles } from '#membership/folder/kept-files';
+import { copyMap, restoreNewerMap } from '#membership/map-copies';
 import type { RingEpochs } from '#wire';
 import { openDevices } from '../data-plane/devices.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import type { NodeConfig } from './node-config.ts';
 
-export interface OpenNode {
+export interface OpenedStorageNode {
   readonly devices: ReadonlyMap<number, OwnDevice>;
   readonly epochs: RingEpochs;
   /** The latest map received. */
@@ -19,13 +19,13 @@ export interface OpenNode {
   takeUp(map: ClusterMap): Promise<void>;
 }
 
-export async function openNode(
+export async function openStorageNode(
   folder: DataFolder,
   config: NodeConfig,
-  context: RoleContext,
-): Promise<OpenNode> {
-  keepFiles(folder);
-  await takeNewerMap(folder, config.clusterId, context.log);
+  context: ServerContext,
+): Promise<OpenedStorageNode> {
+  scrubFiles(folder);
+  await restoreNewerMap(folder, config.clusterId, context.log);
   let known = loadMap(folder);
   const own = (map: ClusterMap | undefined) =>
     map?.nodes.find(({ name }) => name === config.name)?.devices ?? [];

@@ -12,7 +12,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
 import type { IdentityLease } from '#membership/members/member-slot';
 import type { Authenticator, Identity } from '#proxy';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 
 /**
  * Cloud administrators have the `admin` role on the system or on this project, even if a join of
@@ -24,7 +24,7 @@ const cloudProject = 'admin';
 export function followIdentity(
   { folder, lease }: { readonly folder: DataFolder; lease(): IdentityLease | undefined },
   source: IdentitySource,
-  { settings, random, log }: RoleContext,
+  { settings, random, log }: ServerContext,
   opened: Undo,
 ): {
   readonly authenticator: Authenticator;

@@ -9,15 +9,15 @@ import {
   type DeviceStore,
   openDevice,
   ReadCache,
-  type StorePlace,
+  type StoreOpenSpec,
   WorkerStores,
 } from '#storage-node';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { indexSiteOf } from './indexes/index-site.ts';
 import { ProcessDisks } from './process-disks.ts';
 import { thisMachine } from './worker-count.ts';
 
-export type StoreContext = Pick<RoleContext, 'settings' | 'random' | 'log' | 'metrics'>;
+export type StoreContext = Pick<ServerContext, 'settings' | 'random' | 'log' | 'metrics'>;
 
 /** What the stores of one worker share. Each worker has its own metrics. */
 const ofWorker = new WeakMap<
@@ -55,7 +55,7 @@ export function createStores(
 
 export function openStore(
   folder: DataFolder,
-  storePlace: StorePlace,
+  storePlace: StoreOpenSpec,
   { settings, random, log, metrics }: StoreContext,
 ): Promise<DeviceStore> {
   const { device, store, ...place } = storePlace;

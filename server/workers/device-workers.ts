@@ -2,7 +2,7 @@
 import { ensureFree, systemClock, systemNet, type ThreadCalls, Undo } from '#common';
 import { keepRenewed } from '#membership/tls/certificates';
 import { type DeviceService, type RingEpochs, serveDevices, type TlsIdentity } from '#wire';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import {
   callsOf,
   type DeviceWorkerCalls,
@@ -21,7 +21,7 @@ export interface ServedDevices {
 /** Call the result after `ringEpochs` changes. It resolves when every worker refuses old rings. */
 export async function serveFromWorkers(
   served: ServedDevices,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<() => Promise<void>> {
   const { workers } = context;
@@ -45,7 +45,7 @@ export async function serveFromWorkers(
 export function deviceWorkerCalls(
   threads: ThreadCalls,
   devices: ServedDevices['devices'],
-  context: RoleContext,
+  context: ServerContext,
 ): DeviceWorkerCalls {
   const opened = new Undo();
   const ringEpochs = { current: 0, least: 0 };
@@ -76,7 +76,7 @@ export function deviceWorkerCalls(
   };
 }
 
-function listen(served: ServedDevices, isShared: boolean, context: RoleContext) {
+function listen(served: ServedDevices, isShared: boolean, context: ServerContext) {
   const { clusterId: cluster, settings, random, log } = context;
   const address = { ...served.address, isShared };
   const parts = { cluster, random, log, settings: settings.wire, clock: systemClock };

@@ -6,15 +6,15 @@ import { type Cluster, createCluster, ownedTables } from '#cluster';
 import { type ServerTls, systemClock, systemDisk, type ThreadCalls, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
-import type { Place } from '#membership/ports';
+import type { BaseAddress } from '#membership/ports';
 import { addressOf } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
 import { createObjectService, type ImportHost, type ObjectService } from '#objects';
-import { createS3Server, createSwiftServer, defaultEncryptionOf, noteExpiry } from '#proxy';
+import { createS3Server, createSwiftServer, defaultEncryptionOf, queueExpiry } from '#proxy';
 import { feedReplication } from '#replicator/feed/lazy-replication';
 import { replicationTargets } from '#replicator/foreign/replication-targets';
 import type { ObjectApi } from '../interfaces/plane-interfaces.ts';
-import type { RoleContext, SharedCounters } from '../process/context.ts';
+import type { ServerContext, SharedCounters } from '../process/context.ts';
 
 export interface ApiParts {
   readonly folder: DataFolder;
@@ -29,7 +29,7 @@ export interface ApiParts {
 
 export function openCluster(
   { membership, salt, workers }: ApiParts,
-  { settings, random, log, metrics }: RoleContext,
+  { settings, random, log, metrics }: ServerContext,
   opened: Undo,
 ): Cluster {
   const cluster = createCluster({
@@ -55,7 +55,7 @@ interface ObjectsParts extends ApiParts {
 
 export function createObjects(
   { folder, membership, salt, workers, cluster, soleCoordinator }: ObjectsParts,
-  { settings, random, log }: RoleContext,
+  { settings, random, log }: ServerContext,
 ): ObjectService {
   const { tables, blobs } = cluster;
   const objects: ObjectService = createObjectService({
@@ -76,7 +76,7 @@ export function createObjects(
           (settings.swift.encryption ? { kind: 'AES256', metadata: true } : undefined),
         scheduleExpiry: ({ container, name }, deleteAtS) => {
           const object = { account: container.account, container: container.name, object: name };
-          return noteExpiry({ objects }, object, deleteAtS, { frees: false });
+          return queueExpiry({ objects }, object, deleteAtS, { frees: false });
         },
       };
     },
@@ -91,7 +91,7 @@ export function createObjects(
 }
 
 export interface ObjectListenerParts extends Omit<ApiParts, 'membership'> {
-  readonly place: Place;
+  readonly place: BaseAddress;
   readonly tls: ServerTls | undefined;
   readonly served: Pick<
     Parameters<typeof createS3Server>[0],
@@ -101,7 +101,7 @@ export interface ObjectListenerParts extends Omit<ApiParts, 'membership'> {
 
 export async function listenForObjects(
   { folder, place, salt, tls, served, workers }: ObjectListenerParts,
-  { settings, random, log, metrics }: RoleContext,
+  { settings, random, log, metrics }: ServerContext,
   opened: Undo,
 ): Promise<ObjectApi> {
   const listenerOf = (service: 's3' | 'swift') => ({

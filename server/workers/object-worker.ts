@@ -7,8 +7,8 @@ import { connectNodes } from '#membership/nodes/node-connections';
 import { keepRenewed } from '#membership/tls/certificates';
 import { TrafficCounts } from '#proxy';
 import type { DeviceService } from '#wire';
-import { batched } from '../interfaces/stored-accounts.ts';
-import type { RoleContext, SharedCounters } from '../process/context.ts';
+import { batchAccountChanges } from '../interfaces/stored-accounts.ts';
+import type { ServerContext, SharedCounters } from '../process/context.ts';
 import { followIdentity } from './authenticator.ts';
 import { borrowLease } from './borrowed-lease.ts';
 import { createObjects, listenForObjects, openCluster } from './object-api.ts';
@@ -32,7 +32,7 @@ const watchLoadMs = 1_000;
 
 export async function openObjectWorker(
   parts: ObjectWorkerParts,
-  context: RoleContext,
+  context: ServerContext,
 ): Promise<Omit<ObjectWorkerCalls, 'openObjects'>> {
   const { threads, folder, salt, soleCoordinator } = parts;
   const main = callsOf<MainCalls>(threads, 0);
@@ -47,7 +47,7 @@ export async function openObjectWorker(
   const pace = { clock: systemClock, log: context.log, restRatio: 1, idleMs: watchLoadMs };
   const lease = borrowLease(main, systemClock);
   const identity = followIdentity({ folder, lease: () => lease }, main, context, services);
-  const stored = batched((accounts) => void main.stored(accounts));
+  const stored = batchAccountChanges((accounts) => void main.stored(accounts));
   const traffic = new TrafficCounts();
   const regions = followRegions(objects, { threads, stored });
   services.add(() => regions(undefined));
@@ -79,7 +79,7 @@ export async function openObjectWorker(
 
 async function openMembership(
   { threads, map, member, salt, devices }: ObjectWorkerParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<Membership> {
   const { log } = context;

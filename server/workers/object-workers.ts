@@ -7,13 +7,13 @@
 import { ensureFree, startWorker, systemClock, systemNet, Undo } from '#common';
 import { encodeMap } from '#membership/cluster-map';
 import type { IdentityLease } from '#membership/members/member-slot';
-import type { Follower, Membership } from '#membership/membership';
+import type { Membership, RingFollower } from '#membership/membership';
 import { addressOf } from '#membership/ports';
 import type { ObjectService } from '#objects';
 import type { TrafficCounts } from '#proxy';
 import type { TlsIdentity } from '#wire';
 import type { ControlPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import { listenForObjects, type ObjectListenerParts } from './object-api.ts';
 import { type MainCalls, type ObjectWorkerCalls, offerCalls } from './worker-calls.ts';
 import { workerServices } from './worker-listeners.ts';
@@ -33,11 +33,11 @@ const borrowedLeaseMs = 500;
 const retryMs = 60_000;
 
 /** With a single worker, only `listen` has an effect. */
-export class ObjectWorkers implements Follower {
+export class ObjectWorkers implements RingFollower {
   private readonly parts: ObjectWorkersParts;
-  private readonly context: RoleContext;
+  private readonly context: ServerContext;
 
-  constructor(parts: ObjectWorkersParts, context: RoleContext) {
+  constructor(parts: ObjectWorkersParts, context: ServerContext) {
     this.parts = parts;
     this.context = context;
   }
@@ -59,7 +59,7 @@ export class ObjectWorkers implements Follower {
     await Promise.all([own.close(), this.each((worker) => worker.closeObjects())]);
   }
 
-  readonly follow: Follower['follow'] = (_ring, _devices, map) =>
+  readonly follow: RingFollower['follow'] = (_ring, _devices, map) =>
     this.each((worker) => worker.follow(encodeMap(map), this.parts.membership.member));
 
   identityChanged(): Promise<void> {

@@ -18,14 +18,14 @@ import {
   DiskCalls,
   DiskMonitor,
   SharedDisk,
-  type StorePlace,
+  type StoreOpenSpec,
   sharedDiskWords,
   type ThreadTime,
   Turns,
   watchedDisk,
   watchedStore,
 } from '#storage-node';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 
 /** What a store uses to reach its disk. */
 export interface DiskAccess {
@@ -54,7 +54,7 @@ setEnvironmentData(tableName, processTable);
 export class ProcessDisks {
   readonly quorums: RingQuorums;
   private readonly threads: ThreadCalls;
-  private readonly context: Pick<RoleContext, 'settings' | 'log'>;
+  private readonly context: Pick<ServerContext, 'settings' | 'log'>;
   private readonly table: SharedArrayBuffer;
   private readonly calls = new Map<number, DiskCalls>();
   private readonly turns = new Map<DiskCalls, Turns>();
@@ -85,7 +85,7 @@ export class ProcessDisks {
 
   /** A device's store 0 is opened first, in the main thread. */
   async open(
-    { device, store, folder }: StorePlace,
+    { device, store, folder }: StoreOpenSpec,
     openStore: (access: DiskAccess) => Promise<DeviceStore>,
   ): Promise<DeviceStore> {
     const unmonitor = store === 0 ? await this.monitorDevice(device, folder) : () => {};

@@ -2,7 +2,7 @@
 import { KeyedLocks, type ThreadCalls } from '#common';
 import type { ObjectService } from '#objects';
 import type { RegionLink } from '#replicator/regions/buckets/bucket-calls';
-import type { RoleContext } from '../process/context.ts';
+import type { ServerContext } from '../process/context.ts';
 import {
   callsOf,
   callsThrough,
@@ -15,7 +15,7 @@ import {
 /** For the main thread. Call the result when the link changes, and with false to end it. */
 export function shareRegions(
   link: RegionLink,
-  { workers }: RoleContext,
+  { workers }: ServerContext,
 ): (isLinked: boolean) => Promise<void> {
   if (workers === undefined) return async () => {};
   offerCalls<MainRegionCalls>(workers.threads, {

@@ -1,8 +1,8 @@
 /** The control calls between the main thread and the other workers. */
 import type { FailingWork, JobStatus, KeyAndCertificate, ThreadCalls } from '#common';
-import type { ThreadEnd } from '#common/threads/shared-transport';
+import type { ThreadChannel } from '#common/threads/shared-transport';
 import type { MapFile } from '#membership/cluster-map';
-import type { Place } from '#membership/ports';
+import type { BaseAddress } from '#membership/ports';
 import type { Traffic } from '#proxy/traffic';
 import type { RegionLink } from '#replicator/regions/buckets/bucket-calls';
 import type { RingEpochs, TlsIdentity } from '#wire';
@@ -11,7 +11,7 @@ import type { SharedCounters } from '../process/context.ts';
 import type { Settings } from '../settings.ts';
 
 export interface WorkerStart {
-  readonly end: ThreadEnd;
+  readonly end: ThreadChannel;
   readonly counters: SharedCounters;
   readonly folder: string;
   readonly clusterId: string;
@@ -26,7 +26,10 @@ export interface ObjectsStart {
   readonly soleCoordinator: boolean;
 }
 
-export type TrafficLines = readonly (readonly [string, readonly (readonly [string, Traffic])[]])[];
+export type TrafficEntries = readonly (readonly [
+  string,
+  readonly (readonly [string, Traffic])[],
+])[];
 
 export interface RegionsState {
   readonly self: ReturnType<RegionLink['self']>;
@@ -50,13 +53,13 @@ export interface WorkerCalls {
 export interface ObjectWorkerCalls {
   openObjects(start: ObjectsStart): Promise<void>;
   follow(map: MapFile, member: string | undefined): Promise<void>;
-  listen(place: Place, pair: KeyAndCertificate | undefined): Promise<void>;
+  listen(place: BaseAddress, pair: KeyAndCertificate | undefined): Promise<void>;
   /** A cluster's shared address. */
   addAddress(host: string): Promise<void>;
   removeAddress(host: string): Promise<void>;
   replaceCertificate(pair: KeyAndCertificate): Promise<void>;
   identityChanged(): Promise<void>;
-  takeTraffic(): Promise<TrafficLines>;
+  takeTraffic(): Promise<TrafficEntries>;
   /** Undefined ends the link. */
   followRegions(state: RegionsState | undefined): Promise<void>;
   closeListeners(): Promise<void>;

@@ -3,7 +3,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import { slicesMax } from '#wire';
 import type { Settings } from '../settings.ts';
 
-export interface Machine {
+export interface MachineResources {
   readonly cores: number;
   readonly memoryBytes: number;
   /** The devices of this process; 0 for an API node. */
@@ -16,14 +16,14 @@ const coresMin = 4;
 const workersPerDevice = 8;
 const memoryBytesPerWorker = 2 * 1024 ** 3;
 
-export function thisMachine(devices: number): Machine {
+export function thisMachine(devices: number): MachineResources {
   const limitBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY;
   return { cores: availableParallelism(), memoryBytes: Math.min(totalmem(), limitBytes), devices };
 }
 
 export function workerCount(
   { cloud, proxy }: Pick<Settings, 'cloud' | 'proxy'>,
-  { cores, memoryBytes, devices }: Machine,
+  { cores, memoryBytes, devices }: MachineResources,
 ): number {
   if (cloud.workers > 0) return cloud.workers;
   const limits = [

@@ -1,6 +1,6 @@
 /** A worker thread's S3 and Swift listeners, at the machine's and the cluster's addresses. */
 import { acceptAlsoAt, KeyedLocks, Undo } from '#common';
-import type { Place } from '#membership/ports';
+import type { BaseAddress } from '#membership/ports';
 import { addressOf } from '#membership/ports';
 
 export const workerServices = ['s3', 'swift'] as const;
@@ -9,10 +9,10 @@ export class WorkerListeners {
   private readonly own = new Undo();
   private readonly shared = new Map<string, Undo>();
   private readonly inOrder = new KeyedLocks();
-  private place: Place | undefined;
+  private place: BaseAddress | undefined;
 
   /** Does nothing if it listens already. */
-  open(place: Place, listen: (opened: Undo) => Promise<unknown>): Promise<void> {
+  open(place: BaseAddress, listen: (opened: Undo) => Promise<unknown>): Promise<void> {
     return this.inOrder.within('', async () => {
       if (this.place !== undefined) return;
       // Close the listeners left by a failed attempt.
@@ -50,7 +50,7 @@ export class WorkerListeners {
   }
 }
 
-async function acceptAt(place: Place, host: string, opened: Undo): Promise<void> {
+async function acceptAt(place: BaseAddress, host: string, opened: Undo): Promise<void> {
   for (const service of workerServices)
     opened.add(await acceptAlsoAt({ ...addressOf(place, service), isShared: true }, host));
 }

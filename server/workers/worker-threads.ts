@@ -9,7 +9,7 @@ import { watchDescriptors } from '#common/system/open-files';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { nodeJobs } from '#membership/status/jobs';
 import type { NodeJob } from '#membership/status/peer-work';
-import type { RoleContext, SharedCounters, WorkerThreads } from '../process/context.ts';
+import type { ServerContext, SharedCounters, WorkerThreads } from '../process/context.ts';
 import { createStores } from './create-stores.ts';
 import { callsOf, type WorkerCalls, type WorkerStart } from './worker-calls.ts';
 import { thisMachine, workerCount } from './worker-count.ts';
@@ -28,10 +28,10 @@ const blobHoldCounters = 2 ** 16;
 
 /** Returns the process's context, which with a single worker is the given one. */
 export async function startWorkers(
-  context: RoleContext,
+  context: ServerContext,
   { folder, devices, shrinksCaches = false }: WorkersOptions,
   opened: Undo,
-): Promise<RoleContext> {
+): Promise<ServerContext> {
   const { clusterId, name, settings, log } = context;
   const descriptors = watchDescriptors(log);
   opened.add(() => descriptors.stop());
@@ -77,7 +77,7 @@ function createCounters(workers: number): SharedCounters {
   };
 }
 
-function startThread(start: WorkerStart, { log }: RoleContext, started: Worker[]): Promise<void> {
+function startThread(start: WorkerStart, { log }: ServerContext, started: Worker[]): Promise<void> {
   const { self, ports } = start.end;
   const worker = new Worker(new URL('./worker-main.ts', import.meta.url), {
     name: `worker ${self}`,
@@ -98,18 +98,18 @@ function startThread(start: WorkerStart, { log }: RoleContext, started: Worker[]
 }
 
 /** The sum over all workers. */
-export async function processMetrics({ metrics, workers }: RoleContext): Promise<Metrics> {
+export async function processMetrics({ metrics, workers }: ServerContext): Promise<Metrics> {
   if (workers === undefined) return metrics;
   return await mergeMetrics(metrics, await workers.each((worker: WorkerCalls) => worker.metrics()));
 }
 
-export async function processFailingWork({ work, workers }: RoleContext): Promise<FailingWork[]> {
+export async function processFailingWork({ work, workers }: ServerContext): Promise<FailingWork[]> {
   const others = (await workers?.each((worker: WorkerCalls) => worker.failingWork())) ?? [];
   return [...work.failing(), ...others.flat()];
 }
 
 export async function processJobs(
-  { work, workers }: RoleContext,
+  { work, workers }: ServerContext,
   node: string,
 ): Promise<NodeJob[]> {
   const others = (await workers?.each((worker: WorkerCalls) => worker.jobs())) ?? [];

@@ -1,6 +1,6 @@
 import { crc32c } from '@node-rs/crc32';
 import { expect, test } from 'vitest';
-import { BlockSums, blockBytes, blocksMatch, sumOfWhole, sumsOf } from './block-sums.ts';
+import { BlockSums, blockBytes, blocksMatch, combineBlockSums, sumsOf } from './block-sums.ts';
 
 const id = 'a'.repeat(32);
 
@@ -50,7 +50,7 @@ test("a blob's CRC is derived from the CRCs of its blocks", () => {
   const lengths = [1, 4, blockBytes - 1, blockBytes, blockBytes + 1, 2 * blockBytes, bytes.length];
   for (const length of lengths) {
     const piece = bytes.subarray(0, length);
-    expect(sumOfWhole(sumsOf(id, [piece]), length)).toBe(crc32c(piece));
+    expect(combineBlockSums(sumsOf(id, [piece]), length)).toBe(crc32c(piece));
   }
-  expect(sumOfWhole(Buffer.alloc(0), 0)).toBe(0);
+  expect(combineBlockSums(Buffer.alloc(0), 0)).toBe(0);
 });

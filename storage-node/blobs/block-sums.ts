@@ -107,7 +107,7 @@ export function blocksMatch(table: Buffer, first: number, bytes: Buffer): boolea
 }
 
 /** Derives a blob's CRC from its block CRCs, without reading the data. 0 for an empty blob. */
-export function sumOfWhole(table: Buffer, length: number): number {
+export function combineBlockSums(table: Buffer, length: number): number {
   let sum = 0;
   for (let at = 0, left = length; left > 0; at += 4, left -= blockBytes) {
     const next = table.readUInt32LE(at);

@@ -5,7 +5,7 @@ import { BlockImage } from './block-image.ts';
 import { DirectBackoff } from './direct-backoff.ts';
 
 /** An extent of a blob file. It is block-aligned, except at the end of the file. */
-export interface Stretch {
+export interface BlobFileExtent {
   /** Builds the bytes before the chunks. Skipped if another replica has built them. */
   readonly header?: () => Buffer;
   /** They must not change until `release`. */
@@ -17,7 +17,7 @@ export interface Stretch {
   readonly name: string;
 }
 
-export interface Ready {
+export interface PreparedWrite {
   /** With `isSynced`, the bytes are durable on return. */
   write(file: DiskFile, how: { readonly isSynced: boolean }): Promise<void>;
   /** Call once, after the last write has ended. */
@@ -33,7 +33,7 @@ export class DirectWrites {
   }
 
   /** Call before any await: replicas share the memory only while they hold it concurrently. */
-  prepare(stretch: Stretch): Ready {
+  prepare(stretch: BlobFileExtent): PreparedWrite {
     const { position, blobBytes } = stretch;
     const isDirect = blobBytes >= this.bytesMin && this.backoff.shouldTry();
     const shared = isDirect ? shareImage(stretch) : undefined;
@@ -59,7 +59,7 @@ export class DirectWrites {
   }
 }
 
-function bytesOf({ header, chunks }: Stretch): readonly Buffer[] {
+function bytesOf({ header, chunks }: BlobFileExtent): readonly Buffer[] {
   return header === undefined ? chunks : [header(), ...chunks];
 }
 
@@ -72,7 +72,7 @@ interface SharedImage {
 const images = new Map<string, SharedImage>();
 
 /** Undefined if aligned memory is exhausted. */
-function shareImage(stretch: Stretch): SharedImage | undefined {
+function shareImage(stretch: BlobFileExtent): SharedImage | undefined {
   const { name, chunks } = stretch;
   const known = images.get(name);
   // Never write from another caller's memory, which it reuses once its own write has ended.

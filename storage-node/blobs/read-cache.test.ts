@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { giveBack, seededRandom, VirtualClock } from '#common';
-import { DeviceWorld } from '../testing/device-world.ts';
+import { SimulatedDevice } from '../testing/device-world.ts';
 import { ReadCache } from './read-cache.ts';
 
 const mebibyte = 1024 * 1024;
@@ -49,7 +49,7 @@ test('memory is freed when its entries are unused for a minute, and only then', 
 });
 
 test('a store verifies cached bytes at every read, and its scrub reads the disk', async () => {
-  const world = new DeviceWorld();
+  const world = new SimulatedDevice();
   const device = await world.open(seededRandom(1));
   const key = { id: 'a'.repeat(32), hash: 1 };
   const content = seededRandom(2).bytes(300_000);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '#common';
 import { FaultyCalls } from '../testing/disk-bay.ts';
-import { SharedDisk, word } from './shared-disk.ts';
+import { counterIndex, SharedDisk } from './shared-disk.ts';
 
 function twoThreads() {
   const [shared, clock] = [new SharedDisk(), new VirtualClock()];
@@ -12,7 +12,7 @@ function twoThreads() {
 
 test.each([0, 2 ** 31 - 5])('threads share one limit, from ticket %i on', async (first) => {
   const { shared, clock, threads } = twoThreads();
-  for (const index of [word.issued, word.ended]) shared.add(index, first);
+  for (const index of [counterIndex.issued, counterIndex.ended]) shared.add(index, first);
   for (const calls of threads) calls.pause();
   const done = Array.from({ length: 20 }, (_, at) =>
     threads[at % 2]?.run('transfer', 0, async () => at),

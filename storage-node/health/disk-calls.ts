@@ -6,7 +6,7 @@
  * Calls are never cancelled or failed here: to its store, a hung disk is only a very slow one.
  */
 import { type Clock, isFailure, type Timer } from '#common';
-import { type SharedDisk, tickMs, word } from './shared-disk.ts';
+import { counterIndex, type SharedDisk, tickMs } from './shared-disk.ts';
 
 /** `other` calls are not timed, since the kernel may serve them from its caches. */
 export type CallKind = 'sync' | 'transfer' | 'other';
@@ -45,7 +45,7 @@ export class DiskCalls {
   }
 
   run<T>(kind: CallKind, bytes: number, work: () => Promise<T>): Promise<T> {
-    const ticket = this.shared.add(word.issued, 1);
+    const ticket = this.shared.add(counterIndex.issued, 1);
     if (this.queue.length === 0 && this.mayStart(ticket)) return this.start(kind, bytes, work);
     return new Promise((resolve) => {
       this.queue.push({ ticket, start: () => resolve(this.start(kind, bytes, work)) });
@@ -78,8 +78,8 @@ export class DiskCalls {
   }
 
   private mayStart(ticket: number): boolean {
-    const callsMax = this.shared.get(word.callsMax);
-    return callsMax === 0 || ((ticket - this.shared.get(word.ended)) | 0) < callsMax;
+    const callsMax = this.shared.get(counterIndex.callsMax);
+    return callsMax === 0 || ((ticket - this.shared.get(counterIndex.ended)) | 0) < callsMax;
   }
 
   private async start<T>(kind: CallKind, bytes: number, work: () => Promise<T>): Promise<T> {
@@ -88,7 +88,7 @@ export class DiskCalls {
     this.keepTicking();
     try {
       const result = await work();
-      if (kind === 'sync') this.shared.add(word.syncs, 1);
+      if (kind === 'sync') this.shared.add(counterIndex.syncs, 1);
       if (kind !== 'other') this.measure(this.clock.monotonicMs() - startedMs, bytes);
       return result;
     } catch (error) {
@@ -104,30 +104,30 @@ export class DiskCalls {
   private measure(latencyMs: number, bytes: number): void {
     const { shared } = this;
     const latencyUs = Math.min(sampleUsMax, (latencyMs * 1000) / (1 + bytes / doublingBytes));
-    const unfinished = (shared.get(word.issued) - shared.get(word.ended)) | 0;
-    const depth = Math.min(unfinished, shared.get(word.callsMax) || unfinished);
-    shared.add(word.latencyUs, latencyUs);
-    shared.add(word.serviceUs, latencyUs / depth);
-    shared.add(word.measured, 1);
+    const unfinished = (shared.get(counterIndex.issued) - shared.get(counterIndex.ended)) | 0;
+    const depth = Math.min(unfinished, shared.get(counterIndex.callsMax) || unfinished);
+    shared.add(counterIndex.latencyUs, latencyUs);
+    shared.add(counterIndex.serviceUs, latencyUs / depth);
+    shared.add(counterIndex.measured, 1);
   }
 
   private noteError(error: unknown): void {
-    if (isDiskError(error)) this.shared.add(word.errors, 1);
+    if (isDiskError(error)) this.shared.add(counterIndex.errors, 1);
   }
 
   private end(): void {
     const { shared } = this;
-    const ended = shared.add(word.ended, 1);
-    const callsMax = shared.get(word.callsMax);
-    if (callsMax > 0 && ((shared.get(word.issued) - ended) | 0) > callsMax)
-      Atomics.notify(shared.words, word.ended);
+    const ended = shared.add(counterIndex.ended, 1);
+    const callsMax = shared.get(counterIndex.callsMax);
+    if (callsMax > 0 && ((shared.get(counterIndex.issued) - ended) | 0) > callsMax)
+      Atomics.notify(shared.words, counterIndex.ended);
     if (this.queue.length > 0) this.startQueued();
   }
 
   private startQueued(): void {
     for (let next = this.queue[0]; next !== undefined; next = this.queue[0]) {
       // Read before the check, so that the wake-up of a call that ends in between is not lost.
-      const ended = this.shared.get(word.ended);
+      const ended = this.shared.get(counterIndex.ended);
       if (this.mayStart(next.ticket)) this.queue.shift()?.start();
       else if (this.awaitTurn(ended)) return;
     }
@@ -136,7 +136,7 @@ export class DiskCalls {
   /** False when a call has ended since `ended` was read. */
   private awaitTurn(ended: number): boolean {
     if (this.isAwaitingTurn) return true;
-    const waiting = Atomics.waitAsync(this.shared.words, word.ended, ended);
+    const waiting = Atomics.waitAsync(this.shared.words, counterIndex.ended, ended);
     if (!waiting.async) return false;
     this.isAwaitingTurn = true;
     this.keepTicking();
@@ -149,7 +149,7 @@ export class DiskCalls {
 
   private readonly tick = (): void => {
     this.timer = undefined;
-    const syncs = this.shared.get(word.syncs);
+    const syncs = this.shared.get(counterIndex.syncs);
     this.ticksWithoutSync = syncs === this.seenSyncs ? this.ticksWithoutSync + 1 : 0;
     this.seenSyncs = syncs;
     const ofCalls = this.calls.tick();

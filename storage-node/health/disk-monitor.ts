@@ -8,17 +8,17 @@
  */
 import { type Clock, type Disk, joinPath, type Logger, type Timer } from '#common';
 import type { DeviceStatus, DiskStatus } from '#wire';
-import { DiskSigns } from './disk-signs.ts';
+import { DiskMeasurements } from './disk-signs.ts';
 import { DiskVerdict, type HealthSettings } from './disk-verdict.ts';
 import { type SharedDisk, tickMs } from './shared-disk.ts';
 
-export type DiskFacts = Pick<DiskStatus, 'mountPoint' | 'fileSystem' | 'blockDevice' | 'drives'>;
+export type DiskDetails = Pick<DiskStatus, 'mountPoint' | 'fileSystem' | 'blockDevice' | 'drives'>;
 
 export interface MonitoredDisk {
   readonly shared: SharedDisk;
   /** Used for probes, which are measured like the stores' calls. */
   readonly disk: Disk;
-  facts(): DiskFacts;
+  facts(): DiskDetails;
 }
 
 export interface MonitoredDevice {
@@ -45,7 +45,7 @@ export interface DiskMonitorParts {
 
 interface Entry extends MonitoredDisk {
   readonly devices: Set<MonitoredDevice>;
-  readonly signs: DiskSigns;
+  readonly signs: DiskMeasurements;
   readonly verdict: DiskVerdict;
   sinceUs: number;
 }
@@ -74,7 +74,7 @@ export class DiskMonitor {
     const { shared } = disk;
     let entry = this.entries.get(shared);
     if (entry === undefined) {
-      const signs = new DiskSigns(shared, clock);
+      const signs = new DiskMeasurements(shared, clock);
       const verdict = new DiskVerdict(shared, signs, settings);
       entry = { ...disk, devices: new Set(), signs, verdict, sinceUs: clock.nowUs() };
       shared.publish('healthy', false);

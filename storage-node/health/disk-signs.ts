@@ -1,7 +1,7 @@
 /** Recent measurements of one disk: samples of its calls, and probe results. */
 import { alignedPool, type Clock, type Disk, directBlockBytes, giveBack } from '#common';
 import { isDiskError } from './disk-calls.ts';
-import { type SharedDisk, word } from './shared-disk.ts';
+import { counterIndex, type SharedDisk } from './shared-disk.ts';
 
 export interface Probe {
   readonly startedMs: number;
@@ -21,7 +21,7 @@ export interface Sample {
 const samplesMax = 10;
 const probesMax = 3;
 
-export class DiskSigns {
+export class DiskMeasurements {
   /** Oldest first. */
   samples: readonly Sample[] = [];
   probes: readonly Probe[] = [];
@@ -37,13 +37,16 @@ export class DiskSigns {
     this.shared = shared;
     this.clock = clock;
     // Another disk may have used these counters.
-    for (const index of Object.values(word)) this.growthOf(index);
+    for (const index of Object.values(counterIndex)) this.growthOf(index);
   }
 
   sample(): void {
-    const [calls, errors] = [this.growthOf(word.measured), this.growthOf(word.errors)];
+    const [calls, errors] = [
+      this.growthOf(counterIndex.measured),
+      this.growthOf(counterIndex.errors),
+    ];
     const meanMs = (index: number) => this.growthOf(index) / 1000 / Math.max(1, calls);
-    const [latencyMs, serviceMs] = [meanMs(word.latencyUs), meanMs(word.serviceUs)];
+    const [latencyMs, serviceMs] = [meanMs(counterIndex.latencyUs), meanMs(counterIndex.serviceUs)];
     this.samples = [...this.samples, { calls, errors, latencyMs, serviceMs }].slice(-samplesMax);
     this.ioErrors += errors;
     if (calls > 0) this.latencyMs = (this.latencyMs + latencyMs) / 2;

@@ -5,7 +5,7 @@
  */
 import type { DiskHealth } from '#wire';
 import type { StorageNodeSettings } from '../settings.ts';
-import type { DiskSigns, Sample } from './disk-signs.ts';
+import type { DiskMeasurements, Sample } from './disk-signs.ts';
 import type { SharedDisk } from './shared-disk.ts';
 
 export type HealthSettings = Pick<StorageNodeSettings, 'diskHungMs' | 'diskSlowMs'>;
@@ -28,12 +28,12 @@ export class DiskVerdict {
   health: DiskHealth = 'healthy';
   timeouts = 0;
   private readonly shared: SharedDisk;
-  private readonly signs: DiskSigns;
+  private readonly signs: DiskMeasurements;
   private readonly settings: HealthSettings;
   private changedMs = Number.NEGATIVE_INFINITY;
   private probationMs = 0;
 
-  constructor(shared: SharedDisk, signs: DiskSigns, settings: HealthSettings) {
+  constructor(shared: SharedDisk, signs: DiskMeasurements, settings: HealthSettings) {
     this.shared = shared;
     this.signs = signs;
     this.settings = settings;

@@ -5,7 +5,7 @@ import { type DiskHealth, slicesMax } from '#wire';
 export const tickMs = 100;
 
 /** Indexes into the shared array. Counters wrap, so only their differences are meaningful. */
-export const word = {
+export const counterIndex = {
   /** Calls that were issued, and calls that have ended. */
   issued: 0,
   ended: 1,
@@ -45,26 +45,26 @@ export class SharedDisk {
   }
 
   get health(): DiskHealth {
-    return healths[this.get(word.health)] ?? 'healthy';
+    return healths[this.get(counterIndex.health)] ?? 'healthy';
   }
 
   get isSetAside(): boolean {
-    return this.get(word.isSetAside) === 1;
+    return this.get(counterIndex.isSetAside) === 1;
   }
 
   get isIdle(): boolean {
-    return this.get(word.issued) === this.get(word.ended) && this.waitedMs === 0;
+    return this.get(counterIndex.issued) === this.get(counterIndex.ended) && this.waitedMs === 0;
   }
 
   publish(health: DiskHealth, isSetAside: boolean): void {
-    Atomics.store(this.words, word.health, healths.indexOf(health));
-    Atomics.store(this.words, word.isSetAside, Number(isSetAside));
+    Atomics.store(this.words, counterIndex.health, healths.indexOf(health));
+    Atomics.store(this.words, counterIndex.isSetAside, Number(isSetAside));
   }
 
   /** 0 means no limit. */
   limitCalls(callsMax: number): void {
-    Atomics.store(this.words, word.callsMax, callsMax);
-    Atomics.notify(this.words, word.ended);
+    Atomics.store(this.words, counterIndex.callsMax, callsMax);
+    Atomics.notify(this.words, counterIndex.ended);
   }
 
   report(thread: number, ticks: { readonly waited: number; readonly stalled: number }): void {

@@ -6,11 +6,11 @@
  * reader gets a new feed ID, which signals a gap.
  */
 import {
-  emptySurvey,
+  type DeviceScanReply,
+  emptyDeviceScan,
   type FeedRequest,
   isFeedTable,
   type RowKey,
-  type SurveyReply,
   type Version,
 } from '#wire';
 import type { LogPosition } from '../log/log.ts';
@@ -61,7 +61,7 @@ export class DeviceFeed {
     batch.set(this.newest, `${epoch} ${timeUs} ${coordinator} ${name}`);
   }
 
-  async read(request: FeedRequest): Promise<SurveyReply> {
+  async read(request: FeedRequest): Promise<DeviceScanReply> {
     if (this.id === '') this.started = this.start(request.newId);
     await this.started;
     const trim = this.keyOf(request.trim);
@@ -75,7 +75,7 @@ export class DeviceFeed {
     // Checked after the scan, during which another reader may have trimmed the feed.
     const hasGap = this.keyOf(request.after) === undefined;
     return {
-      ...emptySurvey,
+      ...emptyDeviceScan,
       feed: { changes: entries.map(changeOf), cursor: `${id} ${last}`, more, hasGap },
     };
   }

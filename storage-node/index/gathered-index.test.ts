@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
-import { GatheredIndex } from './gathered-index.ts';
+import { BufferedIndex } from './gathered-index.ts';
 import type { IndexBatch, IndexEntry, IndexPage, IndexRange, TakeEntries } from './index-store.ts';
 import { MemoryIndex } from './memory-index.ts';
 
@@ -31,7 +31,7 @@ test('reads match an unbuffered index, whichever batches have been applied', asy
   const key = () => keys[random.below(keys.length)] ?? '';
   const coin = () => random.below(2) === 0;
   const [inner, model] = [new PagedIndex(), new MemoryIndex()];
-  const index = new GatheredIndex(inner, 6);
+  const index = new BufferedIndex(inner, 6);
   for (let step = 0; step < 5000; step++) {
     const batch = new Map([[key(), random.below(3) === 0 ? undefined : `value ${step}`]]);
     index.gather(batch);
@@ -58,7 +58,7 @@ test('reads match an unbuffered index, whichever batches have been applied', asy
 
 test('a failed batch stays readable, and is applied first when the index recovers', async () => {
   const inner = new MemoryIndex();
-  const index = new GatheredIndex(inner, 100);
+  const index = new BufferedIndex(inner, 100);
   inner.faults.apply = new Error('full');
   index.gather(new Map([['a', 'first']]).set('b', 'first'));
   await expect(index.catchUp()).rejects.toThrow('full');

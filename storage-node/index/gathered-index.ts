@@ -21,14 +21,14 @@ import type {
 } from './index-store.ts';
 import { KeyFilter } from './key-filter.ts';
 import { type Decided, type KeysOf, type LookupQueue, Lookups } from './lookups.ts';
-import { scanBeneath } from './scan-beneath.ts';
+import { scanWithBatches } from './scan-beneath.ts';
 
 type Batch = Map<string, string | undefined>;
 
 /** The lookup cache outlasts a few batches, so that a busy aggregate stays in it. */
 const cacheBytesPerEntry = 512;
 
-export class GatheredIndex implements IndexStore {
+export class BufferedIndex implements IndexStore {
   readonly checkFiles?: () => AsyncGenerator<FilesChecked>;
   readonly filterBytes = 0;
   private readonly inner: IndexStore;
@@ -130,7 +130,7 @@ export class GatheredIndex implements IndexStore {
     const batch = beside === undefined ? undefined : this.newestWith(beside);
     const value = batch?.get(beside ?? '');
     const newer = [...this.closed, this.open];
-    const page = await scanBeneath(this.inner, newer, { range, beside, take });
+    const page = await scanWithBatches(this.inner, newer, { range, beside, take });
     return batch === undefined ? page : { ...page, beside: value };
   }
 

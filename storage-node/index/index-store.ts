@@ -67,7 +67,7 @@ export interface IndexStore {
   close(): Promise<void>;
 }
 
-export interface IndexPlace {
+export interface IndexStorage {
   /** Fails as `corrupt`, or as `conflict` device-in-use if another process holds the lock. */
   open(): Promise<IndexStore>;
   wipe(): Promise<void>;

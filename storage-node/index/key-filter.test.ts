@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
-import { GatheredIndex } from './gathered-index.ts';
+import { BufferedIndex } from './gathered-index.ts';
 import type { IndexRange } from './index-store.ts';
 import { MemoryIndex } from './memory-index.ts';
 
@@ -28,7 +28,7 @@ class CountedIndex extends MemoryIndex {
 async function setUp(stored: number) {
   const inner = new CountedIndex();
   await inner.apply(new Map(Array.from({ length: stored }, (_, at) => [`r old ${at}`, 'old'])));
-  const index = new GatheredIndex(inner, 4);
+  const index = new BufferedIndex(inner, 4);
   const logged: unknown[] = [];
   index.filterKeys(stored, pino({}, { write: (line) => void logged.push(JSON.parse(line)) }));
   const get = (key: string) =>

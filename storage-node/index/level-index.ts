@@ -5,8 +5,8 @@ import type {
   IndexBatch,
   IndexEntry,
   IndexPage,
-  IndexPlace,
   IndexRange,
+  IndexStorage,
   IndexStore,
   TakeEntries,
 } from './index-store.ts';
@@ -30,11 +30,11 @@ export interface LevelOptions {
   /** Tables whose Bloom filters and block indexes stay in memory. */
   readonly tablesMax?: number;
   /** By default the index is in the given folder, and LevelDB runs in this process. */
-  readonly site?: IndexSite | undefined;
+  readonly site?: IndexLocator | undefined;
 }
 
 /** Decides where the index of a store is kept, and which process runs LevelDB for it. */
-export interface IndexSite {
+export interface IndexLocator {
   /** Resolves the store's nominal index path to the actual folder. */
   locate(path: string): Promise<string>;
   /** Undefined if LevelDB runs in this process. */
@@ -43,7 +43,7 @@ export interface IndexSite {
   watch<T>(call: Promise<T>): Promise<T>;
 }
 
-const inPlace: IndexSite = {
+const inPlace: IndexLocator = {
   locate: async (path) => path,
   processOf: async () => undefined,
   watch: (call) => call,
@@ -95,7 +95,7 @@ function ioFailure(error: unknown, path: string): Failure {
   return new Failure('unreachable', 'disk-error', message, options);
 }
 
-export function levelIndex(disk: Disk, path: string, options: LevelOptions): IndexPlace {
+export function levelIndex(disk: Disk, path: string, options: LevelOptions): IndexStorage {
   const { site = inPlace, cacheBytes, writeBufferBytes, tablesMax = 1000, onDamage } = options;
   return {
     async open() {
@@ -122,7 +122,7 @@ interface LevelParts {
   readonly engine: LevelEngine;
   readonly files: LevelFiles;
   readonly options: EngineOptions;
-  readonly site: IndexSite;
+  readonly site: IndexLocator;
   readonly onDamage: (reason: string) => void;
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
-import { GatheredIndex } from './gathered-index.ts';
+import { BufferedIndex } from './gathered-index.ts';
 import { MemoryIndex } from './memory-index.ts';
 
 /** Reads immediately, but returns the result only when the test releases it. */
@@ -21,7 +21,7 @@ const turn = () => new Promise(setImmediate);
 test('decisions see the newest values, and run in arrival order for one key', async () => {
   const random = seededRandom(1);
   const inner = new HeldIndex();
-  const index = new GatheredIndex(inner, 2);
+  const index = new BufferedIndex(inner, 2);
   const model = new Map<string, string | undefined>();
   const key = () => `key ${random.below(40)}`;
   const lastOf = new Map<string, number>();
@@ -50,7 +50,7 @@ test('decisions see the newest values, and run in arrival order for one key', as
 
 test('requests that arrive together share a lookup', async () => {
   const inner = new HeldIndex();
-  const index = new GatheredIndex(inner, 256);
+  const index = new BufferedIndex(inner, 256);
   for (const key of ['a', 'b', 'a', 'c'])
     void index.decide(
       'client',
@@ -63,7 +63,7 @@ test('requests that arrive together share a lookup', async () => {
 
 test('clients and commits do not wait for background lookups', async () => {
   const inner = new HeldIndex();
-  const index = new GatheredIndex(inner, 256);
+  const index = new BufferedIndex(inner, 256);
   const ask = (queue: 'client' | 'commit' | 'upkeep', key: string) =>
     index.decide(
       queue,
@@ -78,7 +78,7 @@ test('clients and commits do not wait for background lookups', async () => {
 });
 
 test('a hung index refuses requests beyond the limit of its queue', () => {
-  const index = new GatheredIndex(new HeldIndex(), 256);
+  const index = new BufferedIndex(new HeldIndex(), 256);
   const ask = () => {
     for (let at = 0; at < 20_000; at++)
       void index.decide(

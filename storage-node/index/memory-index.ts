@@ -3,14 +3,14 @@ import { compareUtf8, type Random } from '#common';
 import {
   type IndexBatch,
   type IndexPage,
-  type IndexPlace,
   type IndexRange,
+  type IndexStorage,
   type IndexStore,
   isInRange,
   type TakeEntries,
 } from './index-store.ts';
 
-export class MemoryIndex implements IndexPlace, IndexStore {
+export class MemoryIndex implements IndexStorage, IndexStore {
   readonly faults: { apply: Error | undefined } = { apply: undefined };
   isClosed = false;
   filterBytes = 0;

@@ -19,7 +19,7 @@ export interface Scan {
 type Change = readonly [key: string, value: string | undefined];
 
 /** `newer` is oldest first, and may be partly applied. The value of `beside` is not merged. */
-export async function scanBeneath(
+export async function scanWithBatches(
   index: IndexStore,
   newer: readonly IndexBatch[],
   { range, beside, take }: Scan,

@@ -19,7 +19,7 @@ const regionsPerFileMax = 100;
 
 const keyOf = (file: number): string => `w${file.toString(16).padStart(8, '0')}`;
 
-export class Suspects {
+export class SuspectRegions {
   private readonly files = new Map<number, SuspectFile>();
   /** Regions without live records. That is final, since the log is never overwritten. */
   private readonly harmless = new Set<string>();

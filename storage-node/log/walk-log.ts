@@ -7,7 +7,7 @@ const scanChunkBytes = 1024 * 1024;
 const headBytesMax = 4096;
 
 /** A record, or a gap in which no record can be parsed. */
-export type Found =
+export type LogItem =
   | {
       readonly kind: 'record';
       readonly offset: number;
@@ -29,7 +29,7 @@ export async function* walkLog(
   file: DiskFile,
   range: WalkRange,
   seed: number,
-): AsyncGenerator<Found> {
+): AsyncGenerator<LogItem> {
   const { from, isDead, pieceBytes = scanChunkBytes } = range;
   let { end } = range;
   let memory: Buffer = Buffer.alloc(0);

@@ -7,6 +7,8 @@ import type {
   BlobListRequest,
   BlobWriteOptions,
   BlobWriter,
+  DeviceScanReply,
+  DeviceScanRequest,
   DeviceService,
   DeviceState,
   DeviceStatus,
@@ -17,11 +19,9 @@ import type {
   RowWrite,
   ScanPage,
   ScanRequest,
-  SurveyReply,
-  SurveyRequest,
   Version,
 } from '#wire';
-import { forgottenScope } from '#wire';
+import { purgeFenceScope } from '#wire';
 import {
   checkBlobKey,
   checkBlobLength,
@@ -37,13 +37,18 @@ import {
   totalLength,
 } from '../checks.ts';
 import { blobMissing, refilling, refusalOf, rowCorrupt, rowFenced } from '../failures.ts';
-import { decideAccept, decidePrepare, forgottenInTheWay, type RegisterState } from '../register.ts';
+import {
+  decideAccept,
+  decidePrepare,
+  purgeFenceConflict,
+  type RegisterState,
+} from '../register.ts';
 import { classOfBlob, classOfRow, isAdmitted, type WriteClass } from '../reserve.ts';
 import { storageNodeSettings } from '../settings.ts';
-import { checkSurvey } from '../survey.ts';
+import { checkDeviceScan } from '../survey.ts';
 import { MemoryBlobs, MemoryBlobWriter } from './memory-blobs.ts';
 import { MemoryRows, withoutBody } from './memory-rows.ts';
-import { surveyOf } from './memory-survey.ts';
+import { scanMemoryDevice } from './memory-survey.ts';
 
 export interface MemoryDevice extends DeviceService {
   /** Simulates a device state. A full device has exactly `reserveBytes` left. */
@@ -151,7 +156,7 @@ class Device implements MemoryDevice {
   }
 
   private forgottenBefore(state: RegisterState, version: Version): Version | undefined {
-    return forgottenInTheWay(state, version, this.blobs.fenceOf(forgottenScope));
+    return purgeFenceConflict(state, version, this.blobs.fenceOf(purgeFenceScope));
   }
 
   private sizeOf(key: RowKey): number | undefined {
@@ -269,11 +274,11 @@ class Device implements MemoryDevice {
     };
   }
 
-  async survey(request: SurveyRequest): Promise<SurveyReply> {
-    checkSurvey(request);
+  async survey(request: DeviceScanRequest): Promise<DeviceScanReply> {
+    checkDeviceScan(request);
     this.checkReadable();
     if (request.what === 'refilled') this.refilling = false;
     if (request.what === 'feed') this.checkNotRefilling();
-    return surveyOf(this.rows, this.blobs, request);
+    return scanMemoryDevice(this.rows, this.blobs, request);
   }
 }

@@ -6,9 +6,9 @@ import type {
   Row,
   RowKey,
   RowWrite,
+  ScannedVersion,
   ScanPage,
   ScanRequest,
-  SurveyedVersion,
   Version,
 } from '#wire';
 import { sameVersion } from '#wire';
@@ -118,7 +118,7 @@ export class MemoryRows {
     table: string,
     partition: string,
     after?: string,
-  ): Generator<SurveyedVersion, void, undefined> {
+  ): Generator<ScannedVersion, void, undefined> {
     const entry = this.partitions.get(`${table}/${partition}`);
     if (entry === undefined) return;
     for (const sort of entry.sorts.walk(after === undefined ? {} : { from: after })) {

@@ -1,28 +1,28 @@
 /** The in-memory device's answers to device scans. */
 import { compareUtf8 } from '#common';
 import {
-  emptySurvey,
-  forgottenScope,
+  type DeviceScanReply,
+  type DeviceScanRequest,
+  emptyDeviceScan,
+  purgeFenceScope,
   type Quarantined,
-  type SurveyedVersion,
-  type SurveyReply,
-  type SurveyRequest,
+  type ScannedVersion,
 } from '#wire';
-import { decideForget } from '../register.ts';
+import { decidePurge } from '../register.ts';
 import { bucketOf, DigestTable, shareOf } from '../survey.ts';
 import type { MemoryBlobs } from './memory-blobs.ts';
 import type { MemoryRows } from './memory-rows.ts';
 
-type RequestOf<What extends SurveyRequest['what']> = Extract<SurveyRequest, { what: What }>;
+type RequestOf<What extends DeviceScanRequest['what']> = Extract<DeviceScanRequest, { what: What }>;
 
-export function surveyOf(
+export function scanMemoryDevice(
   rows: MemoryRows,
   blobs: MemoryBlobs,
-  request: SurveyRequest,
-): SurveyReply {
+  request: DeviceScanRequest,
+): DeviceScanReply {
   switch (request.what) {
     case 'digests':
-      return { ...emptySurvey, digests: digestsOf(rows, blobs, request) };
+      return { ...emptyDeviceScan, digests: digestsOf(rows, blobs, request) };
     case 'partitions':
       return partitionsOf(rows, request);
     case 'versions':
@@ -31,22 +31,22 @@ export function surveyOf(
       const all = quarantinedOf(rows, blobs);
       const from = Number(request.after ?? 0);
       const next = from + request.limit;
-      const page = { ...emptySurvey, quarantined: all.slice(from, next) };
+      const page = { ...emptyDeviceScan, quarantined: all.slice(from, next) };
       return all.length > next ? { ...page, next: String(next) } : page;
     }
     case 'fences':
-      return { ...emptySurvey, fences: blobs.listFences(request.after, request.limit) };
+      return { ...emptyDeviceScan, fences: blobs.listFences(request.after, request.limit) };
     // Simulated corruption is known immediately, and the caller clears the refill flag.
     case 'scrub':
     case 'refilled':
-      return emptySurvey;
+      return emptyDeviceScan;
     case 'feed':
-      return { ...emptySurvey, feed: rows.feed.read(request) };
+      return { ...emptyDeviceScan, feed: rows.feed.read(request) };
     case 'feed-stop':
       rows.feed.stop();
-      return emptySurvey;
+      return emptyDeviceScan;
     case 'forget':
-      return { ...emptySurvey, records: purge(rows, blobs, request) };
+      return { ...emptyDeviceScan, records: purge(rows, blobs, request) };
   }
 }
 
@@ -57,9 +57,9 @@ function purge(rows: MemoryRows, blobs: MemoryBlobs, request: RequestOf<'forget'
     const { row } = register ?? {};
     if (register === undefined || row === undefined || register.corrupt) continue;
     const state = { accepted: row.version, promised: register.promised };
-    const forgottenUs = decideForget(state, version, row.deleted);
+    const forgottenUs = decidePurge(state, version, row.deleted);
     if (forgottenUs === undefined) continue;
-    if (forgottenUs > 0) blobs.raiseFence(forgottenScope, forgottenUs);
+    if (forgottenUs > 0) blobs.raiseFence(purgeFenceScope, forgottenUs);
     rows.forget(key, register);
     records += 1;
   }
@@ -79,7 +79,7 @@ function digestsOf(rows: MemoryRows, blobs: MemoryBlobs, request: RequestOf<'dig
   return table.bytes;
 }
 
-function partitionsOf(rows: MemoryRows, request: RequestOf<'partitions'>): SurveyReply {
+function partitionsOf(rows: MemoryRows, request: RequestOf<'partitions'>): DeviceScanReply {
   const { from, until, after, limit } = request;
   const orderOf = (name: { hash: number; table: string; partition: string }) =>
     `${name.hash.toString(16).padStart(8, '0')}${name.table}\0${name.partition.length.toString(16).padStart(4, '0')}${name.partition}`;
@@ -96,26 +96,26 @@ function partitionsOf(rows: MemoryRows, request: RequestOf<'partitions'>): Surve
     aggregate: rows.aggregate(table, partition),
   }));
   return matching.length > limit
-    ? { ...emptySurvey, partitions, next: matching[limit - 1]?.order ?? '' }
-    : { ...emptySurvey, partitions };
+    ? { ...emptyDeviceScan, partitions, next: matching[limit - 1]?.order ?? '' }
+    : { ...emptyDeviceScan, partitions };
 }
 
-function versionsOf(rows: MemoryRows, request: RequestOf<'versions'>): SurveyReply {
+function versionsOf(rows: MemoryRows, request: RequestOf<'versions'>): DeviceScanReply {
   const { of, after, limit, power = 0, buckets, contentBytesMax } = request;
   const selected = buckets === undefined ? undefined : new Set(buckets);
   const bytesMax = contentBytesMax ?? Number.POSITIVE_INFINITY;
-  const versions: SurveyedVersion[] = [];
+  const versions: ScannedVersion[] = [];
   let bytes = 0;
   for (const entry of rows.versions(of.table, of.partition, after)) {
     if (selected !== undefined && !selected.has(bucketOf(entry.sort, power))) continue;
     if (versions.length === limit || bytes >= bytesMax)
-      return { ...emptySurvey, versions, bytes, next: versions.at(-1)?.sort ?? '' };
+      return { ...emptyDeviceScan, versions, bytes, next: versions.at(-1)?.sort ?? '' };
     const register = rows.find({ ...of, sort: entry.sort });
     const row = contentBytesMax !== undefined && register?.corrupt === false && register.row;
     versions.push(row ? { ...entry, row } : entry);
     bytes += rows.lengthOf(of.table, of.partition, entry.sort);
   }
-  return { ...emptySurvey, versions, bytes };
+  return { ...emptyDeviceScan, versions, bytes };
 }
 
 function quarantinedOf(rows: MemoryRows, blobs: MemoryBlobs): Quarantined[] {

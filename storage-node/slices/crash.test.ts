@@ -4,20 +4,24 @@ import { type Random, seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { refuses } from '../../wire/testing/requests.ts';
 import { actUntilCrash } from '../testing/act-until-crash.ts';
-import { DeviceWorld } from '../testing/device-world.ts';
+import { SimulatedDevice } from '../testing/device-world.ts';
 import { check, Model, type ModelledDevice } from '../testing/history.ts';
-import { throughAny } from '../testing/open-workers.ts';
+import { viaAnyWorker } from '../testing/open-workers.ts';
 
 const slices = [0, 1, 2, 3, 5, 6, 4, 9, 13, 31];
 const workerCounts = [1, 4, 2, 7];
 
-async function open(world: DeviceWorld, random: Random, workers: number): Promise<ModelledDevice> {
+async function open(
+  world: SimulatedDevice,
+  random: Random,
+  workers: number,
+): Promise<ModelledDevice> {
   const { views, stores, close } = await world.openWorkers(random, workers);
   const compactNow = async () => {
     for (const store of stores.values()) await store.compactNow();
   };
   const devices = views.map((view) => ({ ...view, compactNow, close }));
-  return throughAny(() => devices[random.below(workers)] ?? expect.unreachable());
+  return viaAnyWorker(() => devices[random.below(workers)] ?? expect.unreachable());
 }
 
 async function checkAll(device: ModelledDevice, model: Model): Promise<void> {
@@ -32,7 +36,7 @@ async function story(seed: number): Promise<void> {
   const random = seededRandom(seed);
   const model = new Model(slices);
   const workersOf = (life: number) => workerCounts[(seed + life) % workerCounts.length] ?? 1;
-  let world = new DeviceWorld();
+  let world = new SimulatedDevice();
   for (let life = 0; life < 8; life++) {
     if (random.below(2) === 0) {
       world.crashAfter(1 + random.below(30 * workersOf(life)), random);

@@ -1,9 +1,9 @@
 /** Startup of a device whose stores are new, lost or cannot be created. */
 import { describe, expect, test } from 'vitest';
 import { Failure, readWhole, replaceWhole, seededRandom } from '#common';
-import { blobIdInSlice, type DeviceService, forgottenScope, partitionInSlice } from '#wire';
+import { blobIdInSlice, type DeviceService, partitionInSlice, purgeFenceScope } from '#wire';
 import { at, blobOf, patterned, refuses, writeOf } from '../../wire/testing/requests.ts';
-import { DeviceWorld } from '../testing/device-world.ts';
+import { SimulatedDevice } from '../testing/device-world.ts';
 import { settings } from '../testing/history.ts';
 import { loseFolder } from '../testing/lose-folder.ts';
 import type { WorkersOptions } from '../testing/open-workers.ts';
@@ -28,23 +28,23 @@ const fullAt = (prefix: string) => (_operation: string, path: string) => {
 };
 
 /** The device as the last worker sees it. */
-async function open(world: DeviceWorld, workers: number, more: Partial<WorkersOptions> = {}) {
+async function open(world: SimulatedDevice, workers: number, more: Partial<WorkersOptions> = {}) {
   const { views, close } = await world.openWorkers(seededRandom(1), workers, more);
   return { ...(views.at(-1) ?? expect.unreachable()), close };
 }
 
 /** Returns a closed device with a row in each of the slices. */
-async function worldWith(workers: number, slices: readonly number[]): Promise<DeviceWorld> {
-  const world = new DeviceWorld();
+async function worldWith(workers: number, slices: readonly number[]): Promise<SimulatedDevice> {
+  const world = new SimulatedDevice();
   const device = await open(world, workers);
   for (const slice of slices) await write(device, slice);
   await device.close();
   return world;
 }
 
-const formatOf = async ({ disk }: DeviceWorld): Promise<unknown> =>
+const formatOf = async ({ disk }: SimulatedDevice): Promise<unknown> =>
   JSON.parse((await readWhole(disk, '/device/device.json', 1000)).toString()).format;
-const storesOf = async ({ disk }: DeviceWorld) =>
+const storesOf = async ({ disk }: SimulatedDevice) =>
   (await findSliceMap(disk, '/device'))?.slice(0, 7);
 
 describe('slices.json', () => {
@@ -100,7 +100,7 @@ describe('slices.json', () => {
   });
 
   test('raises the format concurrently with the first row epoch', async () => {
-    const world = new DeviceWorld();
+    const world = new SimulatedDevice();
     const device = await open(world, 1);
     const stalled = Promise.withResolvers<void>();
     world.disk.faults.syncing = () => stalled.promise;
@@ -112,7 +112,7 @@ describe('slices.json', () => {
   });
 
   test('is not written after the device is closed', async () => {
-    const world = new DeviceWorld();
+    const world = new SimulatedDevice();
     const device = await open(world, 2);
     await device.close();
     await refuses(write(device, 3), 'closed', 'device-closed');
@@ -120,7 +120,7 @@ describe('slices.json', () => {
   });
 
   test('fails the write if it cannot be updated, and the write can be retried', async () => {
-    const world = new DeviceWorld();
+    const world = new SimulatedDevice();
     const device = await open(world, 4);
     world.disk.faults.before = fullAt(mapPath);
     await refuses(write(device, 5), 'busy', 'device-full');
@@ -133,11 +133,11 @@ describe('slices.json', () => {
 
 describe('new stores', () => {
   test('inherit all earlier fences, even more than a page of them', async () => {
-    const world = new DeviceWorld();
+    const world = new SimulatedDevice();
     const before = await open(world, 1);
     const fences = Array.from({ length: 1001 }, (_, at) => ({ scope: `v${at}`, epoch: 3 }));
     await Promise.all(fences.map((fence) => before.raiseFence(fence)));
-    await before.raiseFence({ scope: forgottenScope, epoch: 5 });
+    await before.raiseFence({ scope: purgeFenceScope, epoch: 5 });
     await before.close();
     const device = await open(world, 4);
     for (const slice of [1, 2, 3, 5]) {
@@ -150,7 +150,7 @@ describe('new stores', () => {
   });
 
   test('of a replaced disk serve no reads until it is refilled, with any number of workers', async () => {
-    const world = new DeviceWorld();
+    const world = new SimulatedDevice();
     await (await open(world, 2, { replaced: true })).close();
     const device = await open(world, 4);
     for (const slice of [0, 1, 3, 9]) await isRefilling(read(device, slice));
@@ -161,14 +161,14 @@ describe('new stores', () => {
   });
 
   test("end their refill when the operator deletes the device's marker", async () => {
-    const world = new DeviceWorld();
+    const world = new SimulatedDevice();
     await (await open(world, 4, { replaced: true })).close();
     await world.disk.remove('/device/refilling');
     expect(await (await open(world, 4)).status()).not.toHaveProperty('refilling');
   });
 
   test('that an earlier start left unrecorded are refilled with the device', async () => {
-    const world = new DeviceWorld();
+    const world = new SimulatedDevice();
     world.disk.faults.before = fullAt(mapPath);
     await refuses(open(world, 2), 'busy', 'device-full');
     world.calm();
@@ -242,7 +242,7 @@ describe('a blob of an earlier release whose ID names a slice', () => {
   const key = { id: blobIdInSlice('a'.repeat(32), 1), hash: 3 };
   const content = patterned(100, 1);
   const openWithIt = async () => {
-    const world = new DeviceWorld();
+    const world = new SimulatedDevice();
     const old = await world.open(seededRandom(1));
     await old.putBlob(key, [content], {});
     await old.close();

@@ -7,7 +7,7 @@ import { MemoryIndex } from '../index/memory-index.ts';
 import { CountedDevice, inLogBytes } from '../testing/counted-device.ts';
 import { openSlices } from './open-slices.ts';
 import { OpeningDevice } from './opening-device.ts';
-import { type StorePlace, WorkerStores } from './worker-stores.ts';
+import { type StoreOpenSpec, WorkerStores } from './worker-stores.ts';
 
 const keyOf = (at: number) => ({ id: blobIdInSlice(String(at).padStart(32, '0'), 1), hash: at });
 
@@ -19,7 +19,7 @@ class Machine {
   );
   attempts = 0;
 
-  private openStore(place: StorePlace) {
+  private openStore(place: StoreOpenSpec) {
     return this.world.open({ ...place, index: this.indexes[place.store] ?? expect.unreachable() });
   }
 

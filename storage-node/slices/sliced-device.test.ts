@@ -7,20 +7,20 @@ import { defaultsOf, seededRandom, systemDisk } from '#common';
 import {
   type BlobKey,
   blobIdInSlice,
+  type DeviceScanRequest,
   type DeviceService,
   partitionInSlice,
   type RowKey,
-  type SurveyRequest,
 } from '#wire';
 import { deviceServiceContract } from '../../wire/device-service.contract.ts';
-import { at, blobOf, gone, patterned, writeOf } from '../../wire/testing/requests.ts';
+import { at, blobOf, patterned, tombstoneFields, writeOf } from '../../wire/testing/requests.ts';
 import { createMemoryDevice } from '../memory/memory-device.ts';
 import { storageNodeSettings } from '../settings.ts';
-import { DeviceWorld } from '../testing/device-world.ts';
+import { SimulatedDevice } from '../testing/device-world.ts';
 import type { WorkersOptions } from '../testing/open-workers.ts';
 
 async function open(more: Partial<WorkersOptions> = {}) {
-  const world = new DeviceWorld();
+  const world = new SimulatedDevice();
   const opened = await world.openWorkers(seededRandom(1), 4, more);
   return { ...opened, world, device: opened.views[2] ?? expect.unreachable() };
 }
@@ -51,7 +51,7 @@ function inSlices(device: DeviceService, offset: number): DeviceService {
     return { ...key, id };
   };
   const blobBack = <Key extends BlobKey>(key: Key): Key => ({ ...key, ...originals.get(key.id) });
-  const asked = (request: SurveyRequest): SurveyRequest => {
+  const asked = (request: DeviceScanRequest): DeviceScanRequest => {
     if (request.what === 'versions') return { ...request, of: row(request.of) };
     if (request.what === 'digests' && request.within)
       return { ...request, within: row(request.within) };
@@ -128,7 +128,7 @@ const slices = Array.from({ length: 32 }, (_, slice) => slice);
 
 async function fill(device: DeviceService): Promise<void> {
   for (const slice of slices) {
-    await device.acceptRow(writeOf('a', at(slice + 1), { key: keyIn(slice), ...gone }));
+    await device.acceptRow(writeOf('a', at(slice + 1), { key: keyIn(slice), ...tombstoneFields }));
     await device.acceptRow(writeOf('b', at(slice + 1), { key: keyIn(slice, 'b') }));
     await device.putBlob(blobIn(slice), [patterned(100, slice)], {});
   }
@@ -193,7 +193,7 @@ describe('with keys in all slices', () => {
         if ((await file.size()) > 0) await file.write([Buffer.alloc(8, 7)], 20_000);
       }
     }
-    const walk = async (ask: Extract<SurveyRequest, { what: 'scrub' | 'quarantined' }>) => {
+    const walk = async (ask: Extract<DeviceScanRequest, { what: 'scrub' | 'quarantined' }>) => {
       const pages = [await device.survey(ask)];
       for (let after = pages[0]?.next; after !== undefined; after = pages.at(-1)?.next)
         pages.push(await device.survey({ ...ask, after }));

@@ -11,7 +11,7 @@ import {
   sliceOfPartition,
 } from '#wire';
 import { type SliceMap, storeOfSlice, storesIn } from './slice-map.ts';
-import { surveyStores } from './survey-stores.ts';
+import { scanStores } from './survey-stores.ts';
 
 export interface SlicedDeviceParts {
   readonly map: SliceMap;
@@ -65,7 +65,7 @@ export function slicedDevice({ map, workers, store, record }: SlicedDeviceParts)
     survey: (request) =>
       stores.size === 1 && request.what !== 'scrub'
         ? first.survey(request)
-        : surveyStores({ stores, ofRow }, request),
+        : scanStores({ stores, ofRow }, request),
   };
 }
 

@@ -1,20 +1,20 @@
 /** Merges a device scan over all stores. Cursors into store 0 keep the single-store form. */
 import { assert, compareUtf8 } from '#common';
 import {
+  type DeviceScanReply,
+  type DeviceScanRequest,
   type DeviceService,
   digestBytes,
-  emptySurvey,
+  emptyDeviceScan,
   type Fence,
   type PartitionName,
   type Quarantined,
-  type SurveyReply,
-  type SurveyRequest,
 } from '#wire';
 import { addLanes } from '../digest.ts';
 import { partitionPrefix } from '../index/keys.ts';
-import { checkSurvey } from '../survey.ts';
+import { checkDeviceScan } from '../survey.ts';
 
-type RequestOf<What extends SurveyRequest['what']> = Extract<SurveyRequest, { what: What }>;
+type RequestOf<What extends DeviceScanRequest['what']> = Extract<DeviceScanRequest, { what: What }>;
 
 /** By ascending number. */
 type Stores = ReadonlyMap<number, DeviceService>;
@@ -24,11 +24,11 @@ interface Device {
   ofRow(name: PartitionName): DeviceService;
 }
 
-export async function surveyStores(
+export async function scanStores(
   { stores, ofRow }: Device,
-  request: SurveyRequest,
-): Promise<SurveyReply> {
-  checkSurvey(request);
+  request: DeviceScanRequest,
+): Promise<DeviceScanReply> {
+  checkDeviceScan(request);
   const all = () => Promise.all([...stores.values()].map((store) => store.survey(request)));
   switch (request.what) {
     case 'digests':
@@ -51,16 +51,19 @@ export async function surveyStores(
       const replies = await Promise.all(
         [...groups].map(([store, rows]) => store.survey({ what: 'forget', rows })),
       );
-      return { ...emptySurvey, records: replies.reduce((sum, { records }) => sum + records, 0) };
+      return {
+        ...emptyDeviceScan,
+        records: replies.reduce((sum, { records }) => sum + records, 0),
+      };
     }
     case 'refilled':
     case 'feed-stop':
       await all();
-      return emptySurvey;
+      return emptyDeviceScan;
   }
 }
 
-function addDigests(sum: SurveyReply, { digests }: SurveyReply): SurveyReply {
+function addDigests(sum: DeviceScanReply, { digests }: DeviceScanReply): DeviceScanReply {
   for (let at = 0; at < digests.length; at += digestBytes) {
     const lanes = { low: digests.readUInt32LE(at), high: digests.readUInt32LE(at + 4) };
     addLanes(sum.digests, at, lanes);
@@ -68,18 +71,18 @@ function addDigests(sum: SurveyReply, { digests }: SurveyReply): SurveyReply {
   return sum;
 }
 
-function mergePartitions(replies: readonly SurveyReply[], limit: number): SurveyReply {
+function mergePartitions(replies: readonly DeviceScanReply[], limit: number): DeviceScanReply {
   const page = replies
     .flatMap(({ partitions }) => partitions)
     .map((one) => ({ one, name: partitionPrefix(one.table, one.partition, one.hash) }))
     .sort((a, b) => compareUtf8(a.name, b.name))
     .slice(0, limit);
   const next = page.length === limit ? page.at(-1)?.name : undefined;
-  return { ...emptySurvey, partitions: page.map(({ one }) => one), next };
+  return { ...emptyDeviceScan, partitions: page.map(({ one }) => one), next };
 }
 
 /** Each store raises `rows-forgotten` independently, so a scope's epochs can differ. */
-function mergeFences(replies: readonly SurveyReply[], limit: number): SurveyReply {
+function mergeFences(replies: readonly DeviceScanReply[], limit: number): DeviceScanReply {
   const highest = new Map<string, Fence>();
   for (const fence of replies.flatMap(({ fences }) => fences))
     if (fence.epoch > (highest.get(fence.scope)?.epoch ?? -1)) highest.set(fence.scope, fence);
@@ -87,7 +90,7 @@ function mergeFences(replies: readonly SurveyReply[], limit: number): SurveyRepl
     .sort((a, b) => compareUtf8(a.scope, b.scope))
     .slice(0, limit);
   return {
-    ...emptySurvey,
+    ...emptyDeviceScan,
     fences,
     next: fences.length === limit ? fences.at(-1)?.scope : undefined,
   };
@@ -115,30 +118,30 @@ function remaining(stores: Stores, cursor: string | undefined) {
 async function listQuarantined(
   stores: Stores,
   { what, after, limit }: RequestOf<'quarantined'>,
-): Promise<SurveyReply> {
+): Promise<DeviceScanReply> {
   const quarantined: Quarantined[] = [];
   for (const { number, store, from } of remaining(stores, after)) {
     const page = await store.survey({ what, limit: limit - quarantined.length, ...from });
     quarantined.push(...page.quarantined);
     if (page.next !== undefined)
-      return { ...emptySurvey, quarantined, next: cursorIn(number, page.next) };
+      return { ...emptyDeviceScan, quarantined, next: cursorIn(number, page.next) };
   }
-  return { ...emptySurvey, quarantined };
+  return { ...emptyDeviceScan, quarantined };
 }
 
 async function scrub(
   stores: Stores,
   { what, after, bytesMax }: RequestOf<'scrub'>,
-): Promise<SurveyReply> {
+): Promise<DeviceScanReply> {
   const [current, following] = remaining(stores, after);
-  if (current === undefined) return emptySurvey;
+  if (current === undefined) return emptyDeviceScan;
   const step = await current.store.survey({ what, bytesMax, ...current.from });
   if (step.next !== undefined) return { ...step, next: cursorIn(current.number, step.next) };
   return { ...step, next: following && cursorIn(following.number) };
 }
 
 /** Shares the page fairly among the stores. A row's changes are in one store, so stay ordered. */
-async function readFeeds(stores: Stores, request: RequestOf<'feed'>): Promise<SurveyReply> {
+async function readFeeds(stores: Stores, request: RequestOf<'feed'>): Promise<DeviceScanReply> {
   const partsOf = (cursor: string) =>
     new Map(cursor.split('|').map((part) => [parseCursor(part).store, parseCursor(part).after]));
   const [afters, trims] = [partsOf(request.after), partsOf(request.trim)];
@@ -168,5 +171,5 @@ async function readFeeds(stores: Stores, request: RequestOf<'feed'>): Promise<Su
   const cursor = feeds.map(({ number, page }) => cursorIn(number, page.cursor)).join('|');
   const more = feeds.some(({ page }) => page.more);
   const hasGap = feeds.some(({ page }) => page.hasGap);
-  return { ...emptySurvey, feed: { changes, cursor, more, hasGap } };
+  return { ...emptyDeviceScan, feed: { changes, cursor, more, hasGap } };
 }

@@ -21,7 +21,7 @@ export interface StoreName {
 type StoreFolder = StoreName &
   Pick<OpenDeviceOptions, 'folder' | 'deviceId' | 'clusterId' | 'mark' | 'newMark' | 'replaced'>;
 
-export type StorePlace = StoreFolder & OpeningWatch;
+export type StoreOpenSpec = StoreFolder & OpeningWatch;
 
 /** The main thread's handle on one device in all workers, from `announce` to `retire`. */
 export interface DeviceStores {
@@ -71,7 +71,7 @@ export class WorkerStores {
   private readonly offered = new Map<number, Offered>();
   private lastGeneration = 0;
 
-  constructor(threads: ThreadCalls, openStore: (spec: StorePlace) => Promise<DeviceStore>) {
+  constructor(threads: ThreadCalls, openStore: (spec: StoreOpenSpec) => Promise<DeviceStore>) {
     this.threads = threads;
     serveStores(threads, (handle) => this.local(handle));
     threads.offer('open store', async (generation: number, spec: StoreFolder) => {

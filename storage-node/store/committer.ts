@@ -12,12 +12,12 @@
  * before the next. While the index cannot write, groups are rejected before step 2.
  */
 import { assert, Failure, isFailure } from '#common';
-import type { GatheredIndex } from '../index/gathered-index.ts';
+import type { BufferedIndex } from '../index/gathered-index.ts';
 import { chainKey } from '../index/keys.ts';
 import { GroupBuffer, leadBytesMax } from '../log/group-buffer.ts';
 import type { Log, LogPosition } from '../log/log.ts';
 import { type Encoded, encodeRecord, lengthBound, type RecordFields } from '../log/record.ts';
-import { type Ledger, writeLink } from './ledger.ts';
+import { encodeChainEntry, type Ledger } from './ledger.ts';
 
 export interface Effect {
   /** The key of the aggregate that `stage` changes. */
@@ -32,7 +32,7 @@ export interface Effect {
 
 export interface CommitterOptions {
   readonly log: Log;
-  readonly index: GatheredIndex;
+  readonly index: BufferedIndex;
   readonly ledger: Ledger;
   readonly seed: number;
   /** A larger record gets a group to itself. */
@@ -163,7 +163,7 @@ export class Committer {
     for (const { effect, place } of replayed) effect.stage(batch, place);
     ledger.reach(reached);
     ledger.write(batch);
-    const link = writeLink(reached, group, ledger.counters);
+    const link = encodeChainEntry(reached, group, ledger.counters);
     batch.set(chainKey(this.nextBatch++), link);
     await this.options.index.apply(batch);
     for (const { effect } of replayed) effect.publish();
@@ -274,7 +274,7 @@ export class Committer {
     const reached = { file: start.file, offset: start.offset + group.used };
     if (group.used > 0) ledger.reach(reached);
     ledger.write(batch);
-    const link = writeLink(reached, group.number, ledger.counters);
+    const link = encodeChainEntry(reached, group.number, ledger.counters);
     // An index batch has one chain entry, that of its last group.
     if (!index.isGathering) this.nextBatch++;
     batch.set(chainKey(this.lastBatch), link);

@@ -14,11 +14,11 @@ import { type Clock, isFailure, type Logger, type StepOutcome } from '#common';
 import type { IndexStore } from '../index/index-store.ts';
 import { type Log, type LogFile, logHeaderBytes } from '../log/log.ts';
 import { recordTypes } from '../log/record.ts';
-import { type Found, walkLog } from '../log/walk-log.ts';
+import { type LogItem, walkLog } from '../log/walk-log.ts';
 import type { Blobs } from './blobs/blobs.ts';
 import type { Committer } from './committer.ts';
 import type { Fences } from './fences.ts';
-import type { Forgetting } from './forgetting.ts';
+import type { RowPurger } from './forgetting.ts';
 import type { Ledger } from './ledger.ts';
 import { partsOf } from './recovery.ts';
 import { blobKeyOf, namedOf } from './replay.ts';
@@ -32,7 +32,7 @@ export interface CompactionOptions {
   readonly rows: Rows;
   readonly blobs: Blobs;
   readonly fences: Fences;
-  readonly forgetting: Forgetting;
+  readonly forgetting: RowPurger;
   readonly seed: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -51,7 +51,7 @@ interface Walk {
   readonly file: LogFile;
   readonly isOldest: boolean;
   readonly isLive: boolean;
-  readonly found: AsyncGenerator<Found>;
+  readonly found: AsyncGenerator<LogItem>;
   /** Bytes of readable tombstones so far. */
   tombstones: number;
 }
@@ -198,7 +198,7 @@ export class Compaction {
     return atEnd;
   }
 
-  private async next({ file, found }: Walk): Promise<IteratorResult<Found>> {
+  private async next({ file, found }: Walk): Promise<IteratorResult<LogItem>> {
     try {
       return await found.next();
     } catch (error) {
@@ -216,7 +216,7 @@ export class Compaction {
 
   private copyIfLive(
     walk: Walk,
-    record: Extract<Found, { kind: 'record' }>,
+    record: Extract<LogItem, { kind: 'record' }>,
   ): Promise<void> | undefined {
     const { rows, blobs, fences, forgetting, committer } = this.options;
     const { head, offset } = record;

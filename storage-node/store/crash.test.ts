@@ -3,13 +3,13 @@ import { test } from 'vitest';
 import { seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { actUntilCrash } from '../testing/act-until-crash.ts';
-import { DeviceWorld } from '../testing/device-world.ts';
+import { SimulatedDevice } from '../testing/device-world.ts';
 import { check, Model } from '../testing/history.ts';
 
 async function story(seed: number): Promise<void> {
   const random = seededRandom(seed);
   const model = new Model();
-  let world = new DeviceWorld();
+  let world = new SimulatedDevice();
   for (let life = 0; life < 5; life++) {
     const device = await world.open(random);
     await check(device, model);

@@ -2,7 +2,7 @@
 import type { Clock, Gate, Logger, Metrics } from '#common';
 import type { Slots } from '../blobs/slots.ts';
 import type { DeviceFeed } from '../index/change-feed.ts';
-import type { GatheredIndex } from '../index/gathered-index.ts';
+import type { BufferedIndex } from '../index/gathered-index.ts';
 import type { Log } from '../log/log.ts';
 import type { StorageNodeSettings } from '../settings.ts';
 import type { Blobs } from './blobs/blobs.ts';
@@ -17,11 +17,11 @@ import type { RefillMark } from './refill-mark.ts';
 import type { Rows } from './rows/rows.ts';
 import type { ScanPacer } from './rows/scan-pacer.ts';
 import type { Space } from './space.ts';
-import type { Surveys } from './survey.ts';
+import type { DeviceScans } from './survey.ts';
 import type { Turns } from './turns.ts';
 
 export interface DeviceParts {
-  readonly index: GatheredIndex;
+  readonly index: BufferedIndex;
   readonly log: Log;
   readonly ledger: Ledger;
   readonly committer: Committer;
@@ -35,14 +35,14 @@ export interface DeviceParts {
   readonly fences: Fences;
   readonly format: DeviceFormat;
   readonly compaction: Compaction;
-  readonly surveys: Surveys;
+  readonly surveys: DeviceScans;
   readonly feed: DeviceFeed;
   readonly refill: RefillMark;
   readonly guard: FileGuard;
   readonly identity: DeviceIdentity;
 }
 
-export interface DeviceSurroundings {
+export interface DeviceDependencies {
   readonly folder: string;
   readonly settings: StorageNodeSettings;
   readonly clock: Clock;

@@ -16,6 +16,8 @@ import type {
   BlobListRequest,
   BlobWriteOptions,
   BlobWriter,
+  DeviceScanReply,
+  DeviceScanRequest,
   DeviceService,
   DeviceStatus,
   Fence,
@@ -25,8 +27,6 @@ import type {
   RowWrite,
   ScanPage,
   ScanRequest,
-  SurveyReply,
-  SurveyRequest,
   Version,
 } from '#wire';
 import { blobBytesMax } from '#wire';
@@ -48,13 +48,13 @@ import { refusalOf } from '../failures.ts';
 import { cleanKey } from '../index/keys.ts';
 import { classOfBlob, classOfRow, type WriteClass } from '../reserve.ts';
 import type { StorageNodeSettings } from '../settings.ts';
-import { checkSurvey } from '../survey.ts';
+import { checkDeviceScan } from '../survey.ts';
 import { unwatchDevice, watchDevice } from './device-metrics.ts';
-import type { DeviceParts, DeviceSurroundings } from './device-parts.ts';
+import type { DeviceDependencies, DeviceParts } from './device-parts.ts';
 import type { DeviceIdentity } from './identity.ts';
 import { IndexCheck } from './index-check.ts';
 import { checkpoint } from './open-index.ts';
-import { writeClean } from './open-slots.ts';
+import { encodeCleanClose } from './open-slots.ts';
 import { asDeviceFailure } from './space.ts';
 import { type Turns, turnsOf } from './turns.ts';
 
@@ -94,7 +94,7 @@ export class DiskDevice implements DeviceStore {
   private nextFileCheckMs = 0;
   private readonly stop = new AbortController();
 
-  constructor(parts: DeviceParts, around: DeviceSurroundings) {
+  constructor(parts: DeviceParts, around: DeviceDependencies) {
     this.parts = parts;
     this.identity = parts.identity;
     this.settings = around.settings;
@@ -417,8 +417,8 @@ export class DiskDevice implements DeviceStore {
     };
   }
 
-  async survey(request: SurveyRequest): Promise<SurveyReply> {
-    checkSurvey(request);
+  async survey(request: DeviceScanRequest): Promise<DeviceScanReply> {
+    checkDeviceScan(request);
     this.checkReadable();
     if (request.what === 'feed') this.parts.refill.check();
     const answer = () => this.parts.surveys.answer(request);
@@ -457,7 +457,7 @@ export class DiskDevice implements DeviceStore {
     const { space, committer, index, log, slots } = this.parts;
     await this.end(async () => {
       if (!committer.isIndexed || !log.isCut || space.trouble !== undefined) return;
-      await index.apply(new Map([[cleanKey, writeClean(slots, committer.lastBatch)]]));
+      await index.apply(new Map([[cleanKey, encodeCleanClose(slots, committer.lastBatch)]]));
       await checkpoint(index, committer.lastBatch);
     });
   }

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { isFailure, type Random, seededRandom } from '#common';
 import type { RowKey } from '#wire';
 import { seedsOf } from '../../common/testing/cases.ts';
-import { DeviceWorld } from '../testing/device-world.ts';
+import { SimulatedDevice } from '../testing/device-world.ts';
 import { act, check, Model } from '../testing/history.ts';
 import type { DeviceStore } from './device-store.ts';
 
@@ -53,7 +53,7 @@ async function checkAlone(device: DeviceStore, model: Model): Promise<void> {
 async function story(seed: number): Promise<void> {
   const random = seededRandom(seed);
   const model = new Model();
-  let world = new DeviceWorld();
+  let world = new SimulatedDevice();
   let spells = 0;
   for (let life = 0; life < 3; life++) {
     const device = await world.open(random);
@@ -97,7 +97,7 @@ test.each([0, 1, 2, 3, 5, 8])(
     const unhandled = vi.fn();
     process.on('unhandledRejection', unhandled);
     onTestFinished(() => void process.off('unhandledRejection', unhandled));
-    const world = new DeviceWorld();
+    const world = new SimulatedDevice();
     const device = await world.open(seededRandom(1), {
       logFileBytes: 8192,
       rowCacheBytes: 0,
@@ -144,7 +144,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
         meta: Buffer.from('m'),
         body: Buffer.alloc(0),
       });
-    const first = new DeviceWorld();
+    const first = new SimulatedDevice();
     const full = await first.open(random, more);
     await write(full, 'a');
     const before = await first.usedBytes();

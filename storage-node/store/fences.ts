@@ -1,8 +1,8 @@
 /** Fences: the lowest epoch that may still write, per scope. */
 import { assert } from '#common';
-import { type BlobWriteOptions, type Fence, forgottenScope } from '#wire';
+import { type BlobWriteOptions, type Fence, purgeFenceScope } from '#wire';
 import { fenced, rowFenced } from '../failures.ts';
-import type { GatheredIndex } from '../index/gathered-index.ts';
+import type { BufferedIndex } from '../index/gathered-index.ts';
 import { fenceKey } from '../index/keys.ts';
 import type { Decided } from '../index/lookups.ts';
 import type { LogPosition } from '../log/log.ts';
@@ -50,14 +50,14 @@ export function fenceRecord(
 }
 
 export class Fences {
-  private readonly index: GatheredIndex;
+  private readonly index: BufferedIndex;
   private readonly ledger: Ledger;
   private readonly pending = new Map<string, FenceChange>();
   /** Caches the current epochs, which saves an index lookup for each fenced request. */
   private readonly epochs = new Map<string, number>();
   private forgotten: number | undefined;
 
-  constructor(index: GatheredIndex, ledger: Ledger) {
+  constructor(index: BufferedIndex, ledger: Ledger) {
     this.index = index;
     this.ledger = ledger;
   }
@@ -81,7 +81,7 @@ export class Fences {
 
   /** Adds the index key that `forgottenUs` reads. */
   addForgottenKey(keys: string[]): string[] {
-    if (this.forgotten === undefined) keys.push(fenceKey(forgottenScope));
+    if (this.forgotten === undefined) keys.push(fenceKey(purgeFenceScope));
     return keys;
   }
 
@@ -145,13 +145,13 @@ export class Fences {
     this.pending.set(scope, change);
     this.epochs.delete(scope);
     // If the write fails, the cached value is only stricter than necessary.
-    if (scope === forgottenScope) this.forgotten = Math.max(epoch, this.forgotten ?? 0);
+    if (scope === purgeFenceScope) this.forgotten = Math.max(epoch, this.forgotten ?? 0);
     return change;
   }
 
   /** The timestamp of the newest purged tombstone, or 0. Read for every row write. */
   get forgottenUs(): number {
-    this.forgotten ??= this.current(forgottenScope)?.epoch ?? 0;
+    this.forgotten ??= this.current(purgeFenceScope)?.epoch ?? 0;
     return this.forgotten;
   }
 

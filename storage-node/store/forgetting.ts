@@ -7,17 +7,17 @@
  * 3. Only then is a purge record written for each row.
  */
 
-import { compareVersions, type ForgottenRow, forgottenScope, type RowKey } from '#wire';
+import { compareVersions, type PurgedRow, purgeFenceScope, type RowKey } from '#wire';
 import type { Decided } from '../index/lookups.ts';
 import { type RecordFields, type RecordHead, recordTypes } from '../log/record.ts';
-import { decideForget } from '../register.ts';
+import { decidePurge } from '../register.ts';
 import type { Committer } from './committer.ts';
 import type { Fences } from './fences.ts';
-import { ForgottenRecord, type NamedKey, type Registers } from './rows/registers.ts';
+import { type NamedKey, PurgeRecord, type Registers } from './rows/registers.ts';
 import type { Rows } from './rows/rows.ts';
 import { named } from './rows/same-call.ts';
 
-export interface ForgettingParts {
+export interface RowPurgerParts {
   readonly registers: Registers;
   readonly committer: Committer;
   readonly fences: Fences;
@@ -26,19 +26,19 @@ export interface ForgettingParts {
 
 const nothing = Buffer.alloc(0);
 
-export class Forgetting {
-  private readonly parts: ForgettingParts;
+export class RowPurger {
+  private readonly parts: RowPurgerParts;
 
-  constructor(parts: ForgettingParts) {
+  constructor(parts: RowPurgerParts) {
     this.parts = parts;
   }
 
-  async forget(rows: readonly ForgottenRow[]): Promise<number> {
+  async forget(rows: readonly PurgedRow[]): Promise<number> {
     const { fences, committer } = this.parts;
     committer.checkSpace();
     const times = await this.decideOn(rows, () => rows.map((row) => this.decide(row) ?? 0));
     const epoch = Math.max(0, ...times);
-    if (epoch > 0) await fences.raise({ scope: forgottenScope, epoch }, committer);
+    if (epoch > 0) await fences.raise({ scope: purgeFenceScope, epoch }, committer);
     return await this.decideOn(rows, async () => {
       committer.checkSpace();
       const done = rows.flatMap((row) => {
@@ -52,22 +52,22 @@ export class Forgetting {
     });
   }
 
-  private decideOn<T>(rows: readonly ForgottenRow[], decision: () => T): Decided<T> {
+  private decideOn<T>(rows: readonly PurgedRow[], decision: () => T): Decided<T> {
     const { registers, fences } = this.parts;
     const names = rows.map(({ key }) => named(key));
     const keysOf = () => fences.addForgottenKey(registers.keysOfAll(names));
     return registers.parts.index.decide('upkeep', keysOf, decision);
   }
 
-  private decide({ key, version }: ForgottenRow): number | undefined {
+  private decide({ key, version }: PurgedRow): number | undefined {
     const { row, promise } = this.parts.registers.current(named(key));
     // A quarantined row must be repaired first.
     if (row === undefined || row.lost) return undefined;
     const state = { accepted: row.version, promised: promise?.ballot };
-    return decideForget(state, version, row.deleted);
+    return decidePurge(state, version, row.deleted);
   }
 
-  private append({ key, version }: ForgottenRow, timeUs: number): Promise<void> {
+  private append({ key, version }: PurgedRow, timeUs: number): Promise<void> {
     const { registers, committer } = this.parts;
     const at = named(key);
     const done = committer.append(fieldsOf(key, version, timeUs), () =>
@@ -100,7 +100,7 @@ export class Forgetting {
     return await registers.decide('upkeep', at, async () => {
       const now = registers.current(at).row;
       if (now?.file !== row?.file || now?.offset !== row?.offset) return false;
-      const record = new ForgottenRecord(registers.parts.ledger, at.key);
+      const record = new PurgeRecord(registers.parts.ledger, at.key);
       const carried = committer.append(fieldsOf(at.key, head.version, head.bytes), () => record);
       // An older version that was written since must follow the purge record in the log.
       await Promise.all([carried, row && content && rows.copyNow(at, row, content)]);

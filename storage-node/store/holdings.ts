@@ -3,7 +3,7 @@ import { InFlightMap } from '#common';
 import type { BlobKey } from '#wire';
 import { blobHeaderBytes } from '../blobs/blob-file.ts';
 import { blobCorrupt } from '../failures.ts';
-import type { GatheredIndex } from '../index/gathered-index.ts';
+import type { BufferedIndex } from '../index/gathered-index.ts';
 import { blobKeyText, quarantineKey } from '../index/keys.ts';
 import type { Decided, LookupQueue } from '../index/lookups.ts';
 import type { LogPosition } from '../log/log.ts';
@@ -11,8 +11,8 @@ import { type BlobState, decodeBlobState, encodeBlobState } from './blobs/blob-s
 import type { Effect } from './committer.ts';
 import type { Ledger } from './ledger.ts';
 
-export interface HoldingsParts {
-  readonly index: GatheredIndex;
+export interface BlobStatesParts {
+  readonly index: BufferedIndex;
   readonly ledger: Ledger;
   readonly onIndexDamage: () => void;
   /** Called when the deletion of the slot's blob is durable. */
@@ -24,12 +24,12 @@ export function fileBytesOf(state: BlobState): number {
   return state.slot === 0 ? 0 : blobHeaderBytes + state.length;
 }
 
-export class Holdings {
-  readonly parts: HoldingsParts;
+export class BlobStates {
+  readonly parts: BlobStatesParts;
   readonly pending = new InFlightMap<string, BlobChange>();
   private readonly cache = new Map<string, BlobState>();
 
-  constructor(parts: HoldingsParts) {
+  constructor(parts: BlobStatesParts) {
     this.parts = parts;
   }
 
@@ -93,7 +93,7 @@ interface Step {
 }
 
 export class BlobChange implements Effect {
-  private readonly holdings: Holdings;
+  private readonly holdings: BlobStates;
   private readonly name: string;
   private readonly step: Step;
   private readonly overtaken: BlobChange | undefined;
@@ -101,7 +101,7 @@ export class BlobChange implements Effect {
   done: Promise<void> | undefined;
   isDiscarded = false;
 
-  constructor(holdings: Holdings, name: string, step: Step) {
+  constructor(holdings: BlobStates, name: string, step: Step) {
     this.holdings = holdings;
     this.name = name;
     this.step = step;

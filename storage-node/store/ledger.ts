@@ -131,11 +131,11 @@ export class Ledger {
 }
 
 /** An entry of the batch chain: the indexed log position, and the counters at that point. */
-export interface Link extends Counters, LogPosition {
+export interface ChainEntry extends Counters, LogPosition {
   readonly group: number;
 }
 
-export function writeLink(
+export function encodeChainEntry(
   { file, offset }: LogPosition,
   group: number,
   counters: Counters,
@@ -144,7 +144,7 @@ export function writeLink(
   return `${file} ${offset} ${group} ${rows} ${blobs} ${blobFileBytes} ${promises} ${quarantined}`;
 }
 
-export function readLink(text: string): Link {
+export function decodeChainEntry(text: string): ChainEntry {
   const [
     file = 0,
     offset = 0,

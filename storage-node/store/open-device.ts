@@ -17,9 +17,9 @@ import type { ReadCache } from '../blobs/read-cache.ts';
 import { ReadMemory } from '../blobs/read-memory.ts';
 import type { Slots } from '../blobs/slots.ts';
 import { DeviceFeed } from '../index/change-feed.ts';
-import type { IndexPlace } from '../index/index-store.ts';
+import type { IndexStorage } from '../index/index-store.ts';
 import { cleanKey, formatKey, indexFormat } from '../index/keys.ts';
-import { type IndexSite, levelIndex } from '../index/level-index.ts';
+import { type IndexLocator, levelIndex } from '../index/level-index.ts';
 import { Log } from '../log/log.ts';
 import { RecordHeads } from '../log/record-heads.ts';
 import type { StorageNodeSettings } from '../settings.ts';
@@ -30,8 +30,8 @@ import { Compaction } from './compaction.ts';
 import type { DeviceParts } from './device-parts.ts';
 import { type DeviceStore, DiskDevice } from './device-store.ts';
 import { Fences } from './fences.ts';
-import { Forgetting } from './forgetting.ts';
-import { Holdings } from './holdings.ts';
+import { RowPurger } from './forgetting.ts';
+import { BlobStates } from './holdings.ts';
 import { DeviceFormat, type DeviceIdentity, ensureIdentity } from './identity.ts';
 import { FileGuard } from './lost-files/file-guard.ts';
 import { checkLog, markLostLog } from './lost-files/lost-log.ts';
@@ -51,7 +51,7 @@ import { Rows } from './rows/rows.ts';
 import { ScanPacer } from './rows/scan-pacer.ts';
 import { Scrub } from './scrub.ts';
 import { Space } from './space.ts';
-import { Surveys } from './survey.ts';
+import { DeviceScans } from './survey.ts';
 import type { Turns } from './turns.ts';
 
 /** The limit on open blob files without `openFilesShare`. */
@@ -78,8 +78,8 @@ export interface OpenDeviceOptions extends OpeningWatch {
   /** With other replicas, a store that detects lost data serves no reads until refilled. */
   readonly hasPeers?: boolean | (() => boolean);
   /** Defaults to LevelDB in the store's folder. */
-  readonly index?: IndexPlace;
-  readonly indexSite?: IndexSite | undefined;
+  readonly index?: IndexStorage;
+  readonly indexSite?: IndexLocator | undefined;
   /** Shared by the stores that a thread has on one disk. */
   readonly turns?: Turns | undefined;
   /** Shared by the stores of a thread. */
@@ -219,7 +219,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     });
   };
   const cacheMax = settings.blobCacheMax;
-  const holdings = new Holdings({ index, ledger, onIndexDamage, onSlotFreed, cacheMax });
+  const holdings = new BlobStates({ index, ledger, onIndexDamage, onSlotFreed, cacheMax });
   const fences = new Fences(index, ledger);
   const committer = new Committer({
     log,
@@ -297,7 +297,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     ownFileBytesMin: settings.ownFileBytesMin,
     gatherBytes: settings.gatherBytes,
   });
-  const forgetting = new Forgetting({ registers, committer, fences, rows });
+  const forgetting = new RowPurger({ registers, committer, fences, rows });
   const compaction = new Compaction({
     log,
     index,
@@ -338,7 +338,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   });
   const refilled = () => refill.end();
   const contents = new RowContents(log, gate);
-  const surveys = new Surveys({
+  const surveys = new DeviceScans({
     index,
     scans,
     contents,

@@ -1,7 +1,7 @@
 /** Opens and validates the index. An invalid index is deleted, so that log replay rebuilds it. */
 import { isFailure, type Logger } from '#common';
-import { GatheredIndex } from '../index/gathered-index.ts';
-import type { IndexPlace, IndexStore } from '../index/index-store.ts';
+import { BufferedIndex } from '../index/gathered-index.ts';
+import type { IndexStorage, IndexStore } from '../index/index-store.ts';
 import {
   chainKey,
   chainNumber,
@@ -12,20 +12,20 @@ import {
   miscountedFormat,
 } from '../index/keys.ts';
 import { pagesOf } from '../index/pages.ts';
-import { Ledger, type Link, readLink, writeLink } from './ledger.ts';
+import { type ChainEntry, decodeChainEntry, encodeChainEntry, Ledger } from './ledger.ts';
 
 export interface OpenedIndex {
-  readonly index: GatheredIndex;
+  readonly index: BufferedIndex;
   readonly ledger: Ledger;
   /** The last batch in the index, and its log position. */
   readonly batch: number;
-  readonly link: Link;
+  readonly link: ChainEntry;
   /** The record of a clean close, if any. */
   readonly clean: string | undefined;
   readonly isMiscounted: boolean;
 }
 
-const noLink: Link = {
+const noLink: ChainEntry = {
   file: 0,
   offset: 0,
   group: 0,
@@ -45,10 +45,10 @@ export interface IndexOptions {
 }
 
 export async function openIndex(
-  storage: IndexPlace,
+  storage: IndexStorage,
   { logger, wipesIndex, hasLog, batchEntries }: IndexOptions,
 ): Promise<OpenedIndex> {
-  const open = async () => new GatheredIndex(await storage.open(), batchEntries);
+  const open = async () => new BufferedIndex(await storage.open(), batchEntries);
   const wipeAndBegin = async () => {
     await storage.wipe();
     return begin(await open(), logger);
@@ -67,9 +67,11 @@ export async function openIndex(
   return wipeAndBegin();
 }
 
-async function begin(index: GatheredIndex, logger: Logger): Promise<OpenedIndex> {
+async function begin(index: BufferedIndex, logger: Logger): Promise<OpenedIndex> {
   index.filterKeys(0, logger);
-  await index.apply(new Map([[checkpointKey, `0 ${writeLink(noLink, noLink.group, noLink)}`]]));
+  await index.apply(
+    new Map([[checkpointKey, `0 ${encodeChainEntry(noLink, noLink.group, noLink)}`]]),
+  );
   return {
     index,
     ledger: new Ledger(),
@@ -81,7 +83,7 @@ async function begin(index: GatheredIndex, logger: Logger): Promise<OpenedIndex>
 }
 
 /** The index is valid if its batch numbers since the checkpoint are consecutive. */
-async function validate(index: GatheredIndex, logger: Logger): Promise<OpenedIndex | undefined> {
+async function validate(index: BufferedIndex, logger: Logger): Promise<OpenedIndex | undefined> {
   const [checkpoint, format, clean] = await index.lookUp([checkpointKey, formatKey, cleanKey]);
   const isMiscounted = format === miscountedFormat;
   if ((format !== indexFormat && !isMiscounted) || checkpoint === undefined) return undefined;
@@ -91,14 +93,14 @@ async function validate(index: GatheredIndex, logger: Logger): Promise<OpenedInd
   // A checkpoint's last chain entry is never deleted. If it is missing, so is earlier data.
   const [lastLink] = await index.lookUp([chainKey(batch)]);
   if (batch > 0 && lastLink !== text) return undefined;
-  let link = readLink(text);
+  let link = decodeChainEntry(text);
   for (;;) {
     const range = { from: chainKey(batch), afterFrom: true, until: 'o', limit: 10_000 };
     const { entries } = await index.scan(range);
     for (const [name, text] of entries) {
       if (chainNumber(name) !== batch + 1) return undefined;
       batch++;
-      link = readLink(text);
+      link = decodeChainEntry(text);
     }
     if (entries.length === 0) break;
   }
@@ -107,7 +109,7 @@ async function validate(index: GatheredIndex, logger: Logger): Promise<OpenedInd
   return { index, ledger, batch, link, clean, isMiscounted };
 }
 
-async function readLedger(index: IndexStore, link: Link): Promise<Ledger> {
+async function readLedger(index: IndexStore, link: ChainEntry): Promise<Ledger> {
   const ledger = new Ledger();
   const { rows, blobs, blobFileBytes, promises, quarantined } = link;
   ledger.start({ rows, blobs, blobFileBytes, promises, quarantined });

@@ -21,7 +21,7 @@ interface Clean {
   readonly hasStrays: boolean;
 }
 
-export function writeClean(slots: Slots, batch: number): string {
+export function encodeCleanClose(slots: Slots, batch: number): string {
   return JSON.stringify({ batch, ...slots.rest });
 }
 

@@ -19,10 +19,10 @@ import {
   logHeaderBytes,
 } from '../log/log.ts';
 import { matches, recordTypes } from '../log/record.ts';
-import { type Found, walkLog } from '../log/walk-log.ts';
+import { type LogItem, walkLog } from '../log/walk-log.ts';
 import { decodeDescriptor } from './blobs/blob-state.ts';
 import type { Replayed } from './committer.ts';
-import { effectsOf, type FoundRecord, type ReplayParts } from './replay.ts';
+import { effectsOf, type ReplayedRecord, type ReplayParts } from './replay.ts';
 
 /** The total is an estimate, since files are not opened in advance. */
 export interface ReplayProgress {
@@ -56,7 +56,7 @@ export interface Recovered {
   readonly records: number;
 }
 
-type WalkedRecord = Extract<Found, { kind: 'record' }>;
+type WalkedRecord = Extract<LogItem, { kind: 'record' }>;
 
 /** A record's metadata and body. A part that fails its checksum is undefined. */
 export function partsOf(record: WalkedRecord): {
@@ -188,7 +188,7 @@ async function replayFile(
   range: ReplayRange,
 ): Promise<{ records: number; lastGroup: number }> {
   let [records, lastGroup, applied] = [0, range.group, range.from];
-  const batch: (FoundRecord & { readonly offset: number })[] = [];
+  const batch: (ReplayedRecord & { readonly offset: number })[] = [];
   const apply = async (offset: number) => {
     const pending = batch.splice(0);
     const effects = await effectsOf(options.parts, pending);

@@ -12,18 +12,18 @@ import {
 import { type BlobState, decodeDescriptor } from './blobs/blob-state.ts';
 import type { Effect } from './committer.ts';
 import type { Fences } from './fences.ts';
-import type { Holdings } from './holdings.ts';
-import { ForgottenRecord, type NamedKey, type Register, type Registers } from './rows/registers.ts';
+import type { BlobStates } from './holdings.ts';
+import { type NamedKey, PurgeRecord, type Register, type Registers } from './rows/registers.ts';
 import type { RowState } from './rows/row-state.ts';
 import { named } from './rows/same-call.ts';
 
 export interface ReplayParts {
   readonly registers: Registers;
-  readonly holdings: Holdings;
+  readonly holdings: BlobStates;
   readonly fences: Fences;
 }
 
-export interface FoundRecord {
+export interface ReplayedRecord {
   readonly head: RecordHead;
   /** Undefined if it fails its checksum. */
   readonly meta: Buffer | undefined;
@@ -39,7 +39,7 @@ const blobTypes: ReadonlySet<number> = new Set([
 
 export async function effectsOf(
   parts: ReplayParts,
-  records: readonly FoundRecord[],
+  records: readonly ReplayedRecord[],
 ): Promise<(Effect | undefined)[]> {
   const rows: NamedKey[] = [];
   const others: string[] = [];
@@ -56,7 +56,7 @@ export async function effectsOf(
   );
 }
 
-function effectOf(parts: ReplayParts, record: FoundRecord): Effect | undefined {
+function effectOf(parts: ReplayParts, record: ReplayedRecord): Effect | undefined {
   const { head } = record;
   switch (head.type) {
     case recordTypes.accept:
@@ -87,7 +87,7 @@ export function blobKeyOf(head: RecordHead): { id: string; hash: number } {
   return { id: head.partition, hash: head.hash };
 }
 
-function acceptOf(registers: Registers, record: FoundRecord): Effect | undefined {
+function acceptOf(registers: Registers, record: ReplayedRecord): Effect | undefined {
   const named = namedOf(record.head);
   const { row: current, promise } = registers.current(named);
   const row = rowStateOf(record);
@@ -100,7 +100,7 @@ function acceptOf(registers: Registers, record: FoundRecord): Effect | undefined
   return registers.change(named, { row, promise: overtaken ? undefined : promise }, 'row');
 }
 
-function rowStateOf(record: FoundRecord): RowState {
+function rowStateOf(record: ReplayedRecord): RowState {
   const { head, meta, bodyIsGood } = record;
   const metaIsLost = meta === undefined || (head.flags & flagMetaLost) !== 0;
   return {
@@ -124,7 +124,7 @@ function purgeOf(registers: Registers, head: RecordHead): Effect {
   const named = namedOf(head);
   const { row, promise } = registers.current(named);
   const isOver = row !== undefined && compareVersions(row.version, head.version) <= 0;
-  if (!isOver) return new ForgottenRecord(registers.parts.ledger, named.key);
+  if (!isOver) return new PurgeRecord(registers.parts.ledger, named.key);
   const remaining =
     promise !== undefined && promise.ballot.timeUs > head.bytes ? promise : undefined;
   return registers.change(named, { row: undefined, promise: remaining }, 'forget');
@@ -142,7 +142,7 @@ function promiseOf(registers: Registers, head: RecordHead): Effect | undefined {
   return registers.change(named, { row: current.row, promise }, 'promise');
 }
 
-function blobOf(holdings: Holdings, record: FoundRecord): Effect | undefined {
+function blobOf(holdings: BlobStates, record: ReplayedRecord): Effect | undefined {
   const { head, meta, bodyIsGood } = record;
   const key = blobKeyOf(head);
   const described = meta === undefined ? undefined : decodeDescriptor(meta);

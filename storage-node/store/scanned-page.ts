@@ -9,7 +9,7 @@ import type { RowState } from './rows/row-state.ts';
 const decodedAtOnce = 256;
 
 /** Loads a row whose metadata is in the log. `row` is undefined for a corrupt entry. */
-export type RowBehind = (sort: string, row: RowState | undefined) => Promise<Row>;
+export type LoadRowFromLog = (sort: string, row: RowState | undefined) => Promise<Row>;
 
 export class ScannedPage {
   readonly rows: Row[] = [];
@@ -17,11 +17,11 @@ export class ScannedPage {
   private readonly limit: number;
   private readonly prefixLength: number;
   private readonly prefixSum: number;
-  private readonly rowBehind: RowBehind;
+  private readonly rowBehind: LoadRowFromLog;
   private bytes = 0;
   private readonly reads: Promise<void>[] = [];
 
-  constructor(limit: number, prefix: string, rowBehind: RowBehind) {
+  constructor(limit: number, prefix: string, rowBehind: LoadRowFromLog) {
     this.limit = limit;
     this.prefixLength = prefix.length;
     this.prefixSum = sumOfKey(prefix);

@@ -11,7 +11,7 @@
  * left to the next.
  */
 import { alignedPool, directBlockBytes, giveBack, isFailure, type Logger } from '#common';
-import { blobReadBytesMax, emptySurvey, type SurveyReply } from '#wire';
+import { blobReadBytesMax, type DeviceScanReply, emptyDeviceScan } from '#wire';
 import { encodeBlobHeader } from '../blobs/blob-file.ts';
 import { isIntact } from '../blobs/is-intact.ts';
 import type { Slots } from '../blobs/slots.ts';
@@ -20,8 +20,8 @@ import { blobKeyOf, rowKeyOf } from '../index/keys.ts';
 import { wholeBlocks } from '../log/group-buffer.ts';
 import { type Log, type LogPosition, logHeaderBytes } from '../log/log.ts';
 import type { RecordHeads } from '../log/record-heads.ts';
-import { Suspects } from '../log/suspects.ts';
-import { type Found, walkLog } from '../log/walk-log.ts';
+import { SuspectRegions } from '../log/suspects.ts';
+import { type LogItem, walkLog } from '../log/walk-log.ts';
 import { type BlobState, decodeBlobState } from './blobs/blob-state.ts';
 import type { Blobs } from './blobs/blobs.ts';
 import type { Committer } from './committer.ts';
@@ -66,23 +66,23 @@ const unread: Checked = { bytes: 0, good: true };
 
 export class Scrub {
   private readonly parts: ScrubParts;
-  private readonly suspects: Suspects;
+  private readonly suspects: SuspectRegions;
   private lastFile: number | undefined;
   /** Adapts to a step's progress, so that large blobs do not each cost a full page of entries. */
   private pageEntries = entriesMax;
 
   constructor(parts: ScrubParts) {
     this.parts = parts;
-    this.suspects = new Suspects(parts.index);
+    this.suspects = new SuspectRegions(parts.index);
   }
 
-  async step(after: string | undefined, bytesMax: number): Promise<SurveyReply> {
+  async step(after: string | undefined, bytesMax: number): Promise<DeviceScanReply> {
     await this.suspects.load();
     const at = Math.max(0, sections.indexOf(after?.charAt(0) ?? ''));
     const section = sections.charAt(at);
     if (after === undefined || section !== 'l') this.lastFile = undefined;
     if (section === 'l') return this.readLog(positionOf(after), bytesMax);
-    if (section !== 'b' && !this.suspects.areThere) return emptySurvey;
+    if (section !== 'b' && !this.suspects.areThere) return emptyDeviceScan;
     const { entries } = await this.parts.index.scan({
       from: after ?? section,
       afterFrom: after !== undefined,
@@ -108,16 +108,16 @@ export class Scrub {
     const next = last ?? (sections.charAt(at + 1) || undefined);
     if (next === undefined)
       for (const file of await this.suspects.settle()) this.parts.onDeadDamage(file);
-    return { ...emptySurvey, next, records, bytes, bad };
+    return { ...emptyDeviceScan, next, records, bytes, bad };
   }
 
   /** Damage is only recorded here. It is counted once the index shows that it is live. */
-  private async readLog(from: LogPosition, bytesMax: number): Promise<SurveyReply> {
+  private async readLog(from: LogPosition, bytesMax: number): Promise<DeviceScanReply> {
     const { log, ledger, seed } = this.parts;
     this.lastFile ??= log.lastNumber;
     const number = log.next(from.file);
     const file = number === undefined || number > this.lastFile ? undefined : log.pin(number);
-    if (number === undefined || file === undefined) return { ...emptySurvey, next: 'b' };
+    if (number === undefined || file === undefined) return { ...emptyDeviceScan, next: 'b' };
     // A saved cursor may belong to the disk that this one has replaced.
     const isResumed = number === from.file && from.offset <= log.endOf(number);
     const start = Math.max(logHeaderBytes, isResumed ? from.offset : 0);
@@ -139,7 +139,7 @@ export class Scrub {
         records += 1;
         end = entry.offset + length;
         if (end - start < bytesMax) continue;
-        return { ...emptySurvey, next: `l${number}/${end}`, records, bytes: end - start };
+        return { ...emptyDeviceScan, next: `l${number}/${end}`, records, bytes: end - start };
       }
     } catch (error) {
       await this.checkIsLocal(error);
@@ -147,13 +147,13 @@ export class Scrub {
       const until = wholeBlocks(start + bytesMax + pieceBytes);
       await this.suspects.add({ file: number, offset: end }, until - end);
       const next = until < range.end ? `l${number}/${until}` : `l${number + 1}`;
-      return { ...emptySurvey, next, records, bytes: end - start };
+      return { ...emptyDeviceScan, next, records, bytes: end - start };
     } finally {
       await log.unpin(file);
     }
     // A truncated file may be shorter than its header.
     const bytes = Math.max(0, range.end - start);
-    return { ...emptySurvey, next: `l${number + 1}`, records, bytes };
+    return { ...emptyDeviceScan, next: `l${number + 1}`, records, bytes };
   }
 
   /** Rethrows, unless it is an I/O error on a disk that can still read its newest log file. */
@@ -280,7 +280,7 @@ function positionOf(cursor: string | undefined): LogPosition {
   return { file: Number(file), offset: Number(offset) };
 }
 
-function isGood(entry: Extract<Found, { kind: 'record' }>): boolean {
+function isGood(entry: Extract<LogItem, { kind: 'record' }>): boolean {
   const { meta, body } = partsOf(entry);
   return meta !== undefined && body !== undefined;
 }

@@ -2,13 +2,13 @@
 
 import { afterPrefix, type Gate } from '#common';
 import {
-  emptySurvey,
+  type DeviceScanReply,
+  type DeviceScanRequest,
+  emptyDeviceScan,
   type PartitionName,
   type Quarantined,
-  type SurveyedPartition,
-  type SurveyedVersion,
-  type SurveyReply,
-  type SurveyRequest,
+  type ScannedPartition,
+  type ScannedVersion,
 } from '#wire';
 import { aggregateOf } from '../digest.ts';
 import { decodeAggregate } from '../index/aggregate-entry.ts';
@@ -26,20 +26,20 @@ import {
 } from '../index/keys.ts';
 import { bucketOf, DigestTable, firstHashOf, shareOf } from '../survey.ts';
 import { isLostText } from './blobs/blob-state.ts';
-import type { Forgetting } from './forgetting.ts';
+import type { RowPurger } from './forgetting.ts';
 import type { ListedRow, RowContents } from './rows/row-contents.ts';
 import { RowEntries, sumOfKey } from './rows/row-entry.ts';
 import type { Scrub } from './scrub.ts';
 
-type RequestOf<What extends SurveyRequest['what']> = Extract<SurveyRequest, { what: What }>;
+type RequestOf<What extends DeviceScanRequest['what']> = Extract<DeviceScanRequest, { what: What }>;
 
-export interface SurveyParts {
+export interface DeviceScanParts {
   readonly index: IndexStore;
   readonly scans: Gate;
   readonly contents: RowContents;
   readonly scrub: Scrub;
   readonly feed: DeviceFeed;
-  readonly forgetting: Forgetting;
+  readonly forgetting: RowPurger;
   readonly onIndexDamage: () => void;
   readonly refilled: () => Promise<void>;
 }
@@ -64,17 +64,17 @@ const contentEntries = 200;
 /** A small query reads no more entries than it returns. */
 const pageFor = (limit: number): number => Math.max(1, Math.min(limit, pageEntries));
 
-export class Surveys {
-  private readonly parts: SurveyParts;
+export class DeviceScans {
+  private readonly parts: DeviceScanParts;
 
-  constructor(parts: SurveyParts) {
+  constructor(parts: DeviceScanParts) {
     this.parts = parts;
   }
 
-  async answer(request: SurveyRequest): Promise<SurveyReply> {
+  async answer(request: DeviceScanRequest): Promise<DeviceScanReply> {
     switch (request.what) {
       case 'digests':
-        return { ...emptySurvey, digests: await this.digests(request) };
+        return { ...emptyDeviceScan, digests: await this.digests(request) };
       case 'partitions':
         return this.partitions(request);
       case 'versions':
@@ -89,12 +89,12 @@ export class Surveys {
         return this.parts.feed.read(request);
       case 'feed-stop':
         await this.parts.feed.stop();
-        return emptySurvey;
+        return emptyDeviceScan;
       case 'refilled':
         await this.parts.refilled();
-        return emptySurvey;
+        return emptyDeviceScan;
       case 'forget':
-        return { ...emptySurvey, records: await this.parts.forgetting.forget(request.rows) };
+        return { ...emptyDeviceScan, records: await this.parts.forgetting.forget(request.rows) };
     }
   }
 
@@ -125,9 +125,9 @@ export class Surveys {
     return table.bytes;
   }
 
-  private async partitions(request: RequestOf<'partitions'>): Promise<SurveyReply> {
+  private async partitions(request: RequestOf<'partitions'>): Promise<DeviceScanReply> {
     const { after, limit } = request;
-    const partitions: SurveyedPartition[] = [];
+    const partitions: ScannedPartition[] = [];
     const last = after && aggregateKey(partitionPrefix(after.table, after.partition, after.hash));
     const until = `ar${hashFloor(request.until)}`;
     const from = last ?? `ar${hashFloor(request.from)}`;
@@ -144,10 +144,10 @@ export class Surveys {
       }
       return partitions.length < limit;
     });
-    return { ...emptySurvey, partitions, next: partitions.length === limit ? next : undefined };
+    return { ...emptyDeviceScan, partitions, next: partitions.length === limit ? next : undefined };
   }
 
-  private async versions(request: RequestOf<'versions'>): Promise<SurveyReply> {
+  private async versions(request: RequestOf<'versions'>): Promise<DeviceScanReply> {
     const { of, after, limit, power = 0, buckets, contentBytesMax } = request;
     const selected = buckets === undefined ? undefined : new Set(buckets);
     const listed: ListedRow[] = [];
@@ -166,16 +166,16 @@ export class Surveys {
     });
     const versions = listed.map(versionOf);
     const next = isFull() ? listed.at(-1)?.sort : undefined;
-    if (contentBytesMax === undefined) return { ...emptySurvey, versions, bytes, next };
+    if (contentBytesMax === undefined) return { ...emptyDeviceScan, versions, bytes, next };
     const rows = await this.parts.contents.read(listed);
     const filled = versions.map((version) => {
       const row = rows.get(version.sort);
       return row === undefined ? version : { ...version, row };
     });
-    return { ...emptySurvey, versions: filled, bytes, next };
+    return { ...emptyDeviceScan, versions: filled, bytes, next };
   }
 
-  private async quarantined({ after, limit }: RequestOf<'quarantined'>): Promise<SurveyReply> {
+  private async quarantined({ after, limit }: RequestOf<'quarantined'>): Promise<DeviceScanReply> {
     const from = quarantineKey(after ?? '');
     const range = { from, afterFrom: after !== undefined, until: 'r', limit };
     const { entries } = await this.parts.index.scan(range);
@@ -184,10 +184,10 @@ export class Surveys {
       return what === 'row' ? { row: rowKeyOf(inner) } : { blob: blobKeyOf(inner) };
     });
     const next = entries.length === limit ? entries.at(-1)?.[0].slice(1) : undefined;
-    return { ...emptySurvey, quarantined, next };
+    return { ...emptyDeviceScan, quarantined, next };
   }
 
-  private async fences({ after, limit }: RequestOf<'fences'>): Promise<SurveyReply> {
+  private async fences({ after, limit }: RequestOf<'fences'>): Promise<DeviceScanReply> {
     const from = fenceKey(after ?? '');
     const range = { from, afterFrom: after !== undefined, until: 'f', limit };
     const { entries } = await this.parts.index.scan(range);
@@ -196,7 +196,7 @@ export class Surveys {
       epoch: Number(text.split(' ')[0]),
     }));
     return {
-      ...emptySurvey,
+      ...emptyDeviceScan,
       fences,
       next: entries.length === limit ? fences.at(-1)?.scope : undefined,
     };
@@ -240,6 +240,6 @@ export class Surveys {
   }
 }
 
-function versionOf({ sort, state: { version, deleted } }: ListedRow): SurveyedVersion {
+function versionOf({ sort, state: { version, deleted } }: ListedRow): ScannedVersion {
   return deleted ? { sort, version, deleted } : { sort, version };
 }

@@ -1,11 +1,11 @@
 /** Runs random operations on a device until it crashes or is closed. */
 import { expect } from 'vitest';
 import { isFailure, type Random } from '#common';
-import type { DeviceWorld } from './device-world.ts';
+import type { SimulatedDevice } from './device-world.ts';
 import { act, type Model, type ModelledDevice, settings } from './history.ts';
 
 interface Life {
-  readonly world: DeviceWorld;
+  readonly world: SimulatedDevice;
   readonly model: Model;
   readonly random: Random;
   /** The disk intermittently refuses direct I/O. */

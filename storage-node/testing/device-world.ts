@@ -50,7 +50,7 @@ interface Left {
   readonly more?: Map<number, FaultyIndex>;
 }
 
-export class DeviceWorld {
+export class SimulatedDevice {
   /** The state that survived the power loss or kill, if there was one. */
   left: Left | undefined;
   readonly clock = new VirtualClock();
@@ -112,8 +112,8 @@ export class DeviceWorld {
   }
 
   /** The same folder, as the next process finds it. */
-  next(): DeviceWorld {
-    const world = new DeviceWorld(
+  next(): SimulatedDevice {
+    const world = new SimulatedDevice(
       this.left ?? { disk: this.disk, index: this.index, more: this.more },
     );
     world.calm();

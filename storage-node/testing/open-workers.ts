@@ -2,7 +2,7 @@
 import type { ThreadCalls } from '#common';
 import type { DeviceService } from '#wire';
 import { refusalOf } from '../failures.ts';
-import type { IndexPlace } from '../index/index-store.ts';
+import type { IndexStorage } from '../index/index-store.ts';
 import { openSlices, type WholeDevice } from '../slices/open-slices.ts';
 import { findSliceMap, firstSliceOnly } from '../slices/slice-map.ts';
 import { slicedDevice } from '../slices/sliced-device.ts';
@@ -14,7 +14,7 @@ export interface WorkersOptions extends Omit<OpenDeviceOptions, 'index' | 'hasPe
   readonly threads: readonly ThreadCalls[];
   readonly hasPeers: boolean;
   /** Undefined selects LevelDB. */
-  indexOf(store: number): IndexPlace | undefined;
+  indexOf(store: number): IndexStorage | undefined;
 }
 
 export interface WorkersDevice {
@@ -52,7 +52,7 @@ export async function openWithWorkers(options: WorkersOptions): Promise<WorkersD
 }
 
 /** Routes each call to the worker that `choose` returns. */
-export function throughAny<View extends DeviceService>(choose: () => View): View {
+export function viaAnyWorker<View extends DeviceService>(choose: () => View): View {
   return new Proxy(choose(), { get: (_, name) => Reflect.get(choose(), name) });
 }
 

@@ -12,7 +12,7 @@ import { launcher, runOk, scratchFolder } from '../support/cloud.ts';
 import { keepLogs } from '../support/kept-logs.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
 import { DatabaseFiles, DatabaseGuest } from './database/database-guest.ts';
-import { faultsOfDatabase } from './database/whole-database.ts';
+import { checkDatabase } from './database/whole-database.ts';
 
 const kills = Number(process.env.PILEUS_FRONT_KILLS ?? 3);
 const seed = Number(process.env.PILEUS_STORM_SEED ?? 1);
@@ -63,7 +63,7 @@ test(
     await guest.commitsMore(1);
     const committed = await guest.shutDown();
     console.log(`seed ${seed}: ${kills} times killed, ${committed} commits`);
-    expect(await faultsOfDatabase(folder, uri, committed)).toEqual([]);
+    expect(await checkDatabase(folder, uri, committed)).toEqual([]);
   },
   // Only for hangs: a guest on a busy host needs ten minutes for its first commit.
   (kills * 300 + 3600) * 1000,

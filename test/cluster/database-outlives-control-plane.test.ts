@@ -12,7 +12,7 @@ import { scratchFolder, type TestCloud } from '../support/cloud.ts';
 import { startSimulated } from '../support/light-clouds.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { DatabaseFiles, DatabaseGuest } from './database/database-guest.ts';
-import { faultsOfDatabase } from './database/whole-database.ts';
+import { checkDatabase } from './database/whole-database.ts';
 
 const kills = Number(process.env.PILEUS_CONTROL_KILLS ?? 30);
 
@@ -78,7 +78,7 @@ test('a database and an S3 client see no error while the control plane is killed
   const committed = await guest.shutDown();
   console.log(`${kills} kills, ${committed} commits, S3 clients: ${JSON.stringify(seen)}`);
   expect(seen.flatMap(({ errors }) => errors)).toEqual([]);
-  expect(await faultsOfDatabase(folder, uri, committed)).toEqual([]);
+  expect(await checkDatabase(folder, uri, committed)).toEqual([]);
   await cloud.restart();
   const { healthy, processes } = JSON.parse(await cloud.pileus(['status', '--json']));
   expect([healthy, processes[0].pid, processes[1].restarts]).toEqual([true, dataPlane, kills]);

@@ -10,9 +10,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { isMounted } from '#membership/folder/mounts';
 import {
-  type Disk,
+  createDiskImage,
+  type DiskImage,
   diskOf,
-  makeDisk,
   mountDisk,
   unmountDisk,
 } from '../../cli/test-cluster/disks.ts';
@@ -20,13 +20,13 @@ import { scratchFolder } from '../support/cloud.ts';
 
 const mebibytes = 32;
 let folder: string;
-let disk: Disk;
+let disk: DiskImage;
 let holder: ChildProcess;
 
 beforeEach(async () => {
   folder = scratchFolder('disks');
   disk = diskOf(folder, 'machine', 'd1');
-  makeDisk(disk, mebibytes);
+  createDiskImage(disk, mebibytes);
   mountDisk(disk);
   // The process keeps a private copy of the mounts, and writes to the disk through it.
   const script = `cd ${disk.place} && echo ready && read line && head -c 8388608 /dev/urandom > late`;
@@ -62,7 +62,7 @@ test('a disk is free only after the kernel has released it', async () => {
 
 test('late writes to a disk do not reach its replacement', async () => {
   spawnSync('umount', [disk.place]);
-  makeDisk(disk, mebibytes);
+  createDiskImage(disk, mebibytes);
   await letGo();
   spawnSync('sync');
   const checked = spawnSync('e2fsck', ['-f', '-n', disk.file], { encoding: 'utf8' });

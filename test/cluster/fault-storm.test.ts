@@ -14,13 +14,13 @@ import { TestPostgres } from '../../cloud/state/testing/postgres.ts';
 import { launcher, runOk, scratchFolder, testWorkers } from '../support/cloud.ts';
 import { keepLogs } from '../support/kept-logs.ts';
 import { DatabaseFiles, DatabaseGuest } from './database/database-guest.ts';
-import { faultsOfDatabase } from './database/whole-database.ts';
+import { checkDatabase } from './database/whole-database.ts';
 import { Clients } from './storm/clients.ts';
-import { compareCopies } from './storm/copies.ts';
+import { compareAllReplicas } from './storm/copies.ts';
 import { faults } from './storm/faults.ts';
 import { Figures } from './storm/figures.ts';
 import { RingChanges } from './storm/ring-changes.ts';
-import { storm, untilWhole } from './storm/storm.ts';
+import { storm, untilRepaired } from './storm/storm.ts';
 import { StormClient } from './storm/storm-client.ts';
 import { StormMachines } from './storm/storm-machines.ts';
 
@@ -91,9 +91,9 @@ async function runPeriod(parts: Parts, random: Random, forMs: number): Promise<v
     say(`seed ${seed}, ${clients.acknowledged} writes acknowledged, ${database.committed} commits`);
     say(`${ring.done} changes of the ring\n${figures.tell()}`);
   }
-  await untilWhole(machines);
+  await untilRepaired(machines);
   expect(await clients.check()).toEqual([]);
-  const copies = await compareCopies(machines);
+  const copies = await compareAllReplicas(machines);
   expect(copies.wrong).toEqual([]);
   await database.commitsMore(1);
   say(`nothing lost, nothing wrong; ${copies.records} records are the same on all their devices`);
@@ -136,7 +136,7 @@ test(
         Math.min(stretchMs, stormMs - doneMs),
       );
     const committed = await database.shutDown();
-    expect(await faultsOfDatabase(folder, database.uri, committed)).toEqual([]);
+    expect(await checkDatabase(folder, database.uri, committed)).toEqual([]);
     say(`the database is whole, with all of ${committed} commits`);
     await client.close();
   },

@@ -5,12 +5,12 @@ import { afterAll, expect, test } from 'vitest';
 import {
   bridgeOf,
   claimNetwork,
-  type Namespaces,
   removeNamespaces,
+  type SimulatedNetwork,
 } from '../../cli/test-cluster/namespaces.ts';
 import { runOk } from '../support/cloud.ts';
 
-const created: Namespaces[] = [];
+const created: SimulatedNetwork[] = [];
 afterAll(() => {
   for (const these of created) removeNamespaces(these, []);
 });

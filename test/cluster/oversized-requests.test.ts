@@ -15,13 +15,18 @@ import {
 } from '../../cloud/orchestration/testing/random-templates.ts';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { launcher, runOk, TestCloud } from '../support/cloud.ts';
-import { type Member, openMember, type Sent, toMetering } from './oversized/member.ts';
+import {
+  type OversizedCall,
+  openProjectUser,
+  type ProjectUser,
+  toMetering,
+} from './oversized/member.ts';
 import { type Effects, Neighbour } from './oversized/neighbour.ts';
 
 const limits = { seconds: 2, peakMib: 1_024, addedMs: 50, growth: 12 };
 
 let cloud: TestCloud;
-let member: Member;
+let member: ProjectUser;
 let neighbour: Neighbour;
 let alone: Effects;
 const lines: string[] = [];
@@ -29,7 +34,7 @@ const lines: string[] = [];
 beforeAll(async () => {
   await runOk(launcher, ['--help'], { env: { PILEUS_JOIN: 'now' } });
   cloud = await TestCloud.start('oversized');
-  [member, neighbour] = [await openMember(cloud), await Neighbour.open(cloud)];
+  [member, neighbour] = [await openProjectUser(cloud), await Neighbour.open(cloud)];
   // The first requests compile code.
   await neighbour.beside(() => sleep(1_000));
   alone = await neighbour.beside(() => sleep(2_000));
@@ -47,11 +52,11 @@ const print = (name: string, ...cells: readonly (string | number)[]) =>
   lines.push(name.padEnd(26) + cells.map((cell) => String(cell).padStart(11)).join(''));
 const printHead = () => print('input', 'status', 'seconds', 'peak MiB', 'GET +ms', 'flush +ms');
 
-async function prepare(requests: readonly Sent[]): Promise<void> {
+async function prepare(requests: readonly OversizedCall[]): Promise<void> {
   for (const one of requests) expect((await member.send(one)).status).toBeLessThan(300);
 }
 
-async function measured(request: Sent) {
+async function measured(request: OversizedCall) {
   const { result, ...effects } = await neighbour.beside(async () => {
     const startedMs = performance.now();
     const { status } = await member.send(request);
@@ -60,7 +65,11 @@ async function measured(request: Sent) {
   return { ...result, ...effects };
 }
 
-async function check(name: string, request: Sent, statuses: readonly number[]): Promise<void> {
+async function check(
+  name: string,
+  request: OversizedCall,
+  statuses: readonly number[],
+): Promise<void> {
   const { status, seconds, peakMib, getMs, flushMs } = await measured(request);
   const added = [getMs - alone.getMs, flushMs - alone.flushMs].map((ms) =>
     Math.max(0, Math.round(ms)),
@@ -75,7 +84,7 @@ async function check(name: string, request: Sent, statuses: readonly number[]): 
 const prepared = new Set<unknown>([undefined]);
 
 async function prepareMeasures(
-  before: typeof storedCounters | (() => readonly Sent[]) | undefined,
+  before: typeof storedCounters | (() => readonly OversizedCall[]) | undefined,
 ) {
   if (!prepared.has(before)) await prepare(before?.().map(toMetering) ?? []);
   prepared.add(before);
@@ -111,14 +120,14 @@ test('random queries and templates stay within their limits', async () => {
 
 test('ten times the usual size costs at most twelve times the time and memory', async () => {
   print('input', 'usual ms', '10 times', 'usual MiB', '10 times');
-  const costOf = async (request: Sent) => {
+  const costOf = async (request: OversizedCall) => {
     const runs = [];
     for (let run = 0; run < 5; run++) runs.push(await measured(request));
     expect(runs.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
     const [, , median = 0] = runs.map(({ seconds }) => seconds * 1_000).sort((a, b) => a - b);
     return { ms: median, mib: Math.max(...runs.map(({ peakMib }) => peakMib)) };
   };
-  const compare = async (name: string, make: (factor: number) => Promise<Sent>) => {
+  const compare = async (name: string, make: (factor: number) => Promise<OversizedCall>) => {
     const [usual, large] = [await costOf(await make(1)), await costOf(await make(10))];
     print(name, ...[usual.ms, large.ms, usual.mib, large.mib].map(Math.round));
     expect.soft(large.ms / usual.ms, `${name}: time`).toBeLessThanOrEqual(limits.growth);

@@ -4,7 +4,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ActionLine, RecoveryReport } from '#cloud/recovery/report';
+import type { ActionResult, RecoveryReport } from '#cloud/recovery/report';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
@@ -283,7 +283,7 @@ test('the operator resolves the remaining differences', async () => {
     control('recovery-delete', { ids: [created.newer, created.grown] }),
   ).rejects.toMatchObject({ code: 'no-such-difference' });
   const content = differences.find(({ resource }) => resource === 'image')?.id ?? '';
-  const adopted: ActionLine[] = JSON.parse(
+  const adopted: ActionResult[] = JSON.parse(
     await cloud.pileus(['recovery', 'adopt', created.newer, content, '--json']),
   );
   expect(adopted.map(({ ok }) => ok)).toEqual([true, true]);

@@ -18,7 +18,7 @@ import {
 import { request } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import { type Controller, openController } from '#server/control-plane/controller';
+import { type ControlCore, openControlCore } from '#server/control-plane/controller';
 import { settingsSections } from '#server/settings';
 import { childWorkflow, sampleWorkflow } from '../../cloud/operations/testing/sample.ts';
 import { TestDatabase } from '../../cloud/state/testing/engines.ts';
@@ -26,11 +26,11 @@ import { TestDatabase } from '../../cloud/state/testing/engines.ts';
 let root: string;
 let database: TestDatabase;
 const opened = new Undo();
-let one: Controller;
-let two: Controller;
+let one: ControlCore;
+let two: ControlCore;
 let urls: string[];
 
-async function open(name: string): Promise<Controller> {
+async function open(name: string): Promise<ControlCore> {
   const settings = parseSettings(settingsSections, {
     state: { url: database.settings.url },
     identity: { passwordCostLog2: 10 },
@@ -48,7 +48,7 @@ async function open(name: string): Promise<Controller> {
     net: systemNet,
     work: new WorkHealth(silentLogger.child({}), systemClock),
   };
-  const controller = await openController(
+  const controller = await openControlCore(
     folder,
     context,
     { catalog: [], identityChanged: async () => {} },
@@ -60,7 +60,7 @@ async function open(name: string): Promise<Controller> {
   return controller;
 }
 
-async function listen(controller: Controller): Promise<string> {
+async function listen(controller: ControlCore): Promise<string> {
   const server = await controller.listen({
     host: '127.0.0.1',
     port: 0,
@@ -160,7 +160,7 @@ describe('two controllers', () => {
   it('count quotas together', async () => {
     for (const { quotas } of [one, two])
       quotas.add([{ resource: 'test.things', defaultLimit: 50 }]);
-    const reserve = ({ quotas, state }: Controller, holder: string) =>
+    const reserve = ({ quotas, state }: ControlCore, holder: string) =>
       state.transaction((tx) => quotas.reserve(tx, { scope: 'p', holder }, { 'test.things': 1 }), {
         lock: quotas.lockOf('p'),
       });

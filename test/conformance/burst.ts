@@ -12,10 +12,10 @@ import {
   type Json,
   openClient,
   projectScope,
-  World,
+  SweepCloud,
 } from './guards/world.ts';
 
-export interface Waits {
+export interface BurstLatencies {
   readonly what: string;
   readonly ms: readonly number[];
 }
@@ -28,7 +28,7 @@ export interface Burst {
   readonly refused: readonly string[];
   readonly servers: Readonly<Record<string, number>>;
   /** Latencies of the creations, and of other users' concurrent requests. */
-  readonly waits: readonly Waits[];
+  readonly waits: readonly BurstLatencies[];
 }
 
 /** The other users' pause between requests. */
@@ -42,7 +42,7 @@ export async function burst(info: CloudInfo, count: number, name = 'burst'): Pro
   const { origin } = new URL(info.endpoints.identity);
   const [client, others] = [openClient(origin, count), openClient(origin)];
   try {
-    const world = new World(others, info);
+    const world = new SweepCloud(others, info);
     await world.open(`-of-${name}`);
     const { token, server } = await prepareProject(world, name);
     const refused: string[] = [];
@@ -103,7 +103,7 @@ const logIn = (name: string): Call => ({
 
 /** Creates a project with enough quota and a security group, and builds its server request. */
 async function prepareProject(
-  world: World,
+  world: SweepCloud,
   name: string,
 ): Promise<{ readonly token: string; readonly server: Json }> {
   const project = await world.create('/v3/projects', 'project', { name });

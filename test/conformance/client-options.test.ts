@@ -10,8 +10,14 @@ import { until } from '#common/testing/until';
 import { scratchFolder, TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { writeFiles } from './client-options/files.ts';
-import { asked, filled, foundIn, mismatch, type Step } from './client-options/steps.ts';
-import { coverage, walk } from './client-options/walk.ts';
+import {
+  commandLineOfStep,
+  mismatch,
+  type Step,
+  valueToSave,
+  withSavedValues,
+} from './client-options/steps.ts';
+import { allSteps, coverage } from './client-options/walk.ts';
 
 const files = scratchFolder('client-options');
 /** Values from earlier responses, by the names that their steps assigned. */
@@ -41,17 +47,17 @@ afterAll(async () => {
 });
 
 async function expectStep(raw: Step): Promise<void> {
-  const step = filled(raw, named);
+  const step = withSavedValues(raw, named);
   const client = step.older === true ? older : newest;
   const check = async () => {
-    const printed = await client.run(asked(step));
-    if (step.as !== undefined) named.set(step.as, foundIn(step, printed));
+    const printed = await client.run(commandLineOfStep(step));
+    if (step.as !== undefined) named.set(step.as, valueToSave(step, printed));
     expect(mismatch(step, printed)).toBe('');
   };
   await (step.waits === true ? until(check) : check());
 }
 
-describe.each(Object.entries(walk))('%s', (_family, steps) => {
+describe.each(Object.entries(allSteps))('%s', (_family, steps) => {
   test.each(steps.map((step) => ({ step, command: step.command })))('$command', ({ step }) =>
     expectStep(step),
   );

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { Person } from './dashboard/person.ts';
+import { DashboardUser } from './dashboard/person.ts';
 import { fill } from './dashboard/population.ts';
 
 const settings = `image: { guest: false }
@@ -15,13 +15,13 @@ compute: { hypervisor: fake, instancesPerProject: -1, coresPerProject: -1 }
 
 let cloud: TestCloud;
 let client: ProjectClient;
-let person: Person;
+let person: DashboardUser;
 
 beforeAll(async () => {
   cloud = await TestCloud.start('dashboard-compute', settings);
   client = new ProjectClient(cloud);
   await fill(cloud, client);
-  person = await Person.before(cloud);
+  person = await DashboardUser.before(cloud);
   await person.logIn();
 });
 

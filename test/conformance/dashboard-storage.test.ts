@@ -12,13 +12,13 @@ import { until } from '#common/testing/until';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { shareLinkOf } from './dashboard/buckets.ts';
-import { lookAt } from './dashboard/looks.ts';
-import { Person } from './dashboard/person.ts';
+import { checkPage } from './dashboard/looks.ts';
+import { DashboardUser } from './dashboard/person.ts';
 import { fillBuckets, publicPolicy, put } from './dashboard/showcase.ts';
 
 const webhook = createServer((_, response) => response.end()).unref();
 let cloud: TestCloud;
-let person: Person;
+let person: DashboardUser;
 let s3: S3Client;
 let bucketPages: readonly string[];
 
@@ -28,7 +28,7 @@ beforeAll(async () => {
   cloud = await TestCloud.start('dashboard-storage', settings, ['--only', 'storage']);
   s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
   bucketPages = await fillBuckets(cloud);
-  person = await Person.before(cloud);
+  person = await DashboardUser.before(cloud);
   await person.logIn();
 });
 
@@ -396,7 +396,7 @@ test('a replication rule copies objects, shows their status and its failures, an
   await put(s3, '/originals/raw/b', 'b');
   await person.show('buckets/originals?tab=replication');
   await sees(/Not replicated yet: 1 object.*Failing/);
-  await lookAt(person, 'replication');
+  await checkPage(person, 'replication');
   await person.button('Delete raw').click();
   await person.submit();
   expect(await get('/originals?replication')).toContain('ReplicationConfigurationNotFound');

@@ -20,11 +20,11 @@ import { until } from '#common/testing/until';
 import { runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { ProjectClient } from '../support/project-client.ts';
 import { dropFolder, uploadMultipart, useVersions } from './dashboard/buckets.ts';
-import { lookAround } from './dashboard/looks.ts';
-import { Person } from './dashboard/person.ts';
+import { checkAllPages } from './dashboard/looks.ts';
+import { DashboardUser } from './dashboard/person.ts';
 import { signOn } from './dashboard/provider.ts';
-import { keepSecret, setPrices } from './dashboard/secrets.ts';
-import { keepStack } from './dashboard/stacks.ts';
+import { exerciseSecret, setPrices } from './dashboard/secrets.ts';
+import { exerciseStack } from './dashboard/stacks.ts';
 import { operatorTasks, type Task, userTasks } from './dashboard/tasks.ts';
 
 const settings = `image: { guest: false }
@@ -35,7 +35,7 @@ swift: { policies: default silver }
 
 let cloud: TestCloud;
 let client: ProjectClient;
-let person: Person;
+let person: DashboardUser;
 
 beforeAll(async () => {
   cloud = await TestCloud.start('dashboard', settings);
@@ -46,7 +46,7 @@ beforeAll(async () => {
   // The smallest flavor is the default. Its disk has the image's size, so snapshots are fast.
   const flavor = { name: 's0', ram: 64, vcpus: 1, disk: 0 };
   await client.call('POST', '/compute/v2.1/flavors', { flavor });
-  person = await Person.before(cloud);
+  person = await DashboardUser.before(cloud);
   await person.holdUndo();
   await person.page.goto(person.home);
   await person.page.getByLabel('User name').waitFor();
@@ -176,12 +176,12 @@ describe('other features', () => {
 
   test('stack creations, updates and deletions are previewed', async () => {
     onTestFailed(keepPicture);
-    await keepStack(person);
+    await exerciseStack(person);
   });
 
   test('secrets are revealed on request, and resources show their cost', async () => {
     onTestFailed(keepPicture);
-    await keepSecret(person);
+    await exerciseSecret(person);
     const all = '/compute/v2.1/servers';
     const { servers } = await client.call<{ servers: { id: string }[] }>('GET', all);
     const metadata = { team: 'red' };
@@ -231,7 +231,7 @@ describe('other features', () => {
 
   test('all pages pass the accessibility and layout checks', async () => {
     onTestFailed(keepPicture);
-    await lookAround(person);
+    await checkAllPages(person);
   });
 
   test("each login method works, in the user's language, and shows only the user's resources", async () => {

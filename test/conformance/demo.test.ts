@@ -3,12 +3,12 @@
 
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
-import { quickly } from '../../common/testing/python-programs.ts';
+import { preloadedClient } from '../../common/testing/python-programs.ts';
 import { pileus } from '../support/cloud.ts';
 
 test('pileus demo: network, server, ssh, volume, kill -9, image, end', async () => {
   // The tour runs `openstack` from PATH about twenty times.
-  const PATH = `${dirname(await quickly('openstack'))}:${process.env.PATH}`;
+  const PATH = `${dirname(await preloadedClient('openstack'))}:${process.env.PATH}`;
   const ran = await pileus(['demo'], { env: { PATH }, timeoutMs: 600_000 });
   expect(ran.stdout + ran.stderr).toContain('what the guest had synced was there after the kill');
   expect(ran.stdout).toMatch(/from `server create` to the ssh prompt: [\d.]+ s/);

@@ -6,7 +6,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { until } from '#common/testing/until';
-import { type ServiceWorld, startServiceWorld } from '../../block-gateway/testing/service-world.ts';
+import {
+  startVolumesFixture,
+  type VolumesFixture,
+} from '../../block-gateway/testing/service-world.ts';
 import { Failure, systemClock, systemNet } from '../../common/index.ts';
 import { resumeAfterNoSpace } from '../../compute-hooks/drivers/qemu/full-disks.ts';
 import { Monitor } from '../../compute-hooks/drivers/qemu/monitor.ts';
@@ -26,9 +29,9 @@ function bootFloppy(): Buffer {
   return floppy;
 }
 
-let world: ServiceWorld;
+let world: VolumesFixture;
 beforeAll(async () => {
-  world = await startServiceWorld({
+  world = await startVolumesFixture({
     segmentBytes: pieceBytes,
     logFileBytes: 2 * pieceBytes,
     logFilesMax: 4,

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { ComputeProcess } from '../support/compute-process.ts';
-import { GuestLine } from '../support/guest-line.ts';
+import { SerialShell } from '../support/guest-line.ts';
 import { ProjectClient } from '../support/project-client.ts';
 
 let cloud: TestCloud;
@@ -133,7 +133,7 @@ it("a guest's writes survive snapshots, images, volume swaps and migration", asy
   const writer = await boot('writer', fromVolume(root));
   let data = await makeVolume({});
   await settled(writer);
-  let line = await GuestLine.open(client, writer);
+  let line = await SerialShell.open(client, writer);
   await attach(writer, data);
   await line.run(visible);
   const written = await line.run(`${fill}; ${sum}`);
@@ -173,7 +173,7 @@ it("a guest's writes survive snapshots, images, volume swaps and migration", asy
 
   for (const id of copies) {
     await settled(id);
-    const copy = await GuestLine.open(client, id, password);
+    const copy = await SerialShell.open(client, id, password);
     expect(await copy.run('md5sum < /root/mark')).toBe(mark);
     if (id === reader) expect(await copy.run('cat /root/late')).toBe('unsynced');
     copy.close();
@@ -187,7 +187,7 @@ it("a guest's writes survive snapshots, images, volume swaps and migration", asy
   // Restarting the guest's current or former host process does not affect the guest.
   await host?.killNine();
   await host?.again();
-  line = await GuestLine.open(client, writer);
+  line = await SerialShell.open(client, writer);
   const told = Number(await line.run('cat /tmp/acked'));
   await line.run(`while [ $(cat /tmp/acked) -le ${told} ]; do sleep 0.2; done; kill %1`);
   const last = Number(await line.run('sleep 1; cat /tmp/acked'));
@@ -201,7 +201,7 @@ it("a guest's writes survive snapshots, images, volume swaps and migration", asy
   await becomes(data, 'available', 2);
   await client.call('POST', attachments(reader), { volumeAttachment: { volumeId: data } });
   await becomes(data, 'in-use', 2);
-  line = await GuestLine.open(client, reader, password);
+  line = await SerialShell.open(client, reader, password);
   expect(await line.run(`${visible}; ${sum}`)).toBe(written);
   line.close();
 }, 600_000);

@@ -14,7 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '#common';
 import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
-import { GuestLine } from '../support/guest-line.ts';
+import { SerialShell } from '../support/guest-line.ts';
 import { ProjectClient } from '../support/project-client.ts';
 import { stacksOf } from './stack-templates.ts';
 
@@ -124,9 +124,9 @@ class Visitor {
   readonly failures: string[] = [];
   isHigh = false;
   private readonly group: Group;
-  private readonly line: GuestLine;
+  private readonly line: SerialShell;
 
-  constructor(group: Group, line: GuestLine) {
+  constructor(group: Group, line: SerialShell) {
     this.group = group;
     this.line = line;
   }
@@ -182,12 +182,12 @@ async function begin(client: ProjectClient): Promise<Group> {
 }
 
 const cloud = await TestCloud.start('rising-load', settings);
-let line: GuestLine | undefined;
+let line: SerialShell | undefined;
 try {
   const client = new ProjectClient(cloud);
   const group = await begin(client);
   console.log(`${few} members serve`);
-  line = await GuestLine.open(client, await group.output('client'));
+  line = await SerialShell.open(client, await group.output('client'));
   const visitor = new Visitor(group, line);
   await visitor.goOn(few);
   visitor.isHigh = true;

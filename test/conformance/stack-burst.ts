@@ -3,20 +3,20 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseStat } from '../../bench/processes.ts';
 import type { CloudInfo } from '../support/cloud.ts';
-import { type Client, type Json, openClient, projectScope, World } from './guards/world.ts';
+import { type Client, type Json, openClient, projectScope, SweepCloud } from './guards/world.ts';
 
-export interface Time {
+export interface StackTiming {
   readonly ms: number;
   readonly cpuMs: number;
 }
 
 export interface StackTimes {
   /** The creation and the no-op update of a stack with 100 network resources. */
-  readonly networks: Time;
-  readonly unchanged: Time;
+  readonly networks: StackTiming;
+  readonly unchanged: StackTiming;
   /** The time until all concurrent stacks are complete, and that of one listing. */
-  readonly many: Time;
-  readonly list: Time;
+  readonly many: StackTiming;
+  readonly list: StackTiming;
   readonly failed: number;
 }
 
@@ -49,7 +49,7 @@ const small = Object.fromEntries(Object.entries(resources).slice(0, 10));
 export async function stackBurst(info: CloudInfo, count: number): Promise<StackTimes> {
   const client = openClient(new URL(info.endpoints.identity).origin);
   try {
-    const world = new World(client, info);
+    const world = new SweepCloud(client, info);
     const { username, password, project } = info.admin;
     const token = await world.logIn(username, password, projectScope(project));
     const headers = { 'x-subject-token': token };
@@ -70,7 +70,7 @@ export async function stackBurst(info: CloudInfo, count: number): Promise<StackT
       return parseStat(readFileSync(`/proc/${pid}/stat`, 'utf8'), ticksPerSecond).cpuS;
     };
     const busyMs = () => 1_000 * (cpuS('data-plane') + cpuS('control-plane'));
-    const timed = async (work: () => Promise<unknown>): Promise<Time> => {
+    const timed = async (work: () => Promise<unknown>): Promise<StackTiming> => {
       const [begunMs, beforeMs] = [performance.now(), busyMs()];
       await work();
       return { ms: performance.now() - begunMs, cpuMs: busyMs() - beforeMs };
@@ -127,7 +127,7 @@ if (import.meta.main) {
   try {
     const count = Number(process.argv[2] ?? 1_000);
     const times = await stackBurst(cloud.info, count);
-    const render = ({ ms, cpuMs }: Time) =>
+    const render = ({ ms, cpuMs }: StackTiming) =>
       `${(ms / 1_000).toFixed(2)} s, busy for ${(cpuMs / 1_000).toFixed(2)} s`;
     console.log(`100 network resources: ${render(times.networks)}`);
     console.log(`an update without changes: ${render(times.unchanged)}`);

@@ -8,7 +8,13 @@ import { at, isMap, type Value } from '../../cloud/orchestration/template/value.
 import { TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { everywhere, type Given, readGiven, stacksOf, templatesIn } from './stack-templates.ts';
+import {
+  defaultResources,
+  readTemplateInput,
+  stacksOf,
+  type TemplateInput,
+  templatesIn,
+} from './stack-templates.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -16,7 +22,7 @@ type Json = Readonly<Record<string, unknown>>;
 const outside =
   /https?:|8\.8\.|\b(wget|curl|yum|dnf|apt|apt-get|pip|git clone|docker)\b|WaitCondition|Deployment/;
 
-const ground = { ...everywhere, 'glance.image': 'pileus-guest' };
+const ground = { ...defaultResources, 'glance.image': 'pileus-guest' };
 
 /** Emulated guests are slow, but KVM is unreliable on some machines. */
 export const guestSettings = JSON.stringify({
@@ -27,13 +33,13 @@ export const guestSettings = JSON.stringify({
 export async function createSome(folders: readonly string[], count: number): Promise<void> {
   const cloud = await TestCloud.start('stack-lives', guestSettings);
   try {
-    await liveOn(cloud, folders, count);
+    await runLifecycles(cloud, folders, count);
   } finally {
     await cloud.remove();
   }
 }
 
-export async function liveOn(
+export async function runLifecycles(
   cloud: TestCloud,
   folders: readonly string[],
   count: number,
@@ -61,9 +67,9 @@ export async function liveOn(
   }
 }
 
-function suitable(path: string): Given | undefined {
+function suitable(path: string): TemplateInput | undefined {
   try {
-    const template = readGiven(path, ground);
+    const template = readTemplateInput(path, ground);
     const text = [fs.readFileSync(path, 'utf8'), ...Object.values(template.files)].join('\n');
     return outside.test(text) ? undefined : template;
   } catch {
@@ -84,7 +90,7 @@ function withMore(template: Value): Value {
 async function live(
   client: ProjectClient,
   stacks: string,
-  template: Given,
+  template: TemplateInput,
 ): Promise<string | undefined> {
   const body = { stack_name: 'life', ...template };
   if ((await client.attempt('POST', `${stacks}/preview`, body)) === undefined) return undefined;

@@ -16,7 +16,12 @@ import { type CloudInfo, runOk, scratchFolder, TestCloud } from '../support/clou
 import { cloudImage } from '../support/cloud-image.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { guestSettings } from './stack-lives.ts';
-import { type Course, type Ended, runTempest, type TempestResult } from './tempest/tempest.ts';
+import {
+  type FinishedTest,
+  runTempest,
+  type TempestOptions,
+  type TempestResult,
+} from './tempest/tempest.ts';
 
 /** Known failures with reasons, by a part of the test's name. Do not add entries. */
 const notHere: Readonly<Record<string, string>> = {
@@ -48,7 +53,7 @@ const buildSecondsMax = 3_600;
 export async function runHeatTests(
   info: CloudInfo,
   regex: string,
-  course: Course = {},
+  course: TempestOptions = {},
   [flavor, image] = ['heat-flavor', 'heat-agents'],
 ): Promise<TempestResult> {
   const { admin, endpoints } = info;
@@ -123,10 +128,10 @@ export async function changedTests(
   return folder;
 }
 
-const written = ({ outcome, seconds, name }: Ended): string =>
+const written = ({ outcome, seconds, name }: FinishedTest): string =>
   `${outcome}\t${seconds.toFixed(1)}\t${name}\n`;
 
-function readResults(file: string | undefined): Ended[] {
+function readResults(file: string | undefined): FinishedTest[] {
   if (file === undefined || !fs.existsSync(file)) return [];
   const lines = fs.readFileSync(file, 'utf8').split('\n');
   return lines.flatMap((line) => {
@@ -138,12 +143,12 @@ function readResults(file: string | undefined): Ended[] {
 }
 
 /** The test's module, such as `functional.test_hooks`. */
-const groupOf = ({ name }: Ended): string => name.split('.').slice(2, 4).join('.');
+const groupOf = ({ name }: FinishedTest): string => name.split('.').slice(2, 4).join('.');
 
-function tableOf(tests: readonly Ended[]): string {
+function tableOf(tests: readonly FinishedTest[]): string {
   const groups = Map.groupBy(tests, groupOf);
   const rows = [...groups].sort(([one], [other]) => (one < other ? -1 : 1));
-  const row = (name: string, of: readonly Ended[]) => {
+  const row = (name: string, of: readonly FinishedTest[]) => {
     const passed = of.filter(({ outcome }) => outcome === 'ok').length;
     const seconds = of.reduce((sum, test) => sum + test.seconds, 0);
     const counts = `${passed} of ${of.length}`.padStart(12);
@@ -156,7 +161,7 @@ const reasonFor = (name: string): string | undefined =>
   Object.entries(notHere).find(([part]) => name.includes(part))?.[1];
 
 /** Prints the table and the reasons for failures. Returns whether the results are as expected. */
-function report(tests: readonly Ended[]): boolean {
+function report(tests: readonly FinishedTest[]): boolean {
   console.log(tableOf(tests));
   for (const { name, outcome } of tests)
     if (outcome !== 'ok')

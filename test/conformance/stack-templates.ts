@@ -16,13 +16,13 @@ import { parseYaml } from '../../cloud/orchestration/template/yaml.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
 
-export interface Given {
+export interface TemplateInput {
   readonly template: Value;
   readonly files: Readonly<Record<string, string>>;
   readonly parameters: Readonly<Record<string, Value>>;
 }
 
-export interface Ground {
+export interface ExistingResources {
   readonly [constraint: string]: string;
 }
 
@@ -39,7 +39,7 @@ export function templatesIn(folder: string): string[] {
 }
 
 /** Reads a template and its files, and picks a value for each parameter without a default. */
-export function readGiven(path: string, ground: Ground): Given {
+export function readTemplateInput(path: string, ground: ExistingResources): TemplateInput {
   const files: Record<string, string> = {};
   const template = withFiles(parseYaml(fs.readFileSync(path, 'utf8')).value, path, files);
   const parameters: Record<string, Value> = {};
@@ -105,7 +105,7 @@ function withFiles(value: Value, path: string, files: Record<string, string>): V
 }
 
 /** Values that are valid in every cloud. */
-export const everywhere = {
+export const defaultResources = {
   'nova.flavor': 'm1.tiny',
   'nova.keypair': 'mine',
   'neutron.network': 'public',
@@ -119,7 +119,7 @@ export const everywhere = {
   url: 'http://127.0.0.1:9/',
 } as const;
 
-const ground = { ...everywhere, 'glance.image': 'blank' };
+const ground = { ...defaultResources, 'glance.image': 'blank' };
 
 /** Previews each template as a new stack, without creating it. */
 export async function validateAll(
@@ -149,7 +149,10 @@ export async function stacksOf(client: ProjectClient): Promise<string> {
 
 async function verdict(client: ProjectClient, preview: string, path: string): Promise<string> {
   try {
-    await client.call('POST', preview, { stack_name: 'looked-over', ...readGiven(path, ground) });
+    await client.call('POST', preview, {
+      stack_name: 'looked-over',
+      ...readTemplateInput(path, ground),
+    });
     return 'valid';
   } catch (error) {
     const [, outcome = messageOf(error)] =

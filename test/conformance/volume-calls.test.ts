@@ -11,7 +11,7 @@ import { until } from '#common/testing/until';
 import type { TestCloud } from '../support/cloud.ts';
 import { startSimulated } from '../support/light-clouds.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { type Answered, VolumeApi } from '../support/volume-api.ts';
+import { VolumeApi, type VolumeApiResponse } from '../support/volume-api.ts';
 
 const calls = casesOf({ usual: 500, all: 1000 });
 const atOnce = 24;
@@ -116,8 +116,11 @@ async function makeImage(): Promise<string> {
   return id;
 }
 
-async function inBursts(count: number, call: () => Promise<Answered>): Promise<Answered[]> {
-  const answers: Answered[] = [];
+async function inBursts(
+  count: number,
+  call: () => Promise<VolumeApiResponse>,
+): Promise<VolumeApiResponse[]> {
+  const answers: VolumeApiResponse[] = [];
   for (let done = 0; done < count; done += atOnce) {
     const burst = Array.from({ length: Math.min(atOnce, count - done) }, call);
     answers.push(...(await Promise.all(burst)));

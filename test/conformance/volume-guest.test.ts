@@ -11,7 +11,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ensureGuestImage } from '#cloud/image/guest-image';
 import { until } from '#common/testing/until';
-import { type ServiceWorld, startServiceWorld } from '../../block-gateway/testing/service-world.ts';
+import {
+  startVolumesFixture,
+  type VolumesFixture,
+} from '../../block-gateway/testing/service-world.ts';
 
 const mib = 1024 * 1024;
 
@@ -23,7 +26,7 @@ class Guest {
   private answers = '';
   printed = '';
 
-  constructor(world: ServiceWorld, volume: string, name: string) {
+  constructor(world: VolumesFixture, volume: string, name: string) {
     this.monitorPath = join(world.folder, `${name}.qmp`);
     const disk = {
       driver: 'nbd',
@@ -89,7 +92,7 @@ class Guest {
 }
 
 describe('a guest on volumes', () => {
-  let world: ServiceWorld;
+  let world: VolumesFixture;
   const guests: Guest[] = [];
   const boot = (volume: string, name: string) => {
     const guest = new Guest(world, volume, name);
@@ -97,7 +100,7 @@ describe('a guest on volumes', () => {
     return guest;
   };
   beforeAll(async () => {
-    world = await startServiceWorld();
+    world = await startVolumesFixture();
   });
   afterAll(async () => {
     for (const guest of guests) await guest.kill();

@@ -2,7 +2,7 @@
 import type { Route } from '#cloud/api';
 import type { ComputeCaller } from '../../compute-hooks/caller.ts';
 import { serverActions } from '../../compute-hooks/resources/actions/index.ts';
-import { absent } from '../../compute-hooks/resources/older/absent.ts';
+import { unimplementedApis } from '../../compute-hooks/resources/older/absent.ts';
 
 const notes: Readonly<Record<string, string>> = {
   'os-resetState': '`active` recomputes the status; `error` persists until then',
@@ -27,7 +27,7 @@ const refusals: readonly (readonly [operation: string, state: string, note: stri
 
 export function computeRows(routes: readonly Route<ComputeCaller>[]): string[][] {
   const prefix = '/v2.1';
-  const missing = new Map(absent.map(([what, path]) => [path, what]));
+  const missing = new Map(unimplementedApis.map(([what, path]) => [path, what]));
   const rows: string[][] = [];
   for (const { method, path, policy } of routes) {
     if (!path.startsWith(prefix)) continue;

@@ -1,7 +1,7 @@
 /** API coverage of Neutron 2.0, from the route table and the list of absent features. */
 import type { Caller, Route } from '../../cloud/api/index.ts';
-import { absent } from '../../cloud/network/resources/absent.ts';
-import { refusedRules } from '../../cloud/network/resources/qos.ts';
+import { unimplemented } from '../../cloud/network/resources/absent.ts';
+import { unsupportedRules } from '../../cloud/network/resources/qos.ts';
 
 const notes: Readonly<Record<string, string>> = {
   'POST /networks': 'flat, vlan, geneve, vxlan, gre; one segment (`segments` is refused)',
@@ -53,8 +53,8 @@ export function networkRows(routes: readonly Route<Caller>[]): string[][] {
     if (!path.startsWith(prefix) || path === prefix) continue;
     const short = path.slice(prefix.length);
     const operation = `${method} ${short}`;
-    const what = absent[short.slice(1)];
-    const rule = refusedRules.find((type) => short.endsWith(`/${type}_rules`));
+    const what = unimplemented[short.slice(1)];
+    const rule = unsupportedRules.find((type) => short.endsWith(`/${type}_rules`));
     if (what !== undefined) rows.push([`\`${operation}\``, 'refused', `501: ${what}`]);
     else if (rule !== undefined) rows.push([`\`${operation}\``, 'refused', '501']);
     else if (refused[operation] !== undefined)

@@ -38,7 +38,7 @@ import { upstreamServices } from './upstream.ts';
 import { volumeRows } from './volume.ts';
 
 /** A universal stub for the services that route tables capture but use only in handlers. */
-export function hollow(): never {
+export function universalStub(): never {
   const target = () => undefined;
   const proxy: unknown = new Proxy(target, {
     get: () => proxy,
@@ -67,7 +67,7 @@ function s3Section(): string[] {
 }
 
 function identitySection(): string[] {
-  const operations = identityOperations(hollow());
+  const operations = identityOperations(universalStub());
   const works = operations.filter((operation) => operation.state === 'works').length;
   const rows = operations.map(({ name, state, policy }) => [`\`${name}\``, state, policy]);
   return [
@@ -78,7 +78,7 @@ function identitySection(): string[] {
 }
 
 function controlSection(): string[] {
-  const rows = controlRoutes(hollow()).map(({ method, path, policy }) => [
+  const rows = controlRoutes(universalStub()).map(({ method, path, policy }) => [
     `\`${method} ${path}\``,
     `\`${policy}\``,
   ]);
@@ -107,25 +107,25 @@ export function renderCoverage(): string {
     ...s3Section(),
     ...identitySection(),
     '## Image (Glance v2)',
-    table(['Operation', 'Parameters', 'State', 'Note'], imageRows(imageApiRoutes(hollow()))),
+    table(['Operation', 'Parameters', 'State', 'Note'], imageRows(imageApiRoutes(universalStub()))),
     `## Volume (Cinder v3, microversions ${cinder.versionMin} to ${cinder.versionMax})`,
     'Paths are under `/v3/{project_id}` and, since 3.67, under `/v3`.',
-    table(['Operation', 'State', 'Rule or note'], volumeRows(volumeApiRoutes(hollow()))),
+    table(['Operation', 'State', 'Rule or note'], volumeRows(volumeApiRoutes(universalStub()))),
     `## Compute (Nova 2.1, microversions ${nova.versionMin} to ${nova.versionMax})`,
     'Paths are under `/v2.1`; an action is named by the only key of the request body.',
-    table(['Operation', 'State', 'Rule or note'], computeRows(computeApiRoutes(hollow()))),
+    table(['Operation', 'State', 'Rule or note'], computeRows(computeApiRoutes(universalStub()))),
     '### Hypervisors',
     table(['Kind of host', 'State', 'Tested by'], hypervisorRows),
     `## Placement (microversions ${placementMin} to ${placementMax})`,
-    table(['Operation', 'State', 'Rule or note'], placementRows(placementRoutes(hollow()))),
+    table(['Operation', 'State', 'Rule or note'], placementRows(placementRoutes(universalStub()))),
     '## Network (Neutron 2.0)',
     'Paths are under `/v2.0`; `GET /v2.0/extensions` lists the supported extensions.',
-    table(['Operation', 'State', 'Note'], networkRows(networkRoutes(hollow()))),
+    table(['Operation', 'State', 'Note'], networkRows(networkRoutes(universalStub()))),
     `## Key manager (Barbican v1, microversions ${barbican.versionMin} to ${barbican.versionMax})`,
-    table(['Operation', 'State', 'Rule or note'], secretRows(secretApiRoutes(hollow()))),
+    table(['Operation', 'State', 'Rule or note'], secretRows(secretApiRoutes(universalStub()))),
     '## Orchestration (Heat v1)',
     'Paths are under `/v1/{project_id}`; [stacks.md](user/stacks.md) describes templates.',
-    table(['Operation', 'State', 'Rule or note'], stackRows(stackApiRoutes(hollow()))),
+    table(['Operation', 'State', 'Rule or note'], stackRows(stackApiRoutes(universalStub()))),
     '### Types of resources',
     table(['Type', 'Note'], typeRows()),
     'As in Heat’s default environment, `OS::Quantum*` stands for `OS::Neutron*`, and `OS::Ceilometer::Gnocchi*` for `OS::Aodh::Gnocchi*`.',
@@ -134,19 +134,22 @@ export function renderCoverage(): string {
     table(['Types', 'Reason'], absentTypeRows()),
     '## Bare metal (Ironic v1)',
     'Microversions 1.11 to 1.51, all with the same fields. [bare-metal.md](operator/bare-metal.md) describes the setup.',
-    table(['Operation', 'State', 'Rule or note'], bareMetalRows(bareMetalApiRoutes(hollow()))),
+    table(
+      ['Operation', 'State', 'Rule or note'],
+      bareMetalRows(bareMetalApiRoutes(universalStub())),
+    ),
     '## Measures (Gnocchi v1)',
     '[metering.md](user/metering.md) describes how measures are stored and queried.',
-    table(['Operation', 'State', 'Rule or note'], meteringRows(meteringApiRoutes(hollow()))),
+    table(['Operation', 'State', 'Rule or note'], meteringRows(meteringApiRoutes(universalStub()))),
     '## Rating (CloudKitty v1 and v2)',
     '[billing.md](operator/billing.md) describes prices and invoices.',
-    table(['Operation', 'State', 'Rule or note'], billingRows(billingApiRoutes(hollow()))),
+    table(['Operation', 'State', 'Rule or note'], billingRows(billingApiRoutes(universalStub()))),
     '## Load balancers (Octavia v2)',
     'Every path is also served below `/v2.0`. [load-balancers.md](user/load-balancers.md) describes the differences from Octavia.',
-    table(['Operation', 'State', 'Rule or note'], balancerRows(balancerApiRoutes(hollow()))),
+    table(['Operation', 'State', 'Rule or note'], balancerRows(balancerApiRoutes(universalStub()))),
     '## Alarms (Aodh v2)',
     '[alarms.md](user/alarms.md) describes alarm rules and actions.',
-    table(['Operation', 'State', 'Rule or note'], alarmRows(alarmApiRoutes(hollow()))),
+    table(['Operation', 'State', 'Rule or note'], alarmRows(alarmApiRoutes(universalStub()))),
     ...controlSection(),
     '## Options of the `openstack` client',
     'Each option of the installed client is tested against a cloud by `./pileus test --kind release client-options`. A service refuses the options that it does not support. These options are not tested; `node test/coverage/client-options.ts` lists them individually:',

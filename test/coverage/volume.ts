@@ -2,7 +2,7 @@
 
 import type { Route } from '../../cloud/api/index.ts';
 import type { VolumeCaller } from '../../cloud/volume/caller.ts';
-import { absent } from '../../cloud/volume/resources/absent.ts';
+import { unimplementedVolumePaths } from '../../cloud/volume/resources/absent.ts';
 
 /** Actions that share one route and are selected by the body. */
 const actions: Readonly<Record<string, readonly string[]>> = {
@@ -67,7 +67,7 @@ const refusals: readonly (readonly [operation: string, note: string])[] = [
 
 export function volumeRows(routes: readonly Route<VolumeCaller>[]): string[][] {
   const prefix = '/v3/:project_id';
-  const missing = new Map(absent.map(([what, path]) => [path, what]));
+  const missing = new Map(unimplementedVolumePaths.map(([what, path]) => [path, what]));
   const rows: string[][] = [];
   for (const { method, path, policy } of routes) {
     if (!path.startsWith(prefix)) continue;

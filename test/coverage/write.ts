@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { renderSettingsReference } from '#common';
-import { firstSettings, settingsSections } from '#server/settings';
+import { mostUsedSettings, settingsSections } from '#server/settings';
 import { program } from '../../cli/program.ts';
 import { renderCommands } from './commands.ts';
 import { renderCoverage } from './render.ts';
@@ -12,5 +12,5 @@ fs.writeFileSync(join(docs, 'api-coverage.md'), renderCoverage());
 fs.writeFileSync(join(docs, 'commands.md'), renderCommands(program()));
 fs.writeFileSync(
   join(docs, 'settings.md'),
-  renderSettingsReference(settingsSections, firstSettings),
+  renderSettingsReference(settingsSections, mostUsedSettings),
 );

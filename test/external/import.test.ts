@@ -13,7 +13,7 @@ import { until } from '#common/testing/until';
 import { uriEncode } from '../../common/http/uri-encode.ts';
 import { freePortBase, TestCloud } from '../support/cloud.ts';
 import { installPrograms, unpackDebianPackage } from '../support/programs.ts';
-import { type S3Answer, S3Client } from '../support/s3-client.ts';
+import { S3Client, type S3ClientResponse } from '../support/s3-client.ts';
 import { daemonFolder, host, startDaemon } from './daemon.ts';
 
 type Headers = Record<string, string>;
@@ -22,7 +22,7 @@ type Store = (
   path: string,
   body?: Buffer | string,
   headers?: Headers,
-) => Promise<S3Answer>;
+) => Promise<S3ClientResponse>;
 
 const count = Number(process.env.PILEUS_TEST_IMPORT_OBJECTS ?? 1_200);
 const secret = 'source-secret';
@@ -114,7 +114,7 @@ async function expectSame(stores: readonly Store[], paths: readonly string[], gi
     }
 }
 
-const xmlValues = ({ body }: S3Answer, name: string) =>
+const xmlValues = ({ body }: S3ClientResponse, name: string) =>
   [...body.toString().matchAll(new RegExp(`<${name}>([^<]*)`, 'g'))].map((match) => match[1]);
 
 /** Pileus's S3 listings show whole seconds, like Amazon's. */
@@ -142,7 +142,7 @@ async function workload(source: Store, bucket: string) {
   const checkListing = async () => {
     const listed: unknown[] = [];
     for (let query: string | undefined = ''; query !== undefined; ) {
-      const page: S3Answer = await s3(
+      const page: S3ClientResponse = await s3(
         'GET',
         `/${bucket}?list-type=2&prefix=load%2F&max-keys=17${query}`,
       );

@@ -7,7 +7,7 @@ import { Failure } from '#common';
 import { until } from '#common/testing/until';
 import { alpn, memberServerName } from '#membership/cluster-port';
 import { FrameReader } from '#wire/rpc/frames';
-import { Link } from '#wire/rpc/link';
+import { RpcChannel } from '#wire/rpc/link';
 import { converse } from './member-conversation.ts';
 import { offeredServices } from './member-services.ts';
 
@@ -32,7 +32,7 @@ const messagesIn = (bytes: Buffer): unknown[] =>
 const goldenMessages = (frames: string[]) => messagesIn(Buffer.from(frames.join(''), 'hex'));
 
 test('both sides send the messages that the previous release sends', async () => {
-  const { caller, member, thrown, errors } = await converse({ Link, Failure });
+  const { caller, member, thrown, errors } = await converse({ Link: RpcChannel, Failure });
   expect(messagesIn(caller)).toStrictEqual(goldenMessages(golden.caller));
   expect(messagesIn(member)).toStrictEqual(goldenMessages(golden.member));
   // The previous release cannot read a later version of V8's format.
@@ -44,7 +44,7 @@ test('both sides send the messages that the previous release sends', async () =>
 test('a release frame of the previous release frees its reference', async () => {
   const [near, far] = duplexPair();
   const onError = (error: unknown) => expect.unreachable(String(error));
-  const link = new Link(far, { peer: 'peer', root: async () => () => 1, onError });
+  const link = new RpcChannel(far, { peer: 'peer', root: async () => () => 1, onError });
   near.resume().write(Buffer.from(golden.caller[0] ?? '', 'hex'));
   await until(() => expect(link.lentCount).toBe(1));
   near.write(Buffer.from(golden.release, 'hex'));

@@ -2,11 +2,11 @@
 import { once } from 'node:events';
 import { duplexPair } from 'node:stream';
 import type { Failure } from '#common';
-import type { Link } from '#wire/rpc/link';
+import type { RpcChannel } from '#wire/rpc/link';
 
 /** The classes of the release under test. */
 interface Implementation {
-  readonly Link: typeof Link;
+  readonly Link: typeof RpcChannel;
   readonly Failure: typeof Failure;
 }
 

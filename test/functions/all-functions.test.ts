@@ -13,8 +13,8 @@ import { ensurePackages } from '#common/system/packages';
 import { until } from '#common/testing/until';
 import type { Json } from '../../cloud/network/testing/world.ts';
 import { get, of, StackDriver } from '../../cloud/orchestration/testing/stack-driver.ts';
-import { lookAt } from '../conformance/dashboard/looks.ts';
-import { Person } from '../conformance/dashboard/person.ts';
+import { checkPage } from '../conformance/dashboard/looks.ts';
+import { DashboardUser } from '../conformance/dashboard/person.ts';
 import { scriptOf } from '../conformance/guides/guide-script.ts';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { installOpenTofu, type OpenTofu } from '../support/programs.ts';
@@ -273,29 +273,29 @@ test('ten minutes of traffic and changes abort no switch', { timeout: 1_200_000 
 });
 
 test('the dashboard creates a firewall and a detector, and shows alerts and health', async () => {
-  const person = await Person.before(cloud);
+  const person = await DashboardUser.before(cloud);
   onTestFinished(() => person.close());
   person.page.setDefaultTimeout(90_000);
   await person.logIn();
   for (const page of ['firewalls', 'detection']) {
     await person.show(`${page}?new`);
     await person.field('office (10.5.0.50)').check();
-    await lookAt(person, `${page}-form`);
+    await checkPage(person, `${page}-form`);
     await person.submit({ Name: 'desk' });
     await person.row('desk').getByText('Active', { exact: true }).waitFor();
   }
   await person.row('Detector test').getByRole('link', { name: 'app' }).first().waitFor();
-  await lookAt(person, 'detection');
+  await checkPage(person, 'detection');
   expect(await request(office.address, relayed.web)).not.toBe('200');
   await person.show('networks');
   await person.link('Detector desk Active').waitFor();
-  await lookAt(person, 'functions-topology');
+  await checkPage(person, 'functions-topology');
   await person.link('Firewall desk Active').click();
   await person.button('Add rule').first().click();
   await person.submit({ 'Port range': '70000' }, /not a port/);
   await person.submit({ 'Port range': '7000-7002' });
   await until(async () => expect(await request(office.address, relayed.web)).toBe('200'), slowly);
-  await lookAt(person, 'firewall-rules');
+  await checkPage(person, 'firewall-rules');
   for (const page of ['firewalls', 'detection']) {
     await person.show(page);
     await person.row('desk').getByRole('button', { name: 'Delete' }).click();

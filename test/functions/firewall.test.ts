@@ -5,7 +5,11 @@ import { hash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { Guest, sh } from '../../cloud/network/testing/lab.ts';
-import { addressOf, type Plugged, type TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
+import {
+  addressOf,
+  type PluggedGuest,
+  type TwoHosts,
+} from '../../cloud/network/testing/two-hosts.ts';
 import { admin, alice } from '../../cloud/network/testing/world.ts';
 import { openHosts, populate, type RoutedSite } from './routed-site.ts';
 
@@ -40,7 +44,7 @@ const enforce = async (port: unknown, ingress: readonly object[], egress: readon
 
 async function probe(
   { guest }: { guest: Guest },
-  to: Plugged | string,
+  to: PluggedGuest | string,
   port = 80,
 ): Promise<string> {
   const address = typeof to === 'string' ? to : addressOf(to.port);

@@ -6,7 +6,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { tapOf } from '../../cloud/network/host/names.ts';
 import { sh } from '../../cloud/network/testing/lab.ts';
-import { addressOf, type Plugged, type TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
+import {
+  addressOf,
+  type PluggedGuest,
+  type TwoHosts,
+} from '../../cloud/network/testing/two-hosts.ts';
 import { bob } from '../../cloud/network/testing/world.ts';
 import { openHosts, populate, type RoutedSite } from './routed-site.ts';
 
@@ -29,7 +33,7 @@ const active = (id: string) =>
     soon,
   );
 
-async function tap(tap_service_id: string, source: Plugged, direction: string): Promise<void> {
+async function tap(tap_service_id: string, source: PluggedGuest, direction: string): Promise<void> {
   await net.make('taas/tap_flows', 'tap_flow', {
     tap_service_id,
     direction,
@@ -38,7 +42,7 @@ async function tap(tap_service_id: string, source: Plugged, direction: string): 
   await active(tap_service_id);
 }
 
-async function send(to: Plugged, port: number, text: string): Promise<void> {
+async function send(to: PluggedGuest, port: number, text: string): Promise<void> {
   const { out } = await net.client.guest.python(
     `import socket; s=socket.create_connection(("${addressOf(to.port)}",${port}),5); s.sendall(bytes.fromhex("${hex(text)}")); s.recv(999)`,
   );

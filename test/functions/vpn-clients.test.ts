@@ -7,8 +7,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { Guest, sh } from '../../cloud/network/testing/lab.ts';
 import { get, of, StackDriver } from '../../cloud/orchestration/testing/stack-driver.ts';
-import { lookAt } from '../conformance/dashboard/looks.ts';
-import { Person } from '../conformance/dashboard/person.ts';
+import { checkPage } from '../conformance/dashboard/looks.ts';
+import { DashboardUser } from '../conformance/dashboard/person.ts';
 import { scriptOf } from '../conformance/guides/guide-script.ts';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
@@ -161,7 +161,7 @@ test('a stack joins two routers, and the dashboard shows it and adds more', asyn
   );
   await client.until('vpn ipsec site connection show to5', { Status: 'ACTIVE' });
 
-  const person = await Person.before(cloud);
+  const person = await DashboardUser.before(cloud);
   try {
     await person.logIn();
     await person.show('vpn?new');
@@ -169,7 +169,7 @@ test('a stack joins two routers, and the dashboard shows it and adds more', asyn
       { Name: 'branch', 'Peer address': office, 'Peer subnets': '10.2.0.0/16' },
       /overlaps/,
     );
-    await lookAt(person, 'vpn-form');
+    await checkPage(person, 'vpn-form');
     await person.submit({ 'Peer subnets': '192.168.60.0/24' });
     await person.button('Add remote user').click();
     await person.field('Name').fill('bob');
@@ -178,11 +178,11 @@ test('a stack joins two routers, and the dashboard shows it and adds more', asyn
     await peer.wireGuard(fs.readFileSync(file, 'utf8'));
     await person.row('bob').getByText('Connected').waitFor();
     await person.row('branch').getByText('The peer does not answer').waitFor();
-    await lookAt(person, 'vpn');
+    await checkPage(person, 'vpn');
     await person.show('networks');
     for (const node of ['to5 Active', 'branch Down', 'WireGuard Active'])
       await person.link(`VPN ${node}`).waitFor();
-    await lookAt(person, 'vpn-topology');
+    await checkPage(person, 'vpn-topology');
     await person.link('VPN branch Down').click();
     await person.row('branch').getByRole('button', { name: 'Delete' }).click();
     await person.submit();

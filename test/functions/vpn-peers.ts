@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { attempt } from '../../cloud/network/testing/lab.ts';
+import { tryCommand } from '../../cloud/network/testing/lab.ts';
 
 /** Both daemons have fixed names in /run, so each gets its own, and dies with its PID namespace. */
 export class VpnPeer {
@@ -42,7 +42,7 @@ export class VpnPeer {
     child.stdin?.end();
     if (child.exitCode === null) await once(child, 'exit');
     // A kernel with WireGuard keeps the device.
-    await attempt(`ip -n ${this.namespace} link delete wg0`);
+    await tryCommand(`ip -n ${this.namespace} link delete wg0`);
   }
 
   private async start(files: Record<string, string>, lines: readonly string[]): Promise<void> {

@@ -2,7 +2,11 @@
 
 import * as fs from 'node:fs';
 import { expect } from 'vitest';
-import { addressOf, type Plugged, type TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
+import {
+  addressOf,
+  type PluggedGuest,
+  type TwoHosts,
+} from '../../cloud/network/testing/two-hosts.ts';
 import { admin, alice, type Json } from '../../cloud/network/testing/world.ts';
 import { runOk } from '../support/cloud.ts';
 
@@ -55,7 +59,7 @@ export async function populate(site: TwoHosts) {
 
 export interface Connection {
   readonly serviceId: unknown;
-  readonly office: Plugged;
+  readonly office: PluggedGuest;
   readonly psk: string;
   readonly ike?: object;
   readonly esp?: object;
@@ -86,7 +90,7 @@ export async function connectOffice(site: TwoHosts, connection: Connection): Pro
 }
 
 /** Its packets have the full size, so it fails with a wrong MTU. */
-export async function expectDownload(client: Plugged, server: Plugged): Promise<void> {
+export async function expectDownload(client: PluggedGuest, server: PluggedGuest): Promise<void> {
   const curl = ['curl', '-sS', `http://${addressOf(server.port)}:8080/large`];
   const body = await runOk('ip', ['netns', 'exec', client.guest.namespace, ...curl]);
   expect(body.length).toBe(downloadBytes);

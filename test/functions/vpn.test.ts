@@ -5,8 +5,8 @@ import * as fs from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { algorithms } from '../../cloud/network/resources/vpn/crypto-policies.ts';
-import { ask, type Guest, sh } from '../../cloud/network/testing/lab.ts';
-import { addressOf, type Plugged, TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
+import { type Guest, readOverTcp, sh } from '../../cloud/network/testing/lab.ts';
+import { addressOf, type PluggedGuest, TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
 import { admin, alice, type Json } from '../../cloud/network/testing/world.ts';
 import { type Office, swanctlOf, VpnPeer } from './vpn-peers.ts';
 import {
@@ -24,9 +24,9 @@ const everyCharacter = String.fromCharCode(...Array.from({ length: 127 }, (_, at
 const psk = `0x${everyCharacter}\0"\n}\ninclude other.conf\né`;
 
 let site: TwoHosts;
-let server: Plugged;
-let other: Plugged;
-let office: Plugged;
+let server: PluggedGuest;
+let other: PluggedGuest;
+let office: PluggedGuest;
 let peer: VpnPeer;
 let router: Json;
 
@@ -36,7 +36,7 @@ const make = (path: string, member: string, body: object) =>
 const call = (method: string, path: string, body?: object) => callOk(site, method, path, body);
 
 const queryServer = (from: Guest) =>
-  ask(`ip netns exec ${from.namespace}`, addressOf(server.port), 80);
+  readOverTcp(`ip netns exec ${from.namespace}`, addressOf(server.port), 80);
 
 function processesOf(kind: string): { pid: number; name: string; pssMb: number; rssMb: number }[] {
   const found = site.world.networks.status().functions?.find((one) => one.kind === kind);

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
-import { type Ran, run, runOk } from '../support/cloud.ts';
+import { type RunResult, run, runOk } from '../support/cloud.ts';
 import type { DebianRoot } from './debian-root.ts';
 
 /** All that a service manager may want; what they reach is this system's own. */
@@ -84,7 +84,7 @@ export class BootedRoot {
     return booted;
   }
 
-  run(...command: string[]): Promise<Ran> {
+  run(...command: string[]): Promise<RunResult> {
     return run('runc', ['exec', this.name, ...command]);
   }
 

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
-import { type Ran, run, runOk } from '../support/cloud.ts';
+import { type RunResult, run, runOk } from '../support/cloud.ts';
 
 /** What root has in a container of Docker's or Podman's. */
 const usualRights = [
@@ -110,7 +110,7 @@ export class Container {
     fs.writeFileSync(path, JSON.stringify(changed));
   }
 
-  run(...command: string[]): Promise<Ran> {
+  run(...command: string[]): Promise<RunResult> {
     return run('runc', ['exec', this.name, ...command]);
   }
 

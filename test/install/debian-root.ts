@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { type Ran, type RunOptions, root, run, runOk } from '../support/cloud.ts';
+import { type RunOptions, type RunResult, root, run, runOk } from '../support/cloud.ts';
 
 /** Made once for each list of packages: downloading and unpacking takes a minute or more. */
 function emptyRoot(release: string, packages: readonly string[]): string {
@@ -72,7 +72,7 @@ export class DebianRoot {
   }
 
   /** Runs a program in it, which sees this machine's processes, devices and network, but no other file. */
-  run(command: string, args: readonly string[], options: RunOptions = {}): Promise<Ran> {
+  run(command: string, args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
     // Its `/` is a mount, as on every machine: programs that change how mounts spread expect that.
     const enter = `mount --bind "$0" "$0" && mount -t proc proc "$0/proc"
       mount --rbind /dev "$0/dev" && mount --rbind /sys "$0/sys" && exec chroot "$0" "$@"`;

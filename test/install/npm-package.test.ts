@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   type CloudInfo,
   freePortBase,
-  type Ran,
+  type RunResult,
   run,
   runOk,
   scratchFolder,
@@ -44,7 +44,7 @@ class Person {
     for (const folder of [this.home, this.prefix, cloud]) fs.chownSync(folder, id, id);
   }
 
-  run(program: string, args: readonly string[]): Promise<Ran> {
+  run(program: string, args: readonly string[]): Promise<RunResult> {
     const as = [`--reuid=${this.id}`, `--regid=${this.id}`, '--clear-groups', '--', program];
     const env = { HOME: this.home, XDG_CACHE_HOME: '', PILEUS_JOIN: '' };
     // From a folder that has nothing to do with it.

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock, systemRandom } from '#common';
 import { fetch } from '#common/testing/http';
-import { createAuthority, issueCertificate } from '#wire';
+import { createCa, issueCertificate } from '#wire';
 import {
   type CloudInfo,
   freePortBase,
@@ -165,7 +165,7 @@ test('another folder, other ports, a second cloud, and its end', async () => {
 test('a certificate that somebody else gave', async () => {
   const folder = join(other, 'pileus');
   const parts = { clock: systemClock, random: systemRandom };
-  const authority = await createAuthority({ cluster: 'somebody else', ...parts });
+  const authority = await createCa({ cluster: 'somebody else', ...parts });
   const [cert, key] = [at('cert.pem'), at('cert.key')];
   const issued = await issueCertificate({ authority, name: 'x', hosts: ['localhost'], ...parts });
   fs.writeFileSync(cert, issued.certificate);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '#common';
 import { until } from '#common/testing/until';
-import { endProcess, runningGuests } from '../../compute-hooks/drivers/qemu/processes.ts';
+import { killGuestProcess, runningGuests } from '../../compute-hooks/drivers/qemu/processes.ts';
 import {
   type CloudInfo,
   freePortBase,
@@ -39,7 +39,7 @@ test.each(['a new cloud', ...releases])('the tour runs on %s', async (start) => 
   const cwd = scratchFolder('tour');
   const data = join(cwd, 'data');
   onTestFinished(async () => {
-    for (const pid of runningGuests(join(data, 'guests'))) await endProcess(pid, systemClock);
+    for (const pid of runningGuests(join(data, 'guests'))) await killGuestProcess(pid, systemClock);
     await run(launcher, ['down', '--data', data]);
     fs.rmSync(cwd, { recursive: true, force: true });
   });

@@ -3,7 +3,7 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { ask } from '../../cloud/network/testing/lab.ts';
+import { readOverTcp } from '../../cloud/network/testing/lab.ts';
 import { addressOf, TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
 import { alice } from '../../cloud/network/testing/world.ts';
 import { swanctlOf, VpnPeer } from '../functions/vpn-peers.ts';
@@ -32,7 +32,7 @@ test('the default policies carry traffic both ways, and only for the chosen subn
   await until(() => server.guest.reaches(lan, 1));
   const inOffice = `ip netns exec ${office.guest.namespace}`;
   await until(async () =>
-    expect(await ask(inOffice, addressOf(server.port), 80)).toBe(`hello ${lan}`),
+    expect(await readOverTcp(inOffice, addressOf(server.port), 80)).toBe(`hello ${lan}`),
   );
   await expectDownload(office, server);
   expect(await other.guest.reaches(lan)).toBe(false);

@@ -6,14 +6,14 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
-import { lookAt } from '../conformance/dashboard/looks.ts';
-import { Person } from '../conformance/dashboard/person.ts';
+import { checkPage } from '../conformance/dashboard/looks.ts';
+import { DashboardUser } from '../conformance/dashboard/person.ts';
 import { put } from '../conformance/dashboard/showcase.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { S3Client } from '../support/s3-client.ts';
 
 let machines: TestMachines;
-let person: Person;
+let person: DashboardUser;
 
 beforeAll(async () => {
   machines = await TestMachines.start('dashboard');
@@ -21,7 +21,7 @@ beforeAll(async () => {
     '--only',
     'storage',
   ]);
-  person = await Person.before({ info: await machines.get('m2').info() });
+  person = await DashboardUser.before({ info: await machines.get('m2').info() });
   await person.logIn();
 });
 
@@ -74,7 +74,7 @@ test('adding, draining and maintenance show their effect first, by keyboard', as
       await person.click(person.link('Add machine'));
       await person.click(page.getByText('Plan by device'));
       for (const text of ['pileus invite', '(new)', '12.5 %']) await sees(text);
-      await lookAt(person, 'add-machine');
+      await checkPage(person, 'add-machine');
       await page.keyboard.press('Escape');
       await press('Drain');
       await sees('After this change, data is unavailable whenever m1');
@@ -84,10 +84,10 @@ test('adding, draining and maintenance show their effect first, by keyboard', as
       await page.keyboard.press('Escape');
       await press('Maintenance');
       await page.getByRole('dialog').getByText('would lack a replica').waitFor();
-      await lookAt(person, 'maintenance');
+      await checkPage(person, 'maintenance');
       await person.click(person.button('Start maintenance'));
       await card('m3').getByText('In maintenance').waitFor();
-      await lookAt(person, 'machines');
+      await checkPage(person, 'machines');
       await press('End maintenance');
       await card('m3').getByText('In maintenance').waitFor({ state: 'detached' });
     },
@@ -103,7 +103,7 @@ test('a dead member is reported within 10 s, with the risk and the remedy', asyn
   const text = await cutPower('m3', 'Machine m3 is down');
   for (const part of ['100 % of the data lacks', 'If m1 or m2 fails too', 'pileus node remove m3'])
     expect.soft(text).toContain(part);
-  await lookAt(person, 'member-down');
+  await checkPage(person, 'member-down');
   await machines.get('m3').boot();
   await isHealthy();
 });
@@ -116,7 +116,7 @@ test('a dead controller is reported even after a reload, but only to administrat
   const login = await fetch(`${person.home}session`, { method: 'POST', headers, body });
   expect(login.status).toBe(200);
   expect.soft(await cutPower('m1', 'Machine m1 is down')).toContain('pileus recover');
-  await lookAt(person, 'controller-down');
+  await checkPage(person, 'controller-down');
   for (const cookie of ['', 'pileus-8083=invalid', ...login.headers.getSetCookie()]) {
     const answer = await fetch(`${person.home}api/control/v1/cloud/status`, {
       headers: { ...headers, cookie },
@@ -126,7 +126,7 @@ test('a dead controller is reported even after a reload, but only to administrat
   await person.page.reload();
   await sees('The control plane is unavailable');
   await sees('Machine m1 is down');
-  await lookAt(person, 'outage');
+  await checkPage(person, 'outage');
   await machines.get('m3').pileus(['recover']);
   await person.row('papers').waitFor();
 });
@@ -134,5 +134,5 @@ test('a dead controller is reported even after a reload, but only to administrat
 test('when the machine that serves the page dies, the page links to another', async () => {
   await cutPower('m2', 'Machine m2, which serves this page, does not respond');
   expect(await person.link('m3').getAttribute('href')).toContain(machines.get('m3').address);
-  await lookAt(person, 'own-machine-down');
+  await checkPage(person, 'own-machine-down');
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { silentLogger, systemClock, systemNet, systemRandom } from '#common';
 import { until } from '#common/testing/until';
-import { Central } from '../../cloud/network/host/central.ts';
+import { OvnCentral } from '../../cloud/network/host/central.ts';
 import { run, succeeds } from '../../cloud/network/host/commands.ts';
 import { RaftCluster } from '../../cloud/network/host/members/raft-cluster.ts';
 import { type RaftChange, RaftMember } from '../../cloud/network/host/members/raft-member.ts';
@@ -18,7 +18,7 @@ const root = scratchFolder('raft');
 const common = { clock: systemClock, random: systemRandom, log: silentLogger };
 const subnet = `127.${1 + systemRandom.below(250)}.61`;
 const members = new Map<string, RaftMember>();
-const centralOf = (name: string) => new Central(join(root, name), systemClock, systemRandom);
+const centralOf = (name: string) => new OvnCentral(join(root, name), systemClock, systemRandom);
 const nbctl = (name: string, ...args: string[]) =>
   run('ovn-nbctl', [`--db=unix:${centralOf(name).socket}`, '--no-leader-only', ...args]);
 

@@ -3,7 +3,7 @@ import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import type { TestMachines } from '../support/machines/test-machines.ts';
-import { type S3Answer, S3Client } from '../support/s3-client.ts';
+import { S3Client, type S3ClientResponse } from '../support/s3-client.ts';
 import { joinCloud, regionsAt, startCloud } from './joined-clouds.ts';
 
 type Request = [
@@ -13,7 +13,7 @@ type Request = [
   headers?: Record<string, string>,
 ];
 
-export const texts = ({ body }: S3Answer, name: string): string[] =>
+export const texts = ({ body }: S3ClientResponse, name: string): string[] =>
   [...String(body).matchAll(new RegExp(`<${name}>([^<]*)<`, 'g'))].map(([, text = '']) => text);
 
 export class Site {
@@ -27,11 +27,11 @@ export class Site {
     this.client = client;
   }
 
-  ask(...[method, path, body, headers = {}]: Request): Promise<S3Answer> {
+  ask(...[method, path, body, headers = {}]: Request): Promise<S3ClientResponse> {
     return this.client.send({ method, path, headers, ...(body === undefined ? {} : { body }) });
   }
 
-  async ok(...request: Request): Promise<S3Answer> {
+  async ok(...request: Request): Promise<S3ClientResponse> {
     const answer = await this.ask(...request);
     if (answer.status < 300) return answer;
     throw new Error(`${this.name}: ${request[0]} ${request[1]}: ${answer.status} ${answer.body}`);

@@ -4,13 +4,13 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
-import { lookAt } from '../conformance/dashboard/looks.ts';
-import { Person } from '../conformance/dashboard/person.ts';
+import { checkPage } from '../conformance/dashboard/looks.ts';
+import { DashboardUser } from '../conformance/dashboard/person.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { joinCloud, startCloud } from './joined-clouds.ts';
 
 let machines: TestMachines;
-let person: Person;
+let person: DashboardUser;
 const password = 'a long password';
 
 beforeAll(async () => {
@@ -25,7 +25,7 @@ beforeAll(async () => {
     password,
     role: 'member',
   });
-  person = await Person.before({ info: await paris.info() });
+  person = await DashboardUser.before({ info: await paris.info() });
   await person.logIn();
   const type = await person.page.request.post(`${person.home}api/volume/v3/types`, {
     headers: { 'X-Pileus-Dashboard': 'idle' },
@@ -49,7 +49,7 @@ test("a user sees a volume's mirror and its lag", async () => {
   await person.link('ledger').click();
   await person.page.getByText('Mirrored', { exact: true }).waitFor();
   await ofOslo(/seconds?$/);
-  await lookAt(person, 'mirror');
+  await checkPage(person, 'mirror');
 });
 
 test('a user creates an asynchronous bucket, and sees what waits while the link is cut', async () => {
@@ -67,7 +67,7 @@ test('a user creates an asynchronous bucket, and sees what waits while the link 
   await person.show('buckets/photos?tab=replication');
   await ofOslo('Unreachable');
   await ofOslo('4 B');
-  await lookAt(person, 'asynchronous-bucket');
+  await checkPage(person, 'asynchronous-bucket');
 });
 
 test("the operator sees the lag, and the switch opens the other region's page", async () => {
@@ -75,7 +75,7 @@ test("the operator sees the lag, and the switch opens the other region's page", 
   await person.show('machines');
   await ofOslo('Unreachable');
   await person.row('team/photos').waitFor();
-  await lookAt(person, 'regions');
+  await checkPage(person, 'regions');
   machines.setLink(1, 2, 'up');
   await ofOslo('Connected');
   await person.button('Region paris').press('Enter');

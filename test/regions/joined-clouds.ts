@@ -1,5 +1,5 @@
 /** Clouds of one test machine each, 100 ms apart, and their joining. */
-import type { RegionLine } from '#replicator/regions/region-lines';
+import type { JoinedRegionStatus } from '#replicator/regions/region-lines';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 
 export const lightSettings = {
@@ -28,7 +28,7 @@ export async function joinCloud(
   return token;
 }
 
-export async function regionsAt(machine: TestMachine): Promise<Record<string, RegionLine>> {
+export async function regionsAt(machine: TestMachine): Promise<Record<string, JoinedRegionStatus>> {
   const { joinedRegions = [] } = await machine.status();
   return Object.fromEntries(joinedRegions.map((line) => [line.name, line]));
 }

@@ -9,8 +9,8 @@ import { until } from '#common/testing/until';
 import { mountDisk, unmountDisk } from '../../cli/test-cluster/disks.ts';
 import { DatabaseFiles, DatabaseGuest } from '../cluster/database/database-guest.ts';
 import { entriesQuery } from '../cluster/database/ledger.ts';
-import { ask, withServer } from '../cluster/database/postgres-programs.ts';
-import { faultsOfDatabase } from '../cluster/database/whole-database.ts';
+import { queryPostgres, withServer } from '../cluster/database/postgres-programs.ts';
+import { checkDatabase } from '../cluster/database/whole-database.ts';
 import { runOk, scratchFolder } from '../support/cloud.ts';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
@@ -139,7 +139,7 @@ async function recover(file: string): Promise<number> {
     fs.rmSync(join(data, 'postmaster.pid'));
     let entries = '';
     withServer(folder, data, () => {
-      entries = ask(folder, entriesQuery);
+      entries = queryPostgres(folder, entriesQuery);
     });
     return Number(entries.split(' ')[1]);
   } finally {
@@ -173,7 +173,7 @@ test("a guest's database is consistent and recent after a forced failover, and f
   console.log(
     `${last} of ${guest.committed} commits survived; the database is ${ageS.toFixed(1)} s old`,
   );
-  expect(await faultsOfDatabase(folder, copy, last)).toEqual([]);
+  expect(await checkDatabase(folder, copy, last)).toEqual([]);
   expect(ageS).toBeLessThan(30);
 
   await fio(nbdUri(oslo, id), '--rw=randwrite --bs=4k --size=1g --io_size=16m');

@@ -1,12 +1,12 @@
 /** The volume API and NBD clients without an attachment, over the real gateway. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { volumeExports } from '../../block-gateway/volumes/nbd-exports.ts';
-import { VolumeScene } from './volume-scene.ts';
+import { VolumeFixture } from './volume-scene.ts';
 
-let scene: VolumeScene;
+let scene: VolumeFixture;
 let path: string;
 beforeEach(async () => {
-  scene = await VolumeScene.start();
+  scene = await VolumeFixture.start();
   path = `/volumes/${scene.volumeId}`;
 });
 afterEach(() => scene.end());

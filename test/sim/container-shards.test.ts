@@ -7,9 +7,9 @@ import type { Tables } from '#cluster';
 import { defaultsOf, Failure, silentLogger } from '#common';
 import { createObjectService, type ObjectService } from '#objects';
 import { proxySettings } from '#proxy';
-import { World } from '../../cluster/testing/world.ts';
+import { TestReplicas } from '../../cluster/testing/world.ts';
 import { seedsOf } from '../../common/testing/cases.ts';
-import { NameBook } from './name-book.ts';
+import { KeyModel } from './name-book.ts';
 
 const mapLifeMs = 80;
 const settings = {
@@ -36,16 +36,16 @@ function mortal(tables: Tables, calls: number): Tables {
 }
 
 class Play {
-  readonly world: World;
+  readonly world: TestReplicas;
   readonly fronts: readonly ObjectService[];
-  readonly book: NameBook;
+  readonly book: KeyModel;
   isOver = false;
 
   constructor(seed: number) {
-    this.world = new World({ seed });
+    this.world = new TestReplicas({ seed });
     for (const { faults } of this.world.devices) faults.delayMsMax = 2 + (seed % 4);
     this.fronts = [0, 30_000, -20_000].map((skewUs) => this.front(skewUs));
-    this.book = new NameBook(this.world.clock);
+    this.book = new KeyModel(this.world.clock);
   }
 
   front(skewUs: number, callsMax = Infinity): ObjectService {

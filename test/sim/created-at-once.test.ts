@@ -2,13 +2,13 @@
 import { expect, test } from 'vitest';
 import { defaultsOf, isFailure, seededRandom, silentLogger } from '#common';
 import { createObjectService, objectSettings } from '#objects';
-import { World } from '../../cluster/testing/world.ts';
+import { TestReplicas } from '../../cluster/testing/world.ts';
 
 const rounds = 200;
 
 /** The distinct outcomes of the three creators, over all rounds. */
 async function race(exclusive: boolean) {
-  const world = new World();
+  const world = new TestReplicas();
   for (const { faults } of world.devices) faults.delayMsMax = 3;
   const services = [1, 2, 3].map((seed) =>
     createObjectService({

@@ -5,7 +5,7 @@ import { snapshotBytes } from '#block-gateway/volume-bytes';
 import type { VolumeEngine } from '#cloud/volume';
 import { createMetrics, MemoryDisk, silentLogger, systemClock, systemRandom } from '#common';
 import type { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
-import { compressInTurn, smallSettings } from '../../block-gateway/testing/world.ts';
+import { compressSync, smallSettings } from '../../block-gateway/testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
 
 /** Returns the gateway and its adapter for the volume API. */
@@ -21,7 +21,7 @@ export async function gatewayOver(
     folder: '/log',
     clock,
     random,
-    compress: compressInTurn,
+    compress: compressSync,
     log: silentLogger,
     metrics: createMetrics(),
     settings: smallSettings,

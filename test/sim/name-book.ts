@@ -9,7 +9,7 @@ interface Entry {
   changedMs: number;
 }
 
-export class NameBook {
+export class KeyModel {
   private readonly clock: Clock;
   private readonly entries = new Map<string, Entry>();
 

@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
-import { World } from './world.ts';
+import { ClusterFixture } from './world.ts';
 
 const lives = 6;
 const names = 14;
@@ -20,11 +20,11 @@ interface Known {
 const absent = '';
 
 class Story {
-  private readonly world: World;
+  private readonly world: ClusterFixture;
   private readonly known = new Map<string, Known>();
   private written = 0;
 
-  constructor(world: World) {
+  constructor(world: ClusterFixture) {
     this.world = world;
   }
 
@@ -104,7 +104,7 @@ class Story {
 }
 
 test.each(seeds)('acknowledged writes survive, seed %i', async (seed) => {
-  const world = new World(seed);
+  const world = new ClusterFixture(seed);
   const story = new Story(world);
   for (let life = 0; life < lives; life++) {
     await world.powerOn();

@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
-import { World } from './world.ts';
+import { ClusterFixture } from './world.ts';
 
 const lives = 4;
 const names = 10;
@@ -13,13 +13,13 @@ const fixed = process.env.PILEUS_TEST_SEED;
 const seeds = fixed === undefined ? seedsOf({ usual: 8, all: 20 }) : [Number(fixed)];
 
 class Story {
-  readonly world: World;
+  readonly world: ClusterFixture;
   /** The last acknowledged value, and those that may have taken effect since. */
   readonly rows = new Map<string, { settled: string; possible: string[] }>();
   readonly blobs: string[] = [];
   private written = 0;
 
-  constructor(world: World) {
+  constructor(world: ClusterFixture) {
     this.world = world;
   }
 
@@ -82,7 +82,7 @@ class Story {
 test.each(seeds)(
   'primaries converge, and each has all acknowledged writes, seed %i',
   async (seed) => {
-    const world = new World(seed);
+    const world = new ClusterFixture(seed);
     await world.powerOn();
     const story = new Story(world);
     const replicator = world.replicator();

@@ -7,7 +7,7 @@ import { Membership } from '#membership/membership';
 import { RingChange } from '#membership/ring/ring-change';
 import { targetOf } from '#membership/ring/ring-plan';
 import { buildRing, parseRingSpec } from '#ring';
-import { World } from '../../replicator/devices/testing/world.ts';
+import { ReplicatorFixture } from '../../replicator/devices/testing/world.ts';
 
 const quickClock: Clock = {
   ...systemClock,
@@ -17,7 +17,7 @@ const quickClock: Clock = {
 const code = { k: 4, m: 2 };
 
 /** Changes a ring of nine zones under erasure-coded traffic, then drops the named devices. */
-async function changed(world: World, wish: RingChangeRequest): Promise<void> {
+async function changed(world: ReplicatorFixture, wish: RingChangeRequest): Promise<void> {
   let file: ChangeFile | undefined;
   const devices = Array.from({ length: 9 }, (_, id) => ({
     id,
@@ -84,13 +84,19 @@ async function changed(world: World, wish: RingChangeRequest): Promise<void> {
 }
 
 test('fragments have left the devices that are removed', async () => {
-  await changed(new World({ devices: 9 }), { weights: {}, remove: ['d1', 'd4', 'd5'] });
+  await changed(new ReplicatorFixture({ devices: 9 }), { weights: {}, remove: ['d1', 'd4', 'd5'] });
 });
 
 test('fragments have left the devices that are drained', async () => {
-  await changed(new World({ devices: 9 }), { weights: { d1: 0, d4: 0, d5: 0 }, remove: [] });
+  await changed(new ReplicatorFixture({ devices: 9 }), {
+    weights: { d1: 0, d4: 0, d5: 0 },
+    remove: [],
+  });
 });
 
 test('fragments stay readable while new weights move them to other devices', async () => {
-  await changed(new World({ devices: 9 }), { weights: { d1: 3, d2: 2, d9: 5 }, remove: [] });
+  await changed(new ReplicatorFixture({ devices: 9 }), {
+    weights: { d1: 3, d2: 2, d9: 5 },
+    remove: [],
+  });
 });

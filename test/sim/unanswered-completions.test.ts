@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import { beforeEach, expect, test } from 'vitest';
 import { defaultsOf, type Failure, seededRandom, silentLogger } from '#common';
 import { createObjectService, type ObjectService, objectSettings, type UploadRef } from '#objects';
-import { World } from '../../cluster/testing/world.ts';
+import { TestReplicas } from '../../cluster/testing/world.ts';
 import { readAll } from '../../objects/object-service.contract.ts';
 
 const usual = { ...defaultsOf(objectSettings), partBytesMin: 1 };
@@ -11,7 +11,7 @@ const usual = { ...defaultsOf(objectSettings), partBytesMin: 1 };
 const lone = 2;
 
 let settings = usual;
-let world: World;
+let world: TestReplicas;
 let at: UploadRef;
 let etags: string[];
 /** Runs before the next completion writes the object's row. */
@@ -70,7 +70,7 @@ async function foundLater(): Promise<string> {
 
 beforeEach(async () => {
   settings = usual;
-  world = new World();
+  world = new TestReplicas();
   beforeWrite = undefined;
   const { containers, uploads } = front();
   const { container } = await world.run(containers.create({ account: 'a', name: 'box' }));

@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemClock, systemRandom } from '#common';
 import { projects } from '../../cloud/volume/testing/cloud.ts';
-import { bytes, VolumeScene } from './volume-scene.ts';
+import { bytes, VolumeFixture } from './volume-scene.ts';
 
 it('a volume that is restored just as its restore period ends is not deleted', async () => {
-  const scene = await VolumeScene.start();
+  const scene = await VolumeFixture.start();
   const { volumeId, gateway, volumes } = scene;
   // This is the operation's last call before it becomes irreversible.
   gateway.listSnapshots = async (id) => {
@@ -19,7 +19,7 @@ it('a volume that is restored just as its restore period ends is not deleted', a
 });
 
 it('a snapshot from the command line fails a deletion without cascade', async () => {
-  const scene = await VolumeScene.start();
+  const scene = await VolumeFixture.start();
   await scene.volumes.snapshot(scene.volumeId, { id: 'by-operator' });
   await scene.ask('DELETE', `/volumes/${scene.volumeId}`);
   expect((await scene.show()).status).toBe('error_deleting');
@@ -29,7 +29,7 @@ it('a snapshot from the command line fails a deletion without cascade', async ()
 });
 
 it('a backup can be restored into a volume whose checkpoint is corrupt', async () => {
-  const scene = await VolumeScene.start();
+  const scene = await VolumeFixture.start();
   const { volumeId, backupId, store } = scene;
   await scene.volumes.change(volumeId, { sealed: true });
   const damaged = [...store.contents].filter(([id]) => !scene.imageBlobs.has(id));
@@ -42,13 +42,13 @@ it('a backup can be restored into a volume whose checkpoint is corrupt', async (
 });
 
 describe('delete_on_termination', () => {
-  const attach = async ({ cloud, volumeId }: VolumeScene) => {
+  const attach = async ({ cloud, volumeId }: VolumeFixture) => {
     const attachmentId = randomUuid(systemRandom);
     const server = { projectId: projects.one, serverId: randomUuid(systemRandom) };
     await cloud.forServers.reserve({ attachmentId, volumeId, ...server });
     return attachmentId;
   };
-  const isDeleted = async (scene: VolumeScene, attachmentId: string, unusedSinceUs?: number) => {
+  const isDeleted = async (scene: VolumeFixture, attachmentId: string, unusedSinceUs?: number) => {
     const { cloud, volumeId } = scene;
     const volume = { volumeId, projectId: projects.one };
     await cloud.forServers.releaseAndDelete({ ...volume, attachmentId, unusedSinceUs });
@@ -57,7 +57,7 @@ describe('delete_on_termination', () => {
   };
 
   it('deletes a volume only while the server holds it', async () => {
-    const scene = await VolumeScene.start();
+    const scene = await VolumeFixture.start();
     const detached = await attach(scene);
     await scene.cloud.forServers.release(detached, { force: true });
     expect(await isDeleted(scene, detached)).toBe(false);
@@ -66,7 +66,7 @@ describe('delete_on_termination', () => {
   });
 
   it('of a server that was never built spares a volume that was used since', async () => {
-    const scene = await VolumeScene.start();
+    const scene = await VolumeFixture.start();
     const failedUs = systemClock.nowUs() - 1;
     await scene.cloud.forServers.release(await attach(scene));
     expect(await isDeleted(scene, 'never-made', failedUs)).toBe(false);
@@ -76,7 +76,7 @@ describe('delete_on_termination', () => {
 });
 
 it("a backup's deletion ends when its target is down, and no later backup uses it as a parent", async () => {
-  const scene = await VolumeScene.start();
+  const scene = await VolumeFixture.start();
   const path = `/backups/${scene.backupId}`;
   const away = new Failure('unreachable', 'backup-target-away', 'The target is out of reach');
   scene.gateway.deleteBackup = () => Promise.reject(away);

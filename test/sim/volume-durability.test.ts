@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { changeHead } from '../../block-gateway/volume/head/head-row.ts';
-import { newRemains, startVolumeCloud } from '../../cloud/volume/testing/cloud.ts';
+import { newVolumeTestStorage, startVolumeCloud } from '../../cloud/volume/testing/cloud.ts';
 import { gatewayOver } from './gateway-cloud.ts';
 
 test("an older release's volume is marked as explicitly `local` if its type specifies that", async () => {
   const store = new MemoryStore();
   const { volumes, gateway } = await gatewayOver(store);
-  const life = { gateway, remains: newRemains() };
+  const life = { gateway, remains: newVolumeTestStorage() };
   const before = await startVolumeCloud({}, 'sqlite', life);
   const type = { name: 'scratch', extra_specs: { 'pileus:durability': 'local' } };
   await before.call('admin', 'POST', '/types', { volume_type: type });

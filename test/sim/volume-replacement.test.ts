@@ -4,53 +4,53 @@ import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
 import type { OperationRow } from '../../cloud/operations/record.ts';
-import { examineWorkflow } from '../../cloud/operations/testing/examine.ts';
+import { crashTestWorkflow } from '../../cloud/operations/testing/examine.ts';
 import { projects } from '../../cloud/volume/testing/cloud.ts';
-import { bytes, VolumeScene } from './volume-scene.ts';
+import { bytes, VolumeFixture } from './volume-scene.ts';
 
-const act = (scene: VolumeScene, action: object) =>
+const act = (scene: VolumeFixture, action: object) =>
   scene.begin('POST', `/volumes/${scene.volumeId}/action`, action);
 
 const replacements = {
   restore: {
     byte: bytes.backup,
-    begin: (scene: VolumeScene) =>
+    begin: (scene: VolumeFixture) =>
       scene.begin('POST', `/backups/${scene.backupId}/restore`, {
         restore: { volume_id: scene.volumeId },
       }),
   },
   reimage: {
     byte: bytes.image,
-    begin: (scene: VolumeScene) => act(scene, { 'os-reimage': { image_id: scene.imageId } }),
+    begin: (scene: VolumeFixture) => act(scene, { 'os-reimage': { image_id: scene.imageId } }),
   },
   retype: {
     byte: bytes.present,
-    begin: (scene: VolumeScene) =>
+    begin: (scene: VolumeFixture) =>
       act(scene, { 'os-retype': { new_type: 'safe', migration_policy: 'on-demand' } }),
   },
 };
 type Kind = keyof typeof replacements;
 const kinds: readonly Kind[] = ['restore', 'reimage', 'retype'];
 
-async function replace(scene: VolumeScene, kind: Kind): Promise<void> {
+async function replace(scene: VolumeFixture, kind: Kind): Promise<void> {
   await replacements[kind].begin(scene);
   await scene.cloud.settled();
 }
 
-async function expectOnly(scene: VolumeScene, byte: number): Promise<void> {
+async function expectOnly(scene: VolumeFixture, byte: number): Promise<void> {
   expect((await scene.show()).status).toBe('available');
   expect(await scene.read()).toBe(byte);
   expect(scene.contents()).toHaveLength(1);
   expect(await scene.listed()).toEqual([scene.volumeId]);
 }
 
-const deleteObjects = (scene: VolumeScene, ending: string) => {
+const deleteObjects = (scene: VolumeFixture, ending: string) => {
   const { objects } = scene.remains;
   for (const name of objects.keys()) if (name.endsWith(ending)) objects.delete(name);
 };
 
 /** Runs `then` right after the next content swap. */
-function afterSwap(scene: VolumeScene, then: () => Promise<void>): void {
+function afterSwap(scene: VolumeFixture, then: () => Promise<void>): void {
   const { gateway, volumes } = scene;
   const andThen = async <T>(made: Promise<T>) => {
     await made;
@@ -82,7 +82,7 @@ function spreadPoints(shift: number): (reached: Reached) => Reached {
 
 describe.each(kinds)('a %s', (kind) => {
   it('keeps the id and the attachments; snapshots, clones and backups follow the swap', async () => {
-    const scene = await VolumeScene.start();
+    const scene = await VolumeFixture.start();
     const { volumeId, volumes } = scene;
     const { byte } = replacements[kind];
     const cloneOf = async (source: object) =>
@@ -118,8 +118,8 @@ describe.each(kinds)('a %s', (kind) => {
 
   it('completes after a controller crash at any point', async () => {
     const spread = spreadPoints(kinds.indexOf(kind));
-    await examineWorkflow(async () => {
-      const scene = await VolumeScene.start();
+    await crashTestWorkflow(async () => {
+      const scene = await VolumeFixture.start();
       await scene.cloud.close();
       return {
         open: (reached) => scene.open(spread(reached)),
@@ -138,7 +138,7 @@ describe.each(kinds)('a %s', (kind) => {
   });
 
   it('that fails after the swap restores the old content', async () => {
-    const scene = await VolumeScene.start();
+    const scene = await VolumeFixture.start();
     const before = await scene.show();
     afterSwap(scene, () => Promise.reject(new Failure('unreachable', 'no-quorum', 'No quorum')));
     await replace(scene, kind);
@@ -150,7 +150,7 @@ describe.each(kinds)('a %s', (kind) => {
   });
 
   it('keeps a snapshot that was created on the command line', async () => {
-    const scene = await VolumeScene.start();
+    const scene = await VolumeFixture.start();
     await scene.volumes.snapshot(scene.volumeId, { id: 'by-operator' });
     await replace(scene, kind);
     await expectOnly(scene, bytes.present);
@@ -164,7 +164,7 @@ interface Fault {
   readonly kind: Kind;
   readonly when: string;
   readonly type?: string;
-  readonly cause: (scene: VolumeScene) => unknown;
+  readonly cause: (scene: VolumeFixture) => unknown;
   readonly says: string;
 }
 
@@ -248,7 +248,7 @@ const faults: readonly Fault[] = [
 ];
 
 it.each(faults)('a $kind ends and leaves the volume as it was when $when', async (fault) => {
-  const scene = await VolumeScene.start(fault.type);
+  const scene = await VolumeFixture.start(fault.type);
   await fault.cause(scene);
   const keys = [...scene.remains.keys];
   await replace(scene, fault.kind);
@@ -260,7 +260,7 @@ it.each(faults)('a $kind ends and leaves the volume as it was when $when', async
 });
 
 it('rolling back a retype whose swap is final keeps the key that the volume needs', async () => {
-  const scene = await VolumeScene.start();
+  const scene = await VolumeFixture.start();
   const { volumeId, volumes, gateway } = scene;
   gateway.create = async (wanted) => {
     await volumes.create(wanted);
@@ -273,7 +273,7 @@ it('rolling back a retype whose swap is final keeps the key that the volume need
 });
 
 it('a reimage gives content to a volume whose creation failed', async () => {
-  const scene = await VolumeScene.start();
+  const scene = await VolumeFixture.start();
   const { imageId, remains } = scene;
   remains.imageVolumes.clear();
   const { volume } = await scene.ask('POST', '/volumes', {
@@ -290,7 +290,7 @@ it('a reimage gives content to a volume whose creation failed', async () => {
 
 describe('an operation of a release that deleted the old content first', () => {
   /** Stores the operation as that release left it, and resumes it. */
-  async function resume(scene: VolumeScene, kind: Kind, left: Partial<OperationRow>) {
+  async function resume(scene: VolumeFixture, kind: Kind, left: Partial<OperationRow>) {
     await scene.cloud.close();
     const dead = Promise.withResolvers<void>();
     await scene.open(() => {
@@ -311,7 +311,7 @@ describe('an operation of a release that deleted the old content first', () => {
     await scene.cloud.close();
     await (await scene.open()).settled();
   }
-  const emptied = (scene: VolumeScene) => scene.volumes.delete(scene.volumeId, { cascade: true });
+  const emptied = (scene: VolumeFixture) => scene.volumes.delete(scene.volumeId, { cascade: true });
 
   it.each([
     ['restore', 0],
@@ -319,7 +319,7 @@ describe('an operation of a release that deleted the old content first', () => {
     ['reimage', 0],
     ['reimage', 1],
   ] as const)('is completed: a %s at step %i', async (kind, step) => {
-    const scene = await VolumeScene.start();
+    const scene = await VolumeFixture.start();
     await emptied(scene);
     await resume(scene, kind, { step, memory: '{"oldCreatedUs":1}' });
     await expectOnly(scene, replacements[kind].byte);
@@ -327,7 +327,7 @@ describe('an operation of a release that deleted the old content first', () => {
   });
 
   it('ends in an error when its backup is deleted as well', async () => {
-    const scene = await VolumeScene.start();
+    const scene = await VolumeFixture.start();
     await emptied(scene);
     deleteObjects(scene, '/manifest');
     await resume(scene, 'restore', { step: 1 });
@@ -336,7 +336,7 @@ describe('an operation of a release that deleted the old content first', () => {
   });
 
   it.each([0, 1, 2])('is completed: a retype at step %i', async (step) => {
-    const scene = await VolumeScene.start();
+    const scene = await VolumeFixture.start();
     const { volumeId, volumes } = scene;
     const [copyId, toKeyId] = [randomUuid(systemRandom), 'new-key'];
     if (step > 0) {
@@ -365,7 +365,7 @@ describe('an incremental backup', () => {
     { when: 'an object of the first backup is gone', ending: '/00000001' },
     { when: 'the volume has another key', ending: undefined },
   ])('becomes a full one when $when', async ({ ending }) => {
-    const scene = await VolumeScene.start('safe');
+    const scene = await VolumeFixture.start('safe');
     expect(await scene.backUp({ incremental: true })).toMatchObject({ is_incremental: true });
     if (ending !== undefined) deleteObjects(scene, `${scene.backupId}${ending}`);
     else {

@@ -5,7 +5,7 @@ import { Failure, randomUuid, systemRandom } from '#common';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import type { VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
 import {
-  newRemains,
+  newVolumeTestStorage,
   projects,
   startVolumeCloud,
   type VolumeCloud,
@@ -16,9 +16,9 @@ import { gatewayOver } from './gateway-cloud.ts';
 export const bytes = { backup: 1, present: 2, image: 3, later: 4 } as const;
 const blockBytes = 4096;
 
-export class VolumeScene {
+export class VolumeFixture {
   readonly store = new MemoryStore();
-  readonly remains = newRemains();
+  readonly remains = newVolumeTestStorage();
   readonly imageId = randomUuid(systemRandom);
   imageBlobs: ReadonlySet<string> = new Set();
   volumeId = '';
@@ -27,8 +27,8 @@ export class VolumeScene {
   gateway!: VolumeEngine;
   cloud!: VolumeCloud;
 
-  static async start(type = '__DEFAULT__'): Promise<VolumeScene> {
-    const scene = new VolumeScene();
+  static async start(type = '__DEFAULT__'): Promise<VolumeFixture> {
+    const scene = new VolumeFixture();
     await scene.prepare(type);
     return scene;
   }

@@ -10,7 +10,7 @@ import { casesOf } from '#common/testing/cases';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import { orphansOf } from '../../block-gateway/testing/reclaim.ts';
 import type { VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
-import { newRemains, projects } from '../../cloud/volume/testing/cloud.ts';
+import { newVolumeTestStorage, projects } from '../../cloud/volume/testing/cloud.ts';
 import { settledRows, storm } from '../../cloud/volume/testing/storm.ts';
 import { gatewayOver } from './gateway-cloud.ts';
 import { Scheduler } from './volume-service/scheduler.ts';
@@ -43,7 +43,7 @@ async function write(volumes: VolumesOfGateway, id: string, random: Random): Pro
 async function runStorm(scheduler: Scheduler, how: { seed: number; calls: number }) {
   const store = new MemoryStore();
   const { volumes, gateway } = await gatewayOver(store, undefined, scheduler);
-  const remains = newRemains();
+  const remains = newVolumeTestStorage();
   const settings = { volumesPerProject: 1000, snapshotsPerProject: 1000 };
   const cloud = await startSimulatedCloud(scheduler, { settings, remains, gateway });
   const statuses = await storm(cloud, {

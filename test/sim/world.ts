@@ -74,7 +74,7 @@ function through(host: Host): DeviceService {
   };
 }
 
-export class World {
+export class ClusterFixture {
   readonly random: Random;
   readonly clock = new VirtualClock();
   readonly hasher = new KeyHasher(salt);

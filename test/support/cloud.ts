@@ -10,7 +10,7 @@ import { systemClock } from '#common';
 import { signalPid, startTimeOf } from '#common/system/processes';
 import { fetch } from '#common/testing/http';
 import { withoutClientVariables } from '../../cli/client-variables.ts';
-import { quickly } from '../../common/testing/python-programs.ts';
+import { preloadedClient } from '../../common/testing/python-programs.ts';
 import { activeContainers } from '../../compute-hooks/drivers/container/layout.ts';
 import { powerOffGuests } from '../../compute-hooks/drivers/left-guests.ts';
 
@@ -38,7 +38,7 @@ export interface CloudInfo {
   readonly pid: number;
 }
 
-export interface Ran {
+export interface RunResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -78,8 +78,8 @@ export async function run(
   command: string,
   args: readonly string[],
   options: RunOptions = {},
-): Promise<Ran> {
-  const program = await quickly(command);
+): Promise<RunResult> {
+  const program = await preloadedClient(command);
   return await new Promise((resolve, reject) => {
     const child = spawn(program, args, {
       cwd: options.cwd ?? root,
@@ -123,13 +123,13 @@ export async function runOk(
   return printedBy(command, args, await run(command, args, options));
 }
 
-function printedBy(command: string, args: readonly string[], ran: Ran): string {
+function printedBy(command: string, args: readonly string[], ran: RunResult): string {
   if (ran.code === 0) return ran.stdout;
   const output = `${ran.stdout.slice(-4000)}\n${ran.stderr.slice(-4000)}`;
   throw new Error(`${command} ${args.join(' ')} exited ${ran.code}\n${output}`);
 }
 
-export function pileus(args: readonly string[], options: RunOptions = {}): Promise<Ran> {
+export function pileus(args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   return run(launcher, args, options);
 }
 

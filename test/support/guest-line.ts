@@ -10,7 +10,7 @@ const loginPauseMs = 2_000;
 /** The guest's status messages, which interleave with any output. */
 const announcement = /^pileus-guest .*\n/gm;
 
-export class GuestLine {
+export class SerialShell {
   private readonly line: ConsoleClient;
 
   private constructor(line: ConsoleClient) {
@@ -18,7 +18,7 @@ export class GuestLine {
   }
 
   /** Gets a shell prompt, whether the guest is still booting or already logged in. */
-  static async open(client: ProjectClient, serverId: string, password = ''): Promise<GuestLine> {
+  static async open(client: ProjectClient, serverId: string, password = ''): Promise<SerialShell> {
     const { remote_console } = await client.call<{ remote_console: { url: string } }>(
       'POST',
       `/compute/v2.1/servers/${serverId}/remote-consoles`,
@@ -26,7 +26,7 @@ export class GuestLine {
     );
     const line = new ConsoleClient(remote_console.url);
     await until(() => line.ready);
-    const guest = new GuestLine(line);
+    const guest = new SerialShell(line);
     await guest.login(password);
     return guest;
   }

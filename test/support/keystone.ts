@@ -2,7 +2,7 @@
 import { request } from '#common/testing/http';
 import type { CloudInfo } from './cloud.ts';
 
-export interface WantedUser {
+export interface KeystoneUserSpec {
   readonly project: string;
   readonly name: string;
   readonly password: string;
@@ -61,7 +61,7 @@ export class Keystone {
     return id;
   }
 
-  async ensureUser({ project, name, password, role, domain }: WantedUser): Promise<void> {
+  async ensureUser({ project, name, password, role, domain }: KeystoneUserSpec): Promise<void> {
     const domainId = domain === undefined ? 'default' : await this.ensure('domain', domain);
     const scope = { domain_id: domainId };
     const projectId = await this.ensure('project', project, scope);

@@ -4,12 +4,12 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { type DataFolder, dataFolder, findRunning } from '#membership/folder/data-folder';
+import { type DataFolder, dataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { portOf, type Service } from '#membership/ports';
 import type { CallName, CallResult } from '#server/operator/call-table';
 import { call } from '#server/operator/client';
 import { freePortBase, launcher, runOk } from './cloud.ts';
-import { type S3Answer, type S3Call, S3Client, type S3Keys } from './s3-client.ts';
+import { type S3Call, S3Client, type S3ClientResponse, type S3Keys } from './s3-client.ts';
 
 export class LoopbackMember {
   readonly folder: DataFolder;
@@ -47,14 +47,14 @@ export class LoopbackMember {
     return fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : undefined;
   }
 
-  s3(keys: S3Keys, request: S3Call): Promise<S3Answer> {
+  s3(keys: S3Keys, request: S3Call): Promise<S3ClientResponse> {
     const client = new S3Client(this.url('s3'), keys);
     return client.send(request).finally(() => client.close());
   }
 
   /** Its planes die with the supervisor. */
   async kill(): Promise<void> {
-    const pid = findRunning(this.folder);
+    const pid = findRunningPid(this.folder);
     if (pid !== undefined) process.kill(pid, 'SIGKILL');
     const answers = () => fetch(this.url('admin', '/health/serving')).then(Boolean, () => false);
     await until(answers, (isUp) => !isUp);

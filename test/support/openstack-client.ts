@@ -7,7 +7,7 @@ import type { Readable, Writable } from 'node:stream';
 import { until } from '#common/testing/until';
 import type { TestCloud } from './cloud.ts';
 
-export interface Printed {
+export interface ClientOutput {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -16,14 +16,14 @@ export interface Printed {
 /** Command → its documented options, each with its spellings. */
 export type Commands = Readonly<Record<string, readonly (readonly string[])[]>>;
 
-export interface Somebody {
+export interface OpenStackLogin {
   readonly username: string;
   readonly password: string;
   readonly project: string;
 }
 
 /** The credentials and endpoint as `OS_*` variables. */
-export function environmentOf(cloud: TestCloud, as: Somebody = cloud.info.admin) {
+export function environmentOf(cloud: TestCloud, as: OpenStackLogin = cloud.info.admin) {
   return {
     PATH: '/usr/bin:/bin',
     OS_AUTH_URL: cloud.info.endpoints.identity,
@@ -41,7 +41,7 @@ export interface ClientOptions {
   /** The microversion of the volume API. */
   readonly version: string;
   /** The default is the administrator. */
-  readonly as?: Somebody;
+  readonly as?: OpenStackLogin;
   /** Records the commands. Several clients may share one list. */
   readonly calls?: string[][];
   readonly folder?: string;
@@ -87,7 +87,7 @@ export async function installedCommands(groups: readonly string[]): Promise<Comm
 }
 
 /** Splits at spaces outside double quotes. JSON without spaces is left unchanged. */
-export const wordsOf = (command: string): string[] =>
+export const splitArguments = (command: string): string[] =>
   (command.match(/"[^"]*"|\S+/g) ?? []).map((word) =>
     word.startsWith('{') ? word : word.replaceAll('"', ''),
   );
@@ -128,10 +128,10 @@ export class OpenStackClient {
   }
 
   /** Quote arguments that contain spaces with double quotes. Runs one command at a time. */
-  async run(command: string): Promise<Printed> {
-    const words = wordsOf(command);
+  async run(command: string): Promise<ClientOutput> {
+    const words = splitArguments(command);
     this.calls.push(words);
-    return (await this.session.ask(words)) as Printed;
+    return (await this.session.ask(words)) as ClientOutput;
   }
 
   /** Returns the output. Fails unless the command succeeds. */

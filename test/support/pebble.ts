@@ -18,7 +18,7 @@ import {
 } from '#common';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import { createAuthority, issueCertificate } from '#wire';
+import { createCa, issueCertificate } from '#wire';
 import { AcmeCertificate } from '../../membership/tls/acme-certificate.ts';
 import { freePortBase, scratchFolder } from './cloud.ts';
 
@@ -32,7 +32,7 @@ export async function startPebble(program = 'pebble') {
   };
   const port = await freePortBase();
   const parts = { clock: systemClock, random: systemRandom };
-  const pebbleCa = await createAuthority({ cluster: 'pebble', ...parts });
+  const pebbleCa = await createCa({ cluster: 'pebble', ...parts });
   const { key, certificate: cert } = await issueCertificate({
     authority: pebbleCa,
     name: 'x',

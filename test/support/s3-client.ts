@@ -9,7 +9,7 @@ export interface S3Keys {
   readonly secret_key: string;
 }
 
-export interface S3Answer {
+export interface S3ClientResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
@@ -44,7 +44,7 @@ export class S3Client {
     if (this.dispatcher instanceof Pool) void this.dispatcher.destroy();
   }
 
-  async send(call: S3Call): Promise<S3Answer> {
+  async send(call: S3Call): Promise<S3ClientResponse> {
     const { method, path, body } = call;
     const signed = aws4.sign(
       {

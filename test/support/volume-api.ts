@@ -2,7 +2,7 @@
 import { fetch } from '#common/testing/http';
 import type { TestCloud } from './cloud.ts';
 
-export interface Answered {
+export interface VolumeApiResponse {
   readonly status: number;
   // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
   readonly body: any;
@@ -39,7 +39,7 @@ export class VolumeApi {
   }
 
   /** `path` is relative to `/v3`. */
-  async call(method: string, path: string, body?: object): Promise<Answered> {
+  async call(method: string, path: string, body?: object): Promise<VolumeApiResponse> {
     const origin = new URL(this.cloud.info.endpoints.volume).origin;
     const response = await fetch(`${origin}/volume/v3${path}`, {
       method,
@@ -55,7 +55,7 @@ export class VolumeApi {
   }
 
   /** Like `call`, for a request that must succeed. */
-  async ok(method: string, path: string, body?: object): Promise<Answered['body']> {
+  async ok(method: string, path: string, body?: object): Promise<VolumeApiResponse['body']> {
     const answer = await this.call(method, path, body);
     if (answer.status < 300) return answer.body;
     throw new Error(`${method} ${path}: ${answer.status} ${JSON.stringify(answer.body)}`);

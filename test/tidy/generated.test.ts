@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { renderSettingsReference } from '#common';
-import { firstSettings, settingsSections } from '#server/settings';
+import { mostUsedSettings, settingsSections } from '#server/settings';
 import { program } from '../../cli/program.ts';
 import { renderCommands } from '../coverage/commands.ts';
 import { renderCoverage } from '../coverage/render.ts';
@@ -14,4 +14,4 @@ const page = (name: string) => fs.readFileSync(join(root, 'docs', name), 'utf8')
 test('docs/api-coverage.md', () => expect(page('api-coverage.md')).toBe(renderCoverage()));
 test('docs/commands.md', () => expect(page('commands.md')).toBe(renderCommands(program())));
 test('docs/settings.md', () =>
-  expect(page('settings.md')).toBe(renderSettingsReference(settingsSections, firstSettings)));
+  expect(page('settings.md')).toBe(renderSettingsReference(settingsSections, mostUsedSettings)));

@@ -11,19 +11,19 @@ import { meteringApiRoutes } from '../../cloud/metering/service.ts';
 import { stackApiRoutes } from '../../cloud/orchestration/service.ts';
 import { secretApiRoutes } from '../../cloud/secret/service.ts';
 import { volumeApiRoutes } from '../../cloud/volume/service.ts';
-import { hollow } from '../coverage/render.ts';
+import { universalStub } from '../coverage/render.ts';
 
 test('every schema of every route compiles', () => {
   const routes = [
-    ...identityRoutes(hollow()),
-    ...imageApiRoutes(hollow()),
-    ...volumeApiRoutes(hollow()),
-    ...secretApiRoutes(hollow()),
-    ...stackApiRoutes(hollow()),
-    ...meteringApiRoutes(hollow()),
-    ...billingApiRoutes(hollow()),
-    ...alarmApiRoutes(hollow()),
-    ...balancerApiRoutes(hollow()),
+    ...identityRoutes(universalStub()),
+    ...imageApiRoutes(universalStub()),
+    ...volumeApiRoutes(universalStub()),
+    ...secretApiRoutes(universalStub()),
+    ...stackApiRoutes(universalStub()),
+    ...meteringApiRoutes(universalStub()),
+    ...billingApiRoutes(universalStub()),
+    ...alarmApiRoutes(universalStub()),
+    ...balancerApiRoutes(universalStub()),
   ];
   const bodies = routes.flatMap(({ method, path, schema }) =>
     schema === undefined ? [] : [{ place: `${method} ${path}`, schema }],

@@ -1,6 +1,6 @@
 /** The transports that the benchmark compares, and the settings that both ends share. */
 import { type Address, defaultsOf, systemClock, systemRandom } from '#common';
-import { createAuthority, issueCertificate } from '../certificates.ts';
+import { createCa, issueCertificate } from '../certificates.ts';
 import { wireSettings } from '../settings.ts';
 import type { Tls } from '../tls.ts';
 
@@ -13,7 +13,7 @@ export interface Variant {
 
 export async function variantsIn(folder: string): Promise<Variant[]> {
   const parts = { clock: systemClock, random: systemRandom };
-  const authority = await createAuthority({ ...parts, cluster: 'bench' });
+  const authority = await createCa({ ...parts, cluster: 'bench' });
   const issued = await issueCertificate({ ...parts, authority, name: 'bench' });
   const tls = { authority: authority.certificate, ...issued };
   const loopback = { host: '127.0.0.1', port: 0 };

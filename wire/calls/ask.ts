@@ -4,16 +4,16 @@ import type { Duplex, Writable } from 'node:stream';
 import { Failure, messageOf } from '#common';
 import { bodyOf } from './body.ts';
 import { failureOf, jsonFrame, kinds, parsed, readFrames } from './frames.ts';
-import { alive, type Heartbeat, sessionSettings, windowBytes } from './session.ts';
+import { type Heartbeat, keepSessionAlive, sessionSettings, windowBytes } from './session.ts';
 
-export interface AskOptions {
+export interface RpcCallOptions {
   readonly signal?: AbortSignal;
   readonly news?: (news: unknown) => void;
   /** Receives the bytes that precede the result, and is ended when the result arrives. */
   readonly to?: Writable;
 }
 
-export class Asking {
+export class RpcClient {
   private readonly session: http2.ClientHttp2Session;
   readonly ended: Promise<void>;
 
@@ -23,10 +23,10 @@ export class Asking {
       settings: sessionSettings,
     });
     this.session.once('connect', () => this.session.setLocalWindowSize(windowBytes));
-    this.ended = alive(this.session, socket, options);
+    this.ended = keepSessionAlive(this.session, socket, options);
   }
 
-  async call(name: string, args: unknown, options: AskOptions = {}): Promise<unknown> {
+  async call(name: string, args: unknown, options: RpcCallOptions = {}): Promise<unknown> {
     const stream = this.begin(name, args, options.signal);
     stream.end();
     try {

@@ -7,7 +7,7 @@ import type { Duplex } from 'node:stream';
 import { Failure, type Logger, messageOf } from '#common';
 import { bodyOf } from './body.ts';
 import { failureFrame, jsonFrame, kinds, parsed, readFrames } from './frames.ts';
-import { alive, type Heartbeat, sessionSettings, windowBytes } from './session.ts';
+import { type Heartbeat, keepSessionAlive, sessionSettings, windowBytes } from './session.ts';
 
 export interface CallContext {
   /** Aborted when the caller cancels or disconnects. */
@@ -21,7 +21,7 @@ export interface CallContext {
 
 export type CallHandler = (args: unknown, context: CallContext) => Promise<unknown>;
 
-export interface Serving {
+export interface RpcServer {
   readonly ended: Promise<void>;
   close(): void;
 }
@@ -30,10 +30,10 @@ export function serveCalls(
   socket: Duplex,
   handlers: Readonly<Record<string, CallHandler>>,
   options: Heartbeat & { readonly log: Logger },
-): Serving {
+): RpcServer {
   const session = http2.performServerHandshake(socket, { settings: sessionSettings });
   session.setLocalWindowSize(windowBytes);
-  const ended = alive(session, socket, options);
+  const ended = keepSessionAlive(session, socket, options);
   session.on('stream', (stream, headers) => {
     const name = String(headers[':path']).slice(1);
     const handler = Object.hasOwn(handlers, name) ? handlers[name] : undefined;

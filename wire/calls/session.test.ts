@@ -2,13 +2,13 @@ import { Duplex } from 'node:stream';
 import { expect, test } from 'vitest';
 import { silentLogger, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
-import { Asking } from './ask.ts';
+import { RpcClient } from './ask.ts';
 import { serveCalls } from './serve.ts';
 
 test('a peer that is silent for fifteen seconds is disconnected, and its calls fail', async () => {
   const clock = new VirtualClock();
   const silent = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
-  const asking = new Asking(silent, { clock });
+  const asking = new RpcClient(silent, { clock });
   const outcomes: unknown[] = [];
   asking.call('anything', {}).catch((error: unknown) => outcomes.push(error));
   await clock.advance(15_000);

@@ -20,7 +20,11 @@ const pingMs = 3_000;
 const silentMs = 15_000;
 
 /** Pings the peer periodically. Resolves when the connection has closed. */
-export function alive(session: Http2Session, socket: Duplex, { clock }: Heartbeat): Promise<void> {
+export function keepSessionAlive(
+  session: Http2Session,
+  socket: Duplex,
+  { clock }: Heartbeat,
+): Promise<void> {
   // A session ends only when its socket closes, which a half-open one never does by itself.
   if (socket.readableEnded) socket.destroy();
   else socket.once('end', () => socket.destroy());

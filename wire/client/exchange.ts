@@ -7,8 +7,8 @@ import type { Decoder } from '../codec/decoder.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { type Frame, frameKind, protocolVersion, readFrames, writeEmpty } from '../codec/frames.ts';
 import { type Greeting, readFailed, readGreeting, writeHello } from '../codec/replies.ts';
-import { writeSurvey } from '../codec/survey-messages.ts';
-import type { Link } from '../link.ts';
+import { writeDeviceScan } from '../codec/survey-messages.ts';
+import type { NodeTransport } from '../link.ts';
 import { Outbox } from '../outbox.ts';
 import type { WireSettings } from '../settings.ts';
 
@@ -20,16 +20,16 @@ export interface ReplyMemory {
   readonly buffers: LentBuffers | undefined;
 }
 
-export interface Sending {
+export interface SendMode {
   readonly alone: boolean;
   /** The request or its reply is large enough to delay what follows it. */
   readonly isBulk: boolean;
 }
 
-export const batched: Sending = { alone: false, isBulk: false };
+export const batched: SendMode = { alone: false, isBulk: false };
 
 export interface ExchangeParts {
-  readonly link: Link;
+  readonly link: NodeTransport;
   readonly cluster: string;
   readonly client: string;
   readonly ringEpoch: number;
@@ -169,7 +169,7 @@ export class Exchange {
    */
   private checkRelease(device: number): void {
     const id = this.takeId();
-    this.outbox.send(id, device, (to) => writeSurvey(to, frameKind.survey, releaseProbe));
+    this.outbox.send(id, device, (to) => writeDeviceScan(to, frameKind.survey, releaseProbe));
   }
 
   announce(ringEpoch: number): void {

@@ -21,7 +21,7 @@ import {
 } from '#common';
 import type { DeviceService } from '../device-service.ts';
 import { dialGrpc } from '../grpc/grpc-links.ts';
-import type { Link } from '../link.ts';
+import type { NodeTransport } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { dialSocket } from '../socket/dial.ts';
 import { isProtocolRefused, type SharedSecret, type Tls } from '../tls.ts';
@@ -34,7 +34,7 @@ export interface NodeClientParts {
   readonly address: Address;
   readonly tls: Tls;
   /** The node's Unix socket, if it may be on this machine. Every attempt tries it first. */
-  readonly nearby?: Nearby;
+  readonly nearby?: LocalNodeSocket;
   /** Both ends must name the same cluster. */
   readonly cluster: string;
   readonly client: string;
@@ -48,7 +48,7 @@ export interface NodeClientParts {
   readonly log: Logger;
 }
 
-export interface Nearby {
+export interface LocalNodeSocket {
   readonly address: { readonly path: string };
   readonly tls: SharedSecret;
 }
@@ -222,7 +222,7 @@ class Connection implements NodeClient {
     });
   }
 
-  private dial(route: Route): Link {
+  private dial(route: Route): NodeTransport {
     if (route === 'grpc') return dialGrpc(this.parts);
     return dialSocket(route === 'nearby' ? { ...this.parts, ...this.parts.nearby } : this.parts);
   }

@@ -19,7 +19,7 @@ import {
 } from '../codec/messages.ts';
 import { payloadBytesMin } from '../codec/payload.ts';
 import { acceptOutcome, prepareOutcome, readRowReply } from '../codec/replies.ts';
-import { readSurveyReply, writeSurvey } from '../codec/survey-messages.ts';
+import { readDeviceScanReply, writeDeviceScan } from '../codec/survey-messages.ts';
 import type {
   AcceptOutcome,
   Aggregate,
@@ -42,13 +42,13 @@ import type {
 import { scanRowsMax } from '../device-service.ts';
 import { lentBytesMin, lentView } from '../lent-view.ts';
 import type { WireSettings } from '../settings.ts';
-import type { SurveyReply, SurveyRequest } from '../survey.ts';
+import type { DeviceScanReply, DeviceScanRequest } from '../survey.ts';
 import type { Version } from '../versions.ts';
 import {
   batched,
   type Exchange,
   type ReplyMemory,
-  type Sending,
+  type SendMode,
   type TakeReply,
 } from './exchange.ts';
 import { PartReader } from './part-reader.ts';
@@ -58,7 +58,7 @@ import type { UploadWindow } from './upload-window.ts';
 /** `blobs`: calls that carry or delete a blob. `rows`: calls for one row. `control`: all others. */
 export type Channel = 'control' | 'rows' | 'blobs';
 
-export interface DeviceWay {
+export interface DeviceConnection {
   /** Throws if there is no connection. */
   readonly exchange: (channel: Channel) => Exchange;
   readonly contact: NodeContact;
@@ -68,7 +68,7 @@ export interface DeviceWay {
   readonly uploads: UploadWindow;
 }
 
-interface Route extends Sending {
+interface Route extends SendMode {
   readonly channel: Channel;
 }
 
@@ -84,10 +84,10 @@ const wholeBytesMax = 2 * 1024 * 1024;
 
 export class RemoteDevice implements DeviceService {
   private readonly number: number;
-  private readonly way: DeviceWay;
+  private readonly way: DeviceConnection;
   private readonly settings: WireSettings;
 
-  constructor(number: number, way: DeviceWay, settings: WireSettings) {
+  constructor(number: number, way: DeviceConnection, settings: WireSettings) {
     this.number = number;
     this.way = way;
     this.settings = settings;
@@ -241,9 +241,9 @@ export class RemoteDevice implements DeviceService {
     return this.call(frameKind.status, readStatus, (to) => writeEmpty(to, frameKind.statusRequest));
   }
 
-  survey(request: SurveyRequest): Promise<SurveyReply> {
-    return this.call(frameKind.surveyed, readSurveyReply, (to) =>
-      writeSurvey(to, frameKind.survey, request),
+  survey(request: DeviceScanRequest): Promise<DeviceScanReply> {
+    return this.call(frameKind.surveyed, readDeviceScanReply, (to) =>
+      writeDeviceScan(to, frameKind.survey, request),
     );
   }
 

@@ -1,6 +1,11 @@
 /** The codec of the change feed's messages, which are nested in device scans. */
 import type { RowKey } from '../device-service.ts';
-import { type ChangedRow, type FeedPage, type FeedRequest, surveyEntriesMax } from '../survey.ts';
+import {
+  type ChangedRow,
+  deviceScanEntriesMax,
+  type FeedPage,
+  type FeedRequest,
+} from '../survey.ts';
 import { noVersion } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
 import type { Encoder } from './encoder.ts';
@@ -64,7 +69,7 @@ export function readFeedPage(from: Decoder): FeedPage {
     else if (field === 3) page.more = from.bool();
     else if (field === 4) page.hasGap = from.bool();
     else from.skip();
-    if (changes.length > surveyEntriesMax) throw badMessage('too many feed entries');
+    if (changes.length > deviceScanEntriesMax) throw badMessage('too many feed entries');
   }
   return page;
 }

@@ -2,18 +2,18 @@
 
 import type { Aggregate, Fence, Row } from '../device-service.ts';
 import {
+  type DeviceScanReply,
+  type DeviceScanRequest,
+  deviceScanEntriesMax,
   digestBytes,
   digestsMax,
-  emptySurvey,
+  emptyDeviceScan,
   type FeedRequest,
-  type ForgottenRow,
   type PartitionName,
+  type PurgedRow,
   type Quarantined,
-  type SurveyedPartition,
-  type SurveyedVersion,
-  type SurveyReply,
-  type SurveyRequest,
-  surveyEntriesMax,
+  type ScannedPartition,
+  type ScannedVersion,
 } from '../survey.ts';
 import { noVersion } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
@@ -75,7 +75,7 @@ function readName(from: Decoder): PartitionName {
   return { table, partition, hash };
 }
 
-export function writeSurvey(to: Encoder, kind: number, request: SurveyRequest): void {
+export function writeDeviceScan(to: Encoder, kind: number, request: DeviceScanRequest): void {
   const start = to.begin(kind);
   to.uint(1, whats.indexOf(request.what) + 1);
   if (request.what === 'digests') {
@@ -118,11 +118,11 @@ interface Fields {
   limit: number;
   buckets: number[];
   bytesMax: number;
-  forgotten: ForgottenRow[];
+  forgotten: PurgedRow[];
   feed?: FeedRequest;
 }
 
-export function readSurvey(from: Decoder): SurveyRequest {
+export function readDeviceScan(from: Decoder): DeviceScanRequest {
   let what = 0;
   const fields: Fields = {
     power: 0,
@@ -153,12 +153,12 @@ export function readSurvey(from: Decoder): SurveyRequest {
     else if (field === 13) fields.feed = readFeedRequest(from.message());
     else from.skip();
     if (fields.buckets.length > digestsMax) throw badMessage('too many buckets');
-    if (fields.forgotten.length > surveyEntriesMax) throw badMessage('too many rows to forget');
+    if (fields.forgotten.length > deviceScanEntriesMax) throw badMessage('too many rows to forget');
   }
   return requestOf(whats[what - 1], fields);
 }
 
-function requestOf(what: SurveyRequest['what'] | undefined, fields: Fields): SurveyRequest {
+function requestOf(what: DeviceScanRequest['what'] | undefined, fields: Fields): DeviceScanRequest {
   const { power, first, count, partition, limit, bytesMax, buckets } = fields;
   const after = fields.after === undefined ? {} : { after: fields.after };
   switch (what) {
@@ -202,7 +202,7 @@ function requestOf(what: SurveyRequest['what'] | undefined, fields: Fields): Sur
   }
 }
 
-export function writeSurveyReply(to: Encoder, kind: number, reply: SurveyReply): void {
+export function writeDeviceScanReply(to: Encoder, kind: number, reply: DeviceScanReply): void {
   const start = to.begin(kind);
   if (reply.digests.length > 0) to.bytes(1, reply.digests);
   for (const partition of reply.partitions) {
@@ -232,12 +232,12 @@ export function writeSurveyReply(to: Encoder, kind: number, reply: SurveyReply):
   to.end(start);
 }
 
-export function readSurveyReply(from: Decoder): SurveyReply {
-  const partitions: SurveyedPartition[] = [];
-  const versions: SurveyedVersion[] = [];
+export function readDeviceScanReply(from: Decoder): DeviceScanReply {
+  const partitions: ScannedPartition[] = [];
+  const versions: ScannedVersion[] = [];
   const quarantined: Quarantined[] = [];
   const fences: Fence[] = [];
-  let { digests, next, records, bytes, bad, feed } = emptySurvey;
+  let { digests, next, records, bytes, bad, feed } = emptyDeviceScan;
   for (let field = from.field(); field !== 0; field = from.field()) {
     if (field === 1) digests = from.bytes();
     else if (field === 2) partitions.push(readPartition(from.message()));
@@ -253,13 +253,13 @@ export function readSurveyReply(from: Decoder): SurveyReply {
     else from.skip();
   }
   const longest = Math.max(partitions.length, versions.length, quarantined.length, fences.length);
-  if (longest > surveyEntriesMax || digests.length > 2 * digestBytes * digestsMax)
+  if (longest > deviceScanEntriesMax || digests.length > 2 * digestBytes * digestsMax)
     throw badMessage('too many survey entries');
   const reply = { digests, partitions, versions, quarantined, fences, next, records, bytes, bad };
   return feed === undefined ? reply : { ...reply, feed };
 }
 
-function readPartition(from: Decoder): SurveyedPartition {
+function readPartition(from: Decoder): ScannedPartition {
   let name: PartitionName | undefined;
   let aggregate: Aggregate | undefined;
   for (let field = from.field(); field !== 0; field = from.field()) {
@@ -271,7 +271,7 @@ function readPartition(from: Decoder): SurveyedPartition {
   return { ...name, aggregate };
 }
 
-function readVersion(from: Decoder): SurveyedVersion {
+function readVersion(from: Decoder): ScannedVersion {
   let sort = '';
   let version = noVersion;
   let deleted = false;

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { type Frame, frameKind, readFrames } from '../codec/frames.ts';
 import { readRowWrite } from '../codec/messages.ts';
 import { readGreeting } from '../codec/replies.ts';
-import { readSurvey, readSurveyReply } from '../codec/survey-messages.ts';
+import { readDeviceScan, readDeviceScanReply } from '../codec/survey-messages.ts';
 import golden from './frame-extensions-1.json' with { type: 'json' };
 
 const key = { table: 'object', partition: 'p', sort: 's', hash: 1 };
@@ -32,11 +32,11 @@ test('a row write with an epoch and a fence', () => {
 
 test('the requests and a page of the change feed', () => {
   const requests = [golden.feedRequest, golden.feedStop];
-  expect(requests.map((hex) => readSurvey(contentOf(hex, frameKind.survey)))).toEqual([
+  expect(requests.map((hex) => readDeviceScan(contentOf(hex, frameKind.survey)))).toEqual([
     { what: 'feed', after: 'a', trim: 't', newId: '1f', limit: 10 },
     { what: 'feed-stop' },
   ]);
-  expect(readSurveyReply(contentOf(golden.feedPage, frameKind.surveyed)).feed).toEqual({
+  expect(readDeviceScanReply(contentOf(golden.feedPage, frameKind.surveyed)).feed).toEqual({
     changes: [{ key, version }],
     cursor: 'c',
     more: true,

@@ -2,7 +2,7 @@
 
 import type { Address, Failure } from '#common';
 import { exchangePath, messageBytesMax } from '../codec/frames.ts';
-import type { Link, LinkEvents, Sent } from '../link.ts';
+import type { NodeTransport, NodeTransportEvents, WriteCallback } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { clientCredentials, nodeServerName, type Tls } from '../tls.ts';
 import { type Grpc, grpc } from './library.ts';
@@ -13,12 +13,16 @@ export interface GrpcTarget {
   readonly settings: WireSettings;
 }
 
-export function dialGrpc({ address, tls, settings }: GrpcTarget): Link {
+export function dialGrpc({ address, tls, settings }: GrpcTarget): NodeTransport {
   const client = new (grpc().Client)(targetOf(address), clientCredentials(tls), {
     ...channelOptions(settings),
     ...(tls === 'plaintext' ? {} : { 'grpc.ssl_target_name_override': nodeServerName }),
   });
-  const call = client.makeBidiStreamRequest<Buffer, Buffer>(exchangePath, same, same);
+  const call = client.makeBidiStreamRequest<Buffer, Buffer>(
+    exchangePath,
+    identityCodec,
+    identityCodec,
+  );
   return {
     ...basics(call, settings),
     peer: targetOf(address),
@@ -35,14 +39,14 @@ export function dialGrpc({ address, tls, settings }: GrpcTarget): Link {
   };
 }
 
-export function servedLink(
+export function grpcServerTransport(
   call: Grpc.ServerDuplexStream<Buffer, Buffer>,
   settings: WireSettings,
-): Link {
+): NodeTransport {
   return {
     ...basics(call, settings),
     peer: call.getPeer(),
-    start: ({ message, ended }: LinkEvents) => {
+    start: ({ message, ended }: NodeTransportEvents) => {
       call.on('data', message);
       call.on('end', () => {
         ended();
@@ -66,7 +70,7 @@ function basics(call: AnyCall, settings: WireSettings) {
   return {
     headBytes: 0,
     partBytesMax: settings.batchBytesMax,
-    write: (pieces: readonly Buffer[], sent: Sent) => {
+    write: (pieces: readonly Buffer[], sent: WriteCallback) => {
       const [first] = pieces;
       const whole = pieces.length === 1 && first !== undefined ? first : Buffer.concat(pieces);
       call.write(whole, sent as () => void);
@@ -83,7 +87,7 @@ function basics(call: AnyCall, settings: WireSettings) {
   };
 }
 
-export const same = (bytes: Buffer): Buffer => bytes;
+export const identityCodec = (bytes: Buffer): Buffer => bytes;
 
 function targetOf(address: Address): string {
   if ('path' in address) return `unix:${address.path}`;

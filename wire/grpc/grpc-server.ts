@@ -3,9 +3,9 @@
 import type { Socket } from 'node:net';
 import type { Logger } from '#common';
 import { exchangePath, messageBytesMax } from '../codec/frames.ts';
-import type { Link } from '../link.ts';
+import type { NodeTransport } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
-import { same, servedLink } from './grpc-links.ts';
+import { grpcServerTransport, identityCodec } from './grpc-links.ts';
 import { widenWindow } from './http2-window.ts';
 import { type Grpc, grpc } from './library.ts';
 import { addStandardServices } from './standard-services.ts';
@@ -13,7 +13,7 @@ import { addStandardServices } from './standard-services.ts';
 export interface GrpcServerParts {
   readonly settings: WireSettings;
   readonly log: Logger;
-  readonly serve: (link: Link) => void;
+  readonly serve: (link: NodeTransport) => void;
 }
 
 export interface GrpcServer {
@@ -38,7 +38,7 @@ export function createGrpcServer(parts: GrpcServerParts): GrpcServer {
   const exchange = (call: Grpc.ServerDuplexStream<Buffer, Buffer>) => {
     if (!widenWindow(call, settings.flowWindowBytes))
       log.warn('the HTTP/2 window could not be widened: uploads will be slow');
-    parts.serve(servedLink(call, settings));
+    parts.serve(grpcServerTransport(call, settings));
   };
   server.addService(definition, { exchange });
   const injector = server.createConnectionInjector(grpc().ServerCredentials.createInsecure());
@@ -54,9 +54,9 @@ const definition: Grpc.ServiceDefinition = {
     path: exchangePath,
     requestStream: true,
     responseStream: true,
-    requestSerialize: same,
-    requestDeserialize: same,
-    responseSerialize: same,
-    responseDeserialize: same,
+    requestSerialize: identityCodec,
+    requestDeserialize: identityCodec,
+    responseSerialize: identityCodec,
+    responseDeserialize: identityCodec,
   },
 };

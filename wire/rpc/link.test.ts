@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { Failure, isFailure, systemCodeOf } from '#common';
 import { until } from '#common/testing/until';
 import { FrameReader, frameOf } from './frames.ts';
-import { Link } from './link.ts';
+import { RpcChannel } from './link.ts';
 
 async function linkTo<Root>(
   root: Root,
@@ -15,8 +15,8 @@ async function linkTo<Root>(
   const [one, other] = duplexPair();
   one.once('close', () => other.destroy());
   other.once('close', () => one.destroy());
-  const server = new Link(one, { peer: 'client', root: async () => root, onError });
-  const client = new Link(other, { peer: 'server', root: async () => undefined, onError });
+  const server = new RpcChannel(one, { peer: 'client', root: async () => root, onError });
+  const client = new RpcChannel(other, { peer: 'server', root: async () => undefined, onError });
   return { server, client, remote: await client.root<Root>() };
 }
 

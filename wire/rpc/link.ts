@@ -40,7 +40,7 @@ interface Lent {
   readonly release?: () => void;
 }
 
-export interface LinkOptions {
+export interface RpcChannelOptions {
   /** The peer's name in failures, such as `control plane`. */
   readonly peer: string;
   /** Returns the value that the peer gets from `root()`. */
@@ -52,10 +52,10 @@ export interface LinkOptions {
 const rootId = 0;
 const done = { done: true, value: undefined } as const;
 
-export class Link {
+export class RpcChannel {
   readonly ended: Promise<void>;
   private readonly stream: Duplex;
-  private readonly options: LinkOptions;
+  private readonly options: RpcChannelOptions;
   private readonly lent = new Map<number, Lent>();
   private readonly proxies = new WeakMap<object, number>();
   private readonly signals = new Map<number, WeakRef<AbortSignal>>();
@@ -67,7 +67,7 @@ export class Link {
   private lastId = rootId;
   private isOpen = true;
 
-  constructor(stream: Duplex, options: LinkOptions) {
+  constructor(stream: Duplex, options: RpcChannelOptions) {
     this.stream = stream;
     this.options = options;
     this.lent.set(rootId, { value: options.root });

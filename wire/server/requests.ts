@@ -16,7 +16,7 @@ import {
   writeStatus,
 } from '../codec/messages.ts';
 import { readPrepare, readReadRow, writeRowReply } from '../codec/replies.ts';
-import { readSurvey, writeSurveyReply } from '../codec/survey-messages.ts';
+import { readDeviceScan, writeDeviceScanReply } from '../codec/survey-messages.ts';
 import type {
   BlobInfo,
   BlobKey,
@@ -35,14 +35,14 @@ export type Reply =
   | { readonly write: Write; readonly body: Buffer }
   | { readonly data: Buffer };
 
-export interface Asked {
+export interface DeviceRequest {
   readonly frame: Frame;
   readonly device: DeviceService | undefined;
   readonly writers: OpenWriters;
 }
 
 /** Throws synchronously if the request is malformed. Resolves when the device has replied. */
-export function answer({ frame, device, writers }: Asked): Promise<Reply> {
+export function answer({ frame, device, writers }: DeviceRequest): Promise<Reply> {
   const handle = handlers[frame.kind];
   if (handle === undefined) throw badMessage('an unknown request');
   if (device === undefined) return Promise.reject(noDevice(frame.device));
@@ -132,8 +132,8 @@ const handlers: Readonly<Record<number, Handler>> = {
     device.status().then((status) => (to) => writeStatus(to, frameKind.status, status)),
   [frameKind.survey]: ({ device, content }) =>
     device
-      .survey(readSurvey(content))
-      .then((reply) => (to) => writeSurveyReply(to, frameKind.surveyed, reply)),
+      .survey(readDeviceScan(content))
+      .then((reply) => (to) => writeDeviceScanReply(to, frameKind.surveyed, reply)),
 };
 
 function rowReply(kind: number, row: Row | undefined): Reply {

@@ -1,7 +1,7 @@
 /** Serves devices to other nodes, with one session per framed connection or gRPC stream. */
 import { type Address, type Clock, type Logger, pollUntil, type Random } from '#common';
 import type { DeviceService } from '../device-service.ts';
-import type { Link } from '../link.ts';
+import type { NodeTransport } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { type Listener, listenSockets } from '../socket/listen.ts';
 import { type Tls, tlsMaterial } from '../tls.ts';
@@ -33,7 +33,7 @@ export async function serveDevices(parts: ServeParts): Promise<DeviceServer> {
   const sessions = new Set<Session>();
   const onEnd = (session: Session) => sessions.delete(session);
   const offersGrpc = parts.settings.transport === 'auto' && tlsMaterial(parts.tls) !== undefined;
-  const serve = (link: Link) => {
+  const serve = (link: NodeTransport) => {
     sessions.add(new Session({ ringEpochs: anyRing, ...parts, link, onEnd, offersGrpc }));
   };
   const listener = await listenSockets({ ...parts, serve });

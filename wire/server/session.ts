@@ -20,7 +20,7 @@ import { type Frame, frameKind, protocolVersion, readFrames } from '../codec/fra
 import { payloadBytesMin } from '../codec/payload.ts';
 import { type Greeting, readGreeting, writeFailed, writeWelcome } from '../codec/replies.ts';
 import type { DeviceService } from '../device-service.ts';
-import type { Link } from '../link.ts';
+import type { NodeTransport } from '../link.ts';
 import { Outbox } from '../outbox.ts';
 import type { WireSettings } from '../settings.ts';
 import { OpenWriters } from './open-writers.ts';
@@ -33,7 +33,7 @@ export interface RingEpochs {
 }
 
 export interface SessionParts {
-  readonly link: Link;
+  readonly link: NodeTransport;
   readonly offersGrpc: boolean;
   readonly cluster: string;
   readonly ringEpochs: RingEpochs;

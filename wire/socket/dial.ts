@@ -2,10 +2,10 @@
 import * as nodeNet from 'node:net';
 import * as nodeTls from 'node:tls';
 import { type Address, type Clock, type Random, renderAddress } from '#common';
-import type { Link } from '../link.ts';
+import type { NodeTransport } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { alpnFramed, nodeServerName, secretOf, type Tls, tlsMaterial } from '../tls.ts';
-import { SocketLink } from './socket-link.ts';
+import { SocketTransport } from './socket-link.ts';
 
 export interface SocketTarget {
   readonly address: Address;
@@ -15,9 +15,9 @@ export interface SocketTarget {
   readonly random: Random;
 }
 
-export function dialSocket(target: SocketTarget): Link {
+export function dialSocket(target: SocketTarget): NodeTransport {
   const { address, tls } = target;
-  const link = new SocketLink({
+  const link = new SocketTransport({
     ...target,
     side: 'client',
     peer: renderAddress(address),

@@ -13,10 +13,10 @@ import {
   systemNet,
 } from '#common';
 import { createGrpcServer, type GrpcServer } from '../grpc/grpc-server.ts';
-import type { Link } from '../link.ts';
+import type { NodeTransport } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { alpnFramed, alpnGrpc, grpcMaterial, secretOf, type Tls, tlsMaterial } from '../tls.ts';
-import { SocketLink } from './socket-link.ts';
+import { SocketTransport } from './socket-link.ts';
 
 export interface ListenParts {
   readonly address: Address;
@@ -25,7 +25,7 @@ export interface ListenParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  readonly serve: (link: Link) => void;
+  readonly serve: (link: NodeTransport) => void;
 }
 
 export interface Listener {
@@ -39,7 +39,7 @@ const protocolsOf = { auto: [alpnFramed, alpnGrpc], framed: [alpnFramed], grpc: 
 
 export async function listenSockets(parts: ListenParts): Promise<Listener> {
   const { address, log } = parts;
-  const links = new Set<SocketLink>();
+  const links = new Set<SocketTransport>();
   let grpcServer: GrpcServer | undefined;
   const grpcSockets = new Set<nodeNet.Socket>();
   const server = createServer(parts, links, (socket) => {
@@ -70,7 +70,7 @@ export async function listenSockets(parts: ListenParts): Promise<Listener> {
 
 function createServer(
   parts: ListenParts,
-  links: Set<SocketLink>,
+  links: Set<SocketTransport>,
   acceptGrpc: (socket: nodeNet.Socket) => void,
 ): nodeNet.Server {
   const { transport } = parts.settings;
@@ -112,13 +112,17 @@ function createServer(
   return server;
 }
 
-function linkOf(parts: ListenParts, links: Set<SocketLink>, socket: nodeNet.Socket): SocketLink {
+function linkOf(
+  parts: ListenParts,
+  links: Set<SocketTransport>,
+  socket: nodeNet.Socket,
+): SocketTransport {
   const { remoteAddress, remotePort } = socket;
   const peer =
     remoteAddress === undefined
       ? renderAddress(parts.address)
       : renderAddress({ host: remoteAddress, port: remotePort ?? 0 });
-  const link = new SocketLink({ ...parts, side: 'server', peer, secret: secretOf(parts.tls) });
+  const link = new SocketTransport({ ...parts, side: 'server', peer, secret: secretOf(parts.tls) });
   links.add(link);
   socket.once('close', () => links.delete(link));
   parts.serve(link);

@@ -9,12 +9,12 @@ import { Encoder } from '../codec/encoder.ts';
 import { messageBytesMax, writeFrame } from '../codec/frames.ts';
 import { writeFailed } from '../codec/replies.ts';
 import { blobReadBytesMax } from '../device-service.ts';
-import type { Link, LinkEvents, Sent } from '../link.ts';
+import type { NodeTransport, NodeTransportEvents, WriteCallback } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { lengthBytes, MessageReader } from './message-reader.ts';
 import { Proof } from './proof.ts';
 
-export interface SocketLinkParts {
+export interface SocketTransportParts {
   readonly side: 'client' | 'server';
   readonly peer: string;
   readonly secret: Buffer;
@@ -25,7 +25,7 @@ export interface SocketLinkParts {
 
 interface Waiting {
   readonly pieces: readonly Buffer[];
-  readonly sent: Sent;
+  readonly sent: WriteCallback;
 }
 
 const nonceBytes = 32;
@@ -39,16 +39,16 @@ const neverSent = new Failure(
   'The connection to the node was closed. Retry the request',
 );
 
-export class SocketLink implements Link {
+export class SocketTransport implements NodeTransport {
   readonly headBytes = lengthBytes;
   // A whole blob read: it is sent without a copy, and arrives in one buffer.
   readonly partBytesMax = blobReadBytesMax;
   readonly peer: string;
   readonly buffers: LentBuffers;
-  private readonly parts: SocketLinkParts;
+  private readonly parts: SocketTransportParts;
   private readonly reader: MessageReader;
   private socket: Socket | undefined;
-  private events: LinkEvents | undefined;
+  private events: NodeTransportEvents | undefined;
   private proof: Proof | undefined;
   private waiting: Waiting[] = [];
   private backlogBytesMax = Number.POSITIVE_INFINITY;
@@ -59,7 +59,7 @@ export class SocketLink implements Link {
   private wrote = false;
   private heartbeat: Timer | undefined;
 
-  constructor(parts: SocketLinkParts) {
+  constructor(parts: SocketTransportParts) {
     this.parts = parts;
     this.peer = parts.peer;
     this.buffers = new LentBuffers(parts.settings.receiveBufferBytes);
@@ -101,11 +101,11 @@ export class SocketLink implements Link {
     this.guarded(() => this.takeBytes(bytes));
   }
 
-  start(events: LinkEvents): void {
+  start(events: NodeTransportEvents): void {
     this.events = events;
   }
 
-  write(pieces: readonly Buffer[], sent: Sent): void {
+  write(pieces: readonly Buffer[], sent: WriteCallback): void {
     if (this.waiting.length === 0 && this.canWrite) this.writeNow(pieces, sent);
     else this.waiting.push({ pieces, sent });
   }
@@ -193,7 +193,7 @@ export class SocketLink implements Link {
     this.socket?.end();
   }
 
-  private writeNow(pieces: readonly Buffer[], sent: Sent): void {
+  private writeNow(pieces: readonly Buffer[], sent: WriteCallback): void {
     const { socket } = this;
     const last = pieces.length - 1;
     if (socket === undefined || !socket.writable || last < 0) {

@@ -12,7 +12,7 @@ import {
   type VirtualClock,
 } from '#common';
 import { createMemoryDevice, type MemoryDevice } from '#storage-node';
-import { createAuthority, issueCertificate } from '../certificates.ts';
+import { createCa, issueCertificate } from '../certificates.ts';
 import { connectNode, type NodeClient } from '../client/node-client.ts';
 import type { DeviceService } from '../device-service.ts';
 import { type DeviceServer, serveDevices } from '../server/serve-devices.ts';
@@ -101,7 +101,7 @@ export async function identities(
   cluster: string,
 ): Promise<{ node: TlsIdentity; other: TlsIdentity }> {
   const parts = { clock: systemClock, random: systemRandom };
-  const authority = await createAuthority({ ...parts, cluster });
+  const authority = await createCa({ ...parts, cluster });
   const issue = async (name: string): Promise<TlsIdentity> => {
     const issued = await issueCertificate({ ...parts, authority, name, hosts: ['127.0.0.1'] });
     return { authority: authority.certificate, ...issued };

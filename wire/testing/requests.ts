@@ -22,7 +22,7 @@ export function writeOf(sort: string, version: Version, more: Partial<RowWrite> 
   return { key: keyOf(sort), version, ...empty, ...more };
 }
 
-export const gone = { deleted: true, meta: Buffer.alloc(0), bytes: 0 } as const;
+export const tombstoneFields = { deleted: true, meta: Buffer.alloc(0), bytes: 0 } as const;
 
 export function blobOf(first: string, hash = 9): BlobKey {
   return { id: first.padStart(32, '0'), hash };

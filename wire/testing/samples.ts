@@ -5,7 +5,7 @@ import type { Encoder } from '../codec/encoder.ts';
 import { frameKind, writeEmpty } from '../codec/frames.ts';
 import * as m from '../codec/messages.ts';
 import { writeFailed, writeHello, writeRowReply, writeWelcome } from '../codec/replies.ts';
-import { writeSurvey, writeSurveyReply } from '../codec/survey-messages.ts';
+import { writeDeviceScan, writeDeviceScanReply } from '../codec/survey-messages.ts';
 
 const version = { timeUs: 1_700_000_000_123_456, coordinator: 0xfedcba98 };
 const key = { table: 'objects', partition: 'acc/büro', sort: 'a/\u{1f600}', hash: 0x89abcdef };
@@ -166,7 +166,7 @@ export const samples: readonly Sample[] = [
   {
     name: 'survey',
     write: (to) =>
-      writeSurvey(to, frameKind.survey, {
+      writeDeviceScan(to, frameKind.survey, {
         what: 'versions',
         of: { table: 'objects', partition: 'p', hash: 1 },
         after: 'a',
@@ -178,7 +178,7 @@ export const samples: readonly Sample[] = [
   {
     name: 'surveyed',
     write: (to) =>
-      writeSurveyReply(to, frameKind.surveyed, {
+      writeDeviceScanReply(to, frameKind.surveyed, {
         digests: Buffer.alloc(8, 7),
         partitions: [{ table: 'objects', partition: 'p', hash: 1, aggregate }],
         versions: [{ sort: 'b', version }],

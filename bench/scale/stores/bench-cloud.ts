@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { Failure, pollUntil, systemClock } from '#common';
 import { signalPid } from '#common/system/processes';
 import { tryTool } from '#common/system/tools';
-import { dataFolder, findRunning } from '#membership/folder/data-folder';
+import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
 import type { CloudInfo } from '#server/operator/answers';
-import { family, readProcesses } from '../../processes.ts';
+import { readProcesses, withDescendants } from '../../processes.ts';
 import type { S3Session } from '../../session.ts';
 
 export const ownLauncher = join(import.meta.dirname, '../../../pileus');
 
-export interface CloudPlace {
+export interface BenchCloudOptions {
   readonly data: string;
   readonly portBase: number;
   readonly launcher?: string;
@@ -22,7 +22,7 @@ export class BenchCloud {
   readonly #portBase: number;
   readonly #launcher: string;
 
-  constructor({ data, portBase, launcher = ownLauncher }: CloudPlace) {
+  constructor({ data, portBase, launcher = ownLauncher }: BenchCloudOptions) {
     this.data = data;
     this.#portBase = portBase;
     this.#launcher = launcher;
@@ -55,8 +55,8 @@ export class BenchCloud {
 
   /** The supervisor, which comes first, and its descendants; none while the cloud is down. */
   pids(processes = readProcesses()): number[] {
-    const supervisor = findRunning(dataFolder(this.data));
-    return supervisor === undefined ? [] : [...family(processes, [supervisor])];
+    const supervisor = findRunningPid(dataFolder(this.data));
+    return supervisor === undefined ? [] : [...withDescendants(processes, [supervisor])];
   }
 
   /** User and system time of all its processes, including children that have ended. */

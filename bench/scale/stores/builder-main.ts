@@ -2,12 +2,12 @@
 import {
   type Bucket,
   type BucketQuery,
-  type Filling,
   fillStore,
   readBuckets,
+  type StoreFillOptions,
 } from './fill-store.ts';
 
-export type BuilderTask = { readonly read: BucketQuery } | { readonly fill: Filling };
+export type BuilderTask = { readonly read: BucketQuery } | { readonly fill: StoreFillOptions };
 
 export interface BuilderMessage {
   readonly buckets?: readonly Bucket[];

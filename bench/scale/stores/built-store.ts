@@ -25,7 +25,7 @@ import { blobBody, bucketName, devicesOf, type StoreSpec } from './dataset.ts';
 import type { Bucket } from './fill-store.ts';
 import { sendRequests } from './s3-requests.ts';
 
-export interface Run {
+export interface BenchRun {
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
 }
@@ -113,7 +113,7 @@ export class BuiltStore {
     return this.#session;
   }
 
-  async build(run: Run): Promise<void> {
+  async build(run: BenchRun): Promise<void> {
     const { spec, cloud } = this;
     const startedMs = performance.now();
     await this.remove();
@@ -140,7 +140,7 @@ export class BuiltStore {
   }
 
   /** Returns the account that owns them. */
-  async #createBuckets({ signal }: Run): Promise<string> {
+  async #createBuckets({ signal }: BenchRun): Promise<string> {
     const { objects, buckets, workers } = this.spec;
     for (const device of this.outside) fs.mkdirSync(device);
     this.configure();
@@ -162,7 +162,7 @@ export class BuiltStore {
     return account;
   }
 
-  async #fill(buckets: readonly Bucket[], run: Run): Promise<void> {
+  async #fill(buckets: readonly Bucket[], run: BenchRun): Promise<void> {
     const { spec, cloud } = this;
     const common = { data: cloud.data, spec, buckets, firstUs: Date.now() * 1000 - spec.objects };
     const tasks = Array.from({ length: devicesOf(spec) * spec.workers }, (_, at) => ({

@@ -29,7 +29,7 @@ import { fileBytesOf } from '../../../storage-node/store/holdings.ts';
 import { DeviceFormat, ensureIdentity } from '../../../storage-node/store/identity.ts';
 import { seedOf } from '../../../storage-node/store/open-device.ts';
 import { checkpoint, type OpenedIndex, openIndex } from '../../../storage-node/store/open-index.ts';
-import { openSlots, writeClean } from '../../../storage-node/store/open-slots.ts';
+import { encodeCleanClose, openSlots } from '../../../storage-node/store/open-slots.ts';
 import { encodeRowState } from '../../../storage-node/store/rows/row-entry.ts';
 import { named } from '../../../storage-node/store/rows/same-call.ts';
 
@@ -217,7 +217,7 @@ export class BulkLoader {
     await this.drain();
     await committer.close();
     const rest = { nextSlot: this.#nextSlot, free: slots.rest.free, strayBelow: slots.strayBelow };
-    const clean = writeClean(new Slots(slotsOptions, rest), committer.lastBatch);
+    const clean = encodeCleanClose(new Slots(slotsOptions, rest), committer.lastBatch);
     await opened.index.apply(new Map([[cleanKey, clean]]));
     await checkpoint(opened.index, committer.lastBatch);
     await log.close();

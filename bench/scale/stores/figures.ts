@@ -1,5 +1,5 @@
 /** What the scale benchmark measures in one store, and the settings that its parts share. */
-import type { BuiltStore, Run } from './built-store.ts';
+import type { BenchRun, BuiltStore } from './built-store.ts';
 import { evict } from './page-cache.ts';
 import { noPeaks, type Peaks, watchPeaks } from './peaks.ts';
 
@@ -13,7 +13,7 @@ export type FigureId =
   | `${'put' | 'get' | 'list'}_cpu`
   | `${Job}_${'cpu' | 'elapsed'}`;
 
-export interface Measuring extends Run {
+export interface MeasurementOptions extends BenchRun {
   /** Repetitions of each short measurement. */
   readonly rounds: number;
   /** PUTs in one round; other counts follow from it. */
@@ -50,7 +50,7 @@ export class MeasuredStore {
 /** Reverses the order in every other round, so that disturbances affect both stores alike. */
 export async function alternate(
   sides: readonly MeasuredStore[],
-  { rounds, signal }: Measuring,
+  { rounds, signal }: MeasurementOptions,
   measure: (side: MeasuredStore, round: number) => Promise<void>,
 ): Promise<void> {
   for (let round = 0; round < rounds; round++)

@@ -30,11 +30,11 @@ import { encodeObjectRow } from '../../../objects/rows/object-row.ts';
 import { containerRef, objectRef, objectTable } from '../../../objects/rows/tables.ts';
 import {
   decodeShardRow,
+  locateRow,
   partitionsOf,
-  placeRow,
   type ShardMap,
   shardMapRef,
-  wholeMap,
+  unshardedMap,
 } from '../../../objects/shards/shard-map.ts';
 import { type BulkLoader, openLoader } from './bulk-loader.ts';
 import {
@@ -61,7 +61,7 @@ export interface BucketQuery {
   readonly account: string;
 }
 
-export interface Filling {
+export interface StoreFillOptions {
   readonly data: string;
   readonly spec: StoreSpec;
   readonly buckets: readonly Bucket[];
@@ -95,7 +95,7 @@ export async function readBuckets({ data, spec, account }: BucketQuery): Promise
       assert(row !== undefined, 'an acknowledged bucket is on a device');
       const container = decodeContainer(account, row);
       const shards = await find(shardMapRef(container.id));
-      buckets.push({ container, map: shards ? decodeShardRow(shards).map : wholeMap });
+      buckets.push({ container, map: shards ? decodeShardRow(shards).map : unshardedMap });
     }
     return buckets;
   } finally {
@@ -104,7 +104,7 @@ export async function readBuckets({ data, spec, account }: BucketQuery): Promise
 }
 
 /** `onProgress` receives the number of objects processed since its last call. */
-export async function fillStore(filling: Filling, onProgress: (objects: number) => void) {
+export async function fillStore(filling: StoreFillOptions, onProgress: (objects: number) => void) {
   const { spec, buckets, device, store } = filling;
   const below = store === 0 ? [] : ['stores', `${store}`];
   const folder = dataFolder(filling.data);
@@ -137,11 +137,11 @@ const passOf = (position: number): number =>
 
 class StoreWriter {
   readonly #loader: BulkLoader;
-  readonly #filling: Filling;
+  readonly #filling: StoreFillOptions;
   readonly #hasher: KeyHasher;
   readonly #isPrimary: (keyHash: number) => boolean;
 
-  constructor(filling: Filling, loader: BulkLoader) {
+  constructor(filling: StoreFillOptions, loader: BulkLoader) {
     const folder = dataFolder(filling.data);
     const map = loadMap(folder);
     assert(map !== undefined, 'a cloud that has started has a map');
@@ -194,7 +194,7 @@ class StoreWriter {
     { container, map }: Bucket,
     { name, number, deleted }: { name: string; number: number; deleted: boolean },
   ): void {
-    const ref = placeRow(objectRef(container, name), map);
+    const ref = locateRow(objectRef(container, name), map);
     if (map.now.count > 1 && !this.#holds(ref.partition)) return;
     const timeUs = this.#filling.firstUs + number;
     const { meta, bytes, body } = deleted ? tombstone : this.#valueOf(name, number, timeUs);

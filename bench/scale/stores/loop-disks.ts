@@ -2,7 +2,12 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '#common';
-import { type Disk, makeDisk, mountDisk, unmountDisk } from '../../../cli/test-cluster/disks.ts';
+import {
+  createDiskImage,
+  type DiskImage,
+  mountDisk,
+  unmountDisk,
+} from '../../../cli/test-cluster/disks.ts';
 
 export interface LoopDisks {
   /** Holds the images and the mount points. */
@@ -14,7 +19,7 @@ export interface LoopDisks {
 /** The disks are unmounted and deleted afterwards. */
 export async function withLoopDisks<T>(
   { folder, count, mebibytes }: LoopDisks,
-  use: (disks: readonly Disk[]) => Promise<T>,
+  use: (disks: readonly DiskImage[]) => Promise<T>,
 ): Promise<T> {
   checkRoot();
   const disks = Array.from({ length: count }, (_, at) => ({
@@ -23,7 +28,7 @@ export async function withLoopDisks<T>(
   }));
   try {
     for (const disk of disks) {
-      makeDisk(disk, mebibytes);
+      createDiskImage(disk, mebibytes);
       mountDisk(disk);
     }
     return await use(disks);

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { assert, Failure } from '#common';
 import {
-  type Disk,
+  type DiskImage,
   kernelNameOf,
   mountDisk,
   unmountDisk,
@@ -23,7 +23,7 @@ import type { S3Session } from '../../session.ts';
 import { BuiltStore } from './built-store.ts';
 import { checkSpace, replicaBytes } from './check-space.ts';
 import { devicesOf, isInBlob, type StoreSpec } from './dataset.ts';
-import { MeasuredStore, type Measuring } from './figures.ts';
+import { MeasuredStore, type MeasurementOptions } from './figures.ts';
 import { withLoopDisks } from './loop-disks.ts';
 import { concurrency, newName, putBytes, verifyStored } from './measure-requests.ts';
 import { evict } from './page-cache.ts';
@@ -55,7 +55,7 @@ const smallSamplesPerRound = 4;
 export async function measureReads(
   spec: StoreSpec,
   { parent, portBase }: { readonly parent: string; readonly portBase: number },
-  measuring: Measuring,
+  measuring: MeasurementOptions,
 ): Promise<ReadsRow[]> {
   checkSpace([{ ...spec, mounts: [] }], parent);
   const folder = fs.realpathSync(fs.mkdtempSync(join(parent, 'disks-')));
@@ -80,17 +80,22 @@ export async function measureReads(
 
 class ReadCounter {
   readonly #side: MeasuredStore;
-  readonly #disks: readonly Disk[];
+  readonly #disks: readonly DiskImage[];
   readonly #rows: ReadsRow[] = [];
   /** Large objects that were written with direct I/O and never read, so that no cache has them. */
   readonly #unread: ObjectName[] = [];
 
-  constructor(side: MeasuredStore, disks: readonly Disk[]) {
+  constructor(side: MeasuredStore, disks: readonly DiskImage[]) {
     this.#side = side;
     this.#disks = disks;
   }
 
-  async measure({ rounds, requests: warmUp, say, signal }: Measuring): Promise<ReadsRow[]> {
+  async measure({
+    rounds,
+    requests: warmUp,
+    say,
+    signal,
+  }: MeasurementOptions): Promise<ReadsRow[]> {
     const { store } = this.#side;
     store.configure({ replicator: { enabled: false } });
     const session = await store.start();

@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import { bodyOf } from '../../bodies.ts';
 import { contentOf, nameOf, type StoreSpec } from './dataset.ts';
-import { alternate, type MeasuredStore, type Measuring, timeCold } from './figures.ts';
+import { alternate, type MeasuredStore, type MeasurementOptions, timeCold } from './figures.ts';
 import { type ObjectName, type RequestSeries, type S3Client, sendRequests } from './s3-requests.ts';
 
 export const concurrency = 16;
@@ -19,7 +19,10 @@ export function newName(side: MeasuredStore, serial: number): ObjectName {
 export const verifyStored = (client: S3Client, spec: StoreSpec, number: number): Promise<void> =>
   client.verify(nameOf(spec, number), contentOf(spec, number));
 
-export async function measureRequests(sides: readonly MeasuredStore[], measuring: Measuring) {
+export async function measureRequests(
+  sides: readonly MeasuredStore[],
+  measuring: MeasurementOptions,
+) {
   for (const side of sides) {
     // Background rounds take a fixed share of the time, whatever the requests cost.
     side.store.configure({ replicator: { enabled: false } });

@@ -6,9 +6,9 @@ import { dataFolder } from '#membership/folder/data-folder';
 import { replicatorSettings } from '#replicator/settings';
 import { call } from '#server/operator/client';
 import { storageNodeSettings } from '#storage-node/settings';
-import type { Run } from './built-store.ts';
+import type { BenchRun } from './built-store.ts';
 import { orphansOf } from './dataset.ts';
-import { type Job, type MeasuredStore, type Measuring, timeCold } from './figures.ts';
+import { type Job, type MeasuredStore, type MeasurementOptions, timeCold } from './figures.ts';
 import { evict } from './page-cache.ts';
 
 /** In a longer round, compilation and noise no longer matter. */
@@ -23,7 +23,7 @@ export const jobNames: Readonly<Record<Job, string>> = {
 };
 
 /** The first round warms up the compiler, unless it is long. Short rounds are repeated. */
-export async function measureRounds(side: MeasuredStore, job: Job, measuring: Measuring) {
+export async function measureRounds(side: MeasuredStore, job: Job, measuring: MeasurementOptions) {
   const { store } = side;
   // Without its cursors, a job starts from the beginning.
   fs.rmSync(join(store.cloud.data, 'replicator'), { recursive: true, force: true });
@@ -53,7 +53,7 @@ const withoutPauses = (declared: object): object =>
   );
 
 /** A round that has skipped part of the store would look cheap, so its outcome is checked. */
-async function runRound({ store }: MeasuredStore, job: Job, { signal }: Run): Promise<void> {
+async function runRound({ store }: MeasuredStore, job: Job, { signal }: BenchRun): Promise<void> {
   signal.throwIfAborted();
   // The call can be canceled only by killing the server.
   const kill = () => void store.cloud.kill();

@@ -5,7 +5,7 @@ import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { bodyOf } from '../../bodies.ts';
 import type { S3Session } from '../../session.ts';
-import { alternate, type MeasuredStore, type Measuring } from './figures.ts';
+import { alternate, type MeasuredStore, type MeasurementOptions } from './figures.ts';
 import { concurrency, newName, putBytes, verifyStored } from './measure-requests.ts';
 import { evict } from './page-cache.ts';
 import { type ObjectName, S3Client, sendRequests } from './s3-requests.ts';
@@ -14,7 +14,10 @@ const pollEveryMs = 10;
 /** Above the limit for inline bodies. */
 const blobBytes = 128 * 1024;
 
-export async function measureStarts(sides: readonly MeasuredStore[], measuring: Measuring) {
+export async function measureStarts(
+  sides: readonly MeasuredStore[],
+  measuring: MeasurementOptions,
+) {
   for (const side of sides) {
     side.store.configure();
     await side.store.start();
@@ -76,7 +79,7 @@ async function untilServed(side: MeasuredStore, session: S3Session, isStarting: 
 }
 
 /** The checks that follow a crash count for the peaks, and must not be left for the next run. */
-async function untilRecovered({ store }: MeasuredStore, { say, signal }: Measuring) {
+async function untilRecovered({ store }: MeasuredStore, { say, signal }: MeasurementOptions) {
   let polls = 0;
   await pollUntil({ clock: systemClock, everyMs: 1000, limitMs: Infinity }, async () => {
     signal.throwIfAborted();

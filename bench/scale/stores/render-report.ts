@@ -1,5 +1,5 @@
 /** The tables of `pileus bench scale`. */
-import { renderTable, shown } from '../../table.ts';
+import { renderFigure, renderTable } from '../../table.ts';
 import { type CalculatedRow, type ComparedRow, type DiskReadsRow, largeServer } from './report.ts';
 
 export interface ScaleResult {
@@ -16,7 +16,7 @@ export interface ScaleResult {
 const count = (value: number): string => value.toLocaleString('en-US');
 const verdictOf = (met: boolean | null): string => (met === null ? '' : met ? 'met' : 'MISSED');
 const amount = (value: number, unit: string): string =>
-  unit === '' ? count(value) : `${shown(value)} ${unit}`;
+  unit === '' ? count(value) : `${renderFigure(value)} ${unit}`;
 
 export function renderResult(result: ScaleResult): string {
   const sections = [
@@ -35,7 +35,7 @@ function renderComparison({ objects, rows }: ScaleResult): string {
       row.name,
       amount(row.small, row.unit),
       amount(row.large, row.unit),
-      row.ratio === null ? 'too short' : shown(row.ratio),
+      row.ratio === null ? 'too short' : renderFigure(row.ratio),
       row.limit === null ? '' : `${Number(row.limit.toFixed(2))}`,
       verdictOf(row.met),
       spreadOf(row),

@@ -3,10 +3,10 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { Failure } from '#common';
-import { BuiltStore, type Run } from './built-store.ts';
+import { type BenchRun, BuiltStore } from './built-store.ts';
 import { checkSpace } from './check-space.ts';
 import { devicesOf, type StoreSpec } from './dataset.ts';
-import { jobs, MeasuredStore, type Measuring, type Part } from './figures.ts';
+import { jobs, MeasuredStore, type MeasurementOptions, type Part } from './figures.ts';
 import { checkRoot } from './loop-disks.ts';
 import { largeBytes, measureReads } from './measure-reads.ts';
 import { measureRequests } from './measure-requests.ts';
@@ -38,7 +38,7 @@ const portsEach = 20;
 /** `onResult` is called after each part, so that an interrupted run keeps what it has measured. */
 export async function benchScale(
   options: ScaleOptions,
-  run: Run,
+  run: BenchRun,
   onResult: (result: ScaleResult) => void,
 ): Promise<void> {
   const { only, portBase } = options;
@@ -85,7 +85,11 @@ export async function benchScale(
 }
 
 /** Rounds come first, because the other parts add objects. */
-function stepsOf(sides: readonly MeasuredStore[], only: readonly Step[], measuring: Measuring) {
+function stepsOf(
+  sides: readonly MeasuredStore[],
+  only: readonly Step[],
+  measuring: MeasurementOptions,
+) {
   const rounds = jobs.filter((job) => only.includes(job));
   return [
     ...rounds.map((job) => async () => {

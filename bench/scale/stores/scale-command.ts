@@ -1,14 +1,14 @@
 /** The options and help of `pileus bench scale`. */
 import * as fs from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { whole } from '../number-options.ts';
+import { integerOption } from '../number-options.ts';
 import { parts } from './figures.ts';
 import { interruptibly } from './interruption.ts';
 import { renderResult, type ScaleResult } from './render-report.ts';
 import { benchScale, type ScaleOptions, type Step } from './scale-bench.ts';
 
 const steps: readonly Step[] = [...parts, 'build', 'reads'];
-const objects = whole(1000, 1_000_000_000);
+const objects = integerOption(1000, 1_000_000_000);
 
 const afterHelp = `
 Parts, for --only:
@@ -26,9 +26,14 @@ export function scaleCommand(print: (text: string) => void, log: (line: string) 
     .description('build a small and a large store, and compare their costs with a cold page cache')
     .option('--small <n>', 'objects in the small store', objects, 1_000_000)
     .option('--large <n>', 'objects in the large store', objects, 10_000_000)
-    .option('--buckets <n>', 'buckets that the objects are spread over', whole(1, 10_000), 20)
-    .option('--replicas <n>', 'number of replicas', whole(1, 16), 3)
-    .option('--workers <n>', 'worker threads of the server', whole(1, 32), 1)
+    .option(
+      '--buckets <n>',
+      'buckets that the objects are spread over',
+      integerOption(1, 10_000),
+      20,
+    )
+    .option('--replicas <n>', 'number of replicas', integerOption(1, 16), 3)
+    .option('--workers <n>', 'worker threads of the server', integerOption(1, 32), 1)
     .option(
       '--device <folder>',
       'folder on a disk that holds one device of each store (repeatable; default: four devices in the data folder)',
@@ -43,9 +48,14 @@ export function scaleCommand(print: (text: string) => void, log: (line: string) 
         .argParser(parseSteps)
         .default(parts, parts.join()),
     )
-    .option('--rounds <n>', 'repetitions of each short measurement', whole(1, 100), 5)
-    .option('--requests <n>', 'PUTs in each round of requests', whole(20, 1_000_000), 2000)
-    .option('--port-base <n>', 'first of 40 ports for the two clouds', whole(1024, 65_000), 18_080)
+    .option('--rounds <n>', 'repetitions of each short measurement', integerOption(1, 100), 5)
+    .option('--requests <n>', 'PUTs in each round of requests', integerOption(20, 1_000_000), 2000)
+    .option(
+      '--port-base <n>',
+      'first of 40 ports for the two clouds',
+      integerOption(1024, 65_000),
+      18_080,
+    )
     .option('--json <file>', 'write the result to this file')
     .addHelpText('after', afterHelp)
     .action(async (options: ScaleOptions) => {

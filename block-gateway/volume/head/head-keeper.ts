@@ -4,7 +4,7 @@ import type { PinSet } from '../points/pin-set.ts';
 import type { VolumeHead } from './head.ts';
 import { changeOwnHead, type Holder } from './head-row.ts';
 
-export class HeadKeeper {
+export class HeadWriter {
   private readonly tables: Tables;
   private readonly pins: PinSet;
   private readonly holder: Holder;

@@ -57,7 +57,11 @@ export function changeOwnHead(
 }
 
 /** Reports a missing blob as `denied` after a takeover: the new holder may have deleted it. */
-export async function checkNotTaken(tables: Tables, holder: Holder, error: unknown): Promise<void> {
+export async function checkNotTakenOver(
+  tables: Tables,
+  holder: Holder,
+  error: unknown,
+): Promise<void> {
   if (!isFailure(error, 'corrupt') && !isFailure(error, 'missing')) return;
   const head = await findHead(tables, holder.id);
   if (head === undefined) throw missingVolume(holder.id);

@@ -61,14 +61,14 @@ export interface Parent {
 }
 
 /** Data that a volume references but does not own. */
-export interface Lent {
+export interface BorrowedData {
   /** A clone's source, and the pin that protects the shared segments. */
   readonly parent?: Parent;
   /** The hold that protects the blobs of the image from which the volume was created. */
   readonly hold?: string;
 }
 
-export interface VolumeHead extends Manifest, Lent {
+export interface VolumeHead extends Manifest, BorrowedData {
   readonly id: string;
   /** The volume's ID, if this content replaced the volume's first one. */
   readonly contentOf?: string;
@@ -90,7 +90,7 @@ export interface VolumeHead extends Manifest, Lent {
   /** When retention was enabled, if after creation. Earlier writes have no timestamps. */
   readonly keptSinceUs?: number;
   /** The references of deleted volumes with this ID, retained while their clones need them. */
-  readonly former?: readonly Lent[];
+  readonly former?: readonly BorrowedData[];
   /** Raised by each open. Storage nodes reject segments of older epochs. */
   readonly epoch: number;
   /** The gateway that opened it last; empty after a clean close. */
@@ -116,7 +116,7 @@ export interface VolumeHead extends Manifest, Lent {
 }
 
 /** The `gateway` of a volume after a forced detach: it has no holder, but was not closed. */
-export const nobody = '-';
+export const noHolder = '-';
 
 export const runsMax = 1024;
 export const historyMax = 32;
@@ -126,7 +126,7 @@ export function headRef(volumeId: string): RowRef {
 }
 
 /** The next segment number of a closed volume. */
-export function endOf(head: VolumeHead): number {
+export function nextSegmentOf(head: VolumeHead): number {
   const last = head.tail.at(-1);
   return last === undefined ? (head.checkpoint?.next ?? 1) : (last.end ?? last.first);
 }
@@ -228,7 +228,7 @@ function decodeEntry(values: Json): HistoryEntry {
   return { atUs: fields.whole('atUs'), ...decodeManifest(fields) };
 }
 
-function decodeLent(fields: Fields): Lent {
+function decodeLent(fields: Fields): BorrowedData {
   const parent = fields.object('parent');
   const hold = fields.maybeText('hold');
   return {

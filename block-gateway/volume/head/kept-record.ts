@@ -14,9 +14,9 @@ const entriesAt = pageBytes;
 const countAt = 56;
 const validAt = 60;
 
-export const keptDataAt = entriesAt + entriesMax * entryBytes;
+export const sharedDataAt = entriesAt + entriesMax * entryBytes;
 
-export interface KeptLabel {
+export interface SharedLabel {
   /** The volume ID as 16 bytes. */
   readonly volume: Buffer;
   readonly number: number;
@@ -24,7 +24,7 @@ export interface KeptLabel {
   readonly previous: SegmentExtent;
 }
 
-export class KeptRecord {
+export class SharedRecord {
   /** A segment buffer. */
   readonly data: Buffer;
   private readonly memory: Buffer;
@@ -36,14 +36,14 @@ export class KeptRecord {
 
   constructor(memory: Buffer) {
     this.memory = memory;
-    this.data = memory.subarray(keptDataAt);
-    this.words = new Uint32Array(memory.buffer, memory.byteOffset, keptDataAt / 4);
+    this.data = memory.subarray(sharedDataAt);
+    this.words = new Uint32Array(memory.buffer, memory.byteOffset, sharedDataAt / 4);
     memory.writeUInt32LE(magic, 0);
     memory.writeUInt16LE(version, 4);
   }
 
   /** Starts an empty segment in this record. */
-  begin(label: KeptLabel): void {
+  begin(label: SharedLabel): void {
     this.end();
     this.name(label);
     this.count = 0;
@@ -52,14 +52,14 @@ export class KeptRecord {
   }
 
   /** Commits a segment of one write. The record must be ended, and the data already copied. */
-  hold(label: KeptLabel, start: number, sectors: number): void {
+  hold(label: SharedLabel, start: number, sectors: number): void {
     this.name(label);
     this.putEntry(0, start, sectors, dataEntry);
     this.words[countAt / 4] = 1;
     Atomics.store(this.words, validAt / 4, 1);
   }
 
-  private name({ volume, number, epoch, previous }: KeptLabel): void {
+  private name({ volume, number, epoch, previous }: SharedLabel): void {
     if (volume !== this.volume || epoch !== this.epoch) {
       volume.copy(this.memory, 16);
       this.putU64(epoch, 40 / 4);
@@ -96,7 +96,7 @@ export class KeptRecord {
 }
 
 /** Undefined if the record is unused. `source` needs only the first page. */
-export function peekKept(source: Buffer): LogLabel | undefined {
+export function peekSharedRecord(source: Buffer): LogLabel | undefined {
   if (source.length < pageBytes || source.readUInt32LE(0) !== magic) return undefined;
   const its = source.readUInt16LE(4);
   if (its < 1 || its > version) throw corruptFormat('memory-version');
@@ -109,14 +109,14 @@ export function peekKept(source: Buffer): LogLabel | undefined {
 }
 
 /** Decodes the segment that a dead process left. */
-export function decodeKept(source: Buffer): LoggedSegment | undefined {
-  const label = peekKept(source);
+export function decodeSharedRecord(source: Buffer): LoggedSegment | undefined {
+  const label = peekSharedRecord(source);
   if (label === undefined) return undefined;
   const count = source.readUInt32LE(countAt);
   if (count > entriesMax) throw corruptFormat('memory-entries');
   const entries = new EntryList();
   const dataBytes = entries.decode(source, entriesAt, count) * sectorBytes;
-  const memory = source.subarray(keptDataAt);
+  const memory = source.subarray(sharedDataAt);
   const isPlain = source.readUInt16LE(4) === 1;
   const data = isPlain
     ? memory.subarray(0, dataBytes)

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { Failure } from '#common';
-import { volumeId, World } from '../../testing/world.ts';
+import { EngineFixture, volumeId } from '../../testing/world.ts';
 
 test.each([50, 1_000, 20_000])(
   'a write that waits for the lease resumes soon after an outage of %i ms',
   async (outageMs) => {
-    const world = new World();
+    const world = new EngineFixture();
     const { clock, store, settings } = world;
     await world.addVolume(1024 * 1024);
     const volume = await (await world.engine()).open(volumeId);

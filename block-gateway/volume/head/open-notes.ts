@@ -7,26 +7,26 @@ import { type Disk, isFailure, joinPath, type Logger } from '#common';
 
 const notePattern = /^open-([0-9a-f-]{36})$/;
 
-export interface OpenNotesOptions {
+export interface OpenMarkersOptions {
   readonly disk: Disk;
   readonly folder: string;
   readonly log: Logger;
 }
 
-export class OpenNotes {
-  private readonly options: OpenNotesOptions;
+export class OpenMarkers {
+  private readonly options: OpenMarkersOptions;
   private readonly noted: Set<string>;
 
-  private constructor(options: OpenNotesOptions, noted: Set<string>) {
+  private constructor(options: OpenMarkersOptions, noted: Set<string>) {
     this.options = options;
     this.noted = noted;
   }
 
   /** The folder must exist. */
-  static async open(options: OpenNotesOptions): Promise<OpenNotes> {
+  static async open(options: OpenMarkersOptions): Promise<OpenMarkers> {
     const entries = await options.disk.list(options.folder);
     const ids = entries.flatMap(({ name }) => notePattern.exec(name)?.[1] ?? []);
-    return new OpenNotes(options, new Set(ids));
+    return new OpenMarkers(options, new Set(ids));
   }
 
   get volumes(): readonly string[] {

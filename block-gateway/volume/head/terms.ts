@@ -4,26 +4,26 @@ import type { Backlog } from '../log/backlog.ts';
 import { QosLimits } from '../qos.ts';
 import type { SegmentQueue } from '../segments/segment-queue.ts';
 import type { Durability, VolumeHead } from './head.ts';
-import type { HeadKeeper } from './head-keeper.ts';
+import type { HeadWriter } from './head-keeper.ts';
 
-export interface TermsOptions {
+export interface LiveSettingsOptions {
   readonly clock: Clock;
-  readonly keeper: HeadKeeper;
+  readonly keeper: HeadWriter;
   readonly queue: SegmentQueue;
   readonly backlog: Backlog;
   /** Throws when the volume is closed or lost. */
   readonly check: () => void;
 }
 
-export class Terms {
+export class LiveSettings {
   limits: QosLimits;
-  private readonly options: TermsOptions;
+  private readonly options: LiveSettingsOptions;
   /** Serialized: a finishing change applies its head, which would undo the start of the next. */
   private readonly changes = new Gate({ name: 'volume-changes', inFlightMax: 1, waitingMax: 1024 });
   /** The head whose limits and size were last applied. A failed change may be in `keeper`. */
   private inForce: VolumeHead;
 
-  constructor(options: TermsOptions) {
+  constructor(options: LiveSettingsOptions) {
     this.options = options;
     this.limits = this.limitsNow();
     this.inForce = options.keeper.now;

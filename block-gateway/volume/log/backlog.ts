@@ -8,17 +8,17 @@
  */
 import { type Failure, isFailure } from '#common';
 import type { EngineContext } from '../context.ts';
-import type { HeadKeeper } from '../head/head-keeper.ts';
+import type { HeadWriter } from '../head/head-keeper.ts';
 import type { SegmentListener, SegmentQueue } from '../segments/segment-queue.ts';
 import { StoredMark } from '../segments/stored-mark.ts';
-import type { Unfinished } from './recovery.ts';
+import type { UnfinishedRecovery } from './recovery.ts';
 
 export interface BacklogOptions {
   readonly context: EngineContext;
   readonly volumeId: string;
-  readonly keeper: HeadKeeper;
+  readonly keeper: HeadWriter;
   readonly queue: SegmentQueue;
-  readonly unfinished: Unfinished | undefined;
+  readonly unfinished: UnfinishedRecovery | undefined;
 }
 
 export class Backlog implements SegmentListener {
@@ -69,7 +69,7 @@ export class Backlog implements SegmentListener {
     this.mark.refuse(failure);
   }
 
-  private async finish(unfinished: Unfinished): Promise<void> {
+  private async finish(unfinished: UnfinishedRecovery): Promise<void> {
     const { context, volumeId, keeper, queue } = this.options;
     while (queue.failure === undefined) {
       try {

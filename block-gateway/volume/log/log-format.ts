@@ -1,6 +1,6 @@
 /** The write-log format (docs/formats/volume-log.md): batches of a segment's new entries. */
 
-import type { LineCipher } from '../line-cipher.ts';
+import type { SegmentCipher } from '../line-cipher.ts';
 import { EntryList, entriesMax, entryBytes } from '../map/entries.ts';
 import type { SegmentExtent } from '../segments/segment-format.ts';
 import { bytesOf, pageBytes, roundUp, sectorBytes, segmentBytesMax } from '../units.ts';
@@ -109,7 +109,7 @@ export function peekLabel(source: Buffer): LogLabel | undefined {
 }
 
 /** Decodes a log file up to a torn or stale batch. Undefined if that is the first one. */
-export function decodeLog(source: Buffer, cipher?: LineCipher): LoggedSegment | undefined {
+export function decodeLog(source: Buffer, cipher?: SegmentCipher): LoggedSegment | undefined {
   const entries = new EntryList();
   const pieces: Buffer[] = [];
   let label: LogLabel | undefined;

@@ -21,7 +21,12 @@ import { Ciphers } from '../ciphers.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import { withDefaultDurability } from '../head/durability.ts';
 import type { Manifest, Run, VolumeHead } from '../head/head.ts';
-import { changeOwnHead, checkNotTaken, missingVolume, readOnlyVolume } from '../head/head-row.ts';
+import {
+  changeOwnHead,
+  checkNotTakenOver,
+  missingVolume,
+  readOnlyVolume,
+} from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
 import { dropState, ManifestLoader, sequence } from '../map/manifest-loader.ts';
 import type { RecoveredSegment } from '../pending.ts';
@@ -29,13 +34,13 @@ import { listPins } from '../points/pin-rows.ts';
 import { headNeeds, PinSet, sameCheckpoint } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import { checkpointBlobId, segmentBlobId } from '../segments/blob-names.ts';
-import { linesFrom } from '../segments/line-memory.ts';
+import { segmentBufferFrom } from '../segments/line-memory.ts';
 import {
-  encodeLines,
+  encodeBlocks,
   encodeSegmentHeader,
-  linesOf,
   type SegmentExtent,
   type SegmentHeader,
+  splitIntoBlocks,
 } from '../segments/segment-format.ts';
 import { findSegmentHeader, readSegmentData } from '../segments/segment-source.ts';
 import type { Segment } from '../segments/segments.ts';
@@ -44,7 +49,7 @@ import type { LogFile } from './log-files.ts';
 import { decodeLog, type LoggedSegment } from './log-format.ts';
 import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';
 
-export interface Opened {
+export interface RecoveredVolume {
   readonly head: VolumeHead;
   readonly epoch: number;
   readonly state: VolumeState;
@@ -54,11 +59,11 @@ export interface Opened {
   readonly next: number;
   /** The length of the segment before `next`. */
   readonly previous: SegmentExtent;
-  readonly unfinished?: Unfinished;
+  readonly unfinished?: UnfinishedRecovery;
 }
 
 /** The remaining steps of a recovery that a full cluster interrupted. */
-export interface Unfinished {
+export interface UnfinishedRecovery {
   /** The segments just before `next`. The queue removes them, so their memory can be freed. */
   readonly segments: RecoveredSegment[];
   /** Whether some came from shared memory, and may hold unflushed writes. */
@@ -85,13 +90,13 @@ export const strayWindow = uploadWindow * 2;
 const headersAtOnce = 8;
 
 /** Called with the head inside the compare-and-set. Throws to prevent the open. */
-export type MayOpen = (head: VolumeHead) => void;
+export type OpenGuard = (head: VolumeHead) => void;
 
 export async function openVolume(
   context: EngineContext,
   volumeId: string,
-  mayOpen?: MayOpen,
-): Promise<Opened> {
+  mayOpen?: OpenGuard,
+): Promise<RecoveredVolume> {
   let before: VolumeHead | undefined;
   await context.openNotes.add(volumeId);
   const { epoch } = await raiseEpoch(context, volumeId, (head) => {
@@ -107,7 +112,7 @@ export async function openVolume(
   try {
     return await new Recovery({ context, before, epoch, ciphers, pins }).run();
   } catch (error) {
-    await checkNotTaken(context.tables, { ...before, epoch }, error);
+    await checkNotTakenOver(context.tables, { ...before, epoch }, error);
     throw error;
   }
 }
@@ -142,7 +147,7 @@ class Recovery {
     this.state = this.loader.state;
   }
 
-  async run(): Promise<Opened> {
+  async run(): Promise<RecoveredVolume> {
     const { before, context, epoch, pins, ciphers } = this.options;
     const logs = context.logFiles.claimsOf(volumeIdBytes(before.id).toString('hex'));
     pins.notePast(before);
@@ -375,7 +380,7 @@ class Recovery {
     const segment = this.loader.apply({ ...header, headerBytes: bytes.length });
     try {
       if (this.refused.length === 0) {
-        const blocks = encodeLines(linesOf(data), { number, epoch }, ciphers.of(volumeId));
+        const blocks = encodeBlocks(splitIntoBlocks(data), { number, epoch }, ciphers.of(volumeId));
         const fence = { scope: volumeId, epoch };
         await context.blobs.put([bytes, ...blocks], { id: segment.blobId, fence });
         return;
@@ -384,7 +389,7 @@ class Recovery {
       if (!context.storeSpace.noteFailed(error)) throw error;
     }
     segment.durable = false;
-    segment.buffer = linesFrom(data);
+    segment.buffer = segmentBufferFrom(data);
     this.refused.push({ segment, previous, entries, memory: segment.buffer, replacesBlob });
   }
 

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { MemoryStore } from '../../testing/memory-store.ts';
-import { volumeId, World } from '../../testing/world.ts';
+import { EngineFixture, volumeId } from '../../testing/world.ts';
 import { findHead } from '../head/head-row.ts';
 import { tailBlobId } from '../segments/blob-names.ts';
 import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';
 
 test('the tail blobs of an earlier release are read up to the first gap, and then deleted', async () => {
   const store = new MemoryStore();
-  await new World({ store }).addVolume(4096);
+  await new EngineFixture({ store }).addVolume(4096);
   const head = await findHead(store.tables, volumeId);
   if (head === undefined) expect.unreachable('the volume was added');
   const segment = { volume: volumeId, number: 3, epoch: 1 };

@@ -7,15 +7,15 @@
  */
 import { assert } from '#common';
 import type { EngineContext } from '../context.ts';
-import type { Found } from '../map/extent-map.ts';
-import type { Pending } from '../pending.ts';
+import type { ExtentLookup } from '../map/extent-map.ts';
+import type { PendingSegment } from '../pending.ts';
 import type { VolumeState } from '../reading/reader.ts';
-import { copyToLines } from '../segments/line-memory.ts';
+import { copyToBlocks } from '../segments/line-memory.ts';
 import type { Segment } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
 
 /** Data for sector `start` of the volume, at offset `from` of `source`. */
-export interface NewBytes {
+export interface Overwrite {
   readonly start: number;
   readonly sectors: number;
   readonly source: Buffer;
@@ -25,7 +25,7 @@ export interface NewBytes {
 export class WriteGroup {
   private readonly state: VolumeState;
   private readonly clock: EngineContext['clock'];
-  private readonly found: Found = { slot: -1, offset: 0, sectors: 0 };
+  private readonly found: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
   private first = Number.POSITIVE_INFINITY;
   private last = 0;
   private sinceMs = 0;
@@ -56,7 +56,7 @@ export class WriteGroup {
   }
 
   /** Ends the group and all in-place overwrites of these segments. */
-  freeze(unstored: readonly Pending[]): void {
+  freeze(unstored: readonly PendingSegment[]): void {
     for (const pending of unstored) {
       const { segment } = pending;
       segment.absorbs = false;
@@ -80,7 +80,7 @@ export class WriteGroup {
   }
 
   /** Overwrites the range in place, which groups the segments from `oldest` to `newest`. */
-  overwrite({ start, sectors, source, from }: NewBytes, oldest: number, newest: number): void {
+  overwrite({ start, sectors, source, from }: Overwrite, oldest: number, newest: number): void {
     const { found } = this;
     for (let done = 0; done < sectors; done += found.sectors) {
       const { buffer, absorbs } = this.segmentAt(start + done) ?? {};
@@ -88,7 +88,7 @@ export class WriteGroup {
       assert(buffer !== undefined && absorbs === true, 'only data not yet sent is overwritten');
       const at = from + done * sectorBytes;
       const length = Math.min(found.sectors, sectors - done) * sectorBytes;
-      copyToLines(buffer, found.offset * sectorBytes, { buffer: source, at, length });
+      copyToBlocks(buffer, found.offset * sectorBytes, { buffer: source, at, length });
     }
     if (this.isEmpty) this.sinceMs = this.clock.monotonicMs();
     this.first = Math.min(this.first, oldest);

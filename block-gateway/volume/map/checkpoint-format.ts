@@ -1,6 +1,6 @@
 /** The checkpoint format (docs/formats/volume-checkpoint.md): segment rows, then extents. */
 
-import type { LineCipher } from '../line-cipher.ts';
+import type { SegmentCipher } from '../line-cipher.ts';
 import type { SegmentName, SegmentTable } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
 import {
@@ -145,7 +145,7 @@ export interface CheckpointTarget {
   readonly sizeBytes: number;
   /** The volume being loaded. Segments of other volumes get an `owner`. */
   readonly volumeId: string;
-  readonly cipherOf?: (owner: string) => LineCipher | undefined;
+  readonly cipherOf?: (owner: string) => SegmentCipher | undefined;
 }
 
 /** Adds a part to the segment table and the map. Parts must be decoded in order. */

@@ -11,7 +11,7 @@
 import { assert, Failure, isFailure, reportFailure, reportSuccess } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { CheckpointRef, VolumeHead } from '../head/head.ts';
-import type { HeadKeeper } from '../head/head-keeper.ts';
+import type { HeadWriter } from '../head/head-keeper.ts';
 import { rebase, runsFrom } from '../points/past.ts';
 import { headNeeds, type PinSet, sameCheckpoint } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
@@ -24,7 +24,7 @@ export interface CheckpointerOptions {
   readonly state: VolumeState;
   readonly volumeId: string;
   readonly epoch: number;
-  readonly keeper: HeadKeeper;
+  readonly keeper: HeadWriter;
   readonly pins: PinSet;
   readonly queue: SegmentQueue;
   /** Adds this epoch's run to a head that recovery could not update yet (`backlog.ts`). */

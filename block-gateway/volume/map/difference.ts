@@ -2,7 +2,7 @@
 
 import type { VolumeState } from '../reading/reader.ts';
 import { sectorBytes } from '../units.ts';
-import type { Found } from './extent-map.ts';
+import type { ExtentLookup } from './extent-map.ts';
 
 export interface DifferenceRun {
   readonly bytes: number;
@@ -22,8 +22,8 @@ export function differenceOf(
 ): DifferenceRun[] {
   const { offset, length, runsMax } = range;
   const runs: { bytes: number; differs: boolean }[] = [];
-  const a: Found = { slot: -1, offset: 0, sectors: 0 };
-  const b: Found = { slot: -1, offset: 0, sectors: 0 };
+  const a: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
+  const b: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
   for (let at = offset; at < offset + length; ) {
     now.map.locate(at / sectorBytes, a);
     then.map.locate(at / sectorBytes, b);
@@ -39,7 +39,12 @@ export function differenceOf(
   return runs;
 }
 
-function sameLocation(now: VolumeState, a: Found, then: VolumeState, b: Found): boolean {
+function sameLocation(
+  now: VolumeState,
+  a: ExtentLookup,
+  then: VolumeState,
+  b: ExtentLookup,
+): boolean {
   if (a.slot < 0 || b.slot < 0) return a.slot < 0 && b.slot < 0;
   if (a.offset !== b.offset) return false;
   const mine = now.segments.get(a.slot);

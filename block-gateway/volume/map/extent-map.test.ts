@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '#common';
-import { ExtentMap, type Found, type Freed } from './extent-map.ts';
+import { type ExtentLookup, ExtentMap, type OnUnmapped } from './extent-map.ts';
 
 interface Plain {
   readonly slot: number;
   readonly offset: number;
 }
 
-const extent = (): Found => ({ slot: -1, offset: 0, sectors: 0 });
+const extent = (): ExtentLookup => ({ slot: -1, offset: 0, sectors: 0 });
 
 function check(map: ExtentMap, plain: readonly (Plain | undefined)[], base: number): void {
   const at = extent();
@@ -23,7 +23,7 @@ function check(map: ExtentMap, plain: readonly (Plain | undefined)[], base: numb
 }
 
 /** Rebuilds the map from its checkpoint representation. */
-function reloaded(map: ExtentMap, freed: Freed): ExtentMap {
+function reloaded(map: ExtentMap, freed: OnUnmapped): ExtentMap {
   const again = new ExtentMap(freed);
   for (const [region, leaves] of map.snapshot().regions)
     for (const leaf of leaves) again.append(region, leaf.words.slice(0, leaf.count * 3));
@@ -36,7 +36,7 @@ describe('the extent map', () => {
       const random = seededRandom(seed);
       const plain: (Plain | undefined)[] = new Array(3000).fill(undefined);
       const live = new Map<number, number>();
-      const freed: Freed = (slot, sectors) => live.set(slot, (live.get(slot) ?? 0) - sectors);
+      const freed: OnUnmapped = (slot, sectors) => live.set(slot, (live.get(slot) ?? 0) - sectors);
       let map = new ExtentMap(freed);
       for (let step = 0; step < 3000; step++) {
         const sectors = 1 + random.below(step % 100 === 0 ? 900 : 4);

@@ -4,10 +4,15 @@
  *
  * Invariant: extents do not overlap, and none crosses a region boundary.
  */
-import { ExtentRegion, type Found, type Freed, regionSectors } from './extent-region.ts';
+import {
+  type ExtentLookup,
+  ExtentRegion,
+  type OnUnmapped,
+  regionSectors,
+} from './extent-region.ts';
 import type { Leaf } from './leaf.ts';
 
-export type { Found, Freed } from './extent-region.ts';
+export type { ExtentLookup, OnUnmapped } from './extent-region.ts';
 
 export interface MapSnapshot {
   /** Each region's leaves in order. Later changes to the map do not affect them. */
@@ -17,13 +22,13 @@ export interface MapSnapshot {
 
 export class ExtentMap {
   private readonly regions = new Map<number, ExtentRegion>();
-  private readonly freed: Freed;
+  private readonly freed: OnUnmapped;
   // Caches the last lookup: most volumes have only one region.
   private lastRegion: ExtentRegion | undefined;
   private lastIndex = -1;
 
   /** `freed` is called for every range that is unmapped or overwritten. */
-  constructor(freed: Freed) {
+  constructor(freed: OnUnmapped) {
     this.freed = freed;
   }
 
@@ -34,7 +39,7 @@ export class ExtentMap {
   }
 
   /** The extent or hole at `start`, and its length. A hole may be followed by another hole. */
-  locate(start: number, extent: Found): void {
+  locate(start: number, extent: ExtentLookup): void {
     const index = Math.floor(start / regionSectors);
     const region = this.regionOf(index);
     if (region !== undefined) {
@@ -59,7 +64,7 @@ export class ExtentMap {
   }
 
   isHole(start: number, sectors: number): boolean {
-    const extent: Found = { slot: -1, offset: 0, sectors: 0 };
+    const extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
     for (let at = start; at < start + sectors; at += extent.sectors) {
       this.locate(at, extent);
       if (extent.slot >= 0) return false;

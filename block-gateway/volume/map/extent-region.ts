@@ -6,7 +6,7 @@ export const regionSectors = 2 ** 31;
 const extentSectorsMax = 65_536;
 
 /** The result of a lookup. Callers reuse one object, to avoid an allocation per request. */
-export interface Found {
+export interface ExtentLookup {
   /** -1 for a hole. */
   slot: number;
   /** Offset in the segment's data, in sectors. */
@@ -15,7 +15,7 @@ export interface Found {
   sectors: number;
 }
 
-export type Freed = (slot: number, sectors: number) => void;
+export type OnUnmapped = (slot: number, sectors: number) => void;
 
 export class ExtentRegion {
   private leaves: Leaf[] = [];
@@ -23,7 +23,7 @@ export class ExtentRegion {
   private generation = 0;
   extents = 0;
 
-  locate(start: number, extent: Found): void {
+  locate(start: number, extent: ExtentLookup): void {
     const li = this.leafAt(start);
     const leaf = this.leaves[li];
     extent.slot = -1;
@@ -43,13 +43,13 @@ export class ExtentRegion {
   }
 
   /** Maps the range, and reports the extents that it replaces to `freed`. */
-  put(start: number, sectors: number, slot: number, offset: number, freed: Freed): void {
+  put(start: number, sectors: number, slot: number, offset: number, freed: OnUnmapped): void {
     this.cut(start, start + sectors, freed);
     this.insert(start, sectors, slot, offset);
   }
 
   /** Unmaps [start, end). */
-  cut(start: number, end: number, freed: Freed): void {
+  cut(start: number, end: number, freed: OnUnmapped): void {
     let li = this.leafAt(start);
     while (li < this.leaves.length) {
       const reaches = this.cutLeaf(li, start, end, freed);
@@ -67,7 +67,7 @@ export class ExtentRegion {
   }
 
   /** Returns whether the range may continue in the next leaf. */
-  private cutLeaf(li: number, start: number, end: number, freed: Freed): boolean {
+  private cutLeaf(li: number, start: number, end: number, freed: OnUnmapped): boolean {
     let leaf = this.leaves[li];
     if (leaf === undefined) return false;
     let from = leaf.lowerBound(start);

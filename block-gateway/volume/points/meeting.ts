@@ -1,18 +1,18 @@
 /** One volume's part in a group snapshot. */
-export interface Seat {
+export interface BarrierParticipant {
   /** Resolves when all volumes are ready. */
   readonly arrive: () => Promise<void>;
   /** For a group on several gateways: called with writes paused, resolves when all are. */
   readonly paused?: () => Promise<void>;
 }
 
-export interface GroupCut {
-  seat(): Seat;
+export interface GroupBarrier {
+  seat(): BarrierParticipant;
   callOff(why: unknown): void;
 }
 
 /** The barrier of a group snapshot, which cuts all volumes in one event loop iteration. */
-export class Meeting implements GroupCut {
+export class LocalBarrier implements GroupBarrier {
   private readonly all = Promise.withResolvers<void>();
   private missing: number;
 
@@ -22,7 +22,7 @@ export class Meeting implements GroupCut {
     this.all.promise.catch(() => undefined);
   }
 
-  seat(): Seat {
+  seat(): BarrierParticipant {
     return { arrive: () => this.arrive() };
   }
 

@@ -121,12 +121,12 @@ export async function confirmPin(tables: Tables, pin: Pin): Promise<Pin | undefi
 }
 
 /** Undefined if the pin does not exist. Otherwise its creator can no longer roll it back. */
-export function tellOfPin(tables: Tables, volume: string, id: string): Promise<Pin | undefined> {
+export function publishPin(tables: Tables, volume: string, id: string): Promise<Pin | undefined> {
   return changePin(tables, volume, id, (present) => ({ ...present, isTold: true }));
 }
 
 /** Deletes the pin's row if it is still a draft. Returns the pin if it is confirmed. */
-export async function takeBackDraft(tables: Tables, pin: Pin): Promise<Pin | undefined> {
+export async function withdrawDraft(tables: Tables, pin: Pin): Promise<Pin | undefined> {
   let confirmed: Pin | undefined;
   await tables.update(pinRef(pin.volume, pin.id), (row) => {
     const present = row && decodePin(row.meta);

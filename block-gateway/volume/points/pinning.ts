@@ -12,14 +12,14 @@ import { assert, Failure, isFailure } from '#common';
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
 import type { Manifest } from '../head/head.ts';
-import type { HeadKeeper } from '../head/head-keeper.ts';
+import type { HeadWriter } from '../head/head-keeper.ts';
 import type { Lease } from '../head/lease.ts';
 import type { Checkpointer } from '../map/checkpointer.ts';
 import { deleteCheckpoint } from '../map/checkpointer.ts';
 import { ManifestLoader } from '../map/manifest-loader.ts';
 import type { SegmentQueue } from '../segments/segment-queue.ts';
 import { findInstant } from './instant.ts';
-import type { Seat } from './meeting.ts';
+import type { BarrierParticipant } from './meeting.ts';
 import { closeRuns, runsFrom } from './past.ts';
 import {
   confirmPin,
@@ -28,8 +28,8 @@ import {
   isSamePin,
   type Pin,
   type PinState,
-  takeBackDraft,
-  tellOfPin,
+  publishPin,
+  withdrawDraft,
 } from './pin-rows.ts';
 import { headNeeds, type PinSet } from './pin-set.ts';
 
@@ -40,12 +40,12 @@ export interface PinRequest {
   /** Pins a point in time within the retention period instead of the current state. */
   readonly atMs?: number;
   /** The barrier of a group snapshot. */
-  readonly meeting?: Seat;
+  readonly meeting?: BarrierParticipant;
 }
 
 export interface PinningOptions {
   readonly context: EngineContext;
-  readonly keeper: HeadKeeper;
+  readonly keeper: HeadWriter;
   readonly pins: PinSet;
   readonly ciphers: Ciphers;
   readonly checkpointer: Checkpointer;
@@ -86,11 +86,11 @@ export class Pinning {
     const { context } = this.options;
     if (this.unsure.has(known.id) && meeting === undefined) return await this.store(known);
     // Reread the row: a gateway that pinned the closed volume may have confirmed or deleted it.
-    if ((await takeBackDraft(context.tables, known)) === undefined) {
+    if ((await withdrawDraft(context.tables, known)) === undefined) {
       await this.letGo(known);
       return undefined;
     }
-    if (meeting === undefined) return await tellOfPin(context.tables, known.volume, known.id);
+    if (meeting === undefined) return await publishPin(context.tables, known.volume, known.id);
     const message = 'A snapshot with this ID already exists. Use another ID';
     throw new Failure('conflict', 'snapshot-exists', message, {
       facts: { volumeId: known.volume, snapshot: known.id },
@@ -110,7 +110,7 @@ export class Pinning {
         (isDraft === true || this.unsure.has(id)) && createdUs < beforeUs,
     );
     for (const draft of drafts) {
-      const confirmed = await takeBackDraft(context.tables, draft);
+      const confirmed = await withdrawDraft(context.tables, draft);
       if (confirmed === undefined) await this.letGo(draft);
       else pins.add(confirmed);
       this.unsure.delete(draft.id);

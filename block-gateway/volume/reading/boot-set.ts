@@ -9,7 +9,7 @@
 import type { RowRef, Tables } from '#cluster';
 import { type Clock, isFailure, type Logger, type Timer } from '#common';
 import { Fields, headFailure, parseObject } from '../fields.ts';
-import { lineBytes } from '../units.ts';
+import { cacheBlockBytes } from '../units.ts';
 
 const table = 'volume-boot';
 /** A smaller set is not a boot, and is not stored. */
@@ -44,7 +44,7 @@ export class BootSet {
 
   constructor(options: BootSetOptions) {
     this.options = options;
-    this.blocksMax = Math.floor(options.bytesMax / lineBytes);
+    this.blocksMax = Math.floor(options.bytesMax / cacheBlockBytes);
   }
 
   start(): void {
@@ -58,8 +58,8 @@ export class BootSet {
   /** Called for every read. */
   noteRead(offset: number, length: number): void {
     if (!this.learning) return;
-    const last = Math.floor((offset + Math.max(length, 1) - 1) / lineBytes);
-    for (let block = Math.floor(offset / lineBytes); block <= last; block++) {
+    const last = Math.floor((offset + Math.max(length, 1) - 1) / cacheBlockBytes);
+    for (let block = Math.floor(offset / cacheBlockBytes); block <= last; block++) {
       this.seen.add(block);
       if (this.seen.size < this.blocksMax) continue;
       this.learned();
@@ -86,11 +86,11 @@ export class BootSet {
     const row = await tables.get(refOf(owner));
     if (row === undefined) return;
     this.known = decodeBootSet(row.meta, this.blocksMax);
-    const scratch = Buffer.allocUnsafeSlow(pieceBlocks * lineBytes);
+    const scratch = Buffer.allocUnsafeSlow(pieceBlocks * cacheBlockBytes);
     await turn(async () => {
       for (const { line, count } of runsOf(this.known)) {
-        const offset = line * lineBytes;
-        const length = Math.min(count * lineBytes, sizeBytes - offset);
+        const offset = line * cacheBlockBytes;
+        const length = Math.min(count * cacheBlockBytes, sizeBytes - offset);
         if (this.closed) return;
         if (length > 0) await read(offset, length, scratch);
         this.fetched += count;

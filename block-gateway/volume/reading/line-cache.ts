@@ -3,12 +3,12 @@
  * by segment and shared by all volumes, so clones hit each other's blocks.
  */
 import { shrinkWhenIdle } from '#common';
-import { lineBytes, segmentBytesMax } from '../units.ts';
+import { cacheBlockBytes, segmentBytesMax } from '../units.ts';
 
 const slabBlocks = 64;
-const blocksPerSegmentMax = segmentBytesMax / lineBytes;
+const blocksPerSegmentMax = segmentBytesMax / cacheBlockBytes;
 
-export class LineCache {
+export class BlockCache {
   private readonly blocksMax: number;
   private readonly slabs: Buffer[] = [];
   private readonly slots = new Map<number, number>();
@@ -21,7 +21,7 @@ export class LineCache {
   misses = 0;
 
   constructor(bytesMax: number) {
-    this.blocksMax = Math.max(1, Math.floor(bytesMax / lineBytes));
+    this.blocksMax = Math.max(1, Math.floor(bytesMax / cacheBlockBytes));
     this.keys = new Float64Array(this.blocksMax).fill(-1);
     this.used = new Uint8Array(this.blocksMax);
     shrinkWhenIdle(this);
@@ -40,7 +40,7 @@ export class LineCache {
   }
 
   get bytes(): number {
-    return this.slabs.length * Math.min(slabBlocks, this.blocksMax) * lineBytes;
+    return this.slabs.length * Math.min(slabBlocks, this.blocksMax) * cacheBlockBytes;
   }
 
   static key(cacheId: number, block: number): number {
@@ -61,7 +61,7 @@ export class LineCache {
     this.hits++;
     this.used[slot] = 1;
     const slab = this.slabs[Math.floor(slot / slabBlocks)];
-    const start = (slot % slabBlocks) * lineBytes + from;
+    const start = (slot % slabBlocks) * cacheBlockBytes + from;
     slab?.copy(target, at, start, start + length);
     return true;
   }
@@ -70,7 +70,7 @@ export class LineCache {
     if (this.slots.has(key)) return;
     const slot = this.findSlot();
     const slab = this.slabOf(slot);
-    block.copy(slab, (slot % slabBlocks) * lineBytes);
+    block.copy(slab, (slot % slabBlocks) * cacheBlockBytes);
     this.keys[slot] = key;
     // Only a second read sets the reference bit, so a long scan does not flush the cache.
     this.used[slot] = 0;
@@ -80,7 +80,7 @@ export class LineCache {
   /** Evicts all blocks of a segment. */
   drop(cacheId: number): void {
     for (let block = 0; block < blocksPerSegmentMax; block++) {
-      const key = LineCache.key(cacheId, block);
+      const key = BlockCache.key(cacheId, block);
       const slot = this.slots.get(key);
       if (slot === undefined) continue;
       this.slots.delete(key);
@@ -106,7 +106,7 @@ export class LineCache {
     const index = Math.floor(slot / slabBlocks);
     let slab = this.slabs[index];
     if (slab === undefined) {
-      slab = Buffer.allocUnsafeSlow(Math.min(slabBlocks, this.blocksMax) * lineBytes);
+      slab = Buffer.allocUnsafeSlow(Math.min(slabBlocks, this.blocksMax) * cacheBlockBytes);
       this.slabs[index] = slab;
     }
     return slab;

@@ -1,38 +1,38 @@
 /** Fetches cache blocks from the cluster. Concurrent readers of a block share one read. */
 import type { Blobs } from '#cluster';
 import { Gate, giveBack } from '#common';
-import { decodeSegmentHeader, openLine, placeOfLine } from '../segments/segment-format.ts';
+import { decodeBlock, decodeSegmentHeader, locateBlock } from '../segments/segment-format.ts';
 import type { Segment } from '../segments/segments.ts';
-import { lineBytes, storedLineBytes } from '../units.ts';
+import { cacheBlockBytes, storedBlockBytes } from '../units.ts';
 import { corruptFormat } from '../words.ts';
-import { LineCache } from './line-cache.ts';
+import { BlockCache } from './line-cache.ts';
 
 // A blob read is limited to 1 MiB.
-const blocksPerRead = Math.floor((1024 * 1024) / storedLineBytes);
+const blocksPerRead = Math.floor((1024 * 1024) / storedBlockBytes);
 
-export interface LineFetcherOptions {
+export interface BlockFetcherOptions {
   readonly blobs: Blobs;
-  readonly cache: LineCache;
+  readonly cache: BlockCache;
   readonly readsMax: number;
 }
 
 /** Receives a block's verified data, which is valid only during the call. */
-export type TakeLine = (data: Buffer) => void;
+export type BlockConsumer = (data: Buffer) => void;
 
 /** A cache block that is being fetched. */
 interface Fetch {
-  readonly takers: TakeLine[];
+  readonly takers: BlockConsumer[];
   /** Shared by all blocks of the same blob read. */
   readonly read: Promise<void>;
 }
 
-export class LineFetcher {
+export class BlockFetcher {
   private readonly blobs: Blobs;
-  private readonly cache: LineCache;
+  private readonly cache: BlockCache;
   private readonly gate: Gate;
   private readonly fetches = new Map<number, Fetch>();
 
-  constructor(options: LineFetcherOptions) {
+  constructor(options: BlockFetcherOptions) {
     this.blobs = options.blobs;
     this.cache = options.cache;
     // Waiters are bounded by the requests in flight of all connections.
@@ -44,8 +44,8 @@ export class LineFetcher {
   }
 
   /** Resolves after calling `take`. One read fetches up to `countMax` consecutive blocks. */
-  use(segment: Segment, block: number, countMax: number, take: TakeLine): Promise<void> {
-    const key = LineCache.key(segment.cacheId, block);
+  use(segment: Segment, block: number, countMax: number, take: BlockConsumer): Promise<void> {
+    const key = BlockCache.key(segment.cacheId, block);
     const fetches = this.fetches.get(key) ?? this.fetch(segment, block, countMax);
     fetches.takers.push(take);
     return fetches.read;
@@ -54,7 +54,7 @@ export class LineFetcher {
   /** Prefetches blocks. Errors are ignored: a reader that needs the block will retry. */
   ahead(segment: Segment, block: number, until: number): void {
     for (let at = block; at < until; ) {
-      const key = LineCache.key(segment.cacheId, at);
+      const key = BlockCache.key(segment.cacheId, at);
       if (this.cache.has(key) || this.fetches.has(key)) {
         at++;
         continue;
@@ -71,18 +71,18 @@ export class LineFetcher {
     // A failed read-ahead must not crash the process; readers that await it get the error.
     read.catch(() => undefined);
     const first: Fetch = { takers: [], read };
-    this.fetches.set(LineCache.key(segment.cacheId, block), first);
+    this.fetches.set(BlockCache.key(segment.cacheId, block), first);
     for (let index = 1; index < count; index++)
-      this.fetches.set(LineCache.key(segment.cacheId, block + index), { takers: [], read });
+      this.fetches.set(BlockCache.key(segment.cacheId, block + index), { takers: [], read });
     return first;
   }
 
   private runLength(segment: Segment, block: number, countMax: number): number {
-    const blocks = Math.ceil(segment.dataBytes / lineBytes);
+    const blocks = Math.ceil(segment.dataBytes / cacheBlockBytes);
     const most = Math.min(countMax, blocksPerRead, blocks - block);
     let count = 1;
     while (count < most) {
-      const key = LineCache.key(segment.cacheId, block + count);
+      const key = BlockCache.key(segment.cacheId, block + count);
       if (this.cache.has(key) || this.fetches.has(key)) break;
       count++;
     }
@@ -93,22 +93,22 @@ export class LineFetcher {
     segment.readers++;
     try {
       if (segment.packed) segment.lineEnds ??= await this.lineEndsOf(segment);
-      const first = placeOfLine(segment, block);
-      const last = placeOfLine(segment, block + count - 1);
+      const first = locateBlock(segment, block);
+      const last = locateBlock(segment, block + count - 1);
       const length = last.offset + last.storedBytes - first.offset;
       const stored = await this.gate.within(() =>
         this.blobs.read(segment.blobId, first.offset, length),
       );
       for (let index = 0; index < count; index++) {
-        const location = placeOfLine(segment, block + index);
+        const location = locateBlock(segment, block + index);
         const piece = stored.subarray(location.offset - first.offset);
-        this.arrived(segment, block + index, openLine(piece, location, segment, block + index));
+        this.arrived(segment, block + index, decodeBlock(piece, location, segment, block + index));
       }
       giveBack(stored);
     } finally {
       segment.readers--;
       for (let index = 0; index < count; index++)
-        this.fetches.delete(LineCache.key(segment.cacheId, block + index));
+        this.fetches.delete(BlockCache.key(segment.cacheId, block + index));
     }
   }
 
@@ -123,7 +123,7 @@ export class LineFetcher {
   }
 
   private arrived(segment: Segment, block: number, data: Buffer): void {
-    const key = LineCache.key(segment.cacheId, block);
+    const key = BlockCache.key(segment.cacheId, block);
     this.cache.put(key, data);
     for (const take of this.fetches.get(key)?.takers ?? []) take(data);
     // Later readers find it in the cache.

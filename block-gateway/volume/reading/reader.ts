@@ -1,10 +1,10 @@
 /** Volume reads. Data in memory is copied synchronously; the rest is fetched by cache block. */
 import type { EngineContext } from '../context.ts';
-import type { ExtentMap, Found } from '../map/extent-map.ts';
-import { copyFromLines } from '../segments/line-memory.ts';
+import type { ExtentLookup, ExtentMap } from '../map/extent-map.ts';
+import { copyFromBlocks } from '../segments/line-memory.ts';
 import type { Segment, SegmentTable } from '../segments/segments.ts';
-import { lineBytes, sectorBytes } from '../units.ts';
-import { LineCache } from './line-cache.ts';
+import { cacheBlockBytes, sectorBytes } from '../units.ts';
+import { BlockCache } from './line-cache.ts';
 
 interface Miss {
   readonly segment: Segment;
@@ -24,7 +24,7 @@ export interface VolumeState {
 export class Reader {
   private readonly context: EngineContext;
   private readonly state: VolumeState;
-  private readonly extent: Found = { slot: -1, offset: 0, sectors: 0 };
+  private readonly extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
 
   constructor(context: EngineContext, state: VolumeState) {
     this.context = context;
@@ -67,8 +67,8 @@ export class Reader {
       const last = first + sectors * sectorBytes - 1;
       this.context.fetcher.ahead(
         segment,
-        Math.floor(first / lineBytes),
-        Math.floor(last / lineBytes) + 1,
+        Math.floor(first / cacheBlockBytes),
+        Math.floor(last / cacheBlockBytes) + 1,
       );
     }
   }
@@ -97,7 +97,7 @@ export class Reader {
   }
 
   private piece(
-    extent: Found,
+    extent: ExtentLookup,
     bytes: number,
     target: Buffer,
     at: number,
@@ -106,15 +106,15 @@ export class Reader {
     const segment = this.state.segments.get(extent.slot);
     const start = extent.offset * sectorBytes;
     if (segment.buffer !== undefined) {
-      copyFromLines(segment.buffer, start, { buffer: target, at, length: bytes });
+      copyFromBlocks(segment.buffer, start, { buffer: target, at, length: bytes });
       return true;
     }
-    const lastBlock = Math.floor((start + bytes - 1) / lineBytes);
+    const lastBlock = Math.floor((start + bytes - 1) / cacheBlockBytes);
     for (let done = 0; done < bytes; ) {
-      const block = Math.floor((start + done) / lineBytes);
-      const from = (start + done) % lineBytes;
-      const length = Math.min(lineBytes - from, bytes - done);
-      const key = LineCache.key(segment.cacheId, block);
+      const block = Math.floor((start + done) / cacheBlockBytes);
+      const from = (start + done) % cacheBlockBytes;
+      const length = Math.min(cacheBlockBytes - from, bytes - done);
+      const key = BlockCache.key(segment.cacheId, block);
       if (!this.context.cache.copy(key, from, length, target, at + done)) {
         if (misses === undefined) return false;
         misses.push({

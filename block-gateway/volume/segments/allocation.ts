@@ -1,5 +1,5 @@
 /** The allocation status of a volume's ranges. */
-import type { ExtentMap, Found } from '../map/extent-map.ts';
+import type { ExtentLookup, ExtentMap } from '../map/extent-map.ts';
 import { sectorBytes } from '../units.ts';
 
 /** A range that either has data or is a hole, which reads as zeros. */
@@ -14,7 +14,7 @@ export function allocationOf(
 ): AllocationRun[] {
   const { offset, length, runsMax } = range;
   const runs: { bytes: number; hole: boolean }[] = [];
-  const extent: Found = { slot: -1, offset: 0, sectors: 0 };
+  const extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
   for (let at = offset; at < offset + length; ) {
     map.locate(at / sectorBytes, extent);
     const bytes = Math.min(extent.sectors * sectorBytes, offset + length - at);

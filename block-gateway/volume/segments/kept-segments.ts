@@ -7,14 +7,19 @@
  * complete.
  */
 import { Failure, type KeptMemory, type Logger } from '#common';
-import { decodeKept, KeptRecord, keptDataAt, peekKept } from '../head/kept-record.ts';
+import {
+  decodeSharedRecord,
+  peekSharedRecord,
+  SharedRecord,
+  sharedDataAt,
+} from '../head/kept-record.ts';
 import type { LoggedSegment, LogLabel } from '../log/log-format.ts';
 import { pageBytes, segmentBytesMax } from '../units.ts';
 import { volumeIdBytes } from '../words.ts';
 import type { SegmentMemory } from './buffers.ts';
 import { memoryBytesFor } from './line-memory.ts';
 
-export interface KeptSegmentsOptions {
+export interface SharedSegmentsOptions {
   /** If undefined, unflushed writes are lost when the process dies. */
   readonly memory: KeptMemory | undefined;
   readonly segmentBytes: number;
@@ -25,13 +30,13 @@ export interface KeptSegmentsOptions {
 
 interface NamedRecord {
   readonly name: string;
-  readonly record: KeptRecord;
+  readonly record: SharedRecord;
 }
 
 const recordName = /^segment-(\d+)$/;
 
-export class KeptSegments implements SegmentMemory {
-  private readonly options: KeptSegmentsOptions;
+export class SharedSegments implements SegmentMemory {
+  private readonly options: SharedSegmentsOptions;
   private readonly records = new WeakMap<Buffer, NamedRecord>();
   /** Names of the records of this process. */
   private readonly own = new Set<string>();
@@ -44,9 +49,9 @@ export class KeptSegments implements SegmentMemory {
   /** Whether some segments are in private memory. */
   private isPartial: boolean;
   /** Stages an overwrite, which a kill could tear, as the segment after the newest. */
-  readonly draft: KeptRecord | undefined;
+  readonly draft: SharedRecord | undefined;
 
-  constructor(options: KeptSegmentsOptions) {
+  constructor(options: SharedSegmentsOptions) {
     this.options = options;
     this.isPartial = options.memory === undefined;
     const names = options.memory?.list() ?? [];
@@ -62,7 +67,7 @@ export class KeptSegments implements SegmentMemory {
     this.nextName = Math.max(this.nextName, Number(number) + 1);
     const first = Buffer.alloc(pageBytes);
     const got = memory?.read(name, first, 0) ?? 0;
-    const label = peekKept(first.subarray(0, got));
+    const label = peekSharedRecord(first.subarray(0, got));
     if (label !== undefined && this.markers.has(markerOf(label))) this.left.set(name, label);
     else memory?.remove(name);
   }
@@ -95,9 +100,9 @@ export class KeptSegments implements SegmentMemory {
 
   private makeRecord(dataBytes: number): NamedRecord | undefined {
     const name = `segment-${this.nextName++}`;
-    const memory = this.options.memory?.make(name, keptDataAt + memoryBytesFor(dataBytes));
+    const memory = this.options.memory?.make(name, sharedDataAt + memoryBytesFor(dataBytes));
     if (memory === undefined) return undefined;
-    const created = { name, record: new KeptRecord(memory) };
+    const created = { name, record: new SharedRecord(memory) };
     this.records.set(created.record.data, created);
     this.own.add(name);
     return created;
@@ -108,7 +113,7 @@ export class KeptSegments implements SegmentMemory {
     if (created !== undefined) this.remove(created.name);
   }
 
-  recordOf(buffer: Buffer): KeptRecord | undefined {
+  recordOf(buffer: Buffer): SharedRecord | undefined {
     return this.records.get(buffer)?.record;
   }
 
@@ -141,9 +146,9 @@ export class KeptSegments implements SegmentMemory {
 
   private read(name: string): LoggedSegment {
     // The previous process may have had a larger `segmentBytes`.
-    const whole = Buffer.allocUnsafeSlow(keptDataAt + memoryBytesFor(segmentBytesMax));
+    const whole = Buffer.allocUnsafeSlow(sharedDataAt + memoryBytesFor(segmentBytesMax));
     const got = this.options.memory?.read(name, whole, 0) ?? 0;
-    const segment = decodeKept(whole.subarray(0, got));
+    const segment = decodeSharedRecord(whole.subarray(0, got));
     if (segment !== undefined) return segment;
     const message = 'Shared memory changed during volume recovery. Report this as a bug';
     throw new Failure('bug', 'memory-changed', message);

@@ -2,7 +2,7 @@
  * A segment buffer has the blob's layout, with space for a trailer after each cache block, so it is
  * uploaded without a copy. Offsets and lengths here count data only.
  */
-import { lineBytes, lineTrailerBytes, storedLineBytes } from '../units.ts';
+import { blockTrailerBytes, cacheBlockBytes, storedBlockBytes } from '../units.ts';
 
 /** `length` bytes of `buffer`, from `at` on. */
 export interface Span {
@@ -12,11 +12,11 @@ export interface Span {
 }
 
 export function memoryBytesFor(dataBytes: number): number {
-  return dataBytes + Math.ceil(dataBytes / lineBytes) * lineTrailerBytes;
+  return dataBytes + Math.ceil(dataBytes / cacheBlockBytes) * blockTrailerBytes;
 }
 
 export function capacityOf({ length }: Buffer): number {
-  return length - Math.ceil(length / storedLineBytes) * lineTrailerBytes;
+  return length - Math.ceil(length / storedBlockBytes) * blockTrailerBytes;
 }
 
 /** Views of the data [from, until), one for each cache block. */
@@ -31,7 +31,7 @@ export function viewsOf(memory: Buffer, from: number, until: number): Buffer[] {
   return views;
 }
 
-export function copyToLines(memory: Buffer, offset: number, { buffer, at, length }: Span): void {
+export function copyToBlocks(memory: Buffer, offset: number, { buffer, at, length }: Span): void {
   for (let done = 0; done < length; ) {
     const count = Math.min(restOfBlock(offset + done), length - done);
     buffer.copy(memory, positionOf(offset + done), at + done, at + done + count);
@@ -39,7 +39,7 @@ export function copyToLines(memory: Buffer, offset: number, { buffer, at, length
   }
 }
 
-export function copyFromLines(memory: Buffer, offset: number, { buffer, at, length }: Span): void {
+export function copyFromBlocks(memory: Buffer, offset: number, { buffer, at, length }: Span): void {
   for (let done = 0; done < length; ) {
     const count = Math.min(restOfBlock(offset + done), length - done);
     const position = positionOf(offset + done);
@@ -49,16 +49,16 @@ export function copyFromLines(memory: Buffer, offset: number, { buffer, at, leng
 }
 
 /** A new segment buffer that holds exactly this data. */
-export function linesFrom(data: Buffer): Buffer {
+export function segmentBufferFrom(data: Buffer): Buffer {
   const memory = Buffer.alloc(memoryBytesFor(data.length));
-  copyToLines(memory, 0, { buffer: data, at: 0, length: data.length });
+  copyToBlocks(memory, 0, { buffer: data, at: 0, length: data.length });
   return memory;
 }
 
 function positionOf(offset: number): number {
-  return offset + Math.floor(offset / lineBytes) * lineTrailerBytes;
+  return offset + Math.floor(offset / cacheBlockBytes) * blockTrailerBytes;
 }
 
 function restOfBlock(offset: number): number {
-  return lineBytes - (offset % lineBytes);
+  return cacheBlockBytes - (offset % cacheBlockBytes);
 }

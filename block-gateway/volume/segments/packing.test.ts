@@ -1,18 +1,18 @@
 import { zstdCompressSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '#common';
-import { smallSettings, volumeId, World } from '../../testing/world.ts';
+import { EngineFixture, smallSettings, volumeId } from '../../testing/world.ts';
 import { dataEntry, EntryList, movedEntry, zeroEntry } from '../map/entries.ts';
-import { lineBytes } from '../units.ts';
-import { coldLines, packLines, unpackLine } from './packing.ts';
+import { cacheBlockBytes } from '../units.ts';
+import { compressBlocks, decompressBlock, findColdBlocks } from './packing.ts';
 
-const random = seededRandom(3).bytes(lineBytes);
-const text = Buffer.alloc(lineBytes, 'what stays, stays ');
+const random = seededRandom(3).bytes(cacheBlockBytes);
+const text = Buffer.alloc(cacheBlockBytes, 'what stays, stays ');
 
 /** The block in stored form, and the number of bytes passed to the compressor. */
 async function packed(block: Buffer) {
   let given = 0;
-  const [stored = block] = await packLines([block], [true], async (bytes) => {
+  const [stored = block] = await compressBlocks([block], [true], async (bytes) => {
     given += bytes.length;
     return zstdCompressSync(bytes);
   });
@@ -22,40 +22,43 @@ async function packed(block: Buffer) {
 describe('compression of data that garbage collection moved', () => {
   it('shrinks compressible blocks and restores them', async () => {
     const { stored } = await packed(text);
-    expect(stored.length).toBeLessThan(lineBytes / 8);
-    expect(unpackLine(stored, lineBytes).equals(text)).toBe(true);
-    expect(() => unpackLine(stored, lineBytes - 512)).toThrow('is corrupt');
+    expect(stored.length).toBeLessThan(cacheBlockBytes / 8);
+    expect(decompressBlock(stored, cacheBlockBytes).equals(text)).toBe(true);
+    expect(() => decompressBlock(stored, cacheBlockBytes - 512)).toThrow('is corrupt');
   });
 
   it('detects an incompressible block from a sample, and stores it unchanged', async () => {
     const { stored, given } = await packed(random);
     expect(stored).toBe(random);
-    expect(given).toBe(lineBytes / 16);
+    expect(given).toBe(cacheBlockBytes / 16);
   });
 
   it('samples several offsets of a block', async () => {
-    const half = Buffer.concat([random.subarray(0, lineBytes / 2), Buffer.alloc(lineBytes / 2)]);
-    expect((await packed(half)).stored.length).toBeLessThan(lineBytes * 0.6);
+    const half = Buffer.concat([
+      random.subarray(0, cacheBlockBytes / 2),
+      Buffer.alloc(cacheBlockBytes / 2),
+    ]);
+    expect((await packed(half)).stored.length).toBeLessThan(cacheBlockBytes * 0.6);
   });
 
   it('skips blocks that hold any guest write', () => {
     const entries = new EntryList();
-    const sectors = lineBytes / 512;
+    const sectors = cacheBlockBytes / 512;
     entries.add(0, sectors + 1, movedEntry(1));
     entries.add(500, 9, zeroEntry);
     entries.add(900, 1, dataEntry);
     entries.add(1000, sectors * 2 - 2, movedEntry(1));
-    expect(coldLines(entries, lineBytes * 3)).toEqual([true, false, true]);
+    expect(findColdBlocks(entries, cacheBlockBytes * 3)).toEqual([true, false, true]);
   });
 
   it("reduces a volume's stored size without changing its content", async () => {
     const settings = {
       ...smallSettings,
-      segmentBytes: 4 * lineBytes,
-      logFileBytes: 8 * lineBytes,
+      segmentBytes: 4 * cacheBlockBytes,
+      logFileBytes: 8 * cacheBlockBytes,
     };
-    const world = new World({ settings });
-    const sizeBytes = 32 * lineBytes;
+    const world = new EngineFixture({ settings });
+    const sizeBytes = 32 * cacheBlockBytes;
     await world.addVolume(sizeBytes);
     const volume = await (await world.engine()).open(volumeId);
     const expected = Buffer.alloc(sizeBytes, text);
@@ -71,7 +74,7 @@ describe('compression of data that garbage collection moved', () => {
     }
     expect(volume.stats().savedBytes).toBeGreaterThan(sizeBytes / 8);
     await volume.close();
-    const again = await (await new World({ ...world, settings }).engine()).open(volumeId);
+    const again = await (await new EngineFixture({ ...world, settings }).engine()).open(volumeId);
     const extent = Buffer.alloc(sizeBytes);
     await again.read(0, sizeBytes, extent, 0);
     expect(extent.equals(expected)).toBe(true);

@@ -2,7 +2,7 @@
 import { promisify } from 'node:util';
 import { zstdCompress, zstdDecompressSync } from 'node:zlib';
 import { type EntryList, holdsData, isMoved } from '../map/entries.ts';
-import { lineBytes, sectorBytes } from '../units.ts';
+import { cacheBlockBytes, sectorBytes } from '../units.ts';
 import { corruptFormat } from '../words.ts';
 
 /** Injectable, so that tests can avoid the thread pool. */
@@ -14,24 +14,24 @@ const shareMax = 7 / 8;
 /** The shortest input that XTS can encrypt. */
 const packedBytesMin = 16;
 const samplePieces = 4;
-const samplePieceBytes = lineBytes / 64;
+const samplePieceBytes = cacheBlockBytes / 64;
 
 /** For each cache block, whether it holds only moved data. */
-export function coldLines(entries: EntryList, dataBytes: number): boolean[] {
-  const cold = new Array<boolean>(Math.ceil(dataBytes / lineBytes)).fill(true);
+export function findColdBlocks(entries: EntryList, dataBytes: number): boolean[] {
+  const cold = new Array<boolean>(Math.ceil(dataBytes / cacheBlockBytes)).fill(true);
   let from = 0;
   for (let at = 0; at < entries.count; at++) {
     if (!holdsData(entries.kind(at))) continue;
     const until = from + entries.sectors(at) * sectorBytes;
     if (!isMoved(entries.kind(at)))
-      cold.fill(false, Math.floor(from / lineBytes), Math.ceil(until / lineBytes));
+      cold.fill(false, Math.floor(from / cacheBlockBytes), Math.ceil(until / cacheBlockBytes));
     from = until;
   }
   return cold;
 }
 
 /** Returns the blocks in stored form. A block of unchanged length is not compressed. */
-export async function packLines(
+export async function compressBlocks(
   blocks: readonly Buffer[],
   cold: readonly boolean[],
   compress: Compress,
@@ -43,7 +43,7 @@ export async function packLines(
 }
 
 async function compressBlock(block: Buffer, compress: Compress): Promise<Buffer> {
-  if (block.length === lineBytes) {
+  if (block.length === cacheBlockBytes) {
     const sample = sampleOf(block);
     if (!pays(await compress(sample), sample)) return block;
   }
@@ -66,7 +66,7 @@ function sampleOf(block: Buffer): Buffer {
 }
 
 /** The checksum was verified already, so a failure here means invalid stored data. */
-export function unpackLine(packed: Buffer, dataBytes: number): Buffer {
+export function decompressBlock(packed: Buffer, dataBytes: number): Buffer {
   try {
     const block = zstdDecompressSync(packed, { maxOutputLength: dataBytes });
     if (block.length === dataBytes) return block;

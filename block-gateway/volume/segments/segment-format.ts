@@ -1,15 +1,15 @@
 /** The segment format (docs/formats/volume-segment.md): a header, then checksummed blocks. */
 
-import type { LineCipher } from '../line-cipher.ts';
+import type { SegmentCipher } from '../line-cipher.ts';
 import { EntryList, entriesMax, entryBytes } from '../map/entries.ts';
 import {
-  lineBytes,
-  lineTrailerBytes,
+  blockTrailerBytes,
+  cacheBlockBytes,
   pageBytes,
   roundUp,
   sectorBytes,
   segmentBytesMax,
-  storedLineBytes,
+  storedBlockBytes,
 } from '../units.ts';
 import {
   corruptFormat,
@@ -21,7 +21,7 @@ import {
   writeU64,
 } from '../words.ts';
 import { memoryBytesFor } from './line-memory.ts';
-import { unpackLine } from './packing.ts';
+import { decompressBlock } from './packing.ts';
 import type { SegmentName } from './segments.ts';
 
 const magic = 0x47535650; // "PVSG"
@@ -30,7 +30,7 @@ const fixedBytes = 64;
 const crcAt = 60;
 /** The size of an entry in the header's table of block ends. */
 const blockEndBytes = 4;
-const blocksMax = segmentBytesMax / lineBytes;
+const blocksMax = segmentBytesMax / cacheBlockBytes;
 export const segmentHeaderBytesMax = roundUp(
   fixedBytes + entriesMax * entryBytes + blocksMax * blockEndBytes,
   pageBytes,
@@ -58,7 +58,7 @@ export interface SegmentHeader {
 
 /** `dataBytes` is 0 unless the segment is compressed. */
 export function segmentHeaderBytes(entryCount: number, dataBytes = 0): number {
-  const blocks = Math.ceil(dataBytes / lineBytes);
+  const blocks = Math.ceil(dataBytes / cacheBlockBytes);
   return roundUp(fixedBytes + entryCount * entryBytes + blocks * blockEndBytes, pageBytes);
 }
 
@@ -134,11 +134,11 @@ export function decodeSegmentHeader(source: Buffer, volumeId?: string): SegmentH
 
 function readBlockEnds(header: Buffer, entryCount: number, dataBytes: number): Uint32Array {
   const tableAt = fixedBytes + entryCount * entryBytes;
-  const ends = new Uint32Array(Math.ceil(dataBytes / lineBytes));
+  const ends = new Uint32Array(Math.ceil(dataBytes / cacheBlockBytes));
   for (let block = 0, from = 0; block < ends.length; block++) {
     const end = header.readUInt32LE(tableAt + block * blockEndBytes);
-    const stored = end - from - lineTrailerBytes;
-    if (stored <= 0 || stored > Math.min(lineBytes, dataBytes - block * lineBytes))
+    const stored = end - from - blockTrailerBytes;
+    if (stored <= 0 || stored > Math.min(cacheBlockBytes, dataBytes - block * cacheBlockBytes))
       throw corruptFormat('segment-line-length', { line: block });
     ends[block] = end;
     from = end;
@@ -146,34 +146,34 @@ function readBlockEnds(header: Buffer, entryCount: number, dataBytes: number): U
   return ends;
 }
 
-export function linesOf(data: Buffer): Buffer[] {
+export function splitIntoBlocks(data: Buffer): Buffer[] {
   const blocks: Buffer[] = [];
-  for (let at = 0; at < data.length; at += lineBytes)
-    blocks.push(data.subarray(at, at + lineBytes));
+  for (let at = 0; at < data.length; at += cacheBlockBytes)
+    blocks.push(data.subarray(at, at + cacheBlockBytes));
   return blocks;
 }
 
-export function lineEndsOf(blocks: readonly Buffer[]): Uint32Array {
+export function blockEndsOf(blocks: readonly Buffer[]): Uint32Array {
   let end = 0;
   return Uint32Array.from(blocks, (block) => {
-    end += block.length + lineTrailerBytes;
+    end += block.length + blockTrailerBytes;
     return end;
   });
 }
 
 /** Cache blocks in stored form, each followed by its trailer. Copies only to encrypt. */
-export function encodeLines(
+export function encodeBlocks(
   blocks: readonly Buffer[],
   segment: { readonly number: number; readonly epoch: number },
-  cipher?: LineCipher,
+  cipher?: SegmentCipher,
 ): Buffer[] {
   const { number, epoch } = segment;
-  const trailers = Buffer.alloc(blocks.length * lineTrailerBytes);
+  const trailers = Buffer.alloc(blocks.length * blockTrailerBytes);
   const chunks: Buffer[] = [];
   for (const [block, plain] of blocks.entries()) {
     const bytes =
       cipher === undefined ? plain : cipher.encrypt(plain, { number, epoch, line: block });
-    const trailer = trailers.subarray(block * lineTrailerBytes, (block + 1) * lineTrailerBytes);
+    const trailer = trailers.subarray(block * blockTrailerBytes, (block + 1) * blockTrailerBytes);
     writeTrailer(trailer, bytes, { number, line: block });
     chunks.push(bytes, trailer);
   }
@@ -181,11 +181,11 @@ export function encodeLines(
 }
 
 /** Encodes unencrypted, uncompressed blocks by writing trailers into the buffer's gaps. */
-export function encodeLinesInPlace(memory: Buffer, dataBytes: number, number: number): Buffer {
+export function encodeBlocksInPlace(memory: Buffer, dataBytes: number, number: number): Buffer {
   const stored = memory.subarray(0, memoryBytesFor(dataBytes));
-  for (let block = 0, at = 0; at < stored.length; block++, at += storedLineBytes) {
-    const end = Math.min(at + storedLineBytes, stored.length) - lineTrailerBytes;
-    const trailer = stored.subarray(end, end + lineTrailerBytes);
+  for (let block = 0, at = 0; at < stored.length; block++, at += storedBlockBytes) {
+    const end = Math.min(at + storedBlockBytes, stored.length) - blockTrailerBytes;
+    const trailer = stored.subarray(end, end + blockTrailerBytes);
     writeTrailer(trailer, stored.subarray(at, end), { number, line: block });
   }
   return stored;
@@ -201,7 +201,7 @@ function writeTrailer(
   trailer.writeUInt32LE(crc32c(trailer.subarray(4), crc32c(bytes)), 0);
 }
 
-export interface LinePlace {
+export interface BlockLocation {
   readonly offset: number;
   readonly dataBytes: number;
   /** The length in the blob, including the trailer. */
@@ -213,24 +213,28 @@ type SegmentLayout = Pick<SegmentHeader, 'headerBytes' | 'dataBytes' | 'lineEnds
 };
 
 /** A cache block's position in its blob. */
-export function placeOfLine(segment: SegmentLayout, block: number): LinePlace {
-  const dataBytes = Math.min(lineBytes, segment.dataBytes - block * lineBytes);
+export function locateBlock(segment: SegmentLayout, block: number): BlockLocation {
+  const dataBytes = Math.min(cacheBlockBytes, segment.dataBytes - block * cacheBlockBytes);
   if (segment.raw === true)
-    return { offset: segment.headerBytes + block * lineBytes, dataBytes, storedBytes: dataBytes };
+    return {
+      offset: segment.headerBytes + block * cacheBlockBytes,
+      dataBytes,
+      storedBytes: dataBytes,
+    };
   const { lineEnds } = segment;
   if (lineEnds !== undefined) {
     const from = lineEnds[block - 1] ?? 0;
     const storedBytes = (lineEnds[block] ?? from) - from;
     return { offset: segment.headerBytes + from, dataBytes, storedBytes };
   }
-  const offset = segment.headerBytes + block * storedLineBytes;
-  return { offset, dataBytes, storedBytes: dataBytes + lineTrailerBytes };
+  const offset = segment.headerBytes + block * storedBlockBytes;
+  return { offset, dataBytes, storedBytes: dataBytes + blockTrailerBytes };
 }
 
 /** Verifies, decrypts and decompresses a block. Raw segments rely on the devices' checksums. */
-export function openLine(
+export function decodeBlock(
   stored: Buffer,
-  location: Omit<LinePlace, 'offset'>,
+  location: Omit<BlockLocation, 'offset'>,
   segment: Pick<SegmentName, 'number' | 'epoch' | 'raw' | 'cipher'>,
   block: number,
 ): Buffer {
@@ -242,13 +246,13 @@ export function openLine(
     throw corruptFormat('raw-line-short', { line: block });
   }
   if (stored.length < storedBytes) throw corruptFormat('line-short', { number, line: block });
-  const data = stored.subarray(0, storedBytes - lineTrailerBytes);
-  const trailer = stored.subarray(storedBytes - lineTrailerBytes, storedBytes);
+  const data = stored.subarray(0, storedBytes - blockTrailerBytes);
+  const trailer = stored.subarray(storedBytes - blockTrailerBytes, storedBytes);
   const belongs = trailer.readUInt32LE(4) === block && readU64(trailer, 8) === number;
   if (!belongs || crc32c(trailer.subarray(4), crc32c(data)) !== trailer.readUInt32LE(0))
     throw corruptFormat('line-checksum', { number, line: block });
   const opened = cipher === undefined ? data : cipher.decrypt(data, { number, epoch, line: block });
-  return opened.length < dataBytes ? unpackLine(opened, dataBytes) : opened;
+  return opened.length < dataBytes ? decompressBlock(opened, dataBytes) : opened;
 }
 
 function padded(stored: Buffer, bytes: number): Buffer {

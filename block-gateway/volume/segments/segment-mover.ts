@@ -5,9 +5,9 @@
  */
 import type { EngineContext } from '../context.ts';
 import { birthOf, type EntryList, holdsData, movedEntry } from '../map/entries.ts';
-import type { Found } from '../map/extent-map.ts';
+import type { ExtentLookup } from '../map/extent-map.ts';
 import type { Reader, VolumeState } from '../reading/reader.ts';
-import { lineBytes, sectorBytes, sectorsPerLine } from '../units.ts';
+import { cacheBlockBytes, sectorBytes, sectorsPerBlock } from '../units.ts';
 import { decodeSegmentHeader, segmentHeaderBytesMax } from './segment-format.ts';
 import type { Segment } from './segments.ts';
 
@@ -75,10 +75,10 @@ export class SegmentMover {
   private async move(segment: Segment, piece: Piece): Promise<boolean> {
     const { start, sectors, offset, kind } = piece;
     const { state, reader, write, room } = this.options;
-    const extent: Found = { slot: -1, offset: 0, sectors: 0 };
-    this.scratch ??= Buffer.alloc(lineBytes);
+    const extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
+    this.scratch ??= Buffer.alloc(cacheBlockBytes);
     for (let done = 0; done < sectors; ) {
-      const count = Math.min(sectorsPerLine, sectors - done);
+      const count = Math.min(sectorsPerBlock, sectors - done);
       const at = start + done;
       if (!this.anyLive(segment, at, count, offset + done)) {
         done += count;
@@ -114,15 +114,15 @@ export class SegmentMover {
   }
 
   private fetch(segment: Segment, untilSector: number): void {
-    const lastBlock = Math.floor((untilSector * sectorBytes - 1) / lineBytes);
+    const lastBlock = Math.floor((untilSector * sectorBytes - 1) / cacheBlockBytes);
     if (lastBlock < this.fetchedBlocks) return;
-    const until = Math.min(lastBlock + blocksAhead, Math.ceil(segment.dataBytes / lineBytes));
+    const until = Math.min(lastBlock + blocksAhead, Math.ceil(segment.dataBytes / cacheBlockBytes));
     this.options.context.fetcher.ahead(segment, Math.max(this.fetchedBlocks, lastBlock - 1), until);
     this.fetchedBlocks = until;
   }
 
   private anyLive(segment: Segment, start: number, sectors: number, offset: number): boolean {
-    const extent: Found = { slot: -1, offset: 0, sectors: 0 };
+    const extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
     for (let done = 0; done < sectors; done += extent.sectors) {
       this.options.state.map.locate(start + done, extent);
       if (extent.slot === segment.slot && extent.offset === offset + done) return true;

@@ -5,20 +5,20 @@
  *
  * Invariant: the upload of segment n starts only when all up to n - `uploadWindow` are stored.
  */
-import type { Release } from '#cluster';
+import type { ChunkRelease } from '#cluster';
 import { assert, Failure, isFailure, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
-import type { KeptLabel } from '../head/kept-record.ts';
-import type { LineCipher } from '../line-cipher.ts';
+import type { SharedLabel } from '../head/kept-record.ts';
+import type { SegmentCipher } from '../line-cipher.ts';
 import { WriteGroup } from '../log/write-group.ts';
-import { Pending, type RecoveredSegment } from '../pending.ts';
+import { PendingSegment, type RecoveredSegment } from '../pending.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import { sectorBytes } from '../units.ts';
 import { volumeIdBytes } from '../words.ts';
 import { segmentBlobId } from './blob-names.ts';
 import type { BufferOwner } from './buffers.ts';
 import type { SegmentExtent } from './segment-format.ts';
-import { patienceMs, storeFull } from './store-space.ts';
+import { fullGraceMs, storeFull } from './store-space.ts';
 import { StoredMark } from './stored-mark.ts';
 
 export interface SegmentQueueOptions {
@@ -26,7 +26,7 @@ export interface SegmentQueueOptions {
   readonly state: VolumeState;
   readonly volumeId: string;
   readonly epoch: number;
-  readonly cipher: LineCipher | undefined;
+  readonly cipher: SegmentCipher | undefined;
   /** The number of the first segment. */
   readonly first: number;
   /** The length of the preceding segment. */
@@ -42,7 +42,7 @@ export interface SegmentListener {
   onReady?(): void;
   /** The segment was sealed, and the next one has not begun. */
   onBorder?(number: number): void;
-  onStored?(pending: Pending): void;
+  onStored?(pending: PendingSegment): void;
   /** The cluster has rejected a segment for lack of space. */
   onFull?(): void;
   /** Requests that wait for uploads must fail. */
@@ -56,10 +56,10 @@ const trimSegmentsMax = 64;
 
 export class SegmentQueue implements BufferOwner {
   readonly group: WriteGroup;
-  private readonly all: Pending[] = [];
-  private open: Pending | undefined;
+  private readonly all: PendingSegment[] = [];
+  private open: PendingSegment | undefined;
   /** Sealed segments that the uploader has not taken yet. */
-  private readonly sealed: Pending[] = [];
+  private readonly sealed: PendingSegment[] = [];
   private stored: StoredMark;
   private readonly options: SegmentQueueOptions;
   private readonly listeners: SegmentListener[] = [];
@@ -105,7 +105,7 @@ export class SegmentQueue implements BufferOwner {
     for (const recovered of segments) {
       const { segment, previous, memory } = recovered;
       const options = { previous, replicated, record: undefined, isPooled: false, recovered };
-      const pending = new Pending(segment, memory, options);
+      const pending = new PendingSegment(segment, memory, options);
       pending.isRefused = true;
       this.all.push(pending);
       this.sealed.push(pending);
@@ -119,7 +119,7 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /** A segment without data holds trims only, so it always may. */
-  mayUseReserve({ segment, usedBytes }: Pending): boolean {
+  mayUseReserve({ segment, usedBytes }: PendingSegment): boolean {
     return usedBytes === 0 || segment.number <= this.lentThrough;
   }
 
@@ -130,11 +130,11 @@ export class SegmentQueue implements BufferOwner {
 
   /** Defers `store-full` errors for a while, because space may be freed soon. */
   expectSpace(): void {
-    this.patientUntilMs = this.options.context.clock.monotonicMs() + patienceMs;
+    this.patientUntilMs = this.options.context.clock.monotonicMs() + fullGraceMs;
   }
 
   /** Records that the cluster rejected the segment for lack of space. */
-  noteFull(pending: Pending): void {
+  noteFull(pending: PendingSegment): void {
     const { storeSpace, clock } = this.options.context;
     pending.isRefused = true;
     for (const listener of this.listeners) listener.onFull?.();
@@ -155,7 +155,7 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /** Oldest first. The open segment, if any, is the last. */
-  get unstored(): readonly Pending[] {
+  get unstored(): readonly PendingSegment[] {
     return this.all;
   }
 
@@ -184,7 +184,7 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /** The label of the segment after the newest, for staging an overwrite. */
-  get following(): KeptLabel {
+  get following(): SharedLabel {
     const { volume, nextNumber: number, open } = this;
     return { volume, number, epoch: this.options.epoch, previous: open?.extent ?? this.previous };
   }
@@ -193,7 +193,7 @@ export class SegmentQueue implements BufferOwner {
    * The open segment, or a new one, with space for `bytes`. Undefined if no buffer is available.
    * `freesSpace` marks a trim or moved data, which may use memory beyond the pool.
    */
-  withSpace(bytes: number, freesSpace = false): Pending | undefined {
+  withSpace(bytes: number, freesSpace = false): PendingSegment | undefined {
     const { context } = this.options;
     const { fileBytes } = context.logFiles;
     this.open?.revoke();
@@ -226,7 +226,7 @@ export class SegmentQueue implements BufferOwner {
     return taken.length < most ? kept.makeSpare(length) : undefined;
   }
 
-  private begin(buffer: Buffer, isPooled: boolean): Pending {
+  private begin(buffer: Buffer, isPooled: boolean): PendingSegment {
     assert(this.open === undefined, 'a volume has one open segment');
     const { volumeId, epoch, state, context, cipher } = this.options;
     const { previous, replicated, volume } = this;
@@ -237,7 +237,7 @@ export class SegmentQueue implements BufferOwner {
     record?.begin({ volume, number, epoch, previous });
     segment.buffer = buffer;
     if (!this.isTimed) this.group.admit(segment);
-    const open = new Pending(segment, buffer, { previous, replicated, record, isPooled });
+    const open = new PendingSegment(segment, buffer, { previous, replicated, record, isPooled });
     this.open = open;
     this.all.push(open);
     this.openedMs = context.clock.monotonicMs();
@@ -304,7 +304,7 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /** The next segment to upload, unless the window or the write group holds it back. */
-  take(): Pending | undefined {
+  take(): PendingSegment | undefined {
     const [next] = this.sealed;
     if (next === undefined || this.failure !== undefined) return undefined;
     const { segment } = next;
@@ -316,7 +316,7 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /** Records that a quorum has stored the segment, or that it was dropped. */
-  noteStored(pending: Pending): void {
+  noteStored(pending: PendingSegment): void {
     const { segment } = pending;
     // Invariant: recovery looks for segments only a fixed distance beyond the first missing one.
     assert(segment.number <= this.stored.through + uploadWindow, 'uploads stay in their window');
@@ -329,7 +329,7 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /** Records that an upload no longer reads the segment's buffer. */
-  noteReleased(pending: Pending, how: Release): void {
+  noteReleased(pending: PendingSegment, how: ChunkRelease): void {
     assert(pending.uploads > 0, 'each upload releases its buffer once');
     if (how === 'unknown') pending.mayBeRead = true;
     if (--pending.uploads > 0) return;
@@ -338,7 +338,7 @@ export class SegmentQueue implements BufferOwner {
   }
 
   /** The buffer serves reads until the pool reuses it. */
-  private keepBuffer(pending: Pending): void {
+  private keepBuffer(pending: PendingSegment): void {
     const { segment, mayBeRead, isPooled } = pending;
     // Invariant: a buffer outlives its uploads. A slow replica still reads it after the quorum,
     // and would otherwise store another segment's data.
@@ -352,7 +352,7 @@ export class SegmentQueue implements BufferOwner {
     this.giveBack(pending);
   }
 
-  private giveBack({ buffer, mayBeRead, isPooled }: Pending): void {
+  private giveBack({ buffer, mayBeRead, isPooled }: PendingSegment): void {
     const { buffers, kept } = this.options.context;
     if (!isPooled) kept.drop(buffer);
     else if (mayBeRead) buffers.forgo(buffer);

@@ -1,14 +1,14 @@
 /** Reads the header or the whole data of a stored segment. */
 import type { Blobs } from '#cluster';
 import { giveBack, isFailure } from '#common';
-import type { LineCipher } from '../line-cipher.ts';
-import { lineBytes, storedLineBytes } from '../units.ts';
+import type { SegmentCipher } from '../line-cipher.ts';
+import { cacheBlockBytes, storedBlockBytes } from '../units.ts';
 import { corruptFormat } from '../words.ts';
 import { segmentBlobId } from './blob-names.ts';
 import {
+  decodeBlock,
   decodeSegmentHeader,
-  openLine,
-  placeOfLine,
+  locateBlock,
   type SegmentHeader,
   segmentHeaderLength,
 } from './segment-format.ts';
@@ -28,7 +28,7 @@ export async function findSegmentHeader(
   const { volume, number, epoch } = segment;
   const id = segmentBlobId(volume, number, epoch);
   try {
-    let source = await blobs.read(id, 0, lineBytes);
+    let source = await blobs.read(id, 0, cacheBlockBytes);
     const length = segmentHeaderLength(source);
     if (length > source.length) source = await blobs.read(id, 0, length);
     const header = decodeSegmentHeader(source, volume);
@@ -43,26 +43,26 @@ export async function findSegmentHeader(
 export async function readSegmentData(
   blobs: Blobs,
   header: SegmentHeader,
-  cipher: LineCipher | undefined,
+  cipher: SegmentCipher | undefined,
 ): Promise<Buffer> {
   const { number, epoch, volumeId } = header;
   const id = segmentBlobId(volumeId, number, epoch);
   const data = Buffer.alloc(header.dataBytes);
-  const perRead = Math.floor(blobReadMax / storedLineBytes);
-  const blocks = Math.ceil(header.dataBytes / lineBytes);
+  const perRead = Math.floor(blobReadMax / storedBlockBytes);
+  const blocks = Math.ceil(header.dataBytes / cacheBlockBytes);
   for (let block = 0; block < blocks; block += perRead) {
     const until = Math.min(blocks, block + perRead);
-    const first = placeOfLine(header, block).offset;
-    const last = placeOfLine(header, until - 1);
+    const first = locateBlock(header, block).offset;
+    const last = locateBlock(header, until - 1);
     const stored = await blobs.read(id, first, last.offset + last.storedBytes - first);
     for (let at = block; at < until; at++) {
-      const location = placeOfLine(header, at);
-      openLine(
+      const location = locateBlock(header, at);
+      decodeBlock(
         stored.subarray(location.offset - first),
         location,
         { number, epoch, cipher },
         at,
-      ).copy(data, at * lineBytes);
+      ).copy(data, at * cacheBlockBytes);
     }
     giveBack(stored);
   }

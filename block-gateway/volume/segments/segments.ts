@@ -1,6 +1,6 @@
 /** The segment table. Extents refer to a segment by its slot, an index into this table. */
 import { assert } from '#common';
-import type { LineCipher } from '../line-cipher.ts';
+import type { SegmentCipher } from '../line-cipher.ts';
 import { sectorBytes } from '../units.ts';
 
 /** A segment's identity. */
@@ -12,7 +12,7 @@ export interface SegmentName {
   readonly owner?: string | undefined;
   /** Part of an image's blob, starting at offset `headerBytes`. A volume never deletes it. */
   readonly raw?: boolean;
-  readonly cipher?: LineCipher | undefined;
+  readonly cipher?: SegmentCipher | undefined;
 }
 
 export interface Segment extends SegmentName {

@@ -14,11 +14,11 @@ import type { Writer } from '../writer.ts';
 import type { SegmentMover } from './segment-mover.ts';
 import { type SegmentListener, type SegmentQueue, spareSegmentsMax } from './segment-queue.ts';
 import {
-  type Balance,
-  type Batch,
   balanceOf,
+  type CompactionBatch,
   chooseBatch,
   fullLiveShare,
+  type SpaceBalance,
   sparseLiveShare,
   type VolumeView,
 } from './space-plan.ts';
@@ -178,7 +178,7 @@ export class SpaceFreer implements SegmentListener {
     return true;
   }
 
-  private pays({ freedBytes, costBytes, storeBytes, droppedBytes }: Balance): boolean {
+  private pays({ freedBytes, costBytes, storeBytes, droppedBytes }: SpaceBalance): boolean {
     const { unstored } = this.options.queue;
     const allowanceBytes = unstored[0]?.isRecovered === true ? this.allowanceBytes : 0;
     return freedBytes + storeBytes + droppedBytes > 0 && costBytes <= freedBytes + allowanceBytes;
@@ -205,7 +205,7 @@ export class SpaceFreer implements SegmentListener {
   }
 
   /** Undefined if no batch frees enough for its checkpoint and the unstored segments. */
-  private batch(liveShareMax: number): Batch | undefined {
+  private batch(liveShareMax: number): CompactionBatch | undefined {
     const { context, checkpointer } = this.options;
     const { segmentBytes } = context.settings;
     const { costBytes, freedBytes } = balanceOf(this.view());

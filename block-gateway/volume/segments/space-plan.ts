@@ -1,5 +1,5 @@
 /** What a checkpoint would free and store, and which segments are worth rewriting for it. Pure. */
-import type { Pending } from '../pending.ts';
+import type { PendingSegment } from '../pending.ts';
 import type { PinSet } from '../points/pin-set.ts';
 import { sectorBytes } from '../units.ts';
 import type { Segment } from './segments.ts';
@@ -11,7 +11,7 @@ export const sparseLiveShare = 0.75;
 
 export interface VolumeView {
   readonly segments: Iterable<Segment>;
-  readonly unstored: readonly Pending[];
+  readonly unstored: readonly PendingSegment[];
   readonly pins: PinSet;
   /** The number of the next segment. */
   readonly next: number;
@@ -19,7 +19,7 @@ export interface VolumeView {
   readonly timed: boolean;
 }
 
-export interface Balance {
+export interface SpaceBalance {
   /** Stored segments that the checkpoint allows to be deleted. */
   readonly freedBytes: number;
   /** Unstored segments that must be stored before it: those up to `storeThrough`. */
@@ -31,7 +31,7 @@ export interface Balance {
   readonly droppedBytes: number;
 }
 
-export function balanceOf(view: VolumeView): Balance {
+export function balanceOf(view: VolumeView): SpaceBalance {
   let freedBytes = 0;
   for (const segment of view.segments)
     if (segment.liveSectors === 0 && isDeletable(view, segment)) freedBytes += segment.dataBytes;
@@ -49,14 +49,14 @@ export function balanceOf(view: VolumeView): Balance {
   };
 }
 
-function costOf({ segment, usedBytes, replacesBlob }: Pending, timed: boolean): number {
+function costOf({ segment, usedBytes, replacesBlob }: PendingSegment, timed: boolean): number {
   if (replacesBlob) return 0;
   const liveBytes = segment.liveSectors * sectorBytes;
   // A sparse one is rewritten by the compaction that follows.
   return !timed && liveBytes <= usedBytes * sparseLiveShare ? liveBytes : usedBytes;
 }
 
-export interface Batch {
+export interface CompactionBatch {
   readonly segments: readonly Segment[];
   readonly liveBytes: number;
   readonly deadBytes: number;
@@ -71,7 +71,7 @@ export interface BatchLimits {
 }
 
 /** The emptiest segments first. */
-export function chooseBatch(view: VolumeView, limits: BatchLimits): Batch {
+export function chooseBatch(view: VolumeView, limits: BatchLimits): CompactionBatch {
   const shareOf = (segment: Segment) => (segment.liveSectors * sectorBytes) / segment.dataBytes;
   const sparse = [...view.segments]
     .filter((segment) => segment.liveSectors > 0 && shareOf(segment) <= limits.liveShareMax)

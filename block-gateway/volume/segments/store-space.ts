@@ -6,7 +6,7 @@
 import { type Clock, Failure, isFailure } from '#common';
 
 /** How long the cluster must be full before writes fail. It hides brief shortages. */
-export const patienceMs = 10_000;
+export const fullGraceMs = 10_000;
 const latelyMs = 600_000;
 
 export class StoreSpace {
@@ -46,7 +46,7 @@ export class StoreSpace {
   get isFull(): boolean {
     const { refused } = this;
     if (refused === undefined || this.isOld(refused.lastMs)) return false;
-    return refused.lastMs - refused.sinceMs >= patienceMs;
+    return refused.lastMs - refused.sinceMs >= fullGraceMs;
   }
 
   noteStored(): void {
@@ -66,7 +66,7 @@ export class StoreSpace {
 
   /** A rejection expires if no retry follows, since its volume may have been closed. */
   private isOld(lastMs: number): boolean {
-    return this.clock.monotonicMs() - lastMs > 2 * this.retryMs + patienceMs;
+    return this.clock.monotonicMs() - lastMs > 2 * this.retryMs + fullGraceMs;
   }
 }
 

@@ -1,11 +1,11 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { Failure, WorkHealth } from '#common';
-import { volumeId, World } from '../../testing/world.ts';
+import { EngineFixture, volumeId } from '../../testing/world.ts';
 
 test('failed uploads are no longer reported once the volume is taken over', async () => {
   const log = pino({ level: 'silent' });
-  const world = new World({ log });
+  const world = new EngineFixture({ log });
   const health = new WorkHealth(log, world.clock);
   await world.addVolume(1 << 20);
   const volume = await (await world.engine()).open(volumeId);

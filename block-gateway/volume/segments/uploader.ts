@@ -2,19 +2,19 @@
  * Uploads sealed segments in order, a few at a time. Failed uploads are retried while the volume is
  * open. Segments wait in memory meanwhile, and block writes once there are too many.
  */
-import type { Release } from '#cluster';
+import type { ChunkRelease } from '#cluster';
 import { assert, backoffMs, isFailure, reportFailure, reportSuccess, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
-import type { Pending } from '../pending.ts';
+import type { PendingSegment } from '../pending.ts';
 import { bytesOf } from '../units.ts';
 import { busyPressure } from './buffers.ts';
 import { viewsOf } from './line-memory.ts';
-import { packLines } from './packing.ts';
+import { compressBlocks } from './packing.ts';
 import {
-  encodeLines,
-  encodeLinesInPlace,
+  blockEndsOf,
+  encodeBlocks,
+  encodeBlocksInPlace,
   encodeSegmentHeader,
-  lineEndsOf,
 } from './segment-format.ts';
 import type { SegmentListener, SegmentQueue } from './segment-queue.ts';
 import { isDeviceFull } from './store-space.ts';
@@ -65,7 +65,7 @@ export class Uploader implements SegmentListener {
     }
   }
 
-  onStored({ isDropped }: Pending): void {
+  onStored({ isDropped }: PendingSegment): void {
     const { context, volumeId } = this.options;
     if (isDropped) reportSuccess(context.log, uploadOf(volumeId));
   }
@@ -97,12 +97,12 @@ export class Uploader implements SegmentListener {
     });
   }
 
-  private async upload(pending: Pending): Promise<void> {
+  private async upload(pending: PendingSegment): Promise<void> {
     const { volumeId, epoch, context, queue } = this.options;
     const { blobId } = pending.segment;
     const beganMs = context.clock.monotonicMs();
     const plain = viewsOf(pending.buffer, 0, pending.usedBytes);
-    const blocks = await packLines(plain, pending.coldLines, context.compress);
+    const blocks = await compressBlocks(plain, pending.coldLines, context.compress);
     const savedBytes = pending.usedBytes - bytesOf(blocks);
     // If the volume ended meanwhile, its buffer may be reused, and trailers would corrupt it.
     if (queue.failure !== undefined || pending.isDropped) return;
@@ -113,7 +113,7 @@ export class Uploader implements SegmentListener {
       const frees = queue.mayUseReserve(pending);
       try {
         pending.uploads++;
-        const onReleased = (how: Release) => queue.noteReleased(pending, how);
+        const onReleased = (how: ChunkRelease) => queue.noteReleased(pending, how);
         await context.blobs.put(chunks, { id: blobId, fence, lengthHint, onReleased, frees });
         if (pending.isDropped) return await context.blobs.delete(blobId);
         if (!frees) context.storeSpace.noteStored();
@@ -131,22 +131,22 @@ export class Uploader implements SegmentListener {
     }
   }
 
-  private encode(pending: Pending, blocks: readonly Buffer[]): Buffer[] {
+  private encode(pending: PendingSegment, blocks: readonly Buffer[]): Buffer[] {
     const { volumeId, epoch } = this.options;
     const { entries, previous, together, segment, usedBytes: dataBytes } = pending;
     const { number, cipher } = segment;
-    if (segment.packed) segment.lineEnds = lineEndsOf(blocks);
+    if (segment.packed) segment.lineEnds = blockEndsOf(blocks);
     const { lineEnds } = segment;
     const fields = { volumeId, number, epoch, dataBytes, previous, together, entries, lineEnds };
     const header = encodeSegmentHeader(fields);
     // Invariant: the header's length is fixed at sealing. A checkpoint may have recorded it.
     assert(header.length === segment.headerBytes, 'a sealed segment keeps its header length');
     if (dataBytes === 0 || cipher !== undefined || bytesOf(blocks) < dataBytes)
-      return [header, ...encodeLines(blocks, { number, epoch }, cipher)];
-    return [header, encodeLinesInPlace(pending.buffer, dataBytes, number)];
+      return [header, ...encodeBlocks(blocks, { number, epoch }, cipher)];
+    return [header, encodeBlocksInPlace(pending.buffer, dataBytes, number)];
   }
 
-  private async rest(error: unknown, attempt: number, pending: Pending): Promise<void> {
+  private async rest(error: unknown, attempt: number, pending: PendingSegment): Promise<void> {
     const { context, volumeId, queue } = this.options;
     const { number } = pending.segment;
     if (!isFailure(error) || error.kind === 'bug') throw error;

@@ -2,10 +2,14 @@
 
 import { Fields, headFailure, parseObject } from '../../volume/fields.ts';
 import { decodeEncryption, type HeadEncryption } from '../../volume/head/head.ts';
-import type { LineCipher } from '../../volume/line-cipher.ts';
+import type { SegmentCipher } from '../../volume/line-cipher.ts';
 import { EntryList, entriesMax, entryBytes } from '../../volume/map/entries.ts';
-import { encodeLines, linesOf, openLine } from '../../volume/segments/segment-format.ts';
-import { lineBytes, lineTrailerBytes, sectorBytes } from '../../volume/units.ts';
+import {
+  decodeBlock,
+  encodeBlocks,
+  splitIntoBlocks,
+} from '../../volume/segments/segment-format.ts';
+import { blockTrailerBytes, cacheBlockBytes, sectorBytes } from '../../volume/units.ts';
 import {
   corruptFormat,
   headerCrc,
@@ -31,7 +35,7 @@ export interface BackupObject {
   readonly data: Buffer;
 }
 
-export function encodeBackupObject(object: BackupObject, cipher?: LineCipher): Buffer[] {
+export function encodeBackupObject(object: BackupObject, cipher?: SegmentCipher): Buffer[] {
   const { volume, number, entries, data } = object;
   const header = Buffer.alloc(fixedBytes + entries.count * entryBytes);
   header.writeUInt32LE(magic, 0);
@@ -43,13 +47,13 @@ export function encodeBackupObject(object: BackupObject, cipher?: LineCipher): B
   header.writeUInt8(cipher === undefined ? 0 : 1, 40);
   entries.encode(header, fixedBytes, 0, entries.count);
   header.writeUInt32LE(headerCrc(header, crcAt), crcAt);
-  return [header, ...encodeLines(linesOf(data), { number, epoch: 0 }, cipher)];
+  return [header, ...encodeBlocks(splitIntoBlocks(data), { number, epoch: 0 }, cipher)];
 }
 
 export function decodeBackupObject(
   source: Buffer,
   expected: { readonly volume: string; readonly number: number },
-  cipher?: LineCipher,
+  cipher?: SegmentCipher,
 ): BackupObject {
   if (source.length < fixedBytes || source.readUInt32LE(0) !== magic)
     throw corruptFormat('backup-magic');
@@ -74,12 +78,12 @@ export function decodeBackupObject(
   if (sectors * sectorBytes !== dataBytes) throw corruptFormat('backup-data-length');
   const dataCipher = header.readUInt8(40) === 1 ? cipher : undefined;
   const data = Buffer.alloc(dataBytes);
-  for (let block = 0, at = headerBytes; block * lineBytes < dataBytes; block++) {
-    const length = Math.min(lineBytes, dataBytes - block * lineBytes);
-    const location = { dataBytes: length, storedBytes: length + lineTrailerBytes };
+  for (let block = 0, at = headerBytes; block * cacheBlockBytes < dataBytes; block++) {
+    const length = Math.min(cacheBlockBytes, dataBytes - block * cacheBlockBytes);
+    const location = { dataBytes: length, storedBytes: length + blockTrailerBytes };
     const stored = source.subarray(at, at + location.storedBytes);
     const segment = { number, epoch: 0, cipher: dataCipher };
-    openLine(stored, location, segment, block).copy(data, block * lineBytes);
+    decodeBlock(stored, location, segment, block).copy(data, block * cacheBlockBytes);
     at += location.storedBytes;
   }
   return { volume, number, entries, data };

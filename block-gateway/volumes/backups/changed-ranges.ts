@@ -8,7 +8,7 @@
 import type { Blobs } from '#cluster';
 import { differenceOf } from '../../volume/map/difference.ts';
 import { birthOf, holdsData } from '../../volume/map/entries.ts';
-import type { Found } from '../../volume/map/extent-map.ts';
+import type { ExtentLookup } from '../../volume/map/extent-map.ts';
 import type { ReadOnlyVolume } from '../../volume/reading/read-only-volume.ts';
 import type { VolumeState } from '../../volume/reading/reader.ts';
 import {
@@ -70,8 +70,8 @@ class Births {
   /** The parts of a range that were written, as opposed to only moved. */
   async *changed(before: VolumeState, offset: number, length: number): AsyncIterable<ChangedRange> {
     const now = this.parts.now.state;
-    const a: Found = { slot: -1, offset: 0, sectors: 0 };
-    const b: Found = { slot: -1, offset: 0, sectors: 0 };
+    const a: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
+    const b: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
     for (let at = offset; at < offset + length; ) {
       now.map.locate(at / sectorBytes, a);
       before.map.locate(at / sectorBytes, b);

@@ -1,5 +1,5 @@
 /** The gateway's calls for volume mirrors: reading and applying changes in batches. */
-import { endOf } from '../../volume/head/head.ts';
+import { nextSegmentOf } from '../../volume/head/head.ts';
 import type { ReadOnlyVolume } from '../../volume/reading/read-only-volume.ts';
 import { findCurrentHead } from '../contents/content-row.ts';
 import { requireHead } from '../points.ts';
@@ -61,7 +61,7 @@ export function mirrorCalls(volumes: VolumesOfGateway): MirrorCalls {
     findContentTag: async (id) => {
       const { head } = await sourceOf(id);
       return head.gateway === ''
-        ? [head.id, endOf(head), head.revertedBy, head.sizeBytes].join()
+        ? [head.id, nextSegmentOf(head), head.revertedBy, head.sizeBytes].join()
         : undefined;
     },
   };

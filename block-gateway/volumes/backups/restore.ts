@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import { Ciphers, type KeyStore } from '../../volume/ciphers.ts';
 import { dataEntry, holdsData, zeroEntry } from '../../volume/map/entries.ts';
-import { ExtentMap, type Found } from '../../volume/map/extent-map.ts';
+import { type ExtentLookup, ExtentMap } from '../../volume/map/extent-map.ts';
 import { sectorBytes } from '../../volume/units.ts';
 import type { Volume } from '../../volume/volume.ts';
 import { type BackupObject, decodeBackupObject, objectName } from './backup-format.ts';
@@ -91,7 +91,7 @@ class Restoring {
   }
 
   private async write(start: number, sectors: number, data: Buffer, from: number): Promise<void> {
-    const extent: Found = { slot: -1, offset: 0, sectors: 0 };
+    const extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
     for (let done = 0; done < sectors; ) {
       this.covered.locate(start + done, extent);
       const count = Math.min(extent.sectors, sectors - done);

@@ -1,6 +1,6 @@
 /** Changes the head of a content, open or closed. All IDs here are content IDs. */
 import { Failure, isFailure, randomUuid } from '#common';
-import { type Durability, nobody, type VolumeHead } from '../../volume/head/head.ts';
+import { type Durability, noHolder, type VolumeHead } from '../../volume/head/head.ts';
 import { changeHead, findHead, missingVolume } from '../../volume/head/head-row.ts';
 import { raiseEpoch } from '../../volume/head/raise-epoch.ts';
 import type { Router } from '../holder/router.ts';
@@ -101,10 +101,10 @@ export class ContentHeads {
     await this.held.end(id);
     const head = await raiseEpoch(this.options, id, ({ writeBack: _lost, ...present }) => ({
       ...present,
-      gateway: present.gateway === '' ? '' : nobody,
+      gateway: present.gateway === '' ? '' : noHolder,
     }));
     // The old holder may acknowledge writes until its lease expires.
-    if (head.gateway === nobody) await clock.sleep(settings.leaseMs);
+    if (head.gateway === noHolder) await clock.sleep(settings.leaseMs);
   }
 
   async revert(

@@ -6,7 +6,7 @@ import type { Pin } from '../../volume/points/pin-rows.ts';
 import type { PinRequest } from '../../volume/points/pinning.ts';
 import type { VolumeStats } from '../../volume/volume-stats.ts';
 import type { ContentHeads } from '../contents/content-heads.ts';
-import { checkOurs } from '../elsewhere.ts';
+import { checkNotOpenElsewhere } from '../elsewhere.ts';
 import { newKey } from '../new-key.ts';
 import { changedHead } from '../new-volume.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
@@ -14,7 +14,7 @@ import type { Points } from '../points.ts';
 import type { ChangeVolume, DeleteVolume } from '../service.ts';
 
 /** Selects connections to close: all, an attachment's, or those without one of its nonces. */
-export interface Ended {
+export interface ConnectionFilter {
   readonly attachment?: string;
   readonly butNonce?: string;
 }
@@ -32,7 +32,7 @@ export interface HolderCalls {
   checkUnused(head: VolumeHead): Promise<void>;
   /** Closes the volume for another gateway. False if it is in use or has unstorable writes. */
   handOver(head: VolumeHead): Promise<boolean>;
-  disconnect(volume: string, ended: Ended): Promise<void>;
+  disconnect(volume: string, ended: ConnectionFilter): Promise<void>;
   connected(volumes: readonly string[]): Promise<readonly string[]>;
 }
 
@@ -61,7 +61,7 @@ export function holderCalls(parts: HolderParts): HolderCalls {
     stats: ({ id }) => held.within(id, async (volume) => volume.stats()),
     pin: (head, request) => points.pinHere(head, request),
     async releasePin(head, pin) {
-      checkOurs(head, context.gateway);
+      checkNotOpenElsewhere(head, context.gateway);
       await held.within(head.id, (volume) => volume.releasePin(pin));
     },
     checkUnused: async ({ id }) => held.checkUnused(id),

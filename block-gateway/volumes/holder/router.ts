@@ -1,10 +1,10 @@
 /** Routes requests to a volume's holder: the gateway that its head row names. */
 import type { ExportRequest, NbdAttachment, NbdClient, NbdRelay } from '../../nbd/exports.ts';
 import type { VolumeHead } from '../../volume/head/head.ts';
-import type { GroupCut } from '../../volume/points/meeting.ts';
+import type { GroupBarrier } from '../../volume/points/meeting.ts';
 import type { Volume } from '../../volume/volume.ts';
 import type { OpenVolume } from '../service.ts';
-import type { Ended, HolderCalls } from './holder-calls.ts';
+import type { ConnectionFilter, HolderCalls } from './holder-calls.ts';
 
 /** A read-write NBD connection at the holder. */
 export interface NbdWriter {
@@ -42,10 +42,10 @@ export interface Router {
   /** Ensures that a deleted attachment can no longer write. */
   fence(volume: string, attachment: string): Promise<void>;
   /** Closes the connections on every reachable gateway. */
-  disconnect(volume: string, ended: Ended): Promise<void>;
+  disconnect(volume: string, ended: ConnectionFilter): Promise<void>;
   /** The volumes that have a connection (`connections.ts`) at any reachable gateway. */
   connected(volumes: readonly string[]): Promise<readonly string[]>;
-  groupCut(count: number): GroupCut;
+  groupCut(count: number): GroupBarrier;
   /** Serves a writable export here, or relays it to the holder. */
   routeNbd(
     volume: () => Promise<string | undefined>,

@@ -1,9 +1,9 @@
 /** The router of a gateway without peers. Everything runs locally (see `../elsewhere.ts`). */
 import type { EngineContext } from '../../volume/context.ts';
-import { Meeting } from '../../volume/points/meeting.ts';
+import { LocalBarrier } from '../../volume/points/meeting.ts';
 import type { ContentHeads } from '../contents/content-heads.ts';
 import { currentContent } from '../contents/content-row.ts';
-import { closedElsewhere } from '../elsewhere.ts';
+import { waitForHolderClose } from '../elsewhere.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import type { HolderCalls } from './holder-calls.ts';
 import type { NbdWriter, Router } from './router.ts';
@@ -29,7 +29,7 @@ export function soleRouter({ context, held, heads, local }: RouterParts): Router
       // Allows for the time that closing takes.
       const waitMs = settings.idleCloseMs + settings.leaseMs;
       if (!held.has(id))
-        await closedElsewhere({ clock, gateway, waitMs, head: () => heads.get(id) });
+        await waitForHolderClose({ clock, gateway, waitMs, head: () => heads.get(id) });
       return await held.open(id);
     },
     checkRouted: () => {},
@@ -37,7 +37,7 @@ export function soleRouter({ context, held, heads, local }: RouterParts): Router
     fence: async (volume) => await heads.fence(await currentContent(tables, volume)),
     disconnect: local.disconnect,
     connected: local.connected,
-    groupCut: (count) => new Meeting(count),
+    groupCut: (count) => new LocalBarrier(count),
     routeNbd: (_volume, _request, attachHere) => attachHere(),
   };
 }

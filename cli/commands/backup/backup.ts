@@ -24,7 +24,7 @@ export function backupCommand(): Command {
         { systemRandom },
         { findCluster },
         { packFolder, snapshotIn },
-        { backupPlace, endpointFrom },
+        { openBackupLocation, endpointFrom },
         { encrypt },
       ] = await Promise.all([
         import('#common'),
@@ -35,7 +35,7 @@ export function backupCommand(): Command {
       ]);
       const cluster = findCluster(folder);
       if (cluster === undefined) throw noCloud(folder);
-      const to = backupPlace(address);
+      const to = openBackupLocation(address);
       if (address.startsWith('s3://')) {
         const { refuseOwnEndpoint } = await import('../../backup/own-endpoint.ts');
         await refuseOwnEndpoint(endpointFrom(process.env).endpoint, folder, cluster);
@@ -66,17 +66,18 @@ export function restoreCommand(): Command {
           'cloud-runs',
           `Cannot restore while the cloud is running: stop it first with ${commandName} down --data ${folder.root}`,
         );
-      const [{ unpackInto }, { backupPlace }, { decrypt }, { replaceWith }] = await Promise.all([
-        import('../../backup/contents.ts'),
-        import('../../backup/places.ts'),
-        import('../../backup/encrypted-stream.ts'),
-        import('../../backup/replace.ts'),
-      ]);
-      const from = backupPlace(address);
+      const [{ unpackInto }, { openBackupLocation }, { decrypt }, { replaceDataFolder }] =
+        await Promise.all([
+          import('../../backup/contents.ts'),
+          import('../../backup/places.ts'),
+          import('../../backup/encrypted-stream.ts'),
+          import('../../backup/replace.ts'),
+        ]);
+      const from = openBackupLocation(address);
       const passphrase = await readPassword(process.stdin, process.stderr, { asBefore: true });
       const aside = await withScratch(folder, async (scratch) => {
         await unpackInto(scratch, decrypt(from.read(), passphrase));
-        return replaceWith(folder, dataFolder(scratch));
+        return replaceDataFolder(folder, dataFolder(scratch));
       });
       if (aside !== undefined)
         print(

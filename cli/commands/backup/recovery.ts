@@ -1,6 +1,11 @@
 /** `pileus recovery …`: review a restored control plane before it may delete anything. */
 import { Command } from 'commander';
-import type { ActionLine, DifferenceLine, HeldLine, RecoveryReport } from '#cloud/recovery/report';
+import type {
+  ActionResult,
+  DifferenceEntry,
+  HeldOperation,
+  RecoveryReport,
+} from '#cloud/recovery/report';
 import { Failure } from '#common/failure';
 import { commandName } from '#common/system/environment';
 import { call } from '#server/operator/client';
@@ -115,7 +120,7 @@ async function act(
   if (done.some(({ ok }) => !ok)) process.exitCode = 1;
 }
 
-const renderAction = ({ resource, id, ok, result }: ActionLine): string =>
+const renderAction = ({ resource, id, ok, result }: ActionResult): string =>
   `${resource} ${id}: ${ok ? '' : 'FAILED: '}${result}`;
 
 const causes = { command: 'by pileus restore', generation: 'from an older copy' };
@@ -130,7 +135,7 @@ function renderReport({ since, cause, held, differences, repaired }: RecoveryRep
   return [opening, ...repairs, renderHeld(held), renderDifferences(differences)].join('\n\n');
 }
 
-function renderHeld(held: readonly HeldLine[]): string {
+function renderHeld(held: readonly HeldOperation[]): string {
   if (held.length === 0) return 'No operations are held.';
   const rows = held.map((one) => [
     ...[one.id, one.workflow, one.resource_id ?? ''],
@@ -140,7 +145,7 @@ function renderHeld(held: readonly HeldLine[]): string {
   return `Held operations (${commandName} recovery cancel ID, or release ID):\n${table}`;
 }
 
-function renderDifferences(differences: readonly DifferenceLine[]): string {
+function renderDifferences(differences: readonly DifferenceEntry[]): string {
   if (differences.length === 0) return 'The database and the store agree.';
   const rows = differences.map((one) => [
     ...[one.resource, one.id, `${one.kind}${one.at_risk ? ', at risk' : ''}`],

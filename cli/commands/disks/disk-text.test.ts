@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { CloudStatus, DeviceLine } from '#membership/status/cloud-status';
+import type { CloudStatus, RingDeviceStatus } from '#membership/status/cloud-status';
 import { nodeJobs } from '#membership/status/jobs';
 import type { NodeJob } from '#membership/status/peer-work';
 import { renderStatus } from '../status.ts';
@@ -7,7 +7,7 @@ import { renderJobs } from './job-text.ts';
 
 const nowMs = Date.parse('2026-01-31T12:00:00Z');
 
-function deviceOf(id: number): DeviceLine {
+function deviceOf(id: number): RingDeviceStatus {
   const isSlow = id === 700;
   return {
     ...{ region: 1, zone: 1, weight: 1, usedBytes: 0, freeBytes: 0, rows: 0, blobs: 0 },
@@ -30,7 +30,7 @@ function deviceOf(id: number): DeviceLine {
   };
 }
 
-function statusOf(devices: readonly DeviceLine[]): CloudStatus {
+function statusOf(devices: readonly RingDeviceStatus[]): CloudStatus {
   const jobs = devices.map(({ name, node }) => ({
     ...{ name: 'scrub', state: 'running', done: 1, total: 4 },
     subject: `device ${name}`,

@@ -1,13 +1,13 @@
 /** Disks, and the consequences of losing some, as text. */
 
 import type { LossReport } from '#membership/call-types';
-import type { DeviceLine } from '#membership/status/cloud-status';
+import type { RingDeviceStatus } from '#membership/status/cloud-status';
 import type { SmartStatus } from '#wire';
 import { renderTable } from '../table.ts';
 
 const cellLengthMax = 48;
 
-export function renderDisks(devices: readonly DeviceLine[], isCluster: boolean): string {
+export function renderDisks(devices: readonly RingDeviceStatus[], isCluster: boolean): string {
   const headings = ['condition', 'mount point', 'block device', 'serial', 'latency', 'errors'];
   return renderTable(
     ['device', ...(isCluster ? ['machine'] : []), ...headings, 'SMART'],
@@ -15,7 +15,7 @@ export function renderDisks(devices: readonly DeviceLine[], isCluster: boolean):
   );
 }
 
-function cellsOf(device: DeviceLine): string[] {
+function cellsOf(device: RingDeviceStatus): string[] {
   const { disk } = device;
   const { mountPoint = '', blockDevice = '', drives = [] } = disk ?? device.lastDisk ?? {};
   return [
@@ -36,7 +36,7 @@ const fitted = (cell: string): string =>
   cell.length > cellLengthMax ? `${cell.slice(0, cellLengthMax - 1)}…` : cell || '-';
 
 /** An older release, which may still be running, reports only the state. */
-const conditionOf = ({ condition, state, offline }: DeviceLine): string =>
+const conditionOf = ({ condition, state, offline }: RingDeviceStatus): string =>
   (condition ?? (offline ? 'offline' : state)).replace(/-(?!only)/, ' ');
 
 function renderLatency(latencyUs: number): string {
@@ -60,13 +60,13 @@ function renderSmart(reports: readonly SmartStatus[]): string {
 }
 
 /** Devices of an unreachable machine are reported with that machine. */
-export const needsAttention = (device: DeviceLine): boolean =>
+export const needsAttention = (device: RingDeviceStatus): boolean =>
   !['ok', 'offline', 'catching up'].includes(conditionOf(device)) ||
   device.quarantined > 0 ||
   (device.disk?.ioErrors ?? 0) > 0 ||
   device.disk?.drives.some(({ smart }) => smart?.passed === false) === true;
 
-export function renderDeviceCounts(devices: readonly DeviceLine[]): string {
+export function renderDeviceCounts(devices: readonly RingDeviceStatus[]): string {
   const counts = [...Map.groupBy(devices, conditionOf)]
     .sort(([, one], [, other]) => other.length - one.length)
     .map(([condition, { length }]) => `${length} ${condition}`);

@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { Failure } from '#common/failure';
 import { commandName } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
-import type { DeviceLine } from '#membership/status/cloud-status';
+import type { RingDeviceStatus } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import { waitFor } from '../../wait.ts';
@@ -104,7 +104,7 @@ async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void
 }
 
 /** A device in any other condition may still recover by itself. */
-const hasFailed = ({ condition }: DeviceLine): boolean =>
+const hasFailed = ({ condition }: RingDeviceStatus): boolean =>
   ['stopped', 'failed', 'failing', 'read-only'].includes(condition);
 
 function acceptLossCommand(): Command {

@@ -4,7 +4,7 @@ import { Failure, isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
 import {
   type DataFolder,
-  findRunning,
+  findRunningPid,
   lockUnlessOccupied,
   occupiedFailure,
 } from '#membership/folder/data-folder';
@@ -174,7 +174,7 @@ async function pendingOf(folder: DataFolder): Promise<Progress | null> {
   try {
     return (await call(folder, 'join-progress')).pending;
   } catch (error) {
-    const isRestarting = isFailure(error, 'missing') && findRunning(folder) !== undefined;
+    const isRestarting = isFailure(error, 'missing') && findRunningPid(folder) !== undefined;
     if (isRestarting || isFailure(error, 'unreachable')) return step('reconnecting');
     throw error;
   }

@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { Failure, isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
-import type { MaintenanceLine } from '#membership/call-types';
+import type { MaintenanceStatus } from '#membership/call-types';
 import { call } from '#server/operator/client';
 import { step } from '../../progress.ts';
 import { waitWithin } from '../../wait.ts';
@@ -61,7 +61,7 @@ export function maintenanceCommand(): Command {
 }
 
 /** The controller continues if this is interrupted. */
-async function waitUntilActive(name: string, options: StartOptions): Promise<MaintenanceLine> {
+async function waitUntilActive(name: string, options: StartOptions): Promise<MaintenanceStatus> {
   const folder = folderOf(options);
   const show = () => call(folder, 'maintenance-show', { name });
   let pending = '';

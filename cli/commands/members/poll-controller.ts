@@ -2,7 +2,7 @@
 import { systemClock } from '#common/clock';
 import { Failure, isFailure, messageOf, systemCodeOf } from '#common/failure';
 import { retry } from '#common/time/retry';
-import { type DataFolder, findRunning } from '#membership/folder/data-folder';
+import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
 
 const silenceMsMax = 600_000;
 const everySecond = { clock: systemClock, firstMs: 1_000, maxMs: 1_000, attemptsMax: Infinity };
@@ -16,7 +16,7 @@ const isTransient = (error: unknown): boolean =>
 export async function pollController<T>(folder: DataFolder, request: () => Promise<T>): Promise<T> {
   const endMs = performance.now() + silenceMsMax;
   const isRetryable = (error: unknown) =>
-    isTransient(error) && findRunning(folder) !== undefined && performance.now() < endMs;
+    isTransient(error) && findRunningPid(folder) !== undefined && performance.now() < endMs;
   try {
     return await retry({ ...everySecond, isRetryable }, request);
   } catch (error) {

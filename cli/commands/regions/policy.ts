@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { printable } from '#common/documents/printable';
 import { commandName } from '#common/system/environment';
-import type { BucketCopies, ConflictPage } from '#replicator/regions/bucket-lines';
+import type { BucketRegionsStatus, ConflictPage } from '#replicator/regions/bucket-lines';
 import { call } from '#server/operator/client';
 import {
   type DataOptions,
@@ -127,7 +127,7 @@ function renderCopies({
   home,
   regions,
   leaving,
-}: BucketCopies): string {
+}: BucketRegionsStatus): string {
   const where = home === null ? 'only in this region' : `home ${home}, in ${regions.join(', ')}`;
   const leavingNote = leaving.length === 0 ? '' : `; leaving ${leaving.join(', ')}`;
   return `${account}/${container}: policy ${policy}, ${where}${leavingNote}`;

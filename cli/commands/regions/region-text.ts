@@ -2,13 +2,17 @@
 
 import { renderBytes } from '#common/amounts';
 import { commandName } from '#common/system/environment';
-import type { RegionJoined, RegionLine, ReplicationLine } from '#replicator/regions/region-lines';
+import type {
+  JoinedRegionStatus,
+  RegionJoined,
+  RegionReplicationStatus,
+} from '#replicator/regions/region-lines';
 import { renderTable } from '../table.ts';
 
 const noRegions = `This cloud has not joined any region. Begin with: ${commandName} region invite`;
 const resourcesMax = 20;
 
-export function renderRegionList(regions: readonly RegionLine[]): string {
+export function renderRegionList(regions: readonly JoinedRegionStatus[]): string {
   if (regions.length === 0) return noRegions;
   return renderTable(
     ['region', 'state', 'identity', 'lag', 'bandwidth', 'api', 'address'],
@@ -25,14 +29,14 @@ export function renderRegionList(regions: readonly RegionLine[]): string {
 }
 
 /** One line for each region, for `status`. */
-export function renderRegionSummary(regions: readonly RegionLine[] = []): string[] {
+export function renderRegionSummary(regions: readonly JoinedRegionStatus[] = []): string[] {
   return regions.map(({ name, state, identity_home, replication }) => {
     const lag = replication === null ? '' : `, lag ${renderLag(replication.lag_seconds)}`;
     return `region ${name}: ${state}${identity_home ? ", identity's home" : ''}${lag}`;
   });
 }
 
-export function renderRegionStatus(regions: readonly RegionLine[]): string {
+export function renderRegionStatus(regions: readonly JoinedRegionStatus[]): string {
   if (regions.length === 0) return noRegions;
   const sections = regions.map((region) => [
     ...renderRegionSummary([region]),
@@ -41,7 +45,7 @@ export function renderRegionStatus(regions: readonly RegionLine[]): string {
   return sections.map((lines) => lines.join('\n  ')).join('\n\n');
 }
 
-function renderReplication(line: ReplicationLine): string[] {
+function renderReplication(line: RegionReplicationStatus): string[] {
   const { resources } = line;
   const table = renderTable(
     ['kind', 'name', 'lag', 'objects', 'bytes', 'error'],
@@ -77,7 +81,7 @@ export function renderJoined({ region, identity_home, renamed }: RegionJoined): 
   return `${joined}\n\nThese names were taken. Logins in ${region} still accept the former names; update Swift ACLs that use them.\n\n${table}`;
 }
 
-const renderLimit = ({ bandwidth_limit: limit }: ReplicationLine): string =>
+const renderLimit = ({ bandwidth_limit: limit }: RegionReplicationStatus): string =>
   limit === null ? 'unlimited' : `${renderBytes(limit)}/s`;
 
 function renderLag(seconds: number): string {

@@ -1,10 +1,10 @@
 /** Prints a volume as text or JSON. */
 
 import { renderBytes } from '#common/amounts';
-import type { VolumeLine } from '#server/operator/answers';
+import type { VolumeSummary } from '#server/operator/answers';
 import { print } from '../options.ts';
 
-export function printVolume(volume: VolumeLine, json: boolean | undefined): void {
+export function printVolume(volume: VolumeSummary, json: boolean | undefined): void {
   if (json === true) {
     print(volume);
     return;

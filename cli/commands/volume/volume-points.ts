@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { BackupRecord } from '#block-gateway/backups';
 import { renderBytes } from '#common/amounts';
-import type { AttachmentLine, SnapshotLine } from '#server/operator/answers';
+import type { AttachmentSummary, SnapshotSummary } from '#server/operator/answers';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {
@@ -84,7 +84,7 @@ function snapshotsCommand(): Command {
 }
 
 function printSnapshots(
-  lines: readonly SnapshotLine[],
+  lines: readonly SnapshotSummary[],
   json: boolean | undefined,
   whole: unknown,
 ): void {
@@ -263,7 +263,7 @@ function attachmentsCommand(): Command {
 }
 
 function printAttachments(
-  lines: readonly AttachmentLine[],
+  lines: readonly AttachmentSummary[],
   json: boolean | undefined,
   whole: unknown,
 ): void {

@@ -14,7 +14,7 @@ const able = {
   'alarms:history:query:complex': true,
 };
 
-export function aboutRoutes(): Route<AlarmCaller>[] {
+export function alarmDiscoveryRoutes(): Route<AlarmCaller>[] {
   return [
     route.get('/', {
       policy: 'public',

@@ -1,5 +1,5 @@
 /** The rights and visibility of actions. URLs may be credentials; `trust+` uses a token. */
-import { askerOf, isAdmin, type Request } from '../caller.ts';
+import { alarmUserOf, isAdmin, type Request } from '../caller.ts';
 import type { AlarmCore } from '../core.ts';
 import type { AlarmRow } from '../tables.ts';
 
@@ -21,7 +21,7 @@ export async function delegationFor(
 ): Promise<string | null> {
   const actions = trustActions(written);
   if (actions.length === 0) return null;
-  const { token, projectId } = askerOf(request);
+  const { token, projectId } = alarmUserOf(request);
   const own = await delegations.delegate(token);
   const former = before?.delegation ?? null;
   if (before === undefined || former === null) return own;
@@ -32,7 +32,7 @@ export async function delegationFor(
   return helps && (await delegations.tokenOf(former)) !== undefined ? former : limited;
 }
 
-export const seesActions = (request: Request, projectId: string): boolean =>
+export const canSeeActions = (request: Request, projectId: string): boolean =>
   request.may('telemetry:change_alarm', { project_id: projectId });
 
 /** Keeps the scheme and host. A `trust+` URL without a query needs a token, so it is shown. */

@@ -3,10 +3,10 @@ import Type, { type Static } from 'typebox';
 import { isoMicros } from '#common';
 import type { AlarmCore } from '../core.ts';
 import { invalid } from '../failures.ts';
-import { checked, checkType, ruleOf } from '../rules/rule.ts';
+import { checkType, parseWithSchema, ruleOf } from '../rules/rule.ts';
 import { checkConstraint, timeConstraint } from '../rules/schedule.ts';
 import type { AlarmRow } from '../tables.ts';
-import type { Fields } from './queries.ts';
+import type { FilterFields } from './queries.ts';
 
 const states = ['ok', 'alarm', 'insufficient data'] as const;
 export const alarmState = Type.Enum([...states]);
@@ -40,7 +40,7 @@ export type AlarmBody = Static<typeof alarmBody>;
 
 const schemes = ['http:', 'https:', 'trust+http:', 'trust+https:', 'log:'];
 
-export interface Written
+export interface AlarmInput
   extends Omit<
     AlarmRow,
     | 'id'
@@ -57,7 +57,7 @@ export interface Written
   readonly user_id: string | undefined;
 }
 
-export function writtenIn(core: AlarmCore, body: AlarmBody, mayLog: boolean): Written {
+export function parseAlarmInput(core: AlarmCore, body: AlarmBody, mayLog: boolean): AlarmInput {
   const fields = Object.fromEntries(
     Object.entries(body).filter(([name, value]) => value !== null && !ignored.includes(name)),
   );
@@ -70,7 +70,7 @@ export function writtenIn(core: AlarmCore, body: AlarmBody, mayLog: boolean): Wr
   const rest = Object.fromEntries(Object.entries(fields).filter(([name]) => name !== first));
   const unknown = Object.keys(rest).find((name) => !Object.hasOwn(known.properties, name));
   if (unknown !== undefined) throw invalid(`Unknown attribute: ${unknown.slice(0, 64)}`);
-  const alarm = checked(known, rest, 'alarm');
+  const alarm = parseWithSchema(known, rest, 'alarm');
   const constraints = alarm.time_constraints.map(checkConstraint);
   if (new Set(constraints.map(({ name }) => name)).size < constraints.length)
     throw invalid('Time constraint names must be unique for a given alarm.');
@@ -137,13 +137,13 @@ export function alarmView(row: AlarmRow) {
 }
 
 /** The form stored in the history: without timestamps, and with the rule under `rule`. */
-export function changeableView(row: AlarmRow): Readonly<Record<string, unknown>> {
+export function alarmHistoryView(row: AlarmRow): Readonly<Record<string, unknown>> {
   const name = `${row.type}_rule`;
   const entries = Object.entries(alarmView(row)).filter(([key]) => !key.includes('timestamp'));
   return Object.fromEntries(entries.map(([key, value]) => [key === name ? 'rule' : key, value]));
 }
 
-export const alarmFields: Fields = {
+export const alarmFields: FilterFields = {
   alarm_id: ['id', 'text'],
   name: ['name', 'text'],
   description: ['description', 'text'],

@@ -4,7 +4,7 @@ import { type Route, readPage } from '#cloud/api';
 import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import {
   type AlarmCaller,
-  askerOf,
+  alarmUserOf,
   isAdmin,
   json,
   parameter,
@@ -15,32 +15,32 @@ import { type AlarmCore, alarmQuota, type Tx } from '../core.ts';
 import { alarmFailure, invalid, missing } from '../failures.ts';
 import { ruleProblem } from '../rule-problems.ts';
 import type { AlarmRow } from '../tables.ts';
-import { type Change, noteChange } from '../watch/change-state.ts';
+import { type AlarmHistoryEntry, writeAlarmHistory } from '../watch/change-state.ts';
 import { feedLock, followFeed } from '../watch/events.ts';
 import { nextTimeOf } from '../watch/thresholds.ts';
-import { delegationFor, seesActions, withMaskedActions } from './actions.ts';
+import { canSeeActions, delegationFor, withMaskedActions } from './actions.ts';
 import {
   type AlarmBody,
+  type AlarmInput,
   alarmBody,
   alarmFields,
+  alarmHistoryView,
   alarmState,
   alarmView,
-  changeableView,
-  type Written,
-  writtenIn,
+  parseAlarmInput,
 } from './alarm-rows.ts';
 import {
-  askedIn,
   type ComplexQuery,
-  compared,
   complexQuery,
-  conditionIn,
+  filterCondition,
   flagIn,
   orderOf,
-  pageIn,
+  parseAlarmPage,
+  parseComplexFilter,
+  parseSimpleFilters,
 } from './queries.ts';
 
-export const ownProject = (request: Request) => ({ project_id: askerOf(request).projectId });
+export const ownProject = (request: Request) => ({ project_id: alarmUserOf(request).projectId });
 
 export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
   const path = '/v2/alarms/:alarm_id';
@@ -135,7 +135,7 @@ export function alarmRoutes(core: AlarmCore): Route<AlarmCaller>[] {
 }
 
 const viewFor = (request: Request) => (row: AlarmRow) =>
-  seesActions(request, row.project_id) ? alarmView(row) : withMaskedActions(alarmView(row));
+  canSeeActions(request, row.project_id) ? alarmView(row) : withMaskedActions(alarmView(row));
 
 const byHand = 'Manually set via API';
 
@@ -143,15 +143,15 @@ async function note(
   core: AlarmCore,
   tx: Tx,
   request: Request,
-  change: Omit<Change, 'userId' | 'projectId'>,
+  change: Omit<AlarmHistoryEntry, 'userId' | 'projectId'>,
 ): Promise<void> {
-  const { userId, projectId } = askerOf(request);
-  await noteChange(core, tx, { ...change, userId, projectId });
+  const { userId, projectId } = alarmUserOf(request);
+  await writeAlarmHistory(core, tx, { ...change, userId, projectId });
 }
 
 async function findAlarm(core: AlarmCore, request: Request): Promise<AlarmRow | undefined> {
   const row = await findRow(core.db, 'alarm', { id: parameter(request, 'alarm_id') });
-  const isVisible = row?.project_id === askerOf(request).projectId || isAdmin(request);
+  const isVisible = row?.project_id === alarmUserOf(request).projectId || isAdmin(request);
   return isVisible ? row : undefined;
 }
 
@@ -163,8 +163,8 @@ export async function alarmOf(core: AlarmCore, request: Request): Promise<AlarmR
 }
 
 async function listed(core: AlarmCore, request: Request): Promise<readonly AlarmRow[]> {
-  const { projectId } = askerOf(request);
-  const filters = askedIn(request);
+  const { projectId } = alarmUserOf(request);
+  const filters = parseSimpleFilters(request);
   const everywhere = filters.some(
     ({ field, value }) => field === 'all_projects' && flagIn(field, value),
   );
@@ -178,10 +178,12 @@ async function listed(core: AlarmCore, request: Request): Promise<readonly Alarm
     .map((one) => {
       if (one.op !== 'eq')
         throw invalid("Invalid input for field/attribute op. Only 'eq' is allowed");
-      return compared(alarmFields, one);
+      return filterCondition(alarmFields, one);
     });
   if (!everywhere && named === undefined)
-    conditions.push(compared(alarmFields, { field: 'project_id', op: 'eq', value: projectId }));
+    conditions.push(
+      filterCondition(alarmFields, { field: 'project_id', op: 'eq', value: projectId }),
+    );
   return await findAlarms(core, conditions, request.query);
 }
 
@@ -193,27 +195,29 @@ async function queried(
   search: ComplexQuery,
 ): Promise<readonly AlarmRow[]> {
   const conditions =
-    typeof search.filter === 'string' ? [conditionIn(alarmFields, search.filter)] : [];
-  const { projectId } = askerOf(request);
+    typeof search.filter === 'string' ? [parseComplexFilter(alarmFields, search.filter)] : [];
+  const { projectId } = alarmUserOf(request);
   if (!isAdmin(request))
-    conditions.push(compared(alarmFields, { field: 'project_id', op: 'eq', value: projectId }));
+    conditions.push(
+      filterCondition(alarmFields, { field: 'project_id', op: 'eq', value: projectId }),
+    );
   return await findAlarms(core, conditions, orderOf(search));
 }
 
 async function findAlarms(
   core: AlarmCore,
-  conditions: readonly ReturnType<typeof compared>[],
+  conditions: readonly ReturnType<typeof filterCondition>[],
   query: URLSearchParams,
 ): Promise<readonly AlarmRow[]> {
   const { limitMax } = core.settings;
-  const listing = pageIn(query, { table: 'alarm', fields: alarmFields, limitMax });
+  const listing = parseAlarmPage(query, { table: 'alarm', fields: alarmFields, limitMax });
   const all = core.db.selectFrom('alarm').selectAll();
   return (await readPage(all, { ...listing, where: conditions })).rows;
 }
 
 /** Only an administrator may create an alarm for another project or user. */
-function ownersOf(request: Request, { project_id, user_id }: Written) {
-  const { projectId, userId } = askerOf(request);
+function ownersOf(request: Request, { project_id, user_id }: AlarmInput) {
+  const { projectId, userId } = alarmUserOf(request);
   const isFree = isAdmin(request);
   const other = project_id ?? projectId;
   if (other !== projectId && !isFree) throw notYours(other);
@@ -221,7 +225,7 @@ function ownersOf(request: Request, { project_id, user_id }: Written) {
 }
 
 async function createAlarm(core: AlarmCore, request: Request, body: AlarmBody): Promise<AlarmRow> {
-  const written = writtenIn(core, body, isAdmin(request));
+  const written = parseAlarmInput(core, body, isAdmin(request));
   await checkRule(core, written);
   const nowUs = core.nowUs();
   const row: AlarmRow = {
@@ -242,21 +246,25 @@ async function createAlarm(core: AlarmCore, request: Request, body: AlarmBody): 
       await core.quotas.reserve(tx, holder, { [alarmQuota]: 1 });
       await insertRows(tx, 'alarm', row);
       if (cursor !== undefined) await followFeed(tx, cursor);
-      await note(core, tx, request, { alarm: row, type: 'creation', detail: changeableView(row) });
+      await note(core, tx, request, {
+        alarm: row,
+        type: 'creation',
+        detail: alarmHistoryView(row),
+      });
       return row;
     },
     cursor === undefined ? core.quotas.lockOf(row.project_id) : feedLock,
   );
 }
 
-async function checkRule(core: AlarmCore, written: Written): Promise<void> {
+async function checkRule(core: AlarmCore, written: AlarmInput): Promise<void> {
   const problem = await ruleProblem(core, written);
   if (problem !== undefined) throw invalid(problem);
 }
 
 async function changeAlarm(core: AlarmCore, request: Request, body: AlarmBody): Promise<AlarmRow> {
   const before = await alarmOf(core, request);
-  const written = writtenIn(core, body, isAdmin(request));
+  const written = parseAlarmInput(core, body, isAdmin(request));
   // An alarm with an invalid stored rule can still be renamed or disabled.
   if (written.rule !== before.rule) await checkRule(core, written);
   const nowUs = core.nowUs();
@@ -272,9 +280,9 @@ async function changeAlarm(core: AlarmCore, request: Request, body: AlarmBody): 
     delegation: await delegationFor(core, request, written, before),
   };
   const cursor = row.type === 'event' ? await core.events.end() : undefined;
-  const former = changeableView(before);
+  const former = alarmHistoryView(before);
   const detail = Object.fromEntries(
-    Object.entries(changeableView(row)).filter(
+    Object.entries(alarmHistoryView(row)).filter(
       ([name, value]) => JSON.stringify(value) !== JSON.stringify(former[name]),
     ),
   );

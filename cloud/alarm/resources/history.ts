@@ -1,23 +1,23 @@
 /** Alarm history routes: for one alarm, or by complex query. */
 
 import { type Route, readPage } from '#cloud/api';
-import { type AlarmCaller, askerOf, isAdmin, json, type Request, route } from '../caller.ts';
+import { type AlarmCaller, alarmUserOf, isAdmin, json, type Request, route } from '../caller.ts';
 import type { AlarmCore } from '../core.ts';
 import type { AlarmChangeRow } from '../tables.ts';
-import { seesActions, withMaskedActions } from './actions.ts';
+import { canSeeActions, withMaskedActions } from './actions.ts';
 import { timeOf } from './alarm-rows.ts';
 import { alarmOf, ownProject } from './alarms.ts';
 import {
-  askedIn,
-  compared,
   complexQuery,
-  conditionIn,
-  type Fields,
+  type FilterFields,
+  filterCondition,
   orderOf,
-  pageIn,
+  parseAlarmPage,
+  parseComplexFilter,
+  parseSimpleFilters,
 } from './queries.ts';
 
-const fields: Fields = {
+const fields: FilterFields = {
   event_id: ['id', 'text'],
   alarm_id: ['alarm_id', 'text'],
   type: ['type', 'text'],
@@ -32,11 +32,13 @@ const fields: Fields = {
 const { detail: _, ...readersFields } = fields;
 
 /** Comparisons with `detail` would reveal the actions in it, character by character. */
-const fieldsFor = (request: Request): Fields =>
-  seesActions(request, askerOf(request).projectId) ? fields : readersFields;
+const fieldsFor = (request: Request): FilterFields =>
+  canSeeActions(request, alarmUserOf(request).projectId) ? fields : readersFields;
 
 const detailFor = (request: Request, { detail, on_behalf_of: projectId }: AlarmChangeRow) =>
-  seesActions(request, projectId) ? detail : JSON.stringify(withMaskedActions(JSON.parse(detail)));
+  canSeeActions(request, projectId)
+    ? detail
+    : JSON.stringify(withMaskedActions(JSON.parse(detail)));
 
 const view = (request: Request, row: AlarmChangeRow) => ({
   event_id: row.id,
@@ -57,8 +59,10 @@ export function historyRoutes(core: AlarmCore): Route<AlarmCaller>[] {
       target: async (request) => ({ project_id: (await alarmOf(core, request)).project_id }),
       handle: async (request) => {
         const { id } = await alarmOf(core, request);
-        const conditions = askedIn(request).map((one) => compared(fieldsFor(request), one));
-        const own = compared(fields, { field: 'alarm_id', op: 'eq', value: id });
+        const conditions = parseSimpleFilters(request).map((one) =>
+          filterCondition(fieldsFor(request), one),
+        );
+        const own = filterCondition(fields, { field: 'alarm_id', op: 'eq', value: id });
         return { body: await changes(core, request, [own, ...conditions], request.query) };
       },
     }),
@@ -71,7 +75,7 @@ export function historyRoutes(core: AlarmCore): Route<AlarmCaller>[] {
       handle: async (request) => {
         const { filter } = request.body;
         const conditions =
-          typeof filter === 'string' ? [conditionIn(fieldsFor(request), filter)] : [];
+          typeof filter === 'string' ? [parseComplexFilter(fieldsFor(request), filter)] : [];
         return {
           body: await changes(
             core,
@@ -88,16 +92,26 @@ export function historyRoutes(core: AlarmCore): Route<AlarmCaller>[] {
 const visible = (request: Request) =>
   isAdmin(request)
     ? []
-    : [compared(fields, { field: 'on_behalf_of', op: 'eq', value: askerOf(request).projectId })];
+    : [
+        filterCondition(fields, {
+          field: 'on_behalf_of',
+          op: 'eq',
+          value: alarmUserOf(request).projectId,
+        }),
+      ];
 
 async function changes(
   core: AlarmCore,
   request: Request,
-  conditions: readonly ReturnType<typeof compared>[],
+  conditions: readonly ReturnType<typeof filterCondition>[],
   query: URLSearchParams,
 ) {
   const { limitMax } = core.settings;
-  const listing = pageIn(query, { table: 'alarm_change', fields: fieldsFor(request), limitMax });
+  const listing = parseAlarmPage(query, {
+    table: 'alarm_change',
+    fields: fieldsFor(request),
+    limitMax,
+  });
   const all = core.db.selectFrom('alarm_change').selectAll();
   const { rows } = await readPage(all, { ...listing, where: conditions });
   return rows.map((row) => view(request, row));

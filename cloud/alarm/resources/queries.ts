@@ -15,16 +15,16 @@ import { invalid, notImplemented } from '../failures.ts';
 type Condition = RawBuilder<boolean>;
 type Kind = 'text' | 'flag' | 'time';
 
-export type Fields = Readonly<Record<string, readonly [column: string, kind: Kind]>>;
+export type FilterFields = Readonly<Record<string, readonly [column: string, kind: Kind]>>;
 
-export interface Asked {
+export interface SimpleFilter {
   readonly field: string;
   readonly op: string;
   readonly value: string;
 }
 
 /** Repeated `q.field`, `q.op` and `q.value` parameters are matched by position. */
-export function askedIn({ query }: Pick<Request, 'query'>): readonly Asked[] {
+export function parseSimpleFilters({ query }: Pick<Request, 'query'>): readonly SimpleFilter[] {
   refuseUnknownArguments(query, [
     'q.field',
     'q.op',
@@ -58,9 +58,9 @@ const signs: Readonly<Record<string, string>> = {
   '=>': '>=',
 };
 
-export function compared(
-  fields: Fields,
-  { field, op, value }: Omit<Asked, 'value'> & { readonly value: unknown },
+export function filterCondition(
+  fields: FilterFields,
+  { field, op, value }: Omit<SimpleFilter, 'value'> & { readonly value: unknown },
 ): Condition {
   const [column, kind] = fieldOf(fields, field);
   const sign = Object.hasOwn(signs, op) ? signs[op] : undefined;
@@ -68,7 +68,7 @@ export function compared(
   return sql<boolean>`${sql.ref(column)} ${sql.raw(sign)} ${typed(kind, field, value)}`;
 }
 
-function fieldOf(fields: Fields, name: string) {
+function fieldOf(fields: FilterFields, name: string) {
   const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
   if (field !== undefined) return field;
   throw invalid(
@@ -105,7 +105,7 @@ export type ComplexQuery = Static<typeof complexQuery>;
 const partsMax = 500;
 const depthMax = 32;
 
-export function conditionIn(fields: Fields, text: string): Condition {
+export function parseComplexFilter(fields: FilterFields, text: string): Condition {
   let parts = 0;
   const one = (expression: unknown, depth: number): Condition => {
     const [operator, operand] = only(expression, 'Filter');
@@ -136,7 +136,7 @@ export function conditionIn(fields: Fields, text: string): Condition {
       throw notImplemented(
         'Filters with regular expressions are not implemented. Use a comparison or "in".',
       );
-    return compared(fields, { field, op, value });
+    return filterCondition(fields, { field, op, value });
   };
   return one(parsed(text, 'Filter'), 1);
 }
@@ -164,12 +164,12 @@ function only(expression: unknown, what: string): [string, unknown] {
 
 interface Paged {
   readonly table: string;
-  readonly fields: Fields;
+  readonly fields: FilterFields;
   readonly limitMax: number;
 }
 
 /** Reads `sort=name:asc&sort=…`, `limit` and `marker`. The default is newest first. */
-export function pageIn(query: URLSearchParams, { table, fields, limitMax }: Paged) {
+export function parseAlarmPage(query: URLSearchParams, { table, fields, limitMax }: Paged) {
   const sorts = query.getAll('sort').filter((one) => one !== '');
   const rules: ListingRules = {
     table,
@@ -189,7 +189,7 @@ export function pageIn(query: URLSearchParams, { table, fields, limitMax }: Page
   return parseListing(pageQuery, rules, invalid);
 }
 
-/** Converts `[{"timestamp": "desc"}]` to the query parameters that `pageIn` reads. */
+/** Converts `[{"timestamp": "desc"}]` to the query parameters that `parseAlarmPage` reads. */
 export function orderOf({ orderby, limit }: ComplexQuery): URLSearchParams {
   const query = new URLSearchParams(typeof limit === 'number' ? { limit: String(limit) } : {});
   const order = typeof orderby === 'string' ? parsed(orderby, 'Order-by') : [];

@@ -2,7 +2,7 @@
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { unlimited } from '#cloud/quotas';
-import { type AlarmCaller, askerOf, json, parameter, type Request, route } from '../caller.ts';
+import { type AlarmCaller, alarmUserOf, json, parameter, type Request, route } from '../caller.ts';
 import { type AlarmCore, alarmQuota } from '../core.ts';
 
 const service = 'alarm';
@@ -20,7 +20,8 @@ export function quotaRoutes(core: AlarmCore): Route<AlarmCaller>[] {
     const limit = (await core.quotas.usage(projectId, service))[alarmQuota]?.limit ?? unlimited;
     return { project_id: projectId, quotas: [{ resource: 'alarms', limit }] };
   };
-  const projectIn = (request: Request) => request.params.project_id ?? askerOf(request).projectId;
+  const projectIn = (request: Request) =>
+    request.params.project_id ?? alarmUserOf(request).projectId;
   return [
     ...['/v2/quotas', '/v2/quotas/:project_id'].map((path) =>
       route.get(path, {

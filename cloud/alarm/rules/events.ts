@@ -10,7 +10,7 @@ const formerly: Readonly<Record<string, string>> = {
   'floating-ip': 'floatingip',
 };
 
-export function namesOf(type: string): readonly string[] {
+export function eventNamesOf(type: string): readonly string[] {
   const [first = '', ...rest] = type.split('.');
   const former = formerly[first];
   return former === undefined ? [type] : [type, [former, ...rest].join('.')];
@@ -62,15 +62,15 @@ export function eventView(event: CloudEvent) {
     value,
   ]);
   return {
-    event_type: namesOf(event.type).at(-1),
+    event_type: eventNamesOf(event.type).at(-1),
     message_id: event.id,
     generated: new Date(event.atUs / 1_000).toISOString().slice(0, -1),
     traits,
   };
 }
 
-export function isHit(rule: EventRule, event: CloudEvent): boolean {
-  if (!namesOf(event.type).some((name) => fits(rule.event_type, name))) return false;
+export function matchesEventRule(rule: EventRule, event: CloudEvent): boolean {
+  if (!eventNamesOf(event.type).some((name) => fits(rule.event_type, name))) return false;
   const view: Readonly<Record<string, unknown>> = { ...eventView(event) };
   const traits = traitsOf(event);
   return rule.query.every((condition) => {

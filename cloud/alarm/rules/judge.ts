@@ -2,7 +2,7 @@
 import type { CompositeRule, Operator, ThresholdRule } from './rule.ts';
 
 export type AlarmState = 'ok' | 'alarm' | 'insufficient data';
-export const unknown = 'insufficient data';
+export const insufficientDataState = 'insufficient data';
 
 const compare: Readonly<Record<Operator, (value: number, limit: number) => boolean>> = {
   lt: (value, limit) => value < limit,
@@ -13,7 +13,7 @@ const compare: Readonly<Record<Operator, (value: number, limit: number) => boole
   gt: (value, limit) => value > limit,
 };
 
-export interface Sight {
+export interface ThresholdResult {
   readonly state: AlarmState;
   /** Whether all periods agree. If they do not, `state` is that of the newest period. */
   readonly isClear: boolean;
@@ -22,15 +22,18 @@ export interface Sight {
   readonly lack?: string;
 }
 
-export const insufficientData = (lack: string, values: readonly number[] = []): Sight => ({
-  state: unknown,
+export const insufficientData = (
+  lack: string,
+  values: readonly number[] = [],
+): ThresholdResult => ({
+  state: insufficientDataState,
   isClear: true,
   values,
   outside: 0,
   lack,
 });
 
-export function see(rule: ThresholdRule, all: readonly number[]): Sight {
+export function evaluateThreshold(rule: ThresholdRule, all: readonly number[]): ThresholdResult {
   const values = all.slice(-rule.evaluation_periods);
   if (values.length < rule.evaluation_periods)
     return insufficientData(`${rule.evaluation_periods} datapoints are unknown`, values);
@@ -44,7 +47,7 @@ export function see(rule: ThresholdRule, all: readonly number[]): Sight {
   };
 }
 
-export interface Verdict {
+export interface StateTransition {
   readonly state: AlarmState;
   readonly reason: string;
   readonly data: Readonly<Record<string, unknown>>;
@@ -59,16 +62,20 @@ interface Before {
  * Returns the transition to report, or undefined if there is none. An alarm whose periods disagree
  * keeps its state, unless that is `insufficient data`.
  */
-export function judged(before: Before, sight: Sight): Verdict | undefined {
-  const wasUnknown = before.state === unknown;
+export function thresholdTransition(
+  before: Before,
+  sight: ThresholdResult,
+): StateTransition | undefined {
+  const wasUnknown = before.state === insufficientDataState;
   const state = sight.isClear || wasUnknown ? sight.state : (before.state as AlarmState);
-  if (state === before.state && (!before.repeats || state === unknown)) return undefined;
+  if (state === before.state && (!before.repeats || state === insufficientDataState))
+    return undefined;
   const isOk = state === 'ok';
-  const disposition = state === unknown ? 'unknown' : isOk ? 'inside' : 'outside';
+  const disposition = state === insufficientDataState ? 'unknown' : isOk ? 'inside' : 'outside';
   const count = isOk ? sight.values.length - sight.outside : sight.outside;
   const newest = sight.values.at(-1) ?? null;
   const data = { type: 'threshold', disposition, count, most_recent: newest };
-  if (state === unknown) return { state, reason: sight.lack ?? '', data };
+  if (state === insufficientDataState) return { state, reason: sight.lack ?? '', data };
   const change = state === before.state ? 'Remaining as' : 'Transition to';
   const reason = `${change} ${state} due to ${count} samples ${disposition} threshold, most recent: ${newest}`;
   return { state, reason, data };
@@ -78,7 +85,7 @@ export function judged(before: Before, sight: Sight): Verdict | undefined {
  * `and` is in alarm when all its parts are, and `or` when any is. A part with insufficient data
  * counts only if it could change the result.
  */
-export function combined(rule: CompositeRule, stateOf: (rule: ThresholdRule) => AlarmState) {
+export function compositeState(rule: CompositeRule, stateOf: (rule: ThresholdRule) => AlarmState) {
   const one = (part: CompositeRule): AlarmState => {
     if ('and' in part) return together(part.and.map(one), 'ok', 'alarm');
     if ('or' in part) return together(part.or.map(one), 'alarm', 'ok');
@@ -93,16 +100,17 @@ function together(
   otherwise: AlarmState,
 ): AlarmState {
   if (states.includes(decisive)) return decisive;
-  return states.includes(unknown) ? unknown : otherwise;
+  return states.includes(insufficientDataState) ? insufficientDataState : otherwise;
 }
 
-export function judgedTogether(
+export function compositeTransition(
   before: Before,
   rule: CompositeRule,
-  sights: ReadonlyMap<ThresholdRule, Sight>,
-): Verdict | undefined {
-  const state = combined(rule, (part) => sights.get(part)?.state ?? unknown);
-  if (state === before.state && (!before.repeats || state === unknown)) return undefined;
+  sights: ReadonlyMap<ThresholdRule, ThresholdResult>,
+): StateTransition | undefined {
+  const state = compositeState(rule, (part) => sights.get(part)?.state ?? insufficientDataState);
+  if (state === before.state && (!before.repeats || state === insufficientDataState))
+    return undefined;
   const parts = [...sights];
   const text = shape(rule, new Map(parts.map(([part], at) => [part, `rule${at + 1}`])));
   const due = parts.flatMap(([, one], at) => (one.state === state ? [`rule${at + 1}`] : []));

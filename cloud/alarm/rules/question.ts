@@ -1,6 +1,6 @@
 /** The measure query of a threshold rule: one value for each of the latest periods. */
 
-export type Measured =
+export type MetricSelector =
   | {
       readonly kind: 'resource';
       readonly metric: string;
@@ -16,25 +16,25 @@ export type Measured =
       readonly query: unknown;
     };
 
-export interface Question {
-  readonly of: Measured;
+export interface MeasureQuery {
+  readonly of: MetricSelector;
   readonly method: string;
   readonly granularitySeconds: number;
   readonly fromUs: number;
   readonly toUs: number;
 }
 
-export interface Value {
+export interface PeriodValue {
   /** The start of the period. */
   readonly atUs: number;
   readonly value: number;
 }
 
 /** Covers one period more than the rule needs, in case a measure is missing. */
-export function windowsOf(
+export function evaluationWindow(
   { granularity, evaluation_periods: periods }: Periods,
   nowUs: number,
-): Pick<Question, 'fromUs' | 'toUs'> {
+): Pick<MeasureQuery, 'fromUs' | 'toUs'> {
   const periodUs = granularity * 1_000_000;
   const toUs = Math.floor(nowUs / periodUs) * periodUs;
   return { fromUs: Math.max(0, toUs - (periods + 1) * periodUs), toUs };
@@ -46,7 +46,7 @@ export interface Periods {
 }
 
 /** The time at which the measures of the current period will be available. */
-export function nextLookUs(granularity: number, nowUs: number, delayMs: number): number {
+export function nextEvaluationUs(granularity: number, nowUs: number, delayMs: number): number {
   const periodUs = granularity * 1_000_000;
   const delayUs = delayMs * 1_000;
   return (Math.floor((nowUs - delayUs) / periodUs) + 1) * periodUs + delayUs;

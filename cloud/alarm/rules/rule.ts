@@ -3,7 +3,7 @@ import Type, { type Static, type TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { closedObject } from '#cloud/api';
 import { invalid, notImplemented } from '../failures.ts';
-import type { Measured } from './question.ts';
+import type { MetricSelector } from './question.ts';
 
 const operators = ['lt', 'le', 'eq', 'ne', 'ge', 'gt'] as const;
 export type Operator = (typeof operators)[number];
@@ -85,7 +85,7 @@ export function ruleOf(type: string, input: unknown, methods: ReadonlySet<string
   const name = `${type}_rule`;
   if (input === undefined || input === null)
     throw invalid(`${name} must be set for ${type} type alarm`);
-  if (type === 'event') return checked(eventRule, input, name);
+  if (type === 'event') return parseWithSchema(eventRule, input, name);
   if (type === 'composite') return compositeOf(input, methods);
   const { type: _, ...rule } = thresholdOf(type, input, methods);
   return rule;
@@ -97,7 +97,7 @@ function thresholdOf(type: string, input: unknown, methods: ReadonlySet<string>)
     throw invalid(
       `Unsupported sub-rule type :${type.slice(0, 64)} in composite rule, should be one of: ${Object.keys(thresholds).join(', ')}`,
     );
-  const rule = checked(thresholds[known], input, `${type}_rule`);
+  const rule = parseWithSchema(thresholds[known], input, `${type}_rule`);
   if (!methods.has(rule.aggregation_method))
     throw invalid(
       `aggregation_method should be in ${[...methods].sort().join(', ')} not ${rule.aggregation_method.slice(0, 64)}`,
@@ -133,7 +133,11 @@ function compositeOf(input: unknown, methods: ReadonlySet<string>): CompositeRul
 }
 
 /** Converts and applies defaults: clients send numbers as strings and omit default values. */
-export function checked<S extends TSchema>(schema: S, input: unknown, name: string): Static<S> {
+export function parseWithSchema<S extends TSchema>(
+  schema: S,
+  input: unknown,
+  name: string,
+): Static<S> {
   const refuse = (where: string, why: string) =>
     invalid(
       `Invalid input for field/attribute ${name}${where.replaceAll('/', '.').slice(0, 200)}: ${why}`,
@@ -187,7 +191,7 @@ export function queryIn(query: string): unknown {
   }
 }
 
-export function measuredBy(rule: ThresholdRule): Measured {
+export function metricSelectorOf(rule: ThresholdRule): MetricSelector {
   if (rule.type === 'gnocchi_aggregation_by_metrics_threshold')
     return { kind: 'metrics', ids: rule.metrics };
   const { metric, resource_type: resourceType } = rule;

@@ -60,7 +60,10 @@ function lastStartMs(constraint: TimeConstraint, nowMs: number): number {
   return atMs;
 }
 
-export function isWithin(constraints: readonly TimeConstraint[], nowUs: number): boolean {
+export function isWithinTimeConstraints(
+  constraints: readonly TimeConstraint[],
+  nowUs: number,
+): boolean {
   const nowMs = Math.trunc(nowUs / 1_000);
   return (
     constraints.length === 0 ||

@@ -7,7 +7,7 @@ import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { findRow } from '#cloud/state';
 import type { AlarmCore } from '../core.ts';
 
-export const actionWorkflow = 'alarm.act';
+export const actionWorkflowName = 'alarm.act';
 
 const input = Type.Object({
   alarmId: Type.String(),
@@ -25,9 +25,9 @@ function tokenFor({ delegations }: AlarmCore, delegation: string, ownerId: strin
   return delegations.tokenOf(isOwners ? delegation : delegations.memberDelegation(delegation));
 }
 
-export function actWorkflow(core: AlarmCore): Workflow {
+export function alarmActionWorkflow(core: AlarmCore): Workflow {
   return declareWorkflow({
-    name: actionWorkflow,
+    name: actionWorkflowName,
     destroys: false,
     pool: 'calls',
     input,

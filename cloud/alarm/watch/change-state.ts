@@ -2,9 +2,9 @@
 
 import { insertRows } from '#cloud/state';
 import type { AlarmCore, Tx } from '../core.ts';
-import type { AlarmState, Verdict } from '../rules/judge.ts';
+import type { AlarmState, StateTransition } from '../rules/judge.ts';
 import type { AlarmRow } from '../tables.ts';
-import { actionWorkflow } from './act.ts';
+import { actionWorkflowName } from './act.ts';
 
 export const actionsOf = {
   ok: 'ok_actions',
@@ -17,7 +17,7 @@ export async function changeState(
   core: AlarmCore,
   tx: Tx,
   alarm: AlarmRow,
-  { state, reason, data }: Verdict,
+  { state, reason, data }: StateTransition,
 ): Promise<void> {
   const { id, project_id: projectId, severity } = alarm;
   const nowUs = core.nowUs();
@@ -29,7 +29,7 @@ export async function changeState(
       .where('state', '=', alarm.state)
       .executeTakeFirstOrThrow();
     if (numUpdatedRows === 0n) return;
-    await noteChange(core, tx, {
+    await writeAlarmHistory(core, tx, {
       alarm,
       type: 'state transition',
       userId: '',
@@ -57,7 +57,7 @@ export async function changeState(
   for (const action of actions.keys())
     await core.operations.start(
       {
-        workflow: actionWorkflow,
+        workflow: actionWorkflowName,
         projectId,
         resource: { type: 'alarm', id },
         input: { alarmId: id, kind, action, body },
@@ -66,7 +66,7 @@ export async function changeState(
     );
 }
 
-export interface Change {
+export interface AlarmHistoryEntry {
   readonly alarm: Pick<AlarmRow, 'id' | 'project_id' | 'severity'>;
   readonly type: 'creation' | 'rule change' | 'state transition' | 'deletion';
   readonly detail: Readonly<Record<string, unknown>>;
@@ -75,7 +75,11 @@ export interface Change {
   readonly projectId: string;
 }
 
-export async function noteChange(core: AlarmCore, tx: Tx, change: Change): Promise<void> {
+export async function writeAlarmHistory(
+  core: AlarmCore,
+  tx: Tx,
+  change: AlarmHistoryEntry,
+): Promise<void> {
   const { alarm, type, detail, userId, projectId } = change;
   await insertRows(tx, 'alarm_change', {
     id: core.newId(),

@@ -2,9 +2,9 @@
 import type { CloudEvent } from '#cloud/journal';
 import { type BackgroundWork, isFailure, Pacer } from '#common';
 import type { AlarmCore, Tx } from '../core.ts';
-import { eventView, isHit } from '../rules/events.ts';
+import { eventView, matchesEventRule } from '../rules/events.ts';
 import type { EventRule } from '../rules/rule.ts';
-import { isWithin, type TimeConstraint } from '../rules/schedule.ts';
+import { isWithinTimeConstraints, type TimeConstraint } from '../rules/schedule.ts';
 import type { AlarmRow } from '../tables.ts';
 import { changeState } from './change-state.ts';
 
@@ -15,7 +15,7 @@ const feed = 1;
 /** Held while starting or stopping to follow the feed. */
 export const feedLock = 'alarm-feed';
 
-export function eventWatch(core: AlarmCore): BackgroundWork {
+export function eventAlarmEvaluator(core: AlarmCore): BackgroundWork {
   return {
     name: 'event alarms',
     step: async () => {
@@ -134,6 +134,9 @@ const waitingIn = (db: AlarmCore['db']) =>
 function isHitNow(core: AlarmCore, alarm: AlarmRow, event: CloudEvent): boolean {
   // Alarms emit events themselves, which must not trigger alarms.
   if (event.type.startsWith('alarm.')) return false;
-  if (!isHit(JSON.parse(alarm.rule) as EventRule, event)) return false;
-  return isWithin(JSON.parse(alarm.time_constraints) as readonly TimeConstraint[], core.nowUs());
+  if (!matchesEventRule(JSON.parse(alarm.rule) as EventRule, event)) return false;
+  return isWithinTimeConstraints(
+    JSON.parse(alarm.time_constraints) as readonly TimeConstraint[],
+    core.nowUs(),
+  );
 }

@@ -2,16 +2,22 @@
 import { type ExpressionBuilder, sql } from 'kysely';
 import { type BackgroundWork, isFailure, messageOf } from '#common';
 import type { AlarmCore } from '../core.ts';
-import { insufficientData, judged, judgedTogether, type Sight, see } from '../rules/judge.ts';
-import { nextLookUs, windowsOf } from '../rules/question.ts';
+import {
+  compositeTransition,
+  evaluateThreshold,
+  insufficientData,
+  type ThresholdResult,
+  thresholdTransition,
+} from '../rules/judge.ts';
+import { evaluationWindow, nextEvaluationUs } from '../rules/question.ts';
 import {
   type CompositeRule,
-  measuredBy,
+  metricSelectorOf,
   shortestPeriod,
   type ThresholdRule,
   thresholdsIn,
 } from '../rules/rule.ts';
-import { isWithin, type TimeConstraint } from '../rules/schedule.ts';
+import { isWithinTimeConstraints, type TimeConstraint } from '../rules/schedule.ts';
 import type { AlarmRow, AlarmTables } from '../tables.ts';
 import { changeState } from './change-state.ts';
 
@@ -21,7 +27,7 @@ const readsAtOnce = 8;
 /** The tolerated clock skew between the processes that evaluate alarms. */
 const skewUsMax = 600_000_000;
 
-export function thresholdWatch(core: AlarmCore): BackgroundWork {
+export function thresholdAlarmEvaluator(core: AlarmCore): BackgroundWork {
   return {
     name: 'threshold alarms',
     step: async (signal) => {
@@ -91,7 +97,7 @@ export function nextTimeOf(
 ): number | null {
   if (enabled === 0 || type === 'event') return null;
   const period = shortestPeriod(thresholdsIn(type, JSON.parse(rule)));
-  return nextLookUs(period, nowUs, core.settings.delayMs);
+  return nextEvaluationUs(period, nowUs, core.settings.delayMs);
 }
 
 /** A failure does not delay other alarms. The alarm is retried after its next period. */
@@ -105,16 +111,16 @@ async function tryEvaluate(core: AlarmCore, alarm: AlarmRow): Promise<void> {
 
 async function evaluateAlarm(core: AlarmCore, alarm: AlarmRow): Promise<void> {
   const constraints = JSON.parse(alarm.time_constraints) as readonly TimeConstraint[];
-  if (!isWithin(constraints, core.nowUs())) return;
+  if (!isWithinTimeConstraints(constraints, core.nowUs())) return;
   const rule = thresholdsIn(alarm.type, JSON.parse(alarm.rule));
-  const sights = new Map<ThresholdRule, Sight>();
+  const sights = new Map<ThresholdRule, ThresholdResult>();
   for (const part of partsOf(rule)) sights.set(part, await sightOf(core, alarm.project_id, part));
   const before = { state: alarm.state, repeats: alarm.repeat_actions === 1 };
   const [only] = sights.values();
   const verdict =
     alarm.type === 'composite'
-      ? judgedTogether(before, rule, sights)
-      : only && judged(before, only);
+      ? compositeTransition(before, rule, sights)
+      : only && thresholdTransition(before, only);
   if (verdict !== undefined) await core.change((tx) => changeState(core, tx, alarm, verdict));
 }
 
@@ -123,18 +129,22 @@ function partsOf(rule: CompositeRule): readonly ThresholdRule[] {
   return 'or' in rule ? rule.or.flatMap(partsOf) : [rule];
 }
 
-async function sightOf(core: AlarmCore, projectId: string, rule: ThresholdRule): Promise<Sight> {
+async function sightOf(
+  core: AlarmCore,
+  projectId: string,
+  rule: ThresholdRule,
+): Promise<ThresholdResult> {
   try {
     const nowUs = core.nowUs() - core.settings.delayMs * 1_000;
     const values = await core.readings.read(projectId, {
-      of: measuredBy(rule),
+      of: metricSelectorOf(rule),
       method: rule.aggregation_method,
       granularitySeconds: rule.granularity,
-      ...windowsOf(rule, nowUs),
+      ...evaluationWindow(rule, nowUs),
     });
     if (values.length === 0)
       return insufficientData(`No datapoint for granularity ${rule.granularity}`);
-    return see(
+    return evaluateThreshold(
       rule,
       values.map(({ value }) => value),
     );

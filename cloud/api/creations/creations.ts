@@ -14,13 +14,13 @@ import {
   deleteRows,
   findRow,
   type InsertedRow,
+  type InsertObserver,
   insertRows,
+  observeInserts,
   type State,
   tablesOf,
-  unwitnessed,
   updateRows,
-  type Witness,
-  witnessed,
+  withoutInsertObserver,
 } from '#cloud/state';
 import { type Clock, isFailure, type Logger, type Random, randomHex } from '#common';
 import { commonFailure } from '../failures.ts';
@@ -52,7 +52,7 @@ export interface CreationsOptions {
 }
 
 /** How to execute a request, and how to find what an earlier attempt created. */
-export interface Making {
+export interface CreationHandlers {
   make(): Promise<ApiReply>;
   find(inserted: readonly InsertedRow[]): Promise<ApiReply | undefined>;
 }
@@ -81,7 +81,7 @@ export class Creations {
     this.options = options;
   }
 
-  async once(request: KeyedRequest, making: Making): Promise<ApiReply> {
+  async once(request: KeyedRequest, making: CreationHandlers): Promise<ApiReply> {
     if (!/^[\x21-\x7e]{1,255}$/.test(request.key)) throw commonFailure('idempotency-key-invalid');
     const { service, userId, projectId = '', url, key } = request;
     const id = digestOf([service, userId, projectId, url.split('?', 1)[0], key]);
@@ -97,7 +97,11 @@ export class Creations {
     return run;
   }
 
-  private async attempt(id: string, digest: string, { make, find }: Making): Promise<ApiReply> {
+  private async attempt(
+    id: string,
+    digest: string,
+    { make, find }: CreationHandlers,
+  ): Promise<ApiReply> {
     const begun = await this.begin(id, digest);
     if ('answer' in begun) return asReplay(begun.answer);
     try {
@@ -114,7 +118,7 @@ export class Creations {
 
   private carryOut({ id, epoch, inserted, word }: Begun, make: () => Promise<ApiReply>) {
     const rows = [...inserted];
-    const noting: Witness = async (untyped, more) => {
+    const noting: InsertObserver = async (untyped, more) => {
       const now = [...rows, ...more].slice(0, insertedMax);
       const outcome = await tablesOf<CreationTables>(untyped)
         .updateTable('api_creation')
@@ -126,7 +130,7 @@ export class Creations {
       if (outcome.numUpdatedRows !== 1n) throw commonFailure('creation-under-way');
       this.options.state.afterCommit(untyped, () => rows.push(...more));
     };
-    return withChildKeys(word, () => witnessed(noting, make));
+    return withChildKeys(word, () => observeInserts(noting, make));
   }
 
   private begin(id: string, digest: string): Promise<Begun | { readonly answer: ApiReply }> {
@@ -199,7 +203,7 @@ export class Creations {
 
   private change<T>(work: (tx: Tx) => Promise<T>): Promise<T> {
     // The request may be nested in another keyed request.
-    return unwitnessed(() =>
+    return withoutInsertObserver(() =>
       this.options.state.transaction((untyped) => work(tablesOf<CreationTables>(untyped))),
     );
   }

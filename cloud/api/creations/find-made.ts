@@ -1,21 +1,21 @@
 /** Finds the resources that an earlier attempt created, through the service's own GET routes. */
 import type { InsertedRow } from '#cloud/state';
 import { commonFailure } from '../failures.ts';
-import type { AskNeighbour } from '../neighbour-calls.ts';
+import type { InProcessCall } from '../neighbour-calls.ts';
 import type { ApiReply, Caller, Route } from '../routes.ts';
 
-export interface MadeBy<C extends Caller> {
+export interface CreationLookup<C extends Caller> {
   readonly route: Route<C>;
   readonly routes: readonly Route<C>[];
   readonly path: string;
   readonly body: unknown;
   readonly headers: Readonly<Record<string, string>>;
-  readonly ask: AskNeighbour;
+  readonly ask: InProcessCall;
 }
 
 /** Requests `PATH/ID` for each inserted ID or name. */
-export async function findMade<C extends Caller>(
-  { route, routes, path, body, headers, ask }: MadeBy<C>,
+export async function findCreated<C extends Caller>(
+  { route, routes, path, body, headers, ask }: CreationLookup<C>,
   inserted: readonly InsertedRow[],
 ): Promise<ApiReply | undefined> {
   const below = `${route.path}/:`;

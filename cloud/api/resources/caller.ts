@@ -1,9 +1,9 @@
 /** Accessors for a request's caller, project, path parameters and flags. */
-import { commonFailure, failureOf, usualFailures } from '../failures.ts';
+import { commonFailure, failureOf, frameworkFailures } from '../failures.ts';
 import type { Caller } from '../routes.ts';
 
 export function callerOf<C>(request: { readonly caller: C | undefined }): C {
-  if (request.caller === undefined) throw failureOf(usualFailures, 'unauthorized');
+  if (request.caller === undefined) throw failureOf(frameworkFailures, 'unauthorized');
   return request.caller;
 }
 
@@ -18,7 +18,7 @@ export function parameter(
   name: string,
 ): string {
   const value = request.params[name];
-  if (value === undefined) throw failureOf(usualFailures, 'route-missing');
+  if (value === undefined) throw failureOf(frameworkFailures, 'route-missing');
   return value;
 }
 

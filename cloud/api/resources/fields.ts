@@ -23,4 +23,4 @@ export function parseList(stored: string): string[] {
 }
 
 /** UTC with microseconds and no zone: `2026-11-27T21:00:00.000000`. */
-export const stampOf = (us: number | null) => (us === null ? null : isoMicros(us, ''));
+export const microsTimestamp = (us: number | null) => (us === null ? null : isoMicros(us, ''));

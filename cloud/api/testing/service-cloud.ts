@@ -35,7 +35,7 @@ const people: Readonly<Record<string, readonly [projectId: string, roles: readon
 };
 
 /** The user of the token `admin`, `member`, `colleague`, `reader` or `other`. */
-export function personOf(token: string) {
+export function testUserOf(token: string) {
   const person = Object.hasOwn(people, token) ? people[token] : undefined;
   if (person === undefined) return undefined;
   const [projectId, roles] = person;
@@ -45,7 +45,7 @@ export function personOf(token: string) {
 }
 
 /** Parses a token such as `PROJECT/member,reader/USER`. */
-export async function bearerOf(token: string) {
+export async function parseTestToken(token: string) {
   const [project = '', roles = '', user = 'user'] = token.split('/');
   if (roles === '') return undefined;
   const projectId = project === '' ? undefined : project;
@@ -62,7 +62,7 @@ export interface ServiceParts {
   readonly log: Logger;
 }
 
-export interface Answer {
+export interface ServiceResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
@@ -76,7 +76,7 @@ export type Call = (
   path: string,
   body?: unknown,
   headers?: Readonly<Record<string, string>>,
-) => Promise<Answer>;
+) => Promise<ServiceResponse>;
 
 export interface ServiceCloud<S> extends ServiceParts {
   readonly server: ApiServer;

@@ -16,9 +16,9 @@ function certificatesOf(text: string): X509Certificate[] {
   return certificates;
 }
 
-export const authorityPem = (text: string): string => certificatesOf(text).join('');
+export const caPem = (text: string): string => certificatesOf(text).join('');
 
-export function revocationsPem(text: string): string {
+export function crlPem(text: string): string {
   const crl = blocksOf(text, 'X509 CRL');
   if (crl.length === 0) throw new Error('it has no PEM revocation list');
   createSecureContext({ crl });

@@ -5,9 +5,9 @@
 import { invalid } from '#cloud/api';
 import { Failure, isFailure, messageOf } from '#common';
 import type { BalancerCore, Request } from '../core.ts';
-import { demand } from '../failures.ts';
+import { ensureValid } from '../failures.ts';
 import type { Certificate, Tree } from '../model/tree.ts';
-import { authorityPem, decryptKey, identityPem, revocationsPem, unpackPkcs12 } from './pem.ts';
+import { caPem, crlPem, decryptKey, identityPem, unpackPkcs12 } from './pem.ts';
 
 type Named = Pick<Certificate, 'use' | 'reference'>;
 /** Undefined if it is missing or forbidden. */
@@ -36,7 +36,7 @@ function namedIn(value: unknown, use?: Certificate['use']): Named[] {
 
 function distinctIn(value: unknown): Map<string, Named> {
   const named = new Map(namedIn(value).map((one) => [keyOf(one), one]));
-  demand(
+  ensureValid(
     named.size <= certificatesMax,
     `A load balancer can have at most ${certificatesMax} certificates.`,
   );
@@ -63,7 +63,7 @@ export async function fetchCertificates(
 }
 
 /** Leaves the tree with the newest copy of each certificate that it uses. */
-export function keepCertificates(tree: Tree, fetched: readonly Certificate[]): void {
+export function syncCertificates(tree: Tree, fetched: readonly Certificate[]): void {
   const used = distinctIn([tree.all('listener'), tree.all('pool')]);
   const newest = new Map([...tree.all('certificate'), ...fetched].map((one) => [keyOf(one), one]));
   tree.objects.certificate.clear();
@@ -106,8 +106,8 @@ async function readPem(read: Read, { use, reference }: Named): Promise<string> {
   const payload = container
     ? await unpackContainer(read, container)
     : await payloadOf(read, reference);
-  if (use === 'authority') return authorityPem(payload.toString());
-  if (use === 'revocations') return revocationsPem(payload.toString());
+  if (use === 'authority') return caPem(payload.toString());
+  if (use === 'revocations') return crlPem(payload.toString());
   return identityPem(
     payload.includes('-----BEGIN') ? payload.toString() : await unpackPkcs12(payload),
   );

@@ -1,15 +1,15 @@
 /** Declares a balancer's OVN frontends and, if needed, its proxy to the network service. */
 import {
   canonicalIp,
+  containsIp,
   type FunctionHooks,
-  holds,
   isProxyTraffic,
   type PortDeclaration,
   type ProxySpec,
   proxyKind,
 } from '#cloud/network';
 import type { BalancerCore, Tx } from '../core.ts';
-import { demand } from '../failures.ts';
+import { ensureValid } from '../failures.ts';
 import { type Certificate, isEnabled, type Listener, type Tree } from '../model/tree.ts';
 import { frontendOf, isCheckedByProxy, needsProxy } from './frontends.ts';
 import { proxyFiles } from './haproxy-frontends.ts';
@@ -24,7 +24,7 @@ const memberSubnetsMax = 16;
 export const proxyOf = (balancerId: string) => ({ kind: proxyKind, ownerId: balancerId });
 
 /** Returns whether the balancer has a proxy. */
-export async function declare(core: BalancerCore, tx: Tx, tree: Tree): Promise<boolean> {
+export async function declareForwarding(core: BalancerCore, tx: Tx, tree: Tree): Promise<boolean> {
   const { balancing, functions } = core.cloud.networks;
   const { balancer } = tree;
   const routed = await balancing.routedSubnets(tx, balancer.vip_subnet_id);
@@ -58,7 +58,11 @@ export async function declare(core: BalancerCore, tx: Tx, tree: Tree): Promise<b
   return proxyVersion !== null;
 }
 
-export async function withdraw(core: BalancerCore, tx: Tx, balancerId: string): Promise<void> {
+export async function removeForwarding(
+  core: BalancerCore,
+  tx: Tx,
+  balancerId: string,
+): Promise<void> {
   await core.cloud.networks.functions.remove(tx, proxyOf(balancerId));
   await core.cloud.networks.balancing.release(tx, balancerId);
 }
@@ -75,7 +79,7 @@ async function portsOf(
   const members = [...pools].flatMap((pool) => tree.membersOf(pool));
   const bySubnet = Map.groupBy(members, (one) => one.subnet_id ?? vip_subnet_id);
   bySubnet.delete(vip_subnet_id);
-  demand(
+  ensureValid(
     bySubnet.size <= memberSubnetsMax,
     `Members can name at most ${memberSubnetsMax} subnets. Omit subnet_id where a router reaches them.`,
   );
@@ -92,7 +96,7 @@ async function portsOf(
     if (subnet === undefined) continue;
     const { gateway_ip: nexthop } = subnet;
     const beyond = inSubnet.flatMap(({ address }) =>
-      holds(subnet, address) ? [] : (canonicalIp(address) ?? []),
+      containsIp(subnet, address) ? [] : (canonicalIp(address) ?? []),
     );
     const routes =
       nexthop === null ? [] : [...new Set(beyond)].map((destination) => ({ destination, nexthop }));

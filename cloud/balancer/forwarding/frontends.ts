@@ -1,8 +1,8 @@
 /** Decides whether OVN or HAProxy serves a listener, and what OVN does for it. */
 import {
   canonicalIp,
+  containsIp,
   type Frontend,
-  holds,
   type Probe,
   type Subnet,
   type Target,
@@ -10,14 +10,14 @@ import {
 import { defaultTimeouts } from '../model/attributes.ts';
 import {
   isEnabled,
+  isHttpListener,
   type Listener,
-  type Member,
   type Monitor,
   type Pool,
-  speaksHttp,
+  type PoolMember,
   type Tree,
 } from '../model/tree.ts';
-import { isProbedInPlace } from '../model/validation.ts';
+import { isOvnProbeable } from '../model/validation.ts';
 
 export function needsProxy(tree: Tree, listener: Listener, routed: readonly Subnet[]): boolean {
   if (listener.protocol === 'UDP') return false;
@@ -33,7 +33,7 @@ export function needsProxy(tree: Tree, listener: Listener, routed: readonly Subn
 /** Whether members accept connections from the client's address, rather than from the subnet. */
 function canBypassProxy(tree: Tree, listener: Listener): boolean {
   const { provider, isVipOnProxy } = tree.balancer;
-  if (provider.startsWith('amphora') || isVipOnProxy || speaksHttp(listener)) return false;
+  if (provider.startsWith('amphora') || isVipOnProxy || isHttpListener(listener)) return false;
   return !tree
     .poolsOf(listener)
     .some((pool) => pool.tls_enabled || pool.protocol.startsWith('PROXY'));
@@ -46,9 +46,11 @@ function fitsOvn(tree: Tree, pool: Pool, routed: readonly Subnet[]): boolean {
   return (
     pool.lb_algorithm !== 'LEAST_CONNECTIONS' &&
     !pool.session_persistence?.type.endsWith('COOKIE') &&
-    (!monitor || (monitor.type === 'TCP' && members.every(isProbedInPlace))) &&
+    (!monitor || (monitor.type === 'TCP' && members.every(isOvnProbeable))) &&
     members.every(({ address, subnet_id }) =>
-      reached.some((subnet) => holds(subnet, address) && subnet.id === (subnet_id ?? subnet.id)),
+      reached.some(
+        (subnet) => containsIp(subnet, address) && subnet.id === (subnet_id ?? subnet.id),
+      ),
     )
   );
 }
@@ -93,7 +95,7 @@ const targetsOf = (tree: Tree, pool: Pool): Target[] =>
   }));
 
 /** A batch update in another order must not reshuffle the clients. */
-export const sortedMembers = (tree: Tree, pool: Pool): Member[] =>
+export const sortedMembers = (tree: Tree, pool: Pool): PoolMember[] =>
   tree.membersOf(pool).sort((one, other) => one.createdAtUs - other.createdAtUs);
 
 export const probeOf = (monitor: Monitor): Probe => ({

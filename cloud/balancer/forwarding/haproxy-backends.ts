@@ -2,23 +2,23 @@
 import { canonicalIp, versionOf } from '#cloud/network';
 import {
   isEnabled,
+  isHttpListener,
   type Listener,
-  type Member,
   type Monitor,
   type Pool,
-  speaksHttp,
+  type PoolMember,
   type Tree,
 } from '../model/tree.ts';
 import { probeOf, sortedMembers } from './frontends.ts';
 import {
-  argument,
   backendName,
+  type ConfigPart,
+  escapeWord,
+  fetchArgument,
   line,
-  type Part,
   pemFile,
   section,
   tlsOptions,
-  word,
 } from './haproxy-syntax.ts';
 
 /**
@@ -56,7 +56,7 @@ const stickTable = 'size 10k peers reload';
 
 export function backend(tree: Tree, listener: Listener, pool: Pool): string {
   const monitor = tree.enabledMonitorOf(pool);
-  const isHttp = speaksHttp(listener) || pool.session_persistence?.type.endsWith('COOKIE');
+  const isHttp = isHttpListener(listener) || pool.session_persistence?.type.endsWith('COOKIE');
   const members = isEnabled(pool) ? sortedMembers(tree, pool).filter(isEnabled) : [];
   const options = line(
     pool.protocol === 'PROXY' && 'send-proxy',
@@ -93,7 +93,7 @@ const hostOf = (address: string): string =>
 
 const checksByTls = ({ type }: Monitor): boolean => type === 'HTTPS' || type === 'TLS-HELLO';
 
-function encryption(tree: Tree, pool: Pool): Part[] {
+function encryption(tree: Tree, pool: Pool): ConfigPart[] {
   const {
     tls_container_ref: identity,
     ca_tls_container_ref: caRef,
@@ -111,7 +111,7 @@ function persistence({ session_persistence: spec }: Pool): string[] {
   if (spec === null) return [];
   if (spec.type === 'HTTP_COOKIE') return ['cookie SRV insert indirect nocache'];
   if (spec.type === 'SOURCE_IP') return [`stick-table type ipv6 ${stickTable}`, 'stick on src'];
-  const name = argument(spec.cookie_name);
+  const name = fetchArgument(spec.cookie_name);
   return [
     `stick-table type binary len 20 ${stickTable}`,
     `stick store-response res.cook(${name}),sha1`,
@@ -130,21 +130,21 @@ function healthCheck(tree: Tree, monitor: Monitor): string[] {
       'external-check command /bin/sh',
     ];
   if (url_path === null || expected_codes === null) return [timeout];
-  const host = word(domain_name ?? hostOf(tree.balancer.vip_address));
+  const host = escapeWord(domain_name ?? hostOf(tree.balancer.vip_address));
   return [
     timeout,
     'option httpchk',
     line(
-      `http-check send meth ${http_method} uri ${word(url_path)}`,
+      `http-check send meth ${http_method} uri ${escapeWord(url_path)}`,
       http_version === 1.1 && `ver HTTP/1.1 hdr Host ${host}`,
     ),
-    `http-check expect status ${word(expected_codes.replaceAll(' ', ''))}`,
+    `http-check expect status ${escapeWord(expected_codes.replaceAll(' ', ''))}`,
   ];
 }
 
 function checkOptions(
   monitor: Monitor,
-  { monitor_address, monitor_port }: Member,
+  { monitor_address, monitor_port }: PoolMember,
   pool: Pool,
 ): string {
   const { intervalS, rise, fall } = probeOf(monitor);
@@ -154,6 +154,8 @@ function checkOptions(
     monitor_port !== null && `port ${monitor_port}`,
     checksByTls(monitor) && 'check-ssl',
     pool.tls_enabled && 'check-alpn http/1.1',
-    monitor.type === 'HTTPS' && monitor.domain_name && `check-sni ${word(monitor.domain_name)}`,
+    monitor.type === 'HTTPS' &&
+      monitor.domain_name &&
+      `check-sni ${escapeWord(monitor.domain_name)}`,
   );
 }

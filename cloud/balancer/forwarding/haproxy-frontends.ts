@@ -3,23 +3,23 @@ import { versionOf } from '#cloud/network';
 import { insertedHeaders } from '../model/attributes.ts';
 import {
   isEnabled,
+  isHttpListener,
   type Listener,
   type Policy,
   type Rule,
-  speaksHttp,
   type Tree,
 } from '../model/tree.ts';
 import { backend, pingFiles } from './haproxy-backends.ts';
 import {
-  argument,
   backendName,
-  formatWord,
+  type ConfigPart,
+  escapeLogFormat,
+  escapeWord,
+  fetchArgument,
   line,
-  type Part,
   pemFile,
   section,
   tlsOptions,
-  word,
 } from './haproxy-syntax.ts';
 
 const defaults = section('defaults', [
@@ -77,12 +77,12 @@ function frontend(tree: Tree, listener: Listener): string {
       ? `tcp-request connection reject unless { dst ${vip} }`
       : `tcp-request connection set-dst ${family}(${vip})`,
     timeout_tcp_inspect > 0 && `tcp-request inspect-delay ${timeout_tcp_inspect}`,
-    ...(speaksHttp(listener) ? httpLines(tree, listener) : []),
+    ...(isHttpListener(listener) ? httpLines(tree, listener) : []),
     default_pool_id && `default_backend ${backendName(listener, default_pool_id)}`,
   ]);
 }
 
-function termination(tree: Tree, listener: Listener): Part[] {
+function termination(tree: Tree, listener: Listener): ConfigPart[] {
   if (listener.protocol !== 'TERMINATED_HTTPS') return [];
   const { client_ca_tls_container_ref: caRef, client_crl_container_ref: revocations } = listener;
   const verify = { NONE: 'none', OPTIONAL: 'optional', MANDATORY: 'required' };
@@ -98,7 +98,7 @@ function termination(tree: Tree, listener: Listener): Part[] {
 /** As in Octavia: rejections, then redirects, then pools, each in the order of position. */
 const precedence = { REJECT: 0, REDIRECT_TO_URL: 1, REDIRECT_PREFIX: 1, REDIRECT_TO_POOL: 2 };
 
-function httpLines(tree: Tree, listener: Listener): Part[] {
+function httpLines(tree: Tree, listener: Listener): ConfigPart[] {
   const headers = Object.entries(insertedHeaders).filter(
     ([name]) => listener.insert_headers[name]?.toLowerCase() === 'true',
   );
@@ -137,9 +137,9 @@ function action(listener: Listener, policy: Policy): string {
   const redirect = `http-request redirect code ${policy.redirect_http_code}`;
   if (policy.redirect_pool_id)
     return `use_backend ${backendName(listener, policy.redirect_pool_id)}`;
-  if (policy.redirect_url) return `${redirect} location ${formatWord(policy.redirect_url)}`;
+  if (policy.redirect_url) return `${redirect} location ${escapeLogFormat(policy.redirect_url)}`;
   if (policy.redirect_prefix)
-    return `${redirect} prefix ${formatWord(policy.redirect_prefix.replace(/\/$/, ''))}`;
+    return `${redirect} prefix ${escapeLogFormat(policy.redirect_prefix.replace(/\/$/, ''))}`;
   return 'http-request deny';
 }
 
@@ -152,7 +152,7 @@ const methods = {
 };
 
 function criterion({ type, compare_type, key, value }: Rule): string {
-  const match = `-m ${methods[compare_type]} -- ${word(value)}`;
+  const match = `-m ${methods[compare_type]} -- ${escapeWord(value)}`;
   switch (type) {
     case 'HOST_NAME':
       // Without the port, unless the rule has one.
@@ -162,17 +162,17 @@ function criterion({ type, compare_type, key, value }: Rule): string {
     case 'FILE_TYPE':
       return compare_type === 'REGEX'
         ? `path ${match}`
-        : `path -m end -- ${word(value.replace(/^\.?/, '.'))}`;
+        : `path -m end -- ${escapeWord(value.replace(/^\.?/, '.'))}`;
     case 'HEADER':
       // `hdr` splits a header at commas.
-      return `req.${value.includes(',') ? 'fhdr' : 'hdr'}(${argument(key)}) ${match}`;
+      return `req.${value.includes(',') ? 'fhdr' : 'hdr'}(${fetchArgument(key)}) ${match}`;
     case 'COOKIE':
-      return `req.cook(${argument(key)}) ${match}`;
+      return `req.cook(${fetchArgument(key)}) ${match}`;
     case 'SSL_CONN_HAS_CERT':
       return 'ssl_c_used';
     case 'SSL_VERIFY_RESULT':
       return `ssl_c_verify eq ${Number(value)}`;
     case 'SSL_DN_FIELD':
-      return `ssl_c_s_dn(${argument(key)}) ${match}`;
+      return `ssl_c_s_dn(${fetchArgument(key)}) ${match}`;
   }
 }

@@ -7,22 +7,22 @@ import { assert } from '#common';
 import { tlsVersions } from '../model/attributes.ts';
 import type { Certificate, Listener, Pool, Tree } from '../model/tree.ts';
 
-export type Part = string | false | null | undefined;
+export type ConfigPart = string | false | null | undefined;
 
 /** One word, whatever the text contains: all other bytes are written as `\xHH`. */
-export const word = (text: string): string =>
+export const escapeWord = (text: string): string =>
   text.replace(/[^\w./:-]+/g, (run) => Buffer.from(run).toString('hex').replace(/../g, '\\x$&'));
 
 /** A word that is parsed again as a log format, where `%` starts an expression. */
-export const formatWord = (text: string): string => word(text.replaceAll('%', '%%'));
+export const escapeLogFormat = (text: string): string => escapeWord(text.replaceAll('%', '%%'));
 
 /** A sample fetch parses its argument again for quotes. HTTP tokens have no `,` or `()`. */
-export const argument = (token: string | null): string =>
-  word((token ?? '').replaceAll("'", "\\'"));
+export const fetchArgument = (token: string | null): string =>
+  escapeWord((token ?? '').replaceAll("'", "\\'"));
 
-export const line = (...parts: readonly Part[]): string => parts.filter(Boolean).join(' ');
+export const line = (...parts: readonly ConfigPart[]): string => parts.filter(Boolean).join(' ');
 
-export const section = (head: string, lines: readonly Part[]): string =>
+export const section = (head: string, lines: readonly ConfigPart[]): string =>
   `${[head, ...lines.filter(Boolean)].join('\n  ')}\n`;
 
 export const backendName = (listener: Listener, poolId: string): string =>
@@ -46,6 +46,6 @@ export function tlsOptions({ tls_ciphers, tls_versions }: Listener | Pool): stri
   );
   return line(
     `ssl ssl-min-ver ${versions[0]} ssl-max-ver ${versions.at(-1)}`,
-    ...[...lists].map(([option, names]) => `${option} ${word(names.join(':'))}`),
+    ...[...lists].map(([option, names]) => `${option} ${escapeWord(names.join(':'))}`),
   );
 }

@@ -10,11 +10,11 @@ import {
   nullable,
   object,
   oneOf,
-  or,
   readAll,
   readChanges,
   text,
   uuid,
+  withDefault,
 } from './fields.ts';
 
 export const tlsVersions = ['SSLv3', 'TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'] as const;
@@ -45,7 +45,7 @@ export const insertedHeaders: Readonly<Record<string, string>> = {
 const int32Max = 2 ** 31 - 1;
 const port = integer(1, 65_535);
 const timeout = (name: keyof typeof defaultTimeouts) =>
-  or(integer(0, int32Max), defaultTimeouts[name]);
+  withDefault(integer(0, int32Max), defaultTimeouts[name]);
 /** RFC 9110, section 5.6.2. */
 const token = matching(/^[\w!#$%&'*+.^`|~-]+$/, 'a header or cookie name');
 const url = matching(/^https?:\/\/(?![/?#])[!-~]+$/i, 'an http or https URL');
@@ -63,8 +63,8 @@ const listOrNull =
   };
 
 const switchable = { admin_state_up: flag(true), tags: listOf(text, 128) };
-const named = { ...switchable, name: or(text, '') };
-const described = { ...named, description: or(text, '') };
+const named = { ...switchable, name: withDefault(text, '') };
+const described = { ...named, description: withDefault(text, '') };
 
 const tls = {
   tls_ciphers: nullable(matching(/^[\w+!:@=.-]+$/, 'an OpenSSL cipher list', 2_048)),
@@ -79,15 +79,18 @@ const persistence = {
   persistence_granularity: nullable(address),
 };
 
-export const changeable = {
+export const mutableFields = {
   loadbalancer: { ...described, vip_qos_policy_id: nullable(uuid) },
   listener: {
     ...described,
     ...tls,
     default_pool_id: nullable(uuid),
-    connection_limit: or(integer(-1, int32Max), -1),
+    connection_limit: withDefault(integer(-1, int32Max), -1),
     allowed_cidrs: listOrNull(cidr, 100),
-    insert_headers: or((value, name) => readChanges(headerFields, object(value, name)), {}),
+    insert_headers: withDefault(
+      (value, name) => readChanges(headerFields, object(value, name)),
+      {},
+    ),
     timeout_client_data: timeout('timeout_client_data'),
     timeout_member_connect: timeout('timeout_member_connect'),
     timeout_member_data: timeout('timeout_member_data'),
@@ -96,7 +99,7 @@ export const changeable = {
     sni_container_refs: listOf(text, 50),
     client_ca_tls_container_ref: reference,
     client_crl_container_ref: reference,
-    client_authentication: or(oneOf('NONE', 'OPTIONAL', 'MANDATORY'), 'NONE'),
+    client_authentication: withDefault(oneOf('NONE', 'OPTIONAL', 'MANDATORY'), 'NONE'),
     hsts_max_age: nullable(integer(0, int32Max)),
     hsts_include_subdomains: flag(false),
     hsts_preload: flag(false),
@@ -116,7 +119,7 @@ export const changeable = {
   },
   member: {
     ...named,
-    weight: or(integer(0, 256), 1),
+    weight: withDefault(integer(0, 256), 1),
     backup: flag(false),
     monitor_address: nullable(address),
     monitor_port: nullable(port),
@@ -126,7 +129,7 @@ export const changeable = {
     delay: integer(0, 86_400),
     timeout: integer(0, 86_400),
     max_retries: integer(1, 10),
-    max_retries_down: or(integer(1, 10), 3),
+    max_retries_down: withDefault(integer(1, 10), 3),
     http_method: nullable(
       oneOf('GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'TRACE', 'OPTIONS', 'CONNECT', 'PATCH'),
     ),
@@ -140,7 +143,7 @@ export const changeable = {
   l7policy: {
     ...described,
     action: oneOf('REJECT', 'REDIRECT_TO_URL', 'REDIRECT_PREFIX', 'REDIRECT_TO_POOL'),
-    position: or(integer(1, int32Max), int32Max),
+    position: withDefault(integer(1, int32Max), int32Max),
     redirect_pool_id: nullable(uuid),
     redirect_url: nullable(url),
     redirect_prefix: nullable(url),
@@ -165,14 +168,14 @@ export const changeable = {
   },
 };
 
-export const fixed = {
+export const immutableFields = {
   loadbalancer: {
     vip_network_id: nullable(uuid),
     vip_subnet_id: nullable(uuid),
     vip_port_id: nullable(uuid),
     vip_address: nullable(address),
     additional_vips: listOf(object, 16),
-    provider: or(providerName, 'octavia'),
+    provider: withDefault(providerName, 'octavia'),
     flavor_id: nullable(uuid),
     availability_zone: nullable(text),
   },

@@ -8,19 +8,19 @@
 import { callerOf } from '#cloud/api';
 import type { Tenant } from '#cloud/network';
 import { endUsage, setUsage } from '#cloud/usage';
-import { fetchCertificates, keepCertificates } from '../certificates/references.ts';
+import { fetchCertificates, syncCertificates } from '../certificates/references.ts';
 import type { BalancerCore, Request, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
-import { declare, withdraw } from '../forwarding/declaration.ts';
+import { declareForwarding, removeForwarding } from '../forwarding/declaration.ts';
 import { Editor } from './editor.ts';
 import { readRows, treeOf, writeTree } from './store.ts';
 import { kinds, type Tree } from './tree.ts';
 import { validate } from './validation.ts';
 
-export type Root = Pick<Tree, 'id' | 'projectId'>;
+export type BalancerRef = Pick<Tree, 'id' | 'projectId'>;
 
 /** Octavia's administrator role gives no rights over networks. */
-export const tenantFor = (request: Request, { projectId }: Root): Tenant => ({
+export const tenantFor = (request: Request, { projectId }: BalancerRef): Tenant => ({
   projectId,
   isAdmin: callerOf(request).credentials.roles.includes('admin'),
 });
@@ -28,7 +28,7 @@ export const tenantFor = (request: Request, { projectId }: Root): Tenant => ({
 export async function changeTree<T>(
   core: BalancerCore,
   request: Request,
-  root: Root,
+  root: BalancerRef,
   edit: (editor: Editor, tx: Tx) => T | Promise<T>,
 ): Promise<T> {
   const { quotas, networks, emit } = core.cloud;
@@ -50,7 +50,7 @@ export async function changeTree<T>(
     if (Object.values(tree.objects).every(({ size }) => size === 0)) await release(core, tx, tree);
     else {
       validate(tree);
-      keepCertificates(tree, certificates);
+      syncCertificates(tree, certificates);
       await apply(core, tx, tree);
     }
     const origin = {
@@ -76,13 +76,13 @@ async function apply(core: BalancerCore, tx: Tx, tree: Tree): Promise<void> {
   const { id, projectId, objects } = tree;
   const amounts = Object.fromEntries(kinds.map((kind) => [`balancer.${kind}`, objects[kind].size]));
   await core.cloud.quotas.reserve(tx, { scope: projectId, holder: id }, amounts);
-  const proxied = await declare(core, tx, tree);
+  const proxied = await declareForwarding(core, tx, tree);
   const facts = { proxied, listeners: objects.listener.size };
   await setUsage(tx, { kind: 'load-balancer', id, projectId }, facts, core.nowUs());
 }
 
 async function release(core: BalancerCore, tx: Tx, { id }: Tree): Promise<void> {
-  await withdraw(core, tx, id);
+  await removeForwarding(core, tx, id);
   await core.cloud.quotas.release(tx, id);
   await endUsage(tx, { kind: 'load-balancer', id }, core.nowUs());
 }

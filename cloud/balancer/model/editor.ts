@@ -1,17 +1,17 @@
 /** Creates, updates and deletes the objects of a tree. `validation.ts` checks the result. */
 import { conflict } from '#cloud/api';
 import { canonicalIp } from '#cloud/network';
-import { demand } from '../failures.ts';
-import { changeable, fixed } from './attributes.ts';
+import { ensureValid } from '../failures.ts';
+import { immutableFields, mutableFields } from './attributes.ts';
 import { type Input, listOf, nullable, object, readAll, readChanges, uuid } from './fields.ts';
 import {
   type Kind,
   type Listener,
-  type Member,
+  type ObjectStamps,
   type Objects,
   type Policy,
   type Pool,
-  type Stamps,
+  type PoolMember,
   type Tree,
   titles,
 } from './tree.ts';
@@ -29,20 +29,20 @@ const countsMax: Readonly<Record<Kind, number>> = {
 
 export const inputs = listOf(object, countsMax.member);
 
-export const destinations = {
+export const l7ActionFields = {
   REDIRECT_TO_POOL: 'redirect_pool_id',
   REDIRECT_TO_URL: 'redirect_url',
   REDIRECT_PREFIX: 'redirect_prefix',
 } as const;
 
-export const socketOf = (member: Pick<Member, 'address' | 'protocol_port'>): string =>
+export const socketOf = (member: Pick<PoolMember, 'address' | 'protocol_port'>): string =>
   `${canonicalIp(member.address)} port ${member.protocol_port}`;
 
 export class Editor {
   readonly tree: Tree;
-  private readonly stamp: () => Stamps;
+  private readonly stamp: () => ObjectStamps;
 
-  constructor(tree: Tree, stamp: () => Stamps) {
+  constructor(tree: Tree, stamp: () => ObjectStamps) {
     this.tree = tree;
     this.stamp = stamp;
   }
@@ -50,12 +50,12 @@ export class Editor {
   /** Everything belongs to the balancer's project, whichever the body names. */
   add<K extends Kind>(kind: K, { project_id, tenant_id, ...input }: Input): Objects[K] {
     const objects = this.tree.objects[kind];
-    demand(
+    ensureValid(
       objects.size < countsMax[kind],
       `A load balancer can have at most ${countsMax[kind]} of ${titles[kind]}. Use a second load balancer.`,
     );
     const stamps = { ...this.stamp(), ...(kind === 'loadbalancer' && { id: this.tree.id }) };
-    const values: Input = readAll({ ...changeable[kind], ...fixed[kind] }, input);
+    const values: Input = readAll({ ...mutableFields[kind], ...immutableFields[kind] }, input);
     const added = { ...values, ...stamps } as Objects[K];
     objects.set(added.id, added);
     return added;
@@ -118,7 +118,7 @@ export class Editor {
       });
     }
     if (isAdditive) for (const held of present.values()) members.set(held.id, held);
-    demand(
+    ensureValid(
       members.size <= countsMax.member,
       `A load balancer can have at most ${countsMax.member} members.`,
     );
@@ -126,9 +126,9 @@ export class Editor {
 
   update(kind: Kind, id: string, input: Input): void {
     const implied =
-      kind === 'l7policy' && Object.entries(destinations).find(([, name]) => input[name]);
+      kind === 'l7policy' && Object.entries(l7ActionFields).find(([, name]) => input[name]);
     const changes = readChanges(
-      changeable[kind],
+      mutableFields[kind],
       implied ? { action: implied[0], ...input } : input,
     );
     Object.assign(this.tree.get(kind, id), changes);
@@ -163,7 +163,7 @@ export class Editor {
   private nestedPool(input: Input): Pool {
     if (Object.keys(input).some((key) => key !== 'name')) return this.addPool(input);
     const named = this.tree.all('pool').filter(({ name }) => name === input.name);
-    demand(
+    ensureValid(
       named[0] && named.length === 1,
       'A pool that is given only by name must be defined once, in pools or in an earlier listener.',
     );

@@ -25,7 +25,7 @@ export const field =
     return parsed;
   };
 
-export const or =
+export const withDefault =
   <T>(read: Field<T>, fallback: NoInfer<T>): Field<T> =>
   (value, name) =>
     value == null ? fallback : read(value, name);

@@ -2,9 +2,9 @@
 import { deleteRows, insertRows, sortedRows, updateRows } from '#cloud/state';
 import type { Db, Tx } from '../core.ts';
 import type { ObjectRow } from '../migrations.ts';
-import { type Objects, type Stamps, Tree } from './tree.ts';
+import { type ObjectStamps, type Objects, Tree } from './tree.ts';
 
-export interface Changed {
+export interface ObjectChange {
   readonly kind: string;
   readonly id: string;
   readonly verb: 'create' | 'update' | 'delete';
@@ -26,10 +26,10 @@ export async function writeTree(
   tx: Tx,
   tree: Tree,
   { rows, nowUs }: { rows: readonly ObjectRow[]; nowUs: number },
-): Promise<Changed[]> {
+): Promise<ObjectChange[]> {
   const left = new Map(rows.map((row) => [row.id, row]));
-  const changed: Changed[] = [];
-  for (const [kind, objects] of Object.entries<ReadonlyMap<string, Stamps>>(tree.objects))
+  const changed: ObjectChange[] = [];
+  for (const [kind, objects] of Object.entries<ReadonlyMap<string, ObjectStamps>>(tree.objects))
     for (const object of objects.values()) {
       const { id, createdAtUs, updatedAtUs, ...attributes } = object;
       const document = JSON.stringify(attributes);

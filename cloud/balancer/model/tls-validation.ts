@@ -1,7 +1,7 @@
 /** Checks the TLS attributes of listeners and pools, and fills in their defaults. */
 import { createSecureContext } from 'node:tls';
 import { messageOf } from '#common';
-import { demand } from '../failures.ts';
+import { ensureValid } from '../failures.ts';
 import type { Listener, Pool } from './tree.ts';
 
 /** Forward secrecy and authenticated encryption, for RSA and ECDSA keys. */
@@ -17,23 +17,23 @@ export function checkListenerTls(listener: Listener): void {
     listener.default_tls_container_ref !== null || listener.sni_container_refs.length > 0;
   const hasCa = listener.client_ca_tls_container_ref !== null;
   const hasHsts = listener.hsts_max_age !== null;
-  demand(
+  ensureValid(
     hasCa ||
       (listener.client_authentication === 'NONE' && listener.client_crl_container_ref === null),
     'Client authentication and revocation lists need client_ca_tls_container_ref.',
   );
-  demand(
+  ensureValid(
     hasHsts || !(listener.hsts_include_subdomains || listener.hsts_preload),
     'The HSTS options need hsts_max_age.',
   );
   if (listener.protocol !== 'TERMINATED_HTTPS') {
-    demand(
+    ensureValid(
       !hasIdentity && !hasCa && !hasHsts,
       `Certificates and HSTS are not allowed on ${listener.protocol} listeners. Use TERMINATED_HTTPS.`,
     );
     return;
   }
-  demand(
+  ensureValid(
     hasIdentity,
     'A TERMINATED_HTTPS listener needs default_tls_container_ref or sni_container_refs.',
   );
@@ -41,12 +41,12 @@ export function checkListenerTls(listener: Listener): void {
 }
 
 export function checkPoolTls(pool: Pool): void {
-  demand(
+  ensureValid(
     pool.crl_container_ref === null || pool.ca_tls_container_ref,
     'A revocation list needs ca_tls_container_ref.',
   );
   if (!pool.tls_enabled) return;
-  demand(pool.protocol !== 'UDP', 'A UDP pool cannot use TLS.');
+  ensureValid(pool.protocol !== 'UDP', 'A UDP pool cannot use TLS.');
   checkHandshake(pool);
 }
 
@@ -54,7 +54,7 @@ function checkHandshake(side: Listener | Pool): void {
   side.tls_ciphers ??= defaultCiphers;
   side.tls_versions ??= ['TLSv1.2', 'TLSv1.3'];
   side.alpn_protocols ??= ['h2', 'http/1.1', 'http/1.0'];
-  demand(
+  ensureValid(
     !side.tls_versions.includes('SSLv3'),
     'SSLv3 is not available. Remove it from tls_versions.',
   );
@@ -62,6 +62,6 @@ function checkHandshake(side: Listener | Pool): void {
   try {
     createSecureContext({ ciphers: side.tls_ciphers });
   } catch (error) {
-    demand(false, `tls_ciphers names no usable cipher (${messageOf(error)}).`);
+    ensureValid(false, `tls_ciphers names no usable cipher (${messageOf(error)}).`);
   }
 }

@@ -1,9 +1,9 @@
 /** A load balancer with everything that belongs to it, in memory. */
 import { notFound } from '../failures.ts';
-import type { changeable, fixed } from './attributes.ts';
+import type { immutableFields, mutableFields } from './attributes.ts';
 import type { Values } from './fields.ts';
 
-export type Kind = keyof typeof changeable;
+export type Kind = keyof typeof mutableFields;
 
 export const titles = {
   loadbalancer: 'Load Balancer',
@@ -17,15 +17,15 @@ export const titles = {
 
 export const kinds = Object.keys(titles) as Kind[];
 
-export interface Stamps {
+export interface ObjectStamps {
   readonly id: string;
   readonly createdAtUs: number;
   updatedAtUs: number;
 }
 
-type Attributes<K extends Kind> = Stamps &
-  Values<(typeof changeable)[K]> &
-  Values<(typeof fixed)[K]>;
+type Attributes<K extends Kind> = ObjectStamps &
+  Values<(typeof mutableFields)[K]> &
+  Values<(typeof immutableFields)[K]>;
 
 export type Balancer = Attributes<'loadbalancer'> & {
   vip_address: string;
@@ -36,18 +36,18 @@ export type Balancer = Attributes<'loadbalancer'> & {
 /** A listener never returns from HAProxy to OVN, which would cut its connections. */
 export type Listener = Attributes<'listener'> & { data_path?: 'ovn' | 'haproxy' };
 export type Pool = Attributes<'pool'>;
-export type Member = Attributes<'member'>;
+export type PoolMember = Attributes<'member'>;
 export type Monitor = Attributes<'healthmonitor'>;
 export type Policy = Attributes<'l7policy'>;
 export type Rule = Attributes<'l7rule'>;
 
-export interface SealedText {
+export interface EncryptedText {
   readonly payload: string;
   readonly sealed_key: string;
 }
 
 /** An encrypted PEM copy of a secret in the key manager. */
-export interface Certificate extends Stamps, SealedText {
+export interface Certificate extends ObjectStamps, EncryptedText {
   readonly use: 'identity' | 'authority' | 'revocations';
   readonly reference: string;
 }
@@ -56,7 +56,7 @@ export interface Objects {
   loadbalancer: Balancer;
   listener: Listener;
   pool: Pool;
-  member: Member;
+  member: PoolMember;
   healthmonitor: Monitor;
   l7policy: Policy;
   l7rule: Rule;
@@ -97,7 +97,7 @@ export class Tree {
     return [...this.objects[kind].values()];
   }
 
-  membersOf({ id }: Pool): Member[] {
+  membersOf({ id }: Pool): PoolMember[] {
     return this.all('member').filter((one) => one.pool_id === id);
   }
 
@@ -139,5 +139,5 @@ export class Tree {
 
 export const isEnabled = (one: { readonly admin_state_up: boolean }): boolean => one.admin_state_up;
 
-export const speaksHttp = ({ protocol }: Listener): boolean =>
+export const isHttpListener = ({ protocol }: Listener): boolean =>
   protocol === 'HTTP' || protocol === 'TERMINATED_HTTPS';

@@ -1,16 +1,16 @@
 /** Validates a whole tree after each change, and fills in dependent defaults. */
 import { conflict } from '#cloud/api';
-import { canonicalIp, holds, versionOf } from '#cloud/network';
-import { demand, notImplemented } from '../failures.ts';
+import { canonicalIp, containsIp, versionOf } from '#cloud/network';
+import { ensureValid, notImplemented } from '../failures.ts';
 import { socketOf } from './editor.ts';
 import { checkPolicy, checkRule } from './l7-validation.ts';
 import { checkListenerTls, checkPoolTls } from './tls-validation.ts';
 import {
+  isHttpListener,
   type Listener,
-  type Member,
   type Monitor,
   type Pool,
-  speaksHttp,
+  type PoolMember,
   type Tree,
 } from './tree.ts';
 
@@ -40,7 +40,7 @@ const pingedMax = 50;
 
 export function validate(tree: Tree): void {
   const { additional_vips, availability_zone, vip_qos_policy_id } = tree.balancer;
-  demand(
+  ensureValid(
     availability_zone === null,
     'Invalid availability zone. Load balancers have none; omit it.',
   );
@@ -87,25 +87,25 @@ function checkListener(tree: Tree, listener: Listener): void {
       'UDP listeners are not implemented for a VIP on an external or provider network. Use a project network and a floating IP.',
     );
   for (const pool of tree.poolsOf(listener)) {
-    demand(
+    ensureValid(
       accepted.includes(pool.protocol),
       `The pool protocol '${pool.protocol}' is invalid while the listener protocol is '${protocol}'. Use one of: ${accepted.join(', ')}.`,
     );
-    demand(
+    ensureValid(
       !pool.session_persistence?.type.endsWith('COOKIE') ||
-        speaksHttp(listener) ||
+        isHttpListener(listener) ||
         pool.protocol === 'HTTP',
       'Persistence by cookie needs an HTTP pool or listener. Use SOURCE_IP.',
     );
   }
   for (const cidr of listener.allowed_cidrs ?? [])
-    demand(
+    ensureValid(
       versionOf(cidr) === versionOf(vip_address),
       `CIDR ${cidr} is not of the IP version of the VIP ${vip_address}.`,
     );
   for (const header of Object.keys(listener.insert_headers))
-    demand(
-      header.startsWith('X-SSL') ? protocol === 'TERMINATED_HTTPS' : speaksHttp(listener),
+    ensureValid(
+      header.startsWith('X-SSL') ? protocol === 'TERMINATED_HTTPS' : isHttpListener(listener),
       `A ${protocol} listener cannot insert ${header}.`,
     );
   checkListenerTls(listener);
@@ -117,11 +117,11 @@ function checkPool(pool: Pool): void {
   if (pool.session_persistence === null) return;
   const { type, cookie_name, persistence_timeout, persistence_granularity } =
     pool.session_persistence;
-  demand(
+  ensureValid(
     (type === 'APP_COOKIE') === (cookie_name !== null),
     'cookie_name is required for APP_COOKIE persistence, and allowed for no other.',
   );
-  demand(
+  ensureValid(
     pool.protocol !== 'UDP' || type === 'SOURCE_IP',
     'A UDP pool has only SOURCE_IP persistence.',
   );
@@ -136,11 +136,11 @@ function checkMembers(tree: Tree): void {
   for (const address of new Set(
     members.flatMap((one) => [one.address, one.monitor_address ?? one.address]),
   )) {
-    demand(
-      !reserved.some((cidr) => holds({ cidr }, address)),
+    ensureValid(
+      !reserved.some((cidr) => containsIp({ cidr }, address)),
       `${address} is reserved, and not a valid member address.`,
     );
-    demand(
+    ensureValid(
       canonicalIp(address) !== tree.balancer.vip_address,
       `${address} is the load balancer's own VIP, and not a valid member address.`,
     );
@@ -155,12 +155,12 @@ function checkMembers(tree: Tree): void {
   const count = (pools: readonly Pool[]): number =>
     pools.reduce((sum, { id }) => sum + (byPool.get(id)?.length ?? 0), 0);
   const used = tree.all('listener').flatMap((listener) => tree.poolsOf(listener));
-  demand(
+  ensureValid(
     count(used) <= targetsMax,
     `The listeners of a load balancer can reach at most ${targetsMax} members in total. Use a second load balancer.`,
   );
   const pinged = used.filter((pool) => tree.monitorOf(pool)?.type === 'PING');
-  demand(
+  ensureValid(
     count(pinged) <= pingedMax,
     `A load balancer can ping at most ${pingedMax} members. Use a TCP or HTTP monitor.`,
   );
@@ -174,14 +174,14 @@ function checkMonitor(tree: Tree, monitor: Monitor): void {
     pool.protocol === 'UDP'
       ? ['UDP-CONNECT', 'TCP', 'HTTP'].includes(type)
       : type !== 'UDP-CONNECT';
-  demand(fits, `A ${pool.protocol} pool cannot have a ${type} health monitor.`);
-  if (type === 'UDP-CONNECT' && !tree.membersOf(pool).every(isProbedInPlace))
+  ensureValid(fits, `A ${pool.protocol} pool cannot have a ${type} health monitor.`);
+  if (type === 'UDP-CONNECT' && !tree.membersOf(pool).every(isOvnProbeable))
     throw notImplemented(
       'UDP-CONNECT monitors are not implemented for IPv6, monitor_address or monitor_port. Use a TCP or HTTP monitor.',
     );
   if (type !== 'HTTP' && type !== 'HTTPS') {
     for (const name of ['http_method', 'url_path', 'expected_codes', 'domain_name'] as const)
-      demand(
+      ensureValid(
         monitor[name] === null,
         `${name} is not a valid option for health monitors of type ${type}.`,
       );
@@ -191,20 +191,20 @@ function checkMonitor(tree: Tree, monitor: Monitor): void {
   monitor.url_path ??= '/';
   monitor.expected_codes ??= '200';
   const [low = '', high = low] = monitor.expected_codes.split('-');
-  demand(low <= high, 'The range of expected_codes must ascend.');
-  demand(
+  ensureValid(low <= high, 'The range of expected_codes must ascend.');
+  ensureValid(
     monitor.domain_name === null || monitor.http_version === 1.1,
     'domain_name needs http_version 1.1.',
   );
 }
 
 /** OVN probes only a member's own IPv4 address and port. */
-export const isProbedInPlace = ({
+export const isOvnProbeable = ({
   address,
   protocol_port,
   monitor_address,
   monitor_port,
-}: Member): boolean =>
+}: PoolMember): boolean =>
   versionOf(address) === 4 &&
   (monitor_address ?? address) === address &&
   (monitor_port ?? protocol_port) === protocol_port;

@@ -2,20 +2,20 @@
 import { type ApiReply, type Caller, projectOf, type Route } from '#cloud/api';
 import { canonicalIp } from '#cloud/network';
 import { type BalancerCore, type Request, route } from '../core.ts';
-import { demand } from '../failures.ts';
+import { ensureValid } from '../failures.ts';
 import { proxyOf } from '../forwarding/declaration.ts';
 import { changeTree, tenantFor } from '../model/change.ts';
 import { inputs } from '../model/editor.ts';
 import { flag, matching, nullable } from '../model/fields.ts';
 import { ruleOf } from '../policies.ts';
-import { inPath, type Part, partRoutes, rootOf, viewOf } from './collection.ts';
+import { type ChildResource, locateInPath, partRoutes, rootOf, viewOf } from './collection.ts';
 import { replicasOf } from './flavors.ts';
-import type { Located } from './views.ts';
+import type { ObjectLocation } from './views.ts';
 
 const path = '/lbaas/loadbalancers';
 const projectId = nullable(matching(/^[\w-]+$/, 'a project ID', 64));
 
-const balancers = (core: BalancerCore): Part => ({
+const balancers = (core: BalancerCore): ChildResource => ({
   kind: 'loadbalancer',
   path,
   names: ['loadbalancer', 'loadbalancers'],
@@ -26,7 +26,7 @@ const balancers = (core: BalancerCore): Part => ({
   create: async (editor, { listeners, pools, ...input }, { request, tx }) => {
     const balancer = editor.add('loadbalancer', input);
     const { vip_port_id: portId, vip_network_id: networkId, vip_subnet_id: subnetId } = balancer;
-    demand(
+    ensureValid(
       portId ?? networkId ?? subnetId,
       'VIP must contain one of: vip_port_id, vip_network_id, vip_subnet_id.',
     );
@@ -52,7 +52,7 @@ const balancers = (core: BalancerCore): Part => ({
     });
   },
   checkDeletion: ({ id, objects }, { query }) =>
-    demand(
+    ensureValid(
       flag(false)(query.get('cascade'), 'cascade') ||
         objects.listener.size + objects.pool.size === 0,
       `Cannot delete Load Balancer ${id} with children. Delete them first, or use cascade.`,
@@ -60,7 +60,8 @@ const balancers = (core: BalancerCore): Part => ({
 });
 
 export function balancerRoutes(core: BalancerCore): Route<Caller>[] {
-  const target = (request: Request): Promise<Located> => inPath(core, 'loadbalancer', request);
+  const target = (request: Request): Promise<ObjectLocation> =>
+    locateInPath(core, 'loadbalancer', request);
   return [
     ...partRoutes(core, balancers(core)),
     // Gophercloud once used the plural.
@@ -77,8 +78,8 @@ export function balancerRoutes(core: BalancerCore): Route<Caller>[] {
     ...(['loadbalancer', 'listener'] as const).map((kind) =>
       route.get(`/lbaas/${kind}s/:${kind}_id/stats`, {
         policy: ruleOf(kind, 'get_stats'),
-        target: (request) => inPath(core, kind, request),
-        handle: async (request) => statistics(core, await inPath(core, kind, request)),
+        target: (request) => locateInPath(core, kind, request),
+        handle: async (request) => statistics(core, await locateInPath(core, kind, request)),
       }),
     ),
     route.put(`${path}/:loadbalancer_id/failover`, {
@@ -88,7 +89,7 @@ export function balancerRoutes(core: BalancerCore): Route<Caller>[] {
   ];
 }
 
-async function statistics(core: BalancerCore, row: Located): Promise<ApiReply> {
+async function statistics(core: BalancerCore, row: ObjectLocation): Promise<ApiReply> {
   const { tree, status } = await viewOf(core, row);
   const ids = row.id === tree.id ? [...tree.objects.listener.keys()] : [row.id];
   const active_connections = ids.reduce((sum, id) => sum + (status.connections.get(id) ?? 0), 0);
@@ -99,7 +100,7 @@ async function statistics(core: BalancerCore, row: Located): Promise<ApiReply> {
 export async function failOver(
   core: BalancerCore,
   request: Request,
-  row: Located,
+  row: ObjectLocation,
 ): Promise<ApiReply> {
   await changeTree(core, request, rootOf(row), ({ tree }, tx) =>
     core.cloud.networks.functions.rebuild(tx, proxyOf(tree.balancer.id)),

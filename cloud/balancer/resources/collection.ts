@@ -16,25 +16,25 @@ import {
 import { findRow } from '#cloud/state';
 import { type BalancerCore, type Request, route, type Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
-import { changeTree, type Root } from '../model/change.ts';
+import { type BalancerRef, changeTree } from '../model/change.ts';
 import type { Editor } from '../model/editor.ts';
 import { type Input, object } from '../model/fields.ts';
-import { type Kind, type Stamps, type Tree, titles } from '../model/tree.ts';
+import { type Kind, type ObjectStamps, type Tree, titles } from '../model/tree.ts';
 import { ruleOf } from '../policies.ts';
 import { isReordered, limitOf, listReply, matches, pageReply, unknownMarker } from './listing.ts';
-import { type Located, readViews, type TreeView } from './views.ts';
+import { type ObjectLocation, readViews, type TreeView } from './views.ts';
 
-export interface Part {
+export interface ChildResource {
   readonly kind: Kind;
   readonly path: string;
   readonly names: readonly [one: string, all: string];
   readonly parent?: Kind;
-  rootOf(input: Input, request: Request): Root | Promise<Root>;
+  rootOf(input: Input, request: Request): BalancerRef | Promise<BalancerRef>;
   create(
     editor: Editor,
     input: Input,
     context: { request: Request; tx: Tx },
-  ): Stamps | Promise<Stamps>;
+  ): ObjectStamps | Promise<ObjectStamps>;
   checkDeletion?(tree: Tree, request: Request): void;
 }
 
@@ -42,13 +42,16 @@ export interface Part {
 export const bodyBytesMax = 2 * 1024 * 1024;
 
 export const collection = collectionsFor<Request, Route<Caller>>();
-export const wrapped = (name: string) => Type.Object({ [name]: Type.Object({}) });
+export const wrappedSchema = (name: string) => Type.Object({ [name]: Type.Object({}) });
 export const inputOf = (request: Request, name: string): Input =>
   object(object(request.body, 'body')[name], name);
 export const ownProject = (request: Request): PolicyTarget => ({
   project_id: callerOf(request).projectId,
 });
-export const rootOf = (row: Located): Root => ({ id: row.balancer_id, projectId: row.project_id });
+export const rootOf = (row: ObjectLocation): BalancerRef => ({
+  id: row.balancer_id,
+  projectId: row.project_id,
+});
 
 export const policiesOf = (resource: string): Partial<Record<CollectionVerb, string>> => ({
   create: ruleOf(resource, 'post'),
@@ -61,24 +64,27 @@ export async function locate(
   core: BalancerCore,
   kind: Kind,
   id: string,
-): Promise<Located & { document: string }> {
+): Promise<ObjectLocation & { document: string }> {
   const row = await findRow(core.db, 'balancer_object', { id, kind });
   if (row === undefined) throw notFound(titles[kind], id);
   return row;
 }
 
-export const inPath = (core: BalancerCore, kind: Kind, request: Request): Promise<Located> =>
-  locate(core, kind, parameter(request, `${kind}_id`));
+export const locateInPath = (
+  core: BalancerCore,
+  kind: Kind,
+  request: Request,
+): Promise<ObjectLocation> => locate(core, kind, parameter(request, `${kind}_id`));
 
-export async function viewOf(core: BalancerCore, row: Located): Promise<TreeView> {
+export async function viewOf(core: BalancerCore, row: ObjectLocation): Promise<TreeView> {
   const view = (await readViews(core, [row])).get(row.balancer_id);
   if (view === undefined) throw notFound(titles.loadbalancer, row.balancer_id);
   return view;
 }
 
-export function partRoutes(core: BalancerCore, part: Part): Route<Caller>[] {
+export function partRoutes(core: BalancerCore, part: ChildResource): Route<Caller>[] {
   const { kind, path, names, parent } = part;
-  const body = wrapped(names[0]);
+  const body = wrappedSchema(names[0]);
   const newInput = (request: Request): Input => ({
     ...inputOf(request, names[0]),
     ...request.params,
@@ -86,8 +92,8 @@ export function partRoutes(core: BalancerCore, part: Part): Route<Caller>[] {
   const target = async (request: Request, verb: CollectionVerb): Promise<PolicyTarget> =>
     verb === 'create'
       ? { project_id: (await part.rootOf(newInput(request), request)).projectId }
-      : await inPath(core, parent ?? kind, request);
-  const routes = collection<Located>({
+      : await locateInPath(core, parent ?? kind, request);
+  const routes = collection<ObjectLocation>({
     path,
     names,
     id: `${kind}_id`,
@@ -141,7 +147,7 @@ export function partRoutes(core: BalancerCore, part: Part): Route<Caller>[] {
     policy: ruleOf(kind, 'get_all'),
     target: (request) =>
       parent
-        ? inPath(core, parent, request)
+        ? locateInPath(core, parent, request)
         : { project_id: request.query.get('project_id') ?? callerOf(request).projectId },
     handle: (request) => list(core, part, request),
   });
@@ -153,7 +159,7 @@ const isBelow = (parent: Kind, request: Request, attributes: Input): boolean =>
 
 async function list(
   core: BalancerCore,
-  { kind, names, parent }: Part,
+  { kind, names, parent }: ChildResource,
   request: Request,
 ): Promise<ApiReply> {
   const { query } = request;
@@ -162,7 +168,7 @@ async function list(
     .select(['id', 'balancer_id', 'project_id'])
     .where('kind', '=', kind);
   if (parent)
-    rows = rows.where('balancer_id', '=', (await inPath(core, parent, request)).balancer_id);
+    rows = rows.where('balancer_id', '=', (await locateInPath(core, parent, request)).balancer_id);
   else if (query.has('project_id') || !request.may(ruleOf(kind, 'get_all-global')))
     rows = rows.where(
       'project_id',
@@ -171,7 +177,7 @@ async function list(
     );
   if (query.has('loadbalancer_id'))
     rows = rows.where('balancer_id', 'in', query.getAll('loadbalancer_id'));
-  const show = async (batch: readonly Located[]): Promise<View[]> => {
+  const show = async (batch: readonly ObjectLocation[]): Promise<View[]> => {
     const views = await readViews(core, batch);
     return batch
       .flatMap(({ id, balancer_id }) => {

@@ -2,7 +2,7 @@
 import { type Caller, conflict, invalid, pickFields, type Route } from '#cloud/api';
 import { deleteRows, insertRows, sortedRows, updateRows } from '#cloud/state';
 import { type BalancerCore, type Db, route, type Tx } from '../core.ts';
-import { demand, notFound } from '../failures.ts';
+import { ensureValid, notFound } from '../failures.ts';
 import { providerName } from '../model/attributes.ts';
 import {
   type Fields,
@@ -11,15 +11,15 @@ import {
   matching,
   object,
   oneOf,
-  or,
   readAll,
   readChanges,
   text,
   uuid,
+  withDefault,
 } from '../model/fields.ts';
 import type { Balancer } from '../model/tree.ts';
 import { ruleOf } from '../policies.ts';
-import { collection, inputOf, ownProject, policiesOf, wrapped } from './collection.ts';
+import { collection, inputOf, ownProject, policiesOf, wrappedSchema } from './collection.ts';
 import { listReply } from './listing.ts';
 
 type Entry = Input & { readonly id: string };
@@ -35,14 +35,19 @@ interface Catalog {
 }
 
 const capabilities = {
-  loadbalancer_topology: or(oneOf('SINGLE', 'ACTIVE_STANDBY'), 'ACTIVE_STANDBY'),
+  loadbalancer_topology: withDefault(oneOf('SINGLE', 'ACTIVE_STANDBY'), 'ACTIVE_STANDBY'),
 };
 
 const catalogs: readonly Catalog[] = [
   {
     kind: 'flavor',
     rule: 'flavor',
-    fields: { name: text, description: or(text, ''), enabled: flag(true), flavor_profile_id: uuid },
+    fields: {
+      name: text,
+      description: withDefault(text, ''),
+      enabled: flag(true),
+      flavor_profile_id: uuid,
+    },
     frozen: ['flavor_profile_id'],
     usedBy: ['loadbalancer', 'flavor_id'],
     check: async (tx, { id, name, flavor_profile_id }) => {
@@ -91,13 +96,13 @@ export async function replicasOf(
 ): Promise<number> {
   if (balancer.flavor_id === null) return 2;
   const flavor = (await entriesOf(tx, 'flavor')).find(({ id }) => id === balancer.flavor_id);
-  demand(
+  ensureValid(
     flavor?.enabled,
     `Invalid flavor_id: ${balancer.flavor_id} does not exist or is disabled.`,
   );
   const profile = await getEntry(tx, 'flavorprofile', String(flavor.flavor_profile_id));
   const provider = providerName(profile.provider_name, 'provider_name');
-  demand(
+  ensureValid(
     !namesProvider || provider === balancer.provider,
     `Flavor ${flavor.id} is for the provider ${provider}.`,
   );
@@ -110,7 +115,7 @@ export const flavorRoutes = (core: BalancerCore): Route<Caller>[] =>
 
 function catalogRoutes(core: BalancerCore, catalog: Catalog): Route<Caller>[] {
   const { kind, rule, fields, frozen, usedBy, check } = catalog;
-  const [path, body] = [`/lbaas/${kind}s`, wrapped(kind)];
+  const [path, body] = [`/lbaas/${kind}s`, wrappedSchema(kind)];
   const refuseUsed = async (tx: Tx, id: string): Promise<void> => {
     const user = (await entriesOf(tx, usedBy[0])).find((one) => one[usedBy[1]] === id);
     if (user)

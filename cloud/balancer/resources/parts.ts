@@ -2,22 +2,29 @@
 import Type from 'typebox';
 import type { Caller, Route } from '#cloud/api';
 import { type BalancerCore, route } from '../core.ts';
-import { demand } from '../failures.ts';
+import { ensureValid } from '../failures.ts';
 import { changeTree } from '../model/change.ts';
 import { inputs } from '../model/editor.ts';
 import { flag, text } from '../model/fields.ts';
 import type { Kind } from '../model/tree.ts';
 import { ruleOf } from '../policies.ts';
-import { bodyBytesMax, inPath, locate, type Part, partRoutes, rootOf } from './collection.ts';
+import {
+  bodyBytesMax,
+  type ChildResource,
+  locate,
+  locateInPath,
+  partRoutes,
+  rootOf,
+} from './collection.ts';
 
 const membersPath = '/lbaas/pools/:pool_id/members';
 
-function partsOf(core: BalancerCore): Part[] {
+function partsOf(core: BalancerCore): ChildResource[] {
   const below =
-    (...parents: readonly Kind[]): Part['rootOf'] =>
+    (...parents: readonly Kind[]): ChildResource['rootOf'] =>
     async (input) => {
       const kind = parents.find((one) => input[`${one}_id`]);
-      demand(kind, `Must provide ${parents.map((one) => `${one}_id`).join(' or ')}.`);
+      ensureValid(kind, `Must provide ${parents.map((one) => `${one}_id`).join(' or ')}.`);
       return rootOf(await locate(core, kind, text(input[`${kind}_id`], `${kind}_id`)));
     };
   return [
@@ -74,9 +81,9 @@ export const childRoutes = (core: BalancerCore): Route<Caller>[] => [
     policy: ruleOf('member', 'put'),
     body: Type.Object({ members: Type.Array(Type.Object({})) }),
     bodyBytesMax,
-    target: (request) => inPath(core, 'pool', request),
+    target: (request) => locateInPath(core, 'pool', request),
     handle: async (request) => {
-      const row = await inPath(core, 'pool', request);
+      const row = await locateInPath(core, 'pool', request);
       const isAdditive = flag(false)(request.query.get('additive_only'), 'additive_only');
       const members = inputs(request.body.members, 'members');
       await changeTree(core, request, rootOf(row), (editor) =>

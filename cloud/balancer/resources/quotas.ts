@@ -4,7 +4,7 @@ import { type BalancerCore, type Request, route } from '../core.ts';
 import { integer, nullable, readChanges } from '../model/fields.ts';
 import { kinds } from '../model/tree.ts';
 import { ruleOf } from '../policies.ts';
-import { inputOf, ownProject, wrapped } from './collection.ts';
+import { inputOf, ownProject, wrappedSchema } from './collection.ts';
 import { listReply } from './listing.ts';
 
 const service = 'balancer';
@@ -46,7 +46,7 @@ export function quotaRoutes(core: BalancerCore): Route<Caller>[] {
     }),
     route.put(path, {
       policy: ruleOf('quota', 'put'),
-      body: wrapped('quota'),
+      body: wrappedSchema('quota'),
       handle: async (request) => {
         const input = Object.entries(readChanges(fields, inputOf(request, 'quota')));
         const limits = input.map(([name, limit]) => [resourceOf(name), limit ?? undefined]);

@@ -4,15 +4,21 @@ import type { VipStatus } from '#cloud/network';
 import { isoSeconds } from '#common';
 import type { BalancerCore } from '../core.ts';
 import type { ObjectRow } from '../migrations.ts';
-import { changeable, fixed } from '../model/attributes.ts';
+import { immutableFields, mutableFields } from '../model/attributes.ts';
 import { readRows, treeOf } from '../model/store.ts';
-import { isEnabled, type Kind, type Member, type Stamps, type Tree } from '../model/tree.ts';
+import {
+  isEnabled,
+  type Kind,
+  type ObjectStamps,
+  type PoolMember,
+  type Tree,
+} from '../model/tree.ts';
 
-export type Located = Pick<ObjectRow, 'id' | 'balancer_id' | 'project_id'>;
+export type ObjectLocation = Pick<ObjectRow, 'id' | 'balancer_id' | 'project_id'>;
 
 type Operating = 'ONLINE' | 'OFFLINE' | 'DEGRADED' | 'ERROR' | 'DRAINING' | 'NO_MONITOR';
 
-const references = (objects: readonly Stamps[]): View[] => objects.map(({ id }) => ({ id }));
+const references = (objects: readonly ObjectStamps[]): View[] => objects.map(({ id }) => ({ id }));
 const timeOf = (us: number): string => isoSeconds(us).replace('Z', '');
 const unrouted =
   "It gets no traffic: OVN reaches only members of the VIP's IP version, in the VIP's subnet or on the same router";
@@ -20,7 +26,7 @@ const unrouted =
 /** Keyed by load balancer ID. One that was deleted meanwhile is absent. */
 export async function readViews(
   core: BalancerCore,
-  rows: readonly Located[],
+  rows: readonly ObjectLocation[],
 ): Promise<Map<string, TreeView>> {
   const trees: Tree[] = [];
   for (const [id, projectId] of new Map(rows.map((row) => [row.balancer_id, row.project_id])))
@@ -46,7 +52,7 @@ export class TreeView {
 
   show(kind: Kind, id: string): View {
     const object = this.tree.get(kind, id);
-    const names = Object.keys({ ...fixed[kind], ...changeable[kind] });
+    const names = Object.keys({ ...immutableFields[kind], ...mutableFields[kind] });
     return {
       ...this.brief(kind, object, ...names),
       ...this.related(kind, id),
@@ -59,7 +65,7 @@ export class TreeView {
 
   populated(): View {
     const { tree } = this;
-    const all = (kind: Kind, objects: readonly Stamps[]) =>
+    const all = (kind: Kind, objects: readonly ObjectStamps[]) =>
       objects.map(({ id }) => this.show(kind, id));
     return {
       ...this.show('loadbalancer', tree.id),
@@ -103,7 +109,7 @@ export class TreeView {
     return { ...this.brief('loadbalancer', tree.balancer, 'name'), listeners };
   }
 
-  private brief(kind: Kind, object: Stamps, ...names: readonly string[]): View {
+  private brief(kind: Kind, object: ObjectStamps, ...names: readonly string[]): View {
     return {
       id: object.id,
       ...Object.fromEntries(names.map((name) => [name, Reflect.get(object, name)])),
@@ -151,7 +157,7 @@ export class TreeView {
     }
   }
 
-  private provisioning({ id, createdAtUs, updatedAtUs }: Stamps): string {
+  private provisioning({ id, createdAtUs, updatedAtUs }: ObjectStamps): string {
     const { phase, appliedUs } = this.status;
     if (phase === 'active' || (id !== this.tree.id && updatedAtUs <= appliedUs)) return 'ACTIVE';
     if (phase === 'error') return 'ERROR';
@@ -182,7 +188,7 @@ export class TreeView {
     }
   }
 
-  private health({ id, pool_id, weight, backup }: Member): Operating {
+  private health({ id, pool_id, weight, backup }: PoolMember): Operating {
     const verdict = this.status.health.get(id);
     const isMonitored = this.tree.enabledMonitorOf(this.tree.get('pool', pool_id)) !== undefined;
     if (isMonitored && verdict !== undefined && verdict !== 'up') return 'ERROR';
@@ -192,7 +198,7 @@ export class TreeView {
     return isMonitored && !backup ? 'OFFLINE' : 'NO_MONITOR';
   }
 
-  private combined(kind: Kind, children: readonly Stamps[]): Operating {
+  private combined(kind: Kind, children: readonly ObjectStamps[]): Operating {
     const all = children
       .map(({ id }) => this.operating(kind, id))
       .filter((one) => one !== 'OFFLINE');

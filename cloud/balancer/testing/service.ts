@@ -4,8 +4,13 @@ import { createOperations, operationSettings } from '#cloud/operations';
 import { createQuotas } from '#cloud/quotas';
 import { createSecrets, secretMigrations, secretSettings } from '#cloud/secret';
 import { createMetrics, defaultsOf, silentLogger, systemClock, systemRandom } from '#common';
-import { type Answer, bearerOf, type Call, callerAt } from '../../api/testing/service-cloud.ts';
-import { alice, type World } from '../../network/testing/world.ts';
+import {
+  type Call,
+  callerAt,
+  parseTestToken,
+  type ServiceResponse,
+} from '../../api/testing/service-cloud.ts';
+import { alice, type TestNetwork } from '../../network/testing/world.ts';
 import { memoryCopies, memoryKeys } from '../../secret/testing/cloud.ts';
 import { balancerMigrations } from '../migrations.ts';
 import { createBalancers } from '../service.ts';
@@ -14,11 +19,11 @@ import { balancerSettings } from '../settings.ts';
 export interface TestBalancers {
   /** A path without a leading slash is below `/v2/lbaas`. */
   readonly call: Call;
-  ok(method: string, path: string, body?: object): Promise<Answer['body']>;
+  ok(method: string, path: string, body?: object): Promise<ServiceResponse['body']>;
   close(): Promise<void>;
 }
 
-export async function startBalancers({ state, networks }: World): Promise<TestBalancers> {
+export async function startBalancers({ state, networks }: TestNetwork): Promise<TestBalancers> {
   for (const { apply } of [...secretMigrations.steps, ...balancerMigrations.steps])
     await state.transaction(apply);
   const parts = {
@@ -40,7 +45,7 @@ export async function startBalancers({ state, networks }: World): Promise<TestBa
     keyCopies: memoryCopies(),
     settings: defaultsOf(secretSettings),
     authenticate: (token) =>
-      bearerOf(token).then((caller) => caller && { ...caller, isAdmin: false }),
+      parseTestToken(token).then((caller) => caller && { ...caller, isAdmin: false }),
   });
   const balancers = createBalancers({
     ...parts,
@@ -49,7 +54,7 @@ export async function startBalancers({ state, networks }: World): Promise<TestBa
     cipher: () => secrets.cipher,
     emit: async () => undefined,
     settings: defaultsOf(balancerSettings),
-    authenticate: bearerOf,
+    authenticate: parseTestToken,
   });
   const services = { '/load-balancer': balancers.service, '/key-manager': secrets.service };
   const server: ApiServer = await startApiServer({

@@ -1,6 +1,6 @@
 /** Versions, the driver, and the parts of Ironic that are not implemented. */
 import { type Method, missing, parameter } from '#cloud/api';
-import { fail } from '../failures.ts';
+import { bareMetalFailure } from '../failures.ts';
 import { driverProperties, interfaces } from '../node-fields.ts';
 import { linksTo, type Request, type Routes, route } from './requests.ts';
 
@@ -96,7 +96,7 @@ export const absentRoutes = (): Routes =>
         path: `/v1/${path}`,
         policy: 'any-token',
         handle: () => {
-          throw fail(
+          throw bareMetalFailure(
             'not-implemented',
             `/v1/${path} is not implemented. See docs/api-coverage.md.`,
           );

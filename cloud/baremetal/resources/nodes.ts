@@ -9,14 +9,15 @@ import {
   fieldsOf,
   interfaces,
   isTrue,
-  masked,
   NodeFields,
   parseFields,
+  passwordMask,
 } from '../node-fields.ts';
 import type { NodeRow } from '../tables.ts';
 import { isProtected, requireUnlocked, requireUnprotected } from '../transitions.ts';
-import { detachVifs, serverOf, wire } from '../wiring.ts';
+import { connectNics, detachVifs, serverOf } from '../wiring.ts';
 import {
+  applyNodePatch,
   changeNode,
   equals,
   flagOf,
@@ -25,7 +26,6 @@ import {
   list,
   nodeOf,
   Patch,
-  patched,
   patchTypes,
   type Request,
   type Routes,
@@ -123,7 +123,11 @@ export const nodeRoutes = (core: BareMetalCore): Routes => [
     mediaTypes: patchTypes,
     handle: async (request) => {
       const before = await nodeOf(core.db, request);
-      const columns = await readColumns(core, before, patched(fieldsOf(before), request.body));
+      const columns = await readColumns(
+        core,
+        before,
+        applyNodePatch(fieldsOf(before), request.body),
+      );
       await changeNode(core, request, async (transaction, node) => {
         requireUnlocked(node);
         if (node.updated_at_us !== before.updated_at_us)
@@ -144,7 +148,7 @@ export const nodeRoutes = (core: BareMetalCore): Routes => [
     handle: async (request) => {
       const { uuid } = deletable(await nodeOf(core.db, request));
       await detachVifs(core, uuid);
-      await wire(core, uuid, 'nothing');
+      await connectNics(core, uuid, 'nothing');
       await core.change(async (transaction) => {
         deletable(await getNode(transaction, uuid));
         await deleteRows(transaction, 'baremetal_port', { node_uuid: uuid });
@@ -214,9 +218,14 @@ async function readColumns(
   const plain = fields.driver_info.redfish_password;
   if (plain === undefined) return { ...columnsOf(fields), password: null };
   return {
-    ...columnsOf({ ...fields, driver_info: { ...fields.driver_info, redfish_password: masked } }),
+    ...columnsOf({
+      ...fields,
+      driver_info: { ...fields.driver_info, redfish_password: passwordMask },
+    }),
     password:
-      plain === masked ? before.password : await core.parts.passwords.encrypt(before.uuid, plain),
+      plain === passwordMask
+        ? before.password
+        : await core.parts.passwords.encrypt(before.uuid, plain),
   };
 }
 

@@ -3,18 +3,18 @@ import Type from 'typebox';
 import { conflict, invalid, missing, parameter } from '#cloud/api';
 import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import { type BareMetalCore, type Db, getNode, portsOf, type Tx } from '../core.ts';
-import { closed, Dictionary, Flag, isTrue, parseFields, Uuid } from '../node-fields.ts';
+import { Dictionary, Flag, isTrue, noExtraFields, parseFields, Uuid } from '../node-fields.ts';
 import type { PortRow } from '../tables.ts';
 import { requireUnlocked } from '../transitions.ts';
 import { isCabled, reconnect } from '../wiring.ts';
 import {
+  applyNodePatch,
   equals,
   type Listing,
   linksTo,
   list,
   nodeOf,
   Patch,
-  patched,
   patchTypes,
   type Request,
   type Routes,
@@ -38,10 +38,10 @@ const PortFields = Type.Object(
         port_id: Type.Optional(Type.String({ pattern: '^\\w[\\w.-]{0,14}$' })),
         switch_id: Type.Optional(Type.String({ maxLength: 64 })),
       },
-      closed,
+      noExtraFields,
     ),
   },
-  closed,
+  noExtraFields,
 );
 
 const fieldsOf = (port: PortRow) => ({
@@ -128,7 +128,7 @@ export function portRoutes(core: BareMetalCore): Routes {
           const before = await portOf(transaction, request);
           const after = {
             ...before,
-            ...readColumns(patched(fieldsOf(before), request.body)),
+            ...readColumns(applyNodePatch(fieldsOf(before), request.body)),
             updated_at_us: core.nowUs(),
           };
           if (after.node_uuid !== before.node_uuid || !isCabled(after))

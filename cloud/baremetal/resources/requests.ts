@@ -123,7 +123,7 @@ const isDictionary = (value: unknown): value is View =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** RFC 6902's add, replace and remove, on objects. */
-export function patched(document: object, patch: Static<typeof Patch>): View {
+export function applyNodePatch(document: object, patch: Static<typeof Patch>): View {
   const result: View = structuredClone({ ...document });
   for (const { op, path, value } of patch) {
     const sets = (op === 'add' || op === 'replace') && value !== undefined;

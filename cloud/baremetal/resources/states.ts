@@ -2,8 +2,8 @@
 import Type, { type Static } from 'typebox';
 import { invalid } from '#cloud/api';
 import type { BareMetalCore } from '../core.ts';
-import { fail } from '../failures.ts';
-import { closed, Flag, fieldsOf, isTrue } from '../node-fields.ts';
+import { bareMetalFailure } from '../failures.ts';
+import { Flag, fieldsOf, isTrue, noExtraFields } from '../node-fields.ts';
 import { Bmc, bootTargets } from '../redfish.ts';
 import {
   beginTransition,
@@ -22,7 +22,7 @@ const CleanStep = Type.Object(
     interface: Type.Enum(['deploy']),
     step: Type.Enum(['erase_devices', 'erase_devices_metadata']),
   },
-  closed,
+  noExtraFields,
 );
 
 const Provision = Type.Object({
@@ -53,7 +53,7 @@ export const stateRoutes = (core: BareMetalCore): Routes => [
         target: PowerTarget,
         timeout: Type.Optional(Type.Integer({ minimum: 1, maximum: softTimeoutSMax })),
       },
-      closed,
+      noExtraFields,
     ),
     handle: async (request) => {
       const { target, timeout } = request.body;
@@ -76,7 +76,7 @@ export const stateRoutes = (core: BareMetalCore): Routes => [
     policy: 'baremetal:node:set_maintenance',
     body: Type.Object(
       { reason: Type.Optional(Type.Union([Type.String({ maxLength: 4096 }), Type.Null()])) },
-      closed,
+      noExtraFields,
     ),
     handle: (request) =>
       setMaintenance(core, request, {
@@ -134,7 +134,7 @@ async function provision(
   const verb = verbs.find((one) => one === target);
   const unsupported = Object.entries(others).find(([, value]) => value !== null)?.[0];
   if (verb === undefined || unsupported !== undefined)
-    throw fail(
+    throw bareMetalFailure(
       'not-implemented',
       `"${unsupported?.slice(0, 64) ?? target}" is not implemented for nodes. See docs/api-coverage.md.`,
     );
@@ -184,7 +184,7 @@ export function managementRoutes(core: BareMetalCore): Routes {
           boot_device: Type.Enum(['pxe', 'disk', 'cdrom', 'bios']),
           persistent: Type.Optional(Flag),
         },
-        closed,
+        noExtraFields,
       ),
       handle: (request) =>
         change(request, (bmc) =>

@@ -3,7 +3,7 @@ import Type from 'typebox';
 import { conflict, invalid, parameter } from '#cloud/api';
 import { findRow, updateRows } from '#cloud/state';
 import { type BareMetalCore, labelOf, portsOf } from '../core.ts';
-import { closed } from '../node-fields.ts';
+import { noExtraFields } from '../node-fields.ts';
 import { requireUnlocked } from '../transitions.ts';
 import { detachVifs, isCabled, reconnect } from '../wiring.ts';
 import { requireNoServer } from './nodes.ts';
@@ -22,7 +22,7 @@ export const vifRoutes = (core: BareMetalCore): Routes => [
   }),
   route.post(path, {
     policy: 'baremetal:node:vif:attach',
-    body: Type.Object({ id: Id, port_uuid: Type.Optional(Id) }, closed),
+    body: Type.Object({ id: Id, port_uuid: Type.Optional(Id) }, noExtraFields),
     handle: async (request) => {
       const { id: vif_id, port_uuid } = request.body;
       const port = await changeNode(core, request, async (transaction, node) => {

@@ -13,10 +13,10 @@
 import Type, { type Static } from 'typebox';
 import { conflict } from '#cloud/api';
 import {
-  askAgain,
   declareWorkflow,
   hasEnded,
   type Operation,
+  rerunLater,
   type Step,
   type StepContext,
   type StepResult,
@@ -25,12 +25,12 @@ import {
 import { findRow, tablesOf } from '#cloud/state';
 import { isFailure } from '#common';
 import { type BareMetalCore, getNode, type ImageDisk, labelOf, type Tx } from '../core.ts';
-import { inspected, type Job, reportedError } from '../jobs.ts';
+import { inspectionColumns, type Job, reportedError } from '../jobs.ts';
 import { columnsOf, fieldsOf } from '../node-fields.ts';
 import { Bmc, type BootDevice } from '../redfish.ts';
 import type { BareMetalTables, NodeRow } from '../tables.ts';
 import { actions, requireReady, transitions, verbs } from '../transitions.ts';
-import { detachVifs, wire } from '../wiring.ts';
+import { connectNics, detachVifs } from '../wiring.ts';
 
 const Input = Type.Object({
   nodeId: Type.String(),
@@ -115,7 +115,7 @@ async function release({ core, node, bmc, input, operation, write }: Context): R
       // The operation has just ended.
       if (!isFailure(error, 'conflict')) throw error;
     });
-    return askAgain(operation, core.clock);
+    return rerunLater(operation, core.clock);
   }
   await detachVifs(core, node.uuid);
   const { instance_uuid: _, ...fields } = fieldsOf(node);
@@ -132,7 +132,7 @@ async function prepare({ core, node, bmc, input, operation, write }: Context): R
   if (input.action !== 'none') await core.parts.ramdisk();
   if (input.action !== 'deploy') return undefined;
   const image = await core.parts.images.findDisk(fieldsOf(node).instance_info.image_source ?? '');
-  return image === undefined ? askAgain(operation, core.clock) : { remember: { image } };
+  return image === undefined ? rerunLater(operation, core.clock) : { remember: { image } };
 }
 
 async function boot({ core, node, bmc, input, operation, memory, write }: Context): Result {
@@ -144,7 +144,7 @@ async function boot({ core, node, bmc, input, operation, memory, write }: Contex
     image: memory.image as ImageDisk | undefined,
   };
   await write({ job_json: JSON.stringify(job), report: null, heartbeat_at_us: null });
-  await wire(core, node.uuid, 'provisioning');
+  await connectNics(core, node.uuid, 'provisioning');
   const iso = fieldsOf(node).driver_info.deploy_iso;
   if (iso !== undefined) await bmc.setMedium(iso);
   await bootFrom(bmc, iso === undefined ? 'pxe' : 'cdrom');
@@ -171,7 +171,10 @@ async function wait(context: Context): Result {
     if (error !== undefined)
       throw conflict(`The ramdisk of node ${labelOf(node)} failed: ${error}`);
     if (input.action === 'inspect')
-      await write({ ...inspected(node, node.report), inspection_finished_at_us: core.nowUs() });
+      await write({
+        ...inspectionColumns(node, node.report),
+        inspection_finished_at_us: core.nowUs(),
+      });
     return undefined;
   }
   const bootedUs = node.provision_updated_at_us ?? 0;
@@ -183,7 +186,7 @@ async function wait(context: Context): Result {
     throw conflict(
       `Timeout while waiting for the ramdisk of node ${labelOf(node)}. Check the machine's console, and the address and local_link_connection of its port.`,
     );
-  const pollAgain = askAgain(operation, core.clock);
+  const pollAgain = rerunLater(operation, core.clock);
   // Firmware requests the boot script only once, and the controller may have been down then.
   if (node.heartbeat_at_us === null && bootedUs < core.startedUs) {
     await boot(context);
@@ -192,7 +195,7 @@ async function wait(context: Context): Result {
   if (core.nowUs() - Number(memory.checkedUs) < checkUs) return pollAgain;
   let isOff = false;
   await logFailure(context, async () => {
-    await wire(core, node.uuid, 'provisioning');
+    await connectNics(core, node.uuid, 'provisioning');
     isOff = (await bmc.power()) === 'power off';
   });
   if (!isOff) return { ...pollAgain, remember: { checkedUs: core.nowUs() } };
@@ -208,13 +211,13 @@ async function finish({ core, node, bmc, input, write }: Context): Result {
   await bmc.setPower('power off');
   await write({ power_state: 'power off', job_json: null });
   if (fieldsOf(node).driver_info.deploy_iso !== undefined) await bmc.setMedium(undefined);
-  await wire(core, node.uuid, 'nothing');
+  await connectNics(core, node.uuid, 'nothing');
   return undefined;
 }
 
 async function start({ core, node, bmc, input, write }: Context): Result {
   if (input.action !== 'deploy') return undefined;
-  await wire(core, node.uuid, 'tenant');
+  await connectNics(core, node.uuid, 'tenant');
   await bootFrom(bmc, 'disk');
   await write({ power_state: 'power on' });
   return undefined;
@@ -222,7 +225,7 @@ async function start({ core, node, bmc, input, write }: Context): Result {
 
 /** A dead BMC must not keep the node locked. */
 async function abandon(context: Context): Result {
-  await logFailure(context, () => wire(context.core, context.node.uuid, 'nothing'));
+  await logFailure(context, () => connectNics(context.core, context.node.uuid, 'nothing'));
   await logFailure(context, () => finish(context));
   return undefined;
 }

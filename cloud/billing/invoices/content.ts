@@ -9,7 +9,7 @@ import { unitOf } from '../money/price-book.ts';
 import type { CustomerRow, InvoiceRow } from '../tables.ts';
 import { type LinePart, partsOf } from './calculation.ts';
 
-export type Head = Pick<InvoiceRow, 'project_id' | 'month' | 'corrects' | 'price_book'>;
+export type InvoiceHeader = Pick<InvoiceRow, 'project_id' | 'month' | 'corrects' | 'price_book'>;
 
 export type Customer = Pick<CustomerRow, 'name' | 'address' | 'tax_id' | 'tax_free' | 'note'>;
 
@@ -43,7 +43,7 @@ export interface InvoiceLine {
   readonly amount: bigint;
 }
 
-export interface Named {
+export interface NamedAmount {
   readonly name: string;
   readonly amount: bigint;
 }
@@ -53,12 +53,12 @@ export interface TaxRate {
   readonly percent: Decimal;
 }
 
-export interface Tax extends TaxRate, Named {
+export interface Tax extends TaxRate, NamedAmount {
   readonly net: bigint;
 }
 
 export interface Content {
-  readonly head: Head;
+  readonly head: InvoiceHeader;
   readonly issuer: string;
   readonly currency: string;
   readonly digits: number;
@@ -80,7 +80,7 @@ export function monthOf(text: string): { readonly fromUs: number; readonly toUs:
 /** All amounts of a credit note are negative. */
 export async function contentOf(
   core: Pick<BillingCore, 'costs' | 'priceBooks'>,
-  head: Head,
+  head: InvoiceHeader,
   customer: Customer | undefined,
 ): Promise<Content> {
   const { charges, usageDigest } = await core.costs({
@@ -148,10 +148,10 @@ export const shownTaxes = ({ taxes }: Content, { format }: Terms): readonly Tax[
 export const plainPart = ({ parts }: InvoiceLine): LinePart | undefined =>
   parts.find(({ label }) => label === '');
 
-export function settled(
-  { corrects, digits, total }: Pick<Content, 'digits' | 'total'> & Pick<Head, 'corrects'>,
+export function settlementOf(
+  { corrects, digits, total }: Pick<Content, 'digits' | 'total'> & Pick<InvoiceHeader, 'corrects'>,
   { credits }: Terms,
-): { readonly credits: readonly Named[]; readonly due: bigint } {
+): { readonly credits: readonly NamedAmount[]; readonly due: bigint } {
   const sign = corrects === null ? -1n : 1n;
   const paid = credits.map(({ name, amount }) => ({
     name: `Credit: ${name}`,

@@ -4,7 +4,7 @@ import {
   type Content,
   type InvoiceLine,
   plainPart,
-  settled,
+  settlementOf,
   shownTaxes,
   type Tax,
   type Terms,
@@ -34,7 +34,7 @@ type Row = Partial<Record<(typeof allColumns)[number], string>>;
 
 export function csvOf(content: Content, terms: Terms, number: number | undefined): string {
   const { head, lines, total, digits, currency } = content;
-  const { credits, due } = settled({ ...content, corrects: head.corrects }, terms);
+  const { credits, due } = settlementOf({ ...content, corrects: head.corrects }, terms);
   const row = (line: string, kind: string, amount: bigint): Row => ({
     invoice: String(number ?? 'draft'),
     project: head.project_id,

@@ -2,12 +2,12 @@
 import { fileURLToPath } from 'node:url';
 import { Piscina } from 'piscina';
 import { currentTenant, FairGate } from '#common';
-import type { Sheet } from './sheet.ts';
+import type { InvoiceSheet } from './sheet.ts';
 
 const gate = new FairGate({ name: 'invoice-pdfs', inFlightMax: 1, waitingMax: 64 });
-let threads: Piscina<Sheet, Uint8Array> | undefined;
+let threads: Piscina<InvoiceSheet, Uint8Array> | undefined;
 
-export async function drawn(sheet: Sheet): Promise<Uint8Array> {
+export async function renderPdfInThread(sheet: InvoiceSheet): Promise<Uint8Array> {
   threads ??= new Piscina({
     filename: fileURLToPath(new URL('./pdf-thread.ts', import.meta.url)),
     name: 'draw',

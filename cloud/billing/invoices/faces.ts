@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { type Font, type FontCollection, openSync } from 'fontkit';
 import { runTool } from '#common/system/tools';
 
-export interface Face {
+export interface FontFace {
   readonly name: string;
   readonly file: string;
   /** The font's name within a collection file. */
@@ -16,14 +16,14 @@ const othersMax = 8;
 /** Each lookup runs a program, which would otherwise happen for every unsupported character. */
 const lookupsMax = 16;
 
-const known = new Map<string, Face>();
+const known = new Map<string, FontFace>();
 
-export const plain = () =>
+export const regularFont = () =>
   faceOf('plain', fileURLToPath(import.meta.resolve('dejavu-fonts-ttf/ttf/DejaVuSans.ttf')));
-export const bold = () =>
+export const boldFont = () =>
   faceOf('bold', fileURLToPath(import.meta.resolve('dejavu-fonts-ttf/ttf/DejaVuSans-Bold.ttf')));
 
-function faceOf(name: string, file: string, within?: string): Face {
+function faceOf(name: string, file: string, within?: string): FontFace {
   const cached = known.get(name);
   if (cached !== undefined) return cached;
   const opened: Font | FontCollection = openSync(file, within);
@@ -39,13 +39,14 @@ function faceOf(name: string, file: string, within?: string): Face {
 }
 
 /** System fonts for characters that DejaVu does not have. Others print as empty boxes. */
-export async function othersFor(text: string): Promise<readonly Face[]> {
-  const others: Face[] = [];
+export async function fallbackFontsFor(text: string): Promise<readonly FontFace[]> {
+  const others: FontFace[] = [];
   const characters = new Set(Array.from(text, (symbol) => symbol.codePointAt(0) ?? 0));
   let lookups = 0;
   for (const character of characters) {
     if (others.length === othersMax || lookups === lookupsMax) break;
-    if (character < 0x20 || [plain(), ...others].some((face) => face.has(character))) continue;
+    if (character < 0x20 || [regularFont(), ...others].some((face) => face.has(character)))
+      continue;
     lookups++;
     const face = await systemFace(character);
     if (face?.has(character) === true) others.push(face);
@@ -53,7 +54,7 @@ export async function othersFor(text: string): Promise<readonly Face[]> {
   return others;
 }
 
-async function systemFace(character: number): Promise<Face | undefined> {
+async function systemFace(character: number): Promise<FontFace | undefined> {
   const pattern = `:charset=${character.toString(16)}`;
   try {
     const stdout = await runTool(['fc-match', '--format', '%{file}\n%{postscriptname}', pattern], {

@@ -12,20 +12,23 @@ import {
   type Content,
   contentOf,
   currentFormat,
-  type Head,
+  type InvoiceHeader,
   monthOf,
   type Terms,
 } from './content.ts';
 import { csvOf } from './csv.ts';
-import { customerOf, payable, payBack, payBy } from './terms.ts';
+import { applicableCredits, customerOf, debitCredits, refundCredits } from './terms.ts';
 
-export interface Written {
+export interface ComputedInvoice {
   readonly content: Content;
   readonly terms: Terms;
 }
 
 /** Computes an issued invoice, or a preview. */
-export async function written(core: BillingCore, row: InvoiceRow | Head): Promise<Written> {
+export async function computeInvoice(
+  core: BillingCore,
+  row: InvoiceRow | InvoiceHeader,
+): Promise<ComputedInvoice> {
   if ('terms' in row) {
     const terms = termsIn(row);
     return { content: await contentOf(core, row, terms.customer), terms };
@@ -34,7 +37,7 @@ export async function written(core: BillingCore, row: InvoiceRow | Head): Promis
   const content = await contentOf(core, row, customer);
   return {
     content,
-    terms: { customer, credits: await payable(core.db, content), format: currentFormat },
+    terms: { customer, credits: await applicableCredits(core.db, content), format: currentFormat },
   };
 }
 
@@ -69,21 +72,21 @@ export async function issue(
       throw conflict(
         `Invoice ${there.number} already covers this project and month. Correct it before issuing another`,
       );
-    const credits = await payable(tx, content);
-    await payBy(tx, credits);
+    const credits = await applicableCredits(tx, content);
+    await debitCredits(tx, credits);
     return await add(core, tx, { content, terms: { customer, credits, format: currentFormat } });
   });
 }
 
 /** Reverses an invoice with a credit note, after which the month can be invoiced again. */
 export async function correct(core: BillingCore, number: number): Promise<InvoiceRow> {
-  const corrected = await found(core.db, number);
+  const corrected = await getInvoiceRow(core.db, number);
   const { project_id, month, price_book } = corrected;
   const terms: Terms = { ...termsIn(corrected), format: currentFormat };
   const head = { project_id, month, price_book, corrects: number };
   const content = await contentOf(core, head, terms.customer);
   return await core.change(async (tx) => {
-    const row = await found(tx, number);
+    const row = await getInvoiceRow(tx, number);
     if (row.corrects !== null)
       throw conflict(
         `Document ${number} is a credit note and cannot be corrected. Issue a new invoice instead`,
@@ -92,14 +95,17 @@ export async function correct(core: BillingCore, number: number): Promise<Invoic
       throw conflict(
         `Invoice ${number} was already cancelled by credit note ${row.corrected_by}. Issue a new invoice instead`,
       );
-    await payBack(tx, terms.credits);
+    await refundCredits(tx, terms.credits);
     const note = await add(core, tx, { content, terms });
     await updateRows(tx, 'billing_invoice', { number }, { corrected_by: note.number });
     return note;
   });
 }
 
-export async function found(db: BillingCore['db'] | Tx, number: number): Promise<InvoiceRow> {
+export async function getInvoiceRow(
+  db: BillingCore['db'] | Tx,
+  number: number,
+): Promise<InvoiceRow> {
   const row = await findRow(db, 'billing_invoice', { number });
   if (row === undefined)
     throw missing(`Invoice ${number} was not found. List invoices with GET /v1/invoices`);
@@ -115,7 +121,11 @@ export async function newestBook(core: BillingCore): Promise<number> {
   return Number(version);
 }
 
-async function add(core: BillingCore, tx: Tx, { content, terms }: Written): Promise<InvoiceRow> {
+async function add(
+  core: BillingCore,
+  tx: Tx,
+  { content, terms }: ComputedInvoice,
+): Promise<InvoiceRow> {
   const { head, digits } = content;
   const newest = await tx
     .selectFrom('billing_invoice')
@@ -139,8 +149,8 @@ async function add(core: BillingCore, tx: Tx, { content, terms }: Written): Prom
 
 /** Recomputes an invoice and reports any difference from when it was issued. */
 export async function verify(core: BillingCore, number: number) {
-  const row = await found(core.db, number);
-  const { content, terms } = await written(core, row);
+  const row = await getInvoiceRow(core.db, number);
+  const { content, terms } = await computeInvoice(core, row);
   const { usageDigest, total, digits } = content;
   return {
     number,

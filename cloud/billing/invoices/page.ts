@@ -1,5 +1,5 @@
 /** Renders an invoice as printable HTML. */
-import { columns, type Sheet } from './sheet.ts';
+import { columns, type InvoiceSheet } from './sheet.ts';
 
 const escapes: Readonly<Record<string, string>> = {
   '&': '&amp;',
@@ -24,7 +24,7 @@ const style = `
   @media print { body { margin: 0 } }
 `;
 
-export function pageOf({ title, issuer, customer, facts, rows, sums, note }: Sheet): string {
+export function pageOf({ title, issuer, customer, facts, rows, sums, note }: InvoiceSheet): string {
   const row = (cells: readonly string[], tag = 'td') =>
     `<tr>${cells.map((one) => `<${tag} dir="auto">${text(one)}</${tag}>`).join('')}</tr>`;
   return `<!doctype html>

@@ -1,5 +1,5 @@
 /** The worker thread that renders PDF invoices. */
 import { pdfOf } from './pdf.ts';
-import type { Sheet } from './sheet.ts';
+import type { InvoiceSheet } from './sheet.ts';
 
-export const draw = (sheet: Sheet): Promise<Uint8Array> => pdfOf(sheet);
+export const renderPdf = (sheet: InvoiceSheet): Promise<Uint8Array> => pdfOf(sheet);

@@ -1,8 +1,8 @@
 /** Renders an invoice as PDF. Import it lazily: its dependencies are large. */
 import PdfDocument from 'pdfkit';
-import { bold, type Face, othersFor, plain } from './faces.ts';
-import { piecesOf } from './pieces.ts';
-import { columns, type Sheet } from './sheet.ts';
+import { boldFont, type FontFace, fallbackFontsFor, regularFont } from './faces.ts';
+import { textRunsOf } from './pieces.ts';
+import { columns, type InvoiceSheet } from './sheet.ts';
 
 type Document = InstanceType<typeof PdfDocument>;
 
@@ -17,7 +17,7 @@ const columnBounds = [
   [400, 83],
 ] as const;
 
-export async function pdfOf(sheet: Sheet): Promise<Uint8Array> {
+export async function pdfOf(sheet: InvoiceSheet): Promise<Uint8Array> {
   const document = new PdfDocument({
     size: 'A4',
     margins: { top: margin, left: margin, right: margin, bottom: 0 },
@@ -31,8 +31,8 @@ export async function pdfOf(sheet: Sheet): Promise<Uint8Array> {
     document.on('end', done);
     document.on('error', fail);
   });
-  const others = await othersFor(JSON.stringify(sheet));
-  for (const { name, file, within } of [plain(), bold(), ...others])
+  const others = await fallbackFontsFor(JSON.stringify(sheet));
+  for (const { name, file, within } of [regularFont(), boldFont(), ...others])
     document.registerFont(name, file, within);
   draw(new Pen(document, others), sheet);
   document.end();
@@ -40,7 +40,7 @@ export async function pdfOf(sheet: Sheet): Promise<Uint8Array> {
   return Buffer.concat(chunks);
 }
 
-function draw(pen: Pen, { title, issuer, customer, facts, rows, sums, note }: Sheet): void {
+function draw(pen: Pen, { title, issuer, customer, facts, rows, sums, note }: InvoiceSheet): void {
   const top = pen.y;
   pen.paragraph(issuer, { x: 260, width: breadth - 260, size: 9 });
   const below = pen.y;
@@ -83,9 +83,9 @@ const features = ['kern', 'liga'] as never;
 class Pen {
   y = margin;
   private readonly document: Document;
-  private readonly others: readonly Face[];
+  private readonly others: readonly FontFace[];
 
-  constructor(document: Document, others: readonly Face[]) {
+  constructor(document: Document, others: readonly FontFace[]) {
     this.document = document;
     this.others = others;
   }
@@ -165,6 +165,10 @@ class Pen {
   }
 
   private pieces(text: string, { isBold }: Block) {
-    return piecesOf(text, [...(isBold === true ? [bold()] : []), plain(), ...this.others]);
+    return textRunsOf(text, [
+      ...(isBold === true ? [boldFont()] : []),
+      regularFont(),
+      ...this.others,
+    ]);
   }
 }

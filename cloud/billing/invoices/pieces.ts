@@ -1,17 +1,17 @@
 /** Splits a line of text into runs of one font and direction, in visual order. */
-import type { Face } from './faces.ts';
+import type { FontFace } from './faces.ts';
 
-export interface Piece {
+export interface TextRun {
   readonly text: string;
-  readonly face: Face;
+  readonly face: FontFace;
 }
 
 const toTheLeft =
   /[\p{Script=Arabic}\p{Script=Hebrew}\p{Script=Syriac}\p{Script=Thaana}\p{Script=Nko}]/u;
 const neutral = /^[\s\p{P}\p{M}]$/u;
 
-export function piecesOf(text: string, faces: readonly Face[]): readonly Piece[] {
-  const pieces: { text: string; face: Face; isLeftward: boolean }[] = [];
+export function textRunsOf(text: string, faces: readonly FontFace[]): readonly TextRun[] {
+  const pieces: { text: string; face: FontFace; isLeftward: boolean }[] = [];
   const [usual] = faces;
   for (const sign of text) {
     const character = sign.codePointAt(0) ?? 0;

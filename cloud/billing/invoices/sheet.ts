@@ -7,12 +7,12 @@ import {
   type Content,
   type InvoiceLine,
   plainPart,
-  settled,
+  settlementOf,
   shownTaxes,
   type Terms,
 } from './content.ts';
 
-export interface Sheet {
+export interface InvoiceSheet {
   readonly title: string;
   readonly issuer: string;
   readonly customer: string;
@@ -30,9 +30,9 @@ export function sheetOf(
   content: Content,
   terms: Terms,
   issued: Pick<InvoiceRow, 'number' | 'issued_at_us'> | undefined,
-): Sheet {
+): InvoiceSheet {
   const { head, lines, total, digits, currency, issuer } = content;
-  const { credits, due } = settled({ ...content, corrects: head.corrects }, terms);
+  const { credits, due } = settlementOf({ ...content, corrects: head.corrects }, terms);
   const money = (amount: bigint) => `${decimalText(amount, digits)} ${currency}`;
   const { customer, format } = terms;
   const taxes = shownTaxes(content, terms);
@@ -76,7 +76,7 @@ const quantityText = ({ quantity, unit }: Pick<InvoiceLine, 'quantity' | 'unit'>
   `${withoutTrailingZeros(quantity)} ${unit}`;
 
 /** Parts have no amounts of their own, because only their sum is rounded. */
-function explainedRows(line: InvoiceLine, amount: string): Sheet['rows'] {
+function explainedRows(line: InvoiceLine, amount: string): InvoiceSheet['rows'] {
   const notes = [line.pricesFrom && `prices from ${line.pricesFrom}`, line.tax?.name].filter(
     Boolean,
   );

@@ -17,7 +17,10 @@ export const customerOf = async (db: Db, projectId: string): Promise<Customer | 
   ]);
 
 /** Uses credits in order of expiry. A credit that expires within a month still pays for it. */
-export async function payable(db: Db, content: Content): Promise<readonly PaidByCredit[]> {
+export async function applicableCredits(
+  db: Db,
+  content: Content,
+): Promise<readonly PaidByCredit[]> {
   const { head, digits, currency, total } = content;
   if (total <= 0n) return [];
   const { fromUs } = monthOf(head.month);
@@ -46,9 +49,11 @@ export async function payable(db: Db, content: Content): Promise<readonly PaidBy
   });
 }
 
-export const payBy = (tx: Tx, credits: readonly PaidByCredit[]) => changeAll(tx, credits, -1n);
+export const debitCredits = (tx: Tx, credits: readonly PaidByCredit[]) =>
+  changeAll(tx, credits, -1n);
 
-export const payBack = (tx: Tx, credits: readonly PaidByCredit[]) => changeAll(tx, credits, 1n);
+export const refundCredits = (tx: Tx, credits: readonly PaidByCredit[]) =>
+  changeAll(tx, credits, 1n);
 
 /** The decimal places of the most precise supported currency. */
 const places = 6;

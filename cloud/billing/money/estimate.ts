@@ -4,7 +4,7 @@ import { Bill, monthStartUs, type Period } from './charge.ts';
 import { Sum } from './exact.ts';
 import type { PriceBook } from './price-book.ts';
 
-export interface Wanted {
+export interface ResourceToEstimate {
   readonly kind: UsageKind;
   readonly facts: UsageFacts;
   readonly count: number;
@@ -17,7 +17,11 @@ export interface Estimate {
 
 const hourUs = 3_600_000_000;
 
-export function estimateOf(book: PriceBook, resources: readonly Wanted[], nowUs: number): Estimate {
+export function estimateOf(
+  book: PriceBook,
+  resources: readonly ResourceToEstimate[],
+  nowUs: number,
+): Estimate {
   const fromUs = monthStartUs(nowUs);
   const within = (period: Period): Sum => {
     // Uses current prices for the whole month, and ignores free amounts, which may be used up.

@@ -9,7 +9,7 @@ import type { PriceBook } from './price-book.ts';
 
 export type Filters = ReadonlyMap<string, ReadonlySet<string>>;
 
-export interface ReportQuestion {
+export interface RatingQuery {
   readonly books: readonly PriceBook[];
   readonly period: Period;
   readonly filters: Filters;
@@ -32,7 +32,7 @@ const pageSpans = 5_000;
 const spanCost = 10;
 
 export async function priceUsage(
-  { books, period, filters }: ReportQuestion,
+  { books, period, filters }: RatingQuery,
   { budget, host }: TaskContext<UsageSource>,
 ): Promise<readonly PlainCharge[]> {
   const bill = new Bill(books, period, budget);

@@ -13,8 +13,8 @@ export function amountIn(input: string | number): string {
     throw invalid(
       `Invalid amount ${text.slice(0, 40)}. Use a positive decimal number such as 40.00`,
     );
-  return shortened(decimalText(decimal.units * (scaleMax / decimal.scale), places));
+  return trimAmount(decimalText(decimal.units * (scaleMax / decimal.scale), places));
 }
 
 /** `5.000000` → `5.00` */
-export const shortened = (text: string): string => text.replace(/(\.\d\d\d*?)0+$/, '$1');
+export const trimAmount = (text: string): string => text.replace(/(\.\d\d\d*?)0+$/, '$1');

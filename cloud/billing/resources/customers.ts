@@ -7,7 +7,7 @@ import { type BillingCaller, parameter, type Request, route } from '../caller.ts
 import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
 import type { CreditRow, CustomerRow } from '../tables.ts';
-import { amountIn, shortened } from './amounts.ts';
+import { amountIn, trimAmount } from './amounts.ts';
 
 const customer = '/v1/customers/:project_id';
 const credits = '/v1/credits';
@@ -39,7 +39,7 @@ const creditView = ({ valid_until_us: until, created_at_us: at, ...rest }: Credi
   ...rest,
   valid_until: until === null ? null : isoDate(until),
   created_at: isoDate(at),
-  remaining: shortened(rest.remaining),
+  remaining: trimAmount(rest.remaining),
 });
 
 export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {

@@ -11,17 +11,17 @@ import {
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
-import { settled, type Terms, unitsOf } from '../invoices/content.ts';
+import { settlementOf, type Terms, unitsOf } from '../invoices/content.ts';
 import { csvOf } from '../invoices/csv.ts';
-import { drawn } from '../invoices/drawn.ts';
+import { renderPdfInThread } from '../invoices/drawn.ts';
 import {
+  type ComputedInvoice,
+  computeInvoice,
   correct,
-  found,
+  getInvoiceRow,
   issue,
   newestBook,
   verify,
-  type Written,
-  written,
 } from '../invoices/issue.ts';
 import { pageOf } from '../invoices/page.ts';
 import { sheetOf } from '../invoices/sheet.ts';
@@ -37,7 +37,7 @@ function toPay({ terms, total, corrects }: InvoiceRow): string {
   if (terms === null) return total;
   const digits = total.split('.')[1]?.length ?? 0;
   const invoice = { corrects, digits, total: unitsOf(total, digits) };
-  return decimalText(settled(invoice, JSON.parse(terms) as Terms).due, digits);
+  return decimalText(settlementOf(invoice, JSON.parse(terms) as Terms).due, digits);
 }
 
 const view = (row: InvoiceRow) => ({
@@ -60,7 +60,7 @@ const numberOf = (request: Pick<Request, 'params'>): number =>
 
 export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
   const visible = async (request: Request): Promise<InvoiceRow> => {
-    const row = await found(core.db, numberOf(request));
+    const row = await getInvoiceRow(core.db, numberOf(request));
     if (!request.may('invoice:get', { project_id: row.project_id }))
       throw missing(`Invoice ${row.number} was not found. List invoices with GET /v1/invoices`);
     return row;
@@ -107,7 +107,7 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
         refuseUnknownArguments(request.query, ['project_id', 'format']);
         const project_id = String((await ofProject(request)).project_id ?? '');
         const head = { project_id, month: parameter(request, 'month'), corrects: null };
-        const draft = await written(core, { ...head, price_book: await newestBook(core) });
+        const draft = await computeInvoice(core, { ...head, price_book: await newestBook(core) });
         const format = formats.find((name) => name === (request.query.get('format') ?? 'csv'));
         if (format === undefined)
           throw invalid(`Unknown invoice format. Use one of ${formats.join(', ')}`);
@@ -123,7 +123,7 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
         policy: 'any-token',
         handle: async (request) => {
           const row = await visible(request);
-          return await reply(await written(core, row), format, row);
+          return await reply(await computeInvoice(core, row), format, row);
         },
       }),
     ),
@@ -152,14 +152,14 @@ const types = {
 } as const;
 
 async function reply(
-  { content, terms }: Written,
+  { content, terms }: ComputedInvoice,
   format: (typeof formats)[number],
   row: InvoiceRow | undefined,
 ): Promise<ApiReply> {
   const sheet = () => sheetOf(content, terms, row);
   const bytes =
     format === 'pdf'
-      ? await drawn(sheet())
+      ? await renderPdfInThread(sheet())
       : Buffer.from(format === 'csv' ? csvOf(content, terms, row?.number) : pageOf(sheet()));
   const name = row === undefined ? `draft-${content.head.month}` : `invoice-${row.number}`;
   return {

@@ -7,10 +7,10 @@ import { invalid } from '../failures.ts';
 import { monthStartUs, type Period } from '../money/charge.ts';
 import { factNames } from '../money/facts.ts';
 import { chargedKinds } from '../money/price-book.ts';
-import type { Reported } from '../report.ts';
+import type { ChargeQuery } from '../report.ts';
 
 /** Undefined means all projects, which only operators may request. */
-export function projectAsked({
+export function requestedProject({
   query,
   caller,
 }: Pick<Request, 'query' | 'caller'>): string | undefined {
@@ -67,7 +67,7 @@ const usageFilters = [...new Set(['project_id', 'type', 'id', ...chargedKinds.fl
 export function filtersOf(
   request: Request,
   known: readonly string[] = usageFilters,
-): Pick<Reported, 'projectId' | 'filters'> {
+): Pick<ChargeQuery, 'projectId' | 'filters'> {
   const filters = new Map<string, Set<string>>();
   for (const part of listOf(request, 'filters')) {
     const [, name = '', value = ''] = /^([^:]*):(.*)$/s.exec(part) ?? [];

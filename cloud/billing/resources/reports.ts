@@ -7,8 +7,8 @@ import { billingFailure, invalid } from '../failures.ts';
 import type { Charge } from '../money/charge.ts';
 import { Sum } from '../money/exact.ts';
 import { unitOf } from '../money/price-book.ts';
-import { type Reported, reportedCharges } from '../report.ts';
-import { filtersOf, listOf, pageOf, periodOf, projectAsked } from './report-query.ts';
+import { type ChargeQuery, reportedCharges } from '../report.ts';
+import { filtersOf, listOf, pageOf, periodOf, requestedProject } from './report-query.ts';
 
 /** Rates have more decimal places than currencies, so that small ones are visible. */
 const digits = 5;
@@ -17,7 +17,7 @@ const v1Arguments = ['begin', 'end', 'service', 'tenant_id', 'all_tenants'];
 const v2Arguments = ['begin', 'end', 'service', 'filters', 'offset', 'limit'];
 
 export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
-  const projectTarget = (request: Request) => ({ project_id: projectAsked(request) });
+  const projectTarget = (request: Request) => ({ project_id: requestedProject(request) });
   const own = (request: Request) => ({ project_id: request.caller?.projectId });
   return [
     route.get('/v1/report/summary', {
@@ -30,7 +30,7 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
       target: projectTarget,
       handle: async (request) => {
         refuseUnknownArguments(request.query, v1Arguments);
-        const charges = await chargesFor(core, request, { projectId: projectAsked(request) });
+        const charges = await chargesFor(core, request, { projectId: requestedProject(request) });
         return { body: totalOf(charges).text(digits) };
       },
     }),
@@ -76,7 +76,7 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
 async function chargesFor(
   core: BillingCore,
   request: Request,
-  counted: Pick<Reported, 'projectId' | 'label' | 'filters'>,
+  counted: Pick<ChargeQuery, 'projectId' | 'label' | 'filters'>,
 ): Promise<readonly Charge[]> {
   const charges = await reportedCharges(core, request, { ...counted, ...periodOf(core, request) });
   const service = request.query.get('service');
@@ -98,7 +98,7 @@ async function summary(core: BillingCore, request: Request): Promise<ApiReply> {
   const unknown = by.find((one) => one !== 'tenant_id' && one !== 'res_type');
   if (unknown !== undefined)
     throw invalid(`Unknown groupby ${unknown.slice(0, 64)}: use tenant_id or res_type`);
-  const charges = await chargesFor(core, request, { projectId: projectAsked(request) });
+  const charges = await chargesFor(core, request, { projectId: requestedProject(request) });
   const groups = Map.groupBy(charges, ({ projectId, line }) =>
     JSON.stringify([
       by.includes('tenant_id') ? projectId : 'ALL',
@@ -126,7 +126,7 @@ async function summary(core: BillingCore, request: Request): Promise<ApiReply> {
 async function frames(core: BillingCore, request: Request): Promise<ApiReply> {
   const { fromUs, toUs } = periodOf(core, request);
   refuseUnknownArguments(request.query, [...v1Arguments, 'resource_type']);
-  const charges = await chargesFor(core, request, { projectId: projectAsked(request) });
+  const charges = await chargesFor(core, request, { projectId: requestedProject(request) });
   const type = request.query.get('resource_type');
   const matching = type === null ? charges : charges.filter(({ line }) => line.kind === type);
   const projects = Map.groupBy(matching, ({ projectId }) => projectId);

@@ -6,7 +6,7 @@ import type { State } from '#cloud/state';
 import { endUsage, setUsage } from '#cloud/usage';
 import { seededRandom } from '#common';
 
-export interface Lived {
+export interface ModelSpan {
   readonly id: string;
   readonly projectId: string;
   readonly facts: Facts;
@@ -26,7 +26,7 @@ export interface Month {
   readonly toUs: number;
 }
 
-export interface LifeOptions {
+export interface SimulatedMonthOptions {
   readonly servers: number;
   readonly projects: readonly string[];
   readonly month: Month;
@@ -47,11 +47,11 @@ const changesAtOnce = 50;
 const killed = new Error('killed');
 const states = ['running', 'running', 'stopped', 'shelved'];
 
-export async function liveMonth(options: LifeOptions): Promise<readonly Lived[]> {
+export async function simulateMonth(options: SimulatedMonthOptions): Promise<readonly ModelSpan[]> {
   const random = seededRandom(options.seed);
   const changes = changesOf(options, random);
-  const open = new Map<string, Lived>();
-  const lived: Lived[] = [];
+  const open = new Map<string, ModelSpan>();
+  const lived: ModelSpan[] = [];
   let state = await options.restart();
   let clockIsAheadUs = 0;
   for (let at = 0; at < changes.length; at += changesAtOnce) {
@@ -91,7 +91,11 @@ function ifKilled(error: unknown): void {
 }
 
 /** A span never ends before it began, even if the clock was set back. */
-function live({ id, projectId, facts, atUs }: Change, open: Map<string, Lived>, lived: Lived[]) {
+function live(
+  { id, projectId, facts, atUs }: Change,
+  open: Map<string, ModelSpan>,
+  lived: ModelSpan[],
+) {
   const before = open.get(id);
   if (before !== undefined && JSON.stringify(before.facts) === JSON.stringify(facts)) return;
   const fromUs = Math.max(atUs, before?.fromUs ?? 0);
@@ -101,7 +105,7 @@ function live({ id, projectId, facts, atUs }: Change, open: Map<string, Lived>, 
 }
 
 function changesOf(
-  { servers, projects, month }: LifeOptions,
+  { servers, projects, month }: SimulatedMonthOptions,
   random: ReturnType<typeof seededRandom>,
 ): readonly Change[] {
   const changes: Change[] = [];
@@ -138,8 +142,8 @@ lines:
 `;
 
 /** The expected invoice of a project, in cents: each line, the tax and the total. */
-export function owed(
-  lived: readonly Lived[],
+export function expectedInvoice(
+  lived: readonly ModelSpan[],
   { fromUs, toUs }: Month,
   { changeUs, cents }: { readonly changeUs: number; readonly cents: readonly [number, number] },
 ): readonly bigint[] {

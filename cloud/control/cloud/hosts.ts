@@ -2,26 +2,26 @@
 import Type from 'typebox';
 import {
   type ApiRequest,
-  type AskNeighbour,
   type Caller,
   closedObject,
+  type InProcessCall,
   type Route,
   routesFor,
 } from '#cloud/api';
 import { Failure } from '#common';
-import { askAs, type Json } from '../neighbours.ts';
-import { asked, type OperatorCall, told } from './operator-calls.ts';
+import { callAsUser, type Json } from '../neighbours.ts';
+import { forwardOperatorCall, type OperatorCall, withOperatorErrors } from './operator-calls.ts';
 
 const route = routesFor<Caller>();
 
 export interface HostParts {
   readonly call: OperatorCall;
-  readonly ask: AskNeighbour;
-  readonly emptying: Emptying;
+  readonly ask: InProcessCall;
+  readonly emptying: HostDrainer;
 }
 
 /** Moves a host's servers to other hosts; supplied by `server/`. */
-export interface Emptying {
+export interface HostDrainer {
   plan(host: string): Promise<readonly LeavingServer[]>;
   begin(
     host: string,
@@ -65,7 +65,7 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
       body: NewHost,
       handle: async ({ body }) => ({
         status: 201,
-        body: await asked(call, 'host-add', body),
+        body: await forwardOperatorCall(call, 'host-add', body),
         // The response contains the host's private key.
         headers: { 'Cache-Control': 'no-store' },
       }),
@@ -76,13 +76,13 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
       handle: async (request) => {
         const { enabled, reason } = request.body;
         await setHost(parts, request, enabled ? {} : { reason: reason ?? 'by an administrator' });
-        return { body: { host: await hostCalled(parts, request) } };
+        return { body: { host: await getHostByName(parts, request) } };
       },
     }),
     route.get('/v1/cloud/hosts/:name/empty', {
       policy: 'cloud:get',
       handle: async ({ params }) => {
-        const servers = await told(() => parts.emptying.plan(params.name ?? ''));
+        const servers = await withOperatorErrors(() => parts.emptying.plan(params.name ?? ''));
         return { body: { servers: servers.map(leavingView) } };
       },
     }),
@@ -92,14 +92,14 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
         const { name = '' } = request.params;
         // Disable first, or the freed capacity would attract new servers.
         await setHost(parts, request, { reason: 'is being drained' });
-        const servers = await told(() => parts.emptying.begin(name, request));
+        const servers = await withOperatorErrors(() => parts.emptying.begin(name, request));
         return { status: 202, body: { servers: servers.map(leavingView) } };
       },
     }),
     route.delete('/v1/cloud/hosts/:name', {
       policy: 'host:remove',
       handle: async ({ params }) => {
-        await asked(call, 'host-remove', { name: params.name });
+        await forwardOperatorCall(call, 'host-remove', { name: params.name });
         return { status: 204 };
       },
     }),
@@ -125,7 +125,7 @@ export async function setHost(
   const services = await servicesOf(ask, request);
   const service = services.find(({ host }) => host === request.params.name);
   if (service === undefined) throw noSuchHost(request);
-  await askAs(ask, request, {
+  await callAsUser(ask, request, {
     method: 'PUT',
     path: `${compute}/os-services/${service.id}`,
     version,
@@ -136,7 +136,7 @@ export async function setHost(
   });
 }
 
-export async function hostCalled(parts: HostParts, request: Request) {
+export async function getHostByName(parts: HostParts, request: Request) {
   const host = (await hostsOf(parts, request)).find(({ name }) => name === request.params.name);
   if (host === undefined) throw noSuchHost(request);
   return host;
@@ -147,17 +147,17 @@ function noSuchHost({ params }: Request): Failure {
   return new Failure('missing', 'operator-missing', detail, { facts: { detail }, worded: true });
 }
 
-const servicesOf = async (ask: AskNeighbour, request: Request): Promise<readonly Json[]> => {
+const servicesOf = async (ask: InProcessCall, request: Request): Promise<readonly Json[]> => {
   const path = `${compute}/os-services?binary=nova-compute`;
-  return listIn(await askAs(ask, request, { path, version }), 'services');
+  return listIn(await callAsUser(ask, request, { path, version }), 'services');
 };
 
 async function hostsOf({ call, ask }: HostParts, request: Request) {
   const path = `${compute}/os-hypervisors/detail`;
   const [joining, services, hypervisors] = await Promise.all([
-    asked(call, 'host-list'),
+    forwardOperatorCall(call, 'host-list'),
     servicesOf(ask, request),
-    askAs(ask, request, { path, version }),
+    callAsUser(ask, request, { path, version }),
   ]);
   const members = new Map((joining as Json[]).map((one) => [String(one.name), one]));
   const known = listIn(hypervisors, 'hypervisors').map((one) => {

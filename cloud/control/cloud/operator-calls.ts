@@ -16,13 +16,13 @@ const codes: Partial<Record<FailureKind, string>> = {
   busy: 'operator-busy',
 };
 
-export const asked = (
+export const forwardOperatorCall = (
   call: OperatorCall,
   name: string,
   args?: Readonly<Record<string, unknown>>,
-): Promise<unknown> => told(() => call(name, args));
+): Promise<unknown> => withOperatorErrors(() => call(name, args));
 
-export async function told<T>(work: () => Promise<T>): Promise<T> {
+export async function withOperatorErrors<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

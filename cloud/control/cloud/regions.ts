@@ -1,7 +1,7 @@
 /** Routes of joined regions. Only the CLI can invite, since a region receives every credential. */
 import Type from 'typebox';
 import { type Caller, closedObject, type Route, routesFor } from '#cloud/api';
-import { asked, type OperatorCall } from './operator-calls.ts';
+import { forwardOperatorCall, type OperatorCall } from './operator-calls.ts';
 
 const route = routesFor<Caller>();
 
@@ -18,7 +18,7 @@ export function regionRoutes(call: OperatorCall): Route<Caller>[] {
     route.get('/v1/regions', {
       policy: 'region:list',
       handle: async () => {
-        const lines = (await asked(call, 'region-status')) as readonly RegionLine[];
+        const lines = (await forwardOperatorCall(call, 'region-status')) as readonly RegionLine[];
         const regions = lines.map(({ name, state, api, dashboard }) => ({
           name,
           local: state === 'local',
@@ -30,14 +30,14 @@ export function regionRoutes(call: OperatorCall): Route<Caller>[] {
     }),
     route.get('/v1/cloud/regions', {
       policy: 'cloud:get',
-      handle: async () => ({ body: { regions: await asked(call, 'region-status') } }),
+      handle: async () => ({ body: { regions: await forwardOperatorCall(call, 'region-status') } }),
     }),
     route.patch('/v1/cloud/regions/:name', {
       policy: 'region:update',
       body: RegionChange,
       handle: async ({ params: { name }, body }) => {
         const { bandwidth_limit: bytesPerSecond, identity_home: identityHome, force } = body;
-        const regions = await asked(call, 'region-set', {
+        const regions = await forwardOperatorCall(call, 'region-set', {
           name,
           bytesPerSecond,
           identityHome,
@@ -49,7 +49,10 @@ export function regionRoutes(call: OperatorCall): Route<Caller>[] {
     route.delete('/v1/cloud/regions/:name', {
       policy: 'region:remove',
       handle: async ({ params: { name }, query }) => ({
-        body: await asked(call, 'region-remove', { name, lost: query.get('lost') === 'true' }),
+        body: await forwardOperatorCall(call, 'region-remove', {
+          name,
+          lost: query.get('lost') === 'true',
+        }),
       }),
     }),
   ];

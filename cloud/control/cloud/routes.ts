@@ -3,7 +3,7 @@ import Type from 'typebox';
 import { type ApiReply, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
 import { isFailure } from '#common';
 import { machineRoutes } from './machines.ts';
-import { asked, type OperatorCall } from './operator-calls.ts';
+import { forwardOperatorCall, type OperatorCall } from './operator-calls.ts';
 import { overviewRoutes } from './overview.ts';
 import { regionRoutes } from './regions.ts';
 
@@ -32,21 +32,22 @@ export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
   return [
     route.get('/v1/cloud/status', {
       policy: 'cloud:get',
-      handle: async () => ({ body: { status: await asked(call, 'status') } }),
+      handle: async () => ({ body: { status: await forwardOperatorCall(call, 'status') } }),
     }),
     route.get('/v1/cloud/machines', {
       policy: 'cloud:get',
       handle: async () => {
-        const { machines, regions, redundancy } = (await asked(call, 'status')) as Readonly<
-          Record<string, unknown>
-        >;
+        const { machines, regions, redundancy } = (await forwardOperatorCall(
+          call,
+          'status',
+        )) as Readonly<Record<string, unknown>>;
         return { body: { machines, regions, redundancy } };
       },
     }),
     route.get('/v1/cloud/jobs', {
       policy: 'cloud:get',
       handle: async () => {
-        const { jobs } = (await asked(call, 'status')) as { readonly jobs: unknown };
+        const { jobs } = (await forwardOperatorCall(call, 'status')) as { readonly jobs: unknown };
         return { body: { jobs } };
       },
     }),
@@ -64,7 +65,9 @@ function deviceRoutes(call: OperatorCall): Route<Caller>[] {
     route.get('/v1/cloud/devices', {
       policy: 'cloud:get',
       handle: async () => {
-        const { devices } = (await asked(call, 'status')) as { readonly devices: unknown };
+        const { devices } = (await forwardOperatorCall(call, 'status')) as {
+          readonly devices: unknown;
+        };
         return { body: { devices } };
       },
     }),
@@ -73,7 +76,9 @@ function deviceRoutes(call: OperatorCall): Route<Caller>[] {
       body: NewDevice,
       // A remote caller cannot inspect the path, so it must be a mounted disk.
       handle: async ({ body }) =>
-        createdReply(await asked(call, 'ring-add-device', { ...body, mounted: true })),
+        createdReply(
+          await forwardOperatorCall(call, 'ring-add-device', { ...body, mounted: true }),
+        ),
     }),
   ];
 }
@@ -82,7 +87,10 @@ function ringRoutes(call: OperatorCall): Route<Caller>[] {
   const controlRoute = (does: 'pause' | 'resume' | 'undo') =>
     route.post(`/v1/cloud/ring/${does}`, {
       policy: `ring:${does}`,
-      handle: async () => ({ status: 202, body: { ring: await asked(call, `ring-${does}`) } }),
+      handle: async () => ({
+        status: 202,
+        body: { ring: await forwardOperatorCall(call, `ring-${does}`) },
+      }),
     });
   const wished = (does: 'plan' | 'apply', status: number) =>
     route.post(`/v1/cloud/ring/${does}`, {
@@ -93,13 +101,13 @@ function ringRoutes(call: OperatorCall): Route<Caller>[] {
         const { bytes_per_second: bytesPerSecond, ...spec } = body;
         const rate = bytesPerSecond === undefined ? {} : { bytesPerSecond };
         const args = { weights: {}, remove: [], ...spec, ...rate };
-        return { status, body: { plan: await asked(call, `ring-${does}`, args) } };
+        return { status, body: { plan: await forwardOperatorCall(call, `ring-${does}`, args) } };
       },
     });
   return [
     route.get('/v1/cloud/ring', {
       policy: 'cloud:get',
-      handle: async () => ({ body: { ring: await asked(call, 'ring-status') } }),
+      handle: async () => ({ body: { ring: await forwardOperatorCall(call, 'ring-status') } }),
     }),
     wished('plan', 200),
     wished('apply', 202),
@@ -113,17 +121,17 @@ function nodeRoutes(call: OperatorCall): Route<Caller>[] {
   return [
     route.get('/v1/cloud/nodes', {
       policy: 'cloud:get',
-      handle: async () => ({ body: { nodes: await asked(call, 'node-list') } }),
+      handle: async () => ({ body: { nodes: await forwardOperatorCall(call, 'node-list') } }),
     }),
     route.post('/v1/cloud/nodes', {
       policy: 'node:add',
       body: NewNode,
-      handle: async ({ body }) => createdReply(await asked(call, 'node-add', body)),
+      handle: async ({ body }) => createdReply(await forwardOperatorCall(call, 'node-add', body)),
     }),
     route.delete('/v1/cloud/nodes/:name', {
       policy: 'node:remove',
       handle: async ({ params }) => {
-        await asked(call, 'node-remove', { name: params.name });
+        await forwardOperatorCall(call, 'node-remove', { name: params.name });
         return { status: 204 };
       },
     }),
@@ -137,7 +145,7 @@ function nodeRoutes(call: OperatorCall): Route<Caller>[] {
 /** A node that must not stop is a normal result here, not an error. */
 async function mayStop(call: OperatorCall, name: string | undefined) {
   try {
-    await asked(call, 'node-may-stop', { name });
+    await forwardOperatorCall(call, 'node-may-stop', { name });
     return { may_stop: true, reason: null };
   } catch (error) {
     if (!isFailure(error, 'busy')) throw error;

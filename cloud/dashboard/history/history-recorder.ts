@@ -22,7 +22,7 @@ export interface HistoryPeer {
   history(): Promise<History>;
 }
 
-export type AskPeers = <T>(call: (peer: HistoryPeer) => Promise<T>) => Promise<T[]>;
+export type CallHistoryPeers = <T>(call: (peer: HistoryPeer) => Promise<T>) => Promise<T[]>;
 
 export interface RecorderParts {
   readonly path: string;
@@ -40,7 +40,7 @@ const silenceMsMax = 60_000;
 
 export class HistoryRecorder {
   history: History = emptyHistory;
-  askPeers: AskPeers = async () => [];
+  askPeers: CallHistoryPeers = async () => [];
   private readonly parts: RecorderParts;
   private readonly previous = new Map<string, Reading & { readonly atMs: number }>();
   private readonly dueMs = { usage: 0, merge: 0, save: 0 };

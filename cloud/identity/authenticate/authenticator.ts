@@ -19,11 +19,11 @@ import { secretOf } from '../rules/s3-keys.ts';
 import { findUsableTrust } from '../rules/trusts.ts';
 import type { UserRow } from '../tables.ts';
 import type { FederatedClaims, TokenScope } from '../tokens/claims.ts';
-import { isStandIn } from '../tokens/lent-tokens.ts';
+import { isActingForUser } from '../tokens/lent-tokens.ts';
 import type { TokenInfo } from '../tokens/signed-tokens.ts';
 import type { Tokens } from '../tokens/tokens.ts';
-import { PasswordProofs } from './passwords.ts';
-import { openReceipt, type Receipt, sealReceipt } from './receipts.ts';
+import { PasswordAuthenticator } from './passwords.ts';
+import { decryptReceipt, encryptReceipt, type Receipt } from './receipts.ts';
 import {
   type DomainReference,
   findDomainBy,
@@ -35,7 +35,7 @@ import { decodeBase32, passcodesNow } from './totp.ts';
 
 export type { DomainReference, Reference } from './references.ts';
 
-export type Proof =
+export type AuthCredential =
   | { readonly method: 'password'; readonly user: Reference; readonly password: string }
   | { readonly method: 'totp'; readonly user: Reference; readonly passcode: string }
   | { readonly method: 'token'; readonly token: string }
@@ -46,7 +46,7 @@ export type Proof =
       readonly secret: string;
     };
 
-export type WantedScope =
+export type RequestedScope =
   /** No scope was requested: the user's default project is used if possible. */
   | { readonly kind: 'default' }
   | { readonly kind: 'unscoped' }
@@ -55,20 +55,20 @@ export type WantedScope =
   | { readonly kind: 'system' }
   | { readonly kind: 'trust'; readonly trustId: string };
 
-export interface Issued {
+export interface IssuedToken {
   readonly token: string;
   readonly info: TokenInfo;
 }
 
 /** The factors so far are valid but insufficient. */
-export interface Receipted {
+export interface PartialLogIn {
   readonly text: string;
   readonly receipt: Receipt;
   readonly user: UserRow;
   readonly required: readonly (readonly string[])[];
 }
 
-export interface Proven {
+export interface AuthResult {
   readonly userId: string;
   readonly methods: readonly string[];
   readonly parent?: TokenInfo;
@@ -88,32 +88,32 @@ export const authMethods = [
 export class Authenticator {
   private readonly core: IdentityCore;
   private readonly tokens: Tokens;
-  private readonly passwords: PasswordProofs;
+  private readonly passwords: PasswordAuthenticator;
 
   constructor(core: IdentityCore, tokens: Tokens, directories: Directories) {
     this.core = core;
     this.tokens = tokens;
-    this.passwords = new PasswordProofs(core, directories);
+    this.passwords = new PasswordAuthenticator(core, directories);
   }
 
   /** Like `authenticate`, for clients without MFA support: fails instead of issuing a receipt. */
-  async logIn(proofs: readonly Proof[], requested: WantedScope): Promise<Issued> {
+  async logIn(proofs: readonly AuthCredential[], requested: RequestedScope): Promise<IssuedToken> {
     const result = await this.authenticate(proofs, requested);
     if ('receipt' in result) throw refused();
     return result;
   }
 
   async authenticate(
-    proofs: readonly Proof[],
-    requested: WantedScope,
+    proofs: readonly AuthCredential[],
+    requested: RequestedScope,
     receiptText?: string,
-  ): Promise<Issued | Receipted> {
-    const proven: Proven[] = [];
+  ): Promise<IssuedToken | PartialLogIn> {
+    const proven: AuthResult[] = [];
     for (const proof of proofs) proven.push(await this.prove(proof, requested));
     const [first] = proven;
     if (first === undefined || proven.some((other) => other.userId !== first.userId))
       throw refused();
-    const receipt = receiptText === undefined ? undefined : openReceipt(this.core, receiptText);
+    const receipt = receiptText === undefined ? undefined : decryptReceipt(this.core, receiptText);
     if (receiptText !== undefined && receipt?.userId !== first.userId)
       throw identityFailure('receipt-missing');
     const methods = [
@@ -122,13 +122,14 @@ export class Authenticator {
     const user = await users.find(this.core.db, first.userId);
     if (user === undefined) throw refused();
     const required = missingFactors(user, methods);
-    if (required.length > 0) return { ...sealReceipt(this.core, user.id, methods), user, required };
+    if (required.length > 0)
+      return { ...encryptReceipt(this.core, user.id, methods), user, required };
     if (methods.includes('password') || methods.includes('totp'))
       await this.passwords.noteSuccess(user);
     return this.issueFor({ ...merged(proven), userId: user.id, methods }, requested);
   }
 
-  async issueFor(proven: Proven, requested: WantedScope): Promise<Issued> {
+  async issueFor(proven: AuthResult, requested: RequestedScope): Promise<IssuedToken> {
     const issued =
       requested.kind === 'trust'
         ? await this.issueByTrust(proven, requested.trustId)
@@ -149,15 +150,18 @@ export class Authenticator {
    * Scopes to the project that had this name before a region join, if the user has a role there.
    */
   private async issueByFormerName(
-    proven: Proven,
-    requested: WantedScope,
-  ): Promise<Issued | undefined> {
+    proven: AuthResult,
+    requested: RequestedScope,
+  ): Promise<IssuedToken | undefined> {
     if (requested.kind !== 'project') return undefined;
     const project = this.core.formerNames.resolve('project', requested.project);
     return project && this.issue(proven, { kind: 'project', project });
   }
 
-  private async issue(proven: Proven, requested: WantedScope): Promise<Issued | undefined> {
+  private async issue(
+    proven: AuthResult,
+    requested: RequestedScope,
+  ): Promise<IssuedToken | undefined> {
     const scope = await this.scopeOf(proven, requested);
     if (scope === undefined) return undefined;
     const { applicationCredential, ...rest } = proven;
@@ -175,7 +179,10 @@ export class Authenticator {
   }
 
   /** Only the trustee gets a token; other users cannot tell that the trust exists. */
-  private async issueByTrust(proven: Proven, trustId: string): Promise<Issued | undefined> {
+  private async issueByTrust(
+    proven: AuthResult,
+    trustId: string,
+  ): Promise<IssuedToken | undefined> {
     const trust = await findUsableTrust(this.core.facts, trustId, this.core.clock.nowUs());
     if (trust === undefined || trust.trustee_user_id !== proven.userId) return undefined;
     if (proven.applicationCredential !== undefined) return undefined;
@@ -194,7 +201,10 @@ export class Authenticator {
     return issued;
   }
 
-  private async scopeOf(proven: Proven, requested: WantedScope): Promise<TokenScope | undefined> {
+  private async scopeOf(
+    proven: AuthResult,
+    requested: RequestedScope,
+  ): Promise<TokenScope | undefined> {
     const { db } = this.core;
     const credential = proven.applicationCredential;
     if (credential !== undefined) {
@@ -231,7 +241,7 @@ export class Authenticator {
     return projectId === null ? { kind: 'unscoped' } : { kind: 'project', projectId };
   }
 
-  private async prove(proof: Proof, requested: WantedScope): Promise<Proven> {
+  private async prove(proof: AuthCredential, requested: RequestedScope): Promise<AuthResult> {
     switch (proof.method) {
       case 'password': {
         const user = await this.passwords.proveLogIn(proof.user, proof.password);
@@ -246,7 +256,7 @@ export class Authenticator {
     }
   }
 
-  private async proveTotp(reference: Reference, passcode: string): Promise<Proven> {
+  private async proveTotp(reference: Reference, passcode: string): Promise<AuthResult> {
     const { db, clock, settings } = this.core;
     const user = await findUserBy(db, reference);
     // Six digits are easy to guess, so failures count towards lockout like wrong passwords.
@@ -265,7 +275,7 @@ export class Authenticator {
     return { userId: user.id, methods: ['totp'] };
   }
 
-  private async proveToken(token: string, requested: WantedScope): Promise<Proven> {
+  private async proveToken(token: string, requested: RequestedScope): Promise<AuthResult> {
     const info = await this.tokens.validate(token);
     // Keystone returns 404 here, and clients that renew tokens distinguish it from 401.
     if (info === undefined) throw identityFailure('token-missing');
@@ -280,8 +290,8 @@ export class Authenticator {
   }
 
   private async proveApplicationCredential(
-    proof: Extract<Proof, { method: 'application_credential' }>,
-  ): Promise<Proven> {
+    proof: Extract<AuthCredential, { method: 'application_credential' }>,
+  ): Promise<AuthResult> {
     const { db } = this.core;
     const { id, name } = proof.credential;
     const user = proof.user === undefined ? undefined : await findUserBy(db, proof.user);
@@ -302,13 +312,13 @@ export class Authenticator {
 const refused = () => identityFailure('unauthorized');
 
 /** A delegated or restricted token must not be exchanged for a stronger one. */
-function refuseExchange(info: TokenInfo, requested: WantedScope): void {
+function refuseExchange(info: TokenInfo, requested: RequestedScope): void {
   const refuse = (action: string) => identityFailure('forbidden-action', { action });
   if (info.trust !== undefined)
     throw refuse(
       'Using trust-scoped token to create another token. Create a new trust-scoped token instead',
     );
-  if (info.applicationCredential !== undefined || isStandIn(info))
+  if (info.applicationCredential !== undefined || isActingForUser(info))
     throw refuse('Using a delegated token to create another token is not allowed.');
   if (info.scope.kind === 'system' && (requested.kind === 'project' || requested.kind === 'domain'))
     throw refuse(
@@ -330,7 +340,7 @@ export function missingFactors(
   return met ? [] : rules;
 }
 
-function merged(proven: readonly Proven[]): Omit<Proven, 'userId' | 'methods'> {
+function merged(proven: readonly AuthResult[]): Omit<AuthResult, 'userId' | 'methods'> {
   const parent = proven.find((one) => one.parent !== undefined)?.parent;
   const applicationCredential = proven.find(
     (one) => one.applicationCredential !== undefined,

@@ -13,7 +13,7 @@ import { findDomainBy, findUserBy, type Reference } from './references.ts';
 
 const dayUs = 86_400 * 1e6;
 
-export class PasswordProofs {
+export class PasswordAuthenticator {
   private readonly core: IdentityCore;
   private readonly directories: Directories;
 

@@ -15,7 +15,7 @@ const purpose = 'auth receipt';
 // A genuine receipt, with three methods and an ID, is shorter.
 const charactersMax = 1024;
 
-export function sealReceipt(
+export function encryptReceipt(
   core: IdentityCore,
   userId: string,
   methods: readonly string[],
@@ -26,7 +26,7 @@ export function sealReceipt(
   return { text: core.sealer.seal(purpose, JSON.stringify(receipt)), receipt };
 }
 
-export function openReceipt(core: IdentityCore, text: string): Receipt | undefined {
+export function decryptReceipt(core: IdentityCore, text: string): Receipt | undefined {
   if (text.length > charactersMax) return undefined;
   let opened: string;
   try {

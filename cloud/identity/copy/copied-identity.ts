@@ -4,13 +4,13 @@ import type { Clock } from '#common';
 import { type Fact, type FactEntry, type FactKind, type Facts, findFact } from '../facts/facts.ts';
 import { type Resolver, resolveContext } from '../rules/context.ts';
 import { findS3Access, type S3Access } from '../rules/s3-keys.ts';
-import type { Sealer } from '../sealing.ts';
+import type { AtRestCipher } from '../sealing.ts';
 import { keyIdOf, publicKeyOf, verifyToken } from '../tokens/claims.ts';
 import { Revocations } from '../tokens/revocations.ts';
 import { SignedTokens } from '../tokens/signed-tokens.ts';
 
 export interface CopiedIdentityParts {
-  readonly sealer: Sealer;
+  readonly sealer: AtRestCipher;
   readonly clock: Clock;
   readonly verifiedMax: number;
 }
@@ -18,7 +18,7 @@ export interface CopiedIdentityParts {
 /** Only the signature check waits, and it runs first, so `apply` never splits a lookup. */
 export class CopiedIdentity implements Facts {
   readonly tokens: SignedTokens;
-  private readonly sealer: Sealer;
+  private readonly sealer: AtRestCipher;
   private readonly contexts: Resolver;
   private readonly rows = new Map<FactKind, Map<string, readonly object[]>>();
   private readonly revocations = new Revocations();

@@ -4,7 +4,7 @@
  * Invariant: `current` is defined only if memory matched the file within the last `leaseMs`.
  */
 import { type Clock, type Disk, type DiskFile, Failure, isFailure, type Random } from '#common';
-import { readSealingKey, Sealer } from '../sealing.ts';
+import { AtRestCipher, readEncryptionKey } from '../sealing.ts';
 import { CopiedIdentity } from './copied-identity.ts';
 import {
   type CopyHeader,
@@ -130,8 +130,8 @@ export class CopyReader {
       const header = await readHeader(file);
       // If the file was replaced after opening, `inode` is wrong; `catchUp` starts over.
       if (!(await this.isAtPath(header))) return await file.close();
-      const sealingKey = await readSealingKey(disk, sealingKeyPath);
-      const sealer = new Sealer(sealingKey, random);
+      const sealingKey = await readEncryptionKey(disk, sealingKeyPath);
+      const sealer = new AtRestCipher(sealingKey, random);
       const identity = new CopiedIdentity({ sealer, clock, verifiedMax });
       identity.apply(await readEntries(file, header, { sealingKey, from: headerBytes }));
       this.loaded = { file, inode, header, sealingKey, identity };

@@ -4,7 +4,7 @@ import type { Identity, IdentitySource } from '../identity.ts';
 import { findProject } from '../project-owners.ts';
 import { mayRequest, type ServiceRequest } from '../rules/access-rules.ts';
 import { isProjectOpen } from '../rules/context.ts';
-import { lentPrefix } from '../tokens/signed-tokens.ts';
+import { delegationTokenPrefix } from '../tokens/signed-tokens.ts';
 import type { CopiedIdentity } from './copied-identity.ts';
 import { CopyReader, type CopyReaderOptions } from './copy-reader.ts';
 
@@ -73,7 +73,7 @@ export class IdentityFollower implements ObjectIdentity {
   }
 
   async validateToken(token: string, request?: ServiceRequest) {
-    const info = token.startsWith(lentPrefix)
+    const info = token.startsWith(delegationTokenPrefix)
       ? await this.callSource((source) => source.validateLentToken(token))
       : await this.lookUp(
           (copy) => copy.tokens.validate(token),

@@ -10,12 +10,16 @@
 
 import { findRow } from '#cloud/state';
 import { isFailure } from '#common';
-import { type Authenticator, type Issued, missingFactors } from '../authenticate/authenticator.ts';
+import {
+  type Authenticator,
+  type IssuedToken,
+  missingFactors,
+} from '../authenticate/authenticator.ts';
 import { findDomainBy, findUserBy } from '../authenticate/references.ts';
 import type { Db, IdentityCore } from '../core.ts';
 import { identityFailure } from '../failures.ts';
 import type { MappingRow, ProtocolRow, ProviderRow } from '../tables.ts';
-import { assertionOf, type Mapped, mapAssertion } from './mapping.ts';
+import { assertionOf, type MappingResult, mapAssertion } from './mapping.ts';
 import { type Claims, loginRefused, type OpenIdProviders } from './openid.ts';
 import { withProviderAliases } from './provider-aliases.ts';
 import { ensureShadowUser, provisionProjects, renewMemberships } from './shadow-users.ts';
@@ -40,7 +44,7 @@ export class FederatedLogIns {
     this.authenticator = authenticator;
   }
 
-  async logIn(providerId: string, protocolId: string, bearer: string): Promise<Issued> {
+  async logIn(providerId: string, protocolId: string, bearer: string): Promise<IssuedToken> {
     try {
       return await this.admit(await this.trusted(providerId, protocolId), bearer);
     } catch (error) {
@@ -53,7 +57,7 @@ export class FederatedLogIns {
     }
   }
 
-  private async admit(trusted: Trusted | undefined, bearer: string): Promise<Issued> {
+  private async admit(trusted: Trusted | undefined, bearer: string): Promise<IssuedToken> {
     if (trusted === undefined)
       throw loginRefused(
         'The identity provider is disabled, or it, the protocol or the mapping does not exist. See docs/operator/single-sign-on.md',
@@ -87,7 +91,10 @@ export class FederatedLogIns {
     return mapping && { provider, protocol, mapping };
   }
 
-  private async asLocalUser({ protocol, provider }: Trusted, { user }: Mapped): Promise<Issued> {
+  private async asLocalUser(
+    { protocol, provider }: Trusted,
+    { user }: MappingResult,
+  ): Promise<IssuedToken> {
     const domain = user.domain ?? { id: provider.domain_id };
     const row = await findUserBy(this.core.db, { ...user, domain });
     // A provider's login does not satisfy a local user's multi-factor rules.
@@ -103,9 +110,9 @@ export class FederatedLogIns {
 
   private async asShadowUser(
     { protocol, provider }: Trusted,
-    mapped: Mapped,
+    mapped: MappingResult,
     claims: Claims,
-  ): Promise<Issued> {
+  ): Promise<IssuedToken> {
     const uniqueId = mapped.user.id ?? mapped.user.name;
     if (uniqueId === undefined || uniqueId === '')
       throw loginRefused(
@@ -140,7 +147,7 @@ export class FederatedLogIns {
   }
 }
 
-async function groupIdsOf(db: Db, mapped: Mapped): Promise<string[] | undefined> {
+async function groupIdsOf(db: Db, mapped: MappingResult): Promise<string[] | undefined> {
   const ids = new Set<string>();
   for (const id of mapped.groupIds) {
     const row = await findRow(db, 'identity_group', { id }, ['id']);

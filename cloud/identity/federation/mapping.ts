@@ -10,7 +10,7 @@ import type { LocalRule, MappingRule, RemoteRule } from './mapping-rules.ts';
 /** The values of each claim, under each of its aliases. */
 export type Assertion = ReadonlyMap<string, readonly string[]>;
 
-export interface DomainNamed {
+export interface MappedDomain {
   readonly id?: string | undefined;
   readonly name?: string | undefined;
 }
@@ -19,14 +19,14 @@ export interface MappedUser {
   readonly id?: string | undefined;
   readonly name?: string | undefined;
   readonly email?: string | undefined;
-  readonly domain?: DomainNamed | undefined;
+  readonly domain?: MappedDomain | undefined;
   readonly type: 'ephemeral' | 'local';
 }
 
-export interface Mapped {
+export interface MappingResult {
   readonly user: MappedUser;
   readonly groupIds: readonly string[];
-  readonly groups: readonly { readonly name: string; readonly domain: DomainNamed }[];
+  readonly groups: readonly { readonly name: string; readonly domain: MappedDomain }[];
   readonly projects: readonly { readonly name: string; readonly roles: readonly string[] }[];
 }
 
@@ -36,7 +36,7 @@ type Match = readonly string[];
 export function mapAssertion(
   rules: readonly MappingRule[],
   assertion: Assertion,
-): Mapped | undefined {
+): MappingResult | undefined {
   const locals: { readonly local: LocalRule; readonly matches: readonly Match[] }[] = [];
   for (const rule of rules) {
     const matches = matchesOf(rule.remote, assertion);
@@ -102,7 +102,7 @@ function fill(template: string, matches: readonly Match[]): Match | undefined {
 class Gathered {
   private user: MappedUser | undefined;
   private readonly groupIds = new Set<string>();
-  private readonly groups: { name: string; domain: DomainNamed }[] = [];
+  private readonly groups: { name: string; domain: MappedDomain }[] = [];
   private projects: { name: string; roles: string[] }[] = [];
 
   add(local: LocalRule, matches: readonly Match[]): boolean {
@@ -114,7 +114,7 @@ class Gathered {
     };
     const one = (template: string | undefined): string | undefined =>
       template === undefined ? undefined : list(template).join(';');
-    const domainOf = (domain: DomainNamed | undefined): DomainNamed => ({
+    const domainOf = (domain: MappedDomain | undefined): MappedDomain => ({
       id: one(domain?.id),
       name: one(domain?.name),
     });
@@ -141,7 +141,7 @@ class Gathered {
     return complete;
   }
 
-  result(): Mapped {
+  result(): MappingResult {
     const { groups, projects } = this;
     const user = this.user ?? { type: 'ephemeral' };
     return { user, groupIds: [...this.groupIds], groups, projects };

@@ -11,7 +11,13 @@
 import type { JSONWebKeySet, JWTVerifyGetKey, JWTVerifyOptions } from 'jose';
 import { LRUCache } from 'lru-cache';
 import { type Clock, Failure, isFailure, type Random, randomHex } from '#common';
-import { askProvider, discover, getJson, type Json, providerFailure } from './provider-requests.ts';
+import {
+  discover,
+  getJson,
+  type Json,
+  providerFailure,
+  requestFromProvider,
+} from './provider-requests.ts';
 
 export type Claims = Json;
 
@@ -169,7 +175,7 @@ export class OpenIdProviders {
     const { userinfoUrl } = await this.provider(issuer, keepMs);
     if (userinfoUrl === undefined) return undefined;
     const headers = { authorization: `Bearer ${token}` };
-    const { status, body, text } = await askProvider(this.clock, userinfoUrl, { headers });
+    const { status, body, text } = await requestFromProvider(this.clock, userinfoUrl, { headers });
     // A signed response came over the same authenticated connection as a plain one would.
     return status === 200 ? (body ?? unverified(text)) : undefined;
   }

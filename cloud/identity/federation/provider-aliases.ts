@@ -4,13 +4,13 @@
  */
 import { defaultDomainId } from '../resources/projects/domain-rows.ts';
 import type { Db, FormerName, ProviderRow } from '../tables.ts';
-import type { DomainNamed, Mapped } from './mapping.ts';
+import type { MappedDomain, MappingResult } from './mapping.ts';
 
 export async function withProviderAliases(
   db: Db,
   provider: Pick<ProviderRow, 'id' | 'domain_id'>,
-  mapped: Mapped,
-): Promise<Mapped> {
+  mapped: MappingResult,
+): Promise<MappingResult> {
   const aliases = await db
     .selectFrom('identity_provider_alias')
     .selectAll()
@@ -23,7 +23,7 @@ export async function withProviderAliases(
   const locate = (
     kind: FormerName['kind'],
     name: string,
-    domain: DomainNamed = { id: provider.domain_id },
+    domain: MappedDomain = { id: provider.domain_id },
   ) =>
     (domain.id === undefined ? domain.name === 'Default' : domain.id === defaultDomainId)
       ? { name: renamed(kind, name), domain }

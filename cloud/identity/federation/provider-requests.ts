@@ -43,7 +43,7 @@ export async function discover(clock: Clock, issuer: string): Promise<Json> {
 }
 
 export async function getJson(clock: Clock, url: string): Promise<Json> {
-  const { status, body } = await askProvider(clock, url);
+  const { status, body } = await requestFromProvider(clock, url);
   if (status !== 200 || body === undefined)
     throw providerFailure(
       url,
@@ -53,7 +53,7 @@ export async function getJson(clock: Clock, url: string): Promise<Json> {
 }
 
 /** Fails if the provider is unresponsive or busy; returns any other response. */
-export async function askProvider(
+export async function requestFromProvider(
   clock: Clock,
   url: string,
   request: ProviderRequest = {},

@@ -7,9 +7,9 @@ import { insertUser } from '../resources/actors/users.ts';
 import { insertProject } from '../resources/projects/project-rows.ts';
 import { users } from '../resources/rows.ts';
 import type { ProviderRow, UserRow } from '../tables.ts';
-import type { Mapped } from './mapping.ts';
+import type { MappingResult } from './mapping.ts';
 
-export interface ShadowOf {
+export interface ShadowUserSpec {
   readonly provider: ProviderRow;
   readonly protocolId: string;
   readonly uniqueId: string;
@@ -20,7 +20,7 @@ export interface ShadowOf {
 export async function ensureShadowUser(
   core: IdentityCore,
   transaction: Tx,
-  of: ShadowOf,
+  of: ShadowUserSpec,
 ): Promise<UserRow> {
   const key = {
     idp_id: of.provider.id,
@@ -54,7 +54,7 @@ export async function ensureShadowUser(
 }
 
 /** Adds a suffix if the name is taken, so a federated user never takes over an account. */
-async function freeName(db: Db, of: ShadowOf, ownId: string | undefined): Promise<string> {
+async function freeName(db: Db, of: ShadowUserSpec, ownId: string | undefined): Promise<string> {
   const preferred = of.displayName.slice(0, 200);
   const taken = await findRow(
     db,
@@ -97,7 +97,10 @@ export async function provisionProjects(
   core: IdentityCore,
   transaction: Tx,
   user: UserRow,
-  { provider, projects }: { readonly provider: ProviderRow; readonly projects: Mapped['projects'] },
+  {
+    provider,
+    projects,
+  }: { readonly provider: ProviderRow; readonly projects: MappingResult['projects'] },
 ): Promise<void> {
   for (const { name, roles } of projects) {
     const known = await findRow(

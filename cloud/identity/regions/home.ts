@@ -11,7 +11,7 @@ import { RowStore } from './row-store.ts';
 /** A change is acknowledged after this long even if a reachable region has not confirmed it. */
 const confirmMsMax = 2_000;
 
-export class Home {
+export class HomeRegion {
   private readonly core: IdentityCore;
   private readonly link: RegionLink;
   private readonly run: string;

@@ -16,7 +16,7 @@ import {
   rowsByAddress,
 } from './replicated-tables.ts';
 
-export interface Newcomer {
+export interface JoiningRegion {
   readonly region: string;
   readonly rows: readonly RowChange[];
   /** When it was removed, if it was joined before. */
@@ -39,7 +39,7 @@ const mapRows = (changes: readonly RowChange[], map: (row: Row, kind: Kind) => R
 
 export function planMerge(
   home: readonly RowChange[],
-  newcomer: Newcomer,
+  newcomer: JoiningRegion,
   nowUs: number,
 ): MergePlan {
   const { region, leftAtUs } = newcomer;

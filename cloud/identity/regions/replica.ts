@@ -1,5 +1,5 @@
 /** A region that is not identity's home. Its caller runs these methods one at a time. */
-import { unwitnessed } from '#cloud/state';
+import { withoutInsertObserver } from '#cloud/state';
 import { Failure } from '#common';
 import type { IdentityCore, IdentityEvent, Tx } from '../core.ts';
 import { journalSince, trimJournal } from './journal.ts';
@@ -7,7 +7,7 @@ import type { Position, Receipt, Update } from './region-link.ts';
 import { addressOf, decodeChanges, difference, type RowChange } from './replicated-tables.ts';
 import { RowStore } from './row-store.ts';
 
-export interface Rehearsal<T> {
+export interface DryRunResult<T> {
   readonly base: Position | undefined;
   readonly result: T;
   readonly changes: readonly RowChange[];
@@ -28,9 +28,9 @@ export class Replica {
   }
 
   /** Runs the change and rolls it back. */
-  async rehearse<T>(work: (transaction: Tx) => Promise<T>): Promise<Rehearsal<T>> {
+  async rehearse<T>(work: (transaction: Tx) => Promise<T>): Promise<DryRunResult<T>> {
     const { core } = this;
-    const outcome = Promise.withResolvers<Rehearsal<T>>();
+    const outcome = Promise.withResolvers<DryRunResult<T>>();
     await core
       .transaction(async (db) => {
         await trimJournal(db);
@@ -95,7 +95,7 @@ export class Replica {
       await new RowStore(db, this.core.sealer).apply(changes);
       await trimJournal(db);
     };
-    await unwitnessed(() => this.core.commit(write));
+    await withoutInsertObserver(() => this.core.commit(write));
   }
 }
 

@@ -18,11 +18,11 @@ import { storedEpoch } from '../facts/stored-facts.ts';
 import { identityFailure } from '../failures.ts';
 import type { FormerName } from '../tables.ts';
 import { regionId } from './former-names.ts';
-import { Home } from './home.ts';
+import { HomeRegion } from './home.ts';
 import { ensureTriggers } from './journal.ts';
 import { planMerge, withRegionName } from './merge-plan.ts';
 import type { IdentityPeer, RegionLink, RegionView } from './region-link.ts';
-import { type Rehearsal, Replica } from './replica.ts';
+import { type DryRunResult, Replica } from './replica.ts';
 import { decodeChanges, difference, encodeChanges } from './replicated-tables.ts';
 import { RowStore } from './row-store.ts';
 
@@ -76,7 +76,7 @@ export class IdentityReplication {
   });
   private readonly replica: Replica;
   private readonly worker: RunningWorker;
-  private home: Home | undefined;
+  private home: HomeRegion | undefined;
   private published: readonly CatalogEntry[] | undefined;
   private joiningUntilMs = 0;
 
@@ -147,9 +147,9 @@ export class IdentityReplication {
     return this.published === this.catalog();
   }
 
-  private asHome(): Home {
+  private asHome(): HomeRegion {
     this.replica.position = undefined;
-    this.home ??= new Home(this.core, this.link);
+    this.home ??= new HomeRegion(this.core, this.link);
     return this.home;
   }
 
@@ -180,7 +180,7 @@ export class IdentityReplication {
 
   private async propose(
     home: string,
-    { base, changes, events }: Rehearsal<unknown>,
+    { base, changes, events }: DryRunResult<unknown>,
   ): Promise<boolean> {
     const { core, link, replica } = this;
     try {

@@ -1,6 +1,6 @@
 /** Reads and writes the rows of all replicated tables alike, within one transaction. */
 import type { Kysely } from 'kysely';
-import type { Sealer } from '../sealing.ts';
+import type { AtRestCipher } from '../sealing.ts';
 import type { Db } from '../tables.ts';
 import type { RowAddress } from './journal.ts';
 import {
@@ -20,9 +20,9 @@ const tableOf = (kind: Kind): string => `identity_${kind}`;
 
 export class RowStore {
   private readonly db: Kysely<Record<string, Row>>;
-  private readonly sealer: Sealer;
+  private readonly sealer: AtRestCipher;
 
-  constructor(db: Db, sealer: Sealer) {
+  constructor(db: Db, sealer: AtRestCipher) {
     // Kysely cannot type a table that is chosen at run time.
     this.db = db as unknown as Kysely<Record<string, Row>>;
     this.sealer = sealer;

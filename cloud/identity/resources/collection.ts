@@ -15,7 +15,7 @@ import type { Identified, Rows } from './rows.ts';
 import { linked, listLinks, listRows, type View } from './views.ts';
 
 /** One write: the rows before and after, the request body, and the result of `prepare`. */
-export interface Written<R, G, P> {
+export interface ResourceWrite<R, G, P> {
   readonly before: R | undefined;
   readonly given: G;
   readonly prepared: P | undefined;
@@ -59,7 +59,7 @@ export interface Collection<
   readonly check?: (row: R, before: R | undefined, transaction: Tx) => Promise<void>;
   readonly written?: (
     row: R,
-    how: Written<R, Static<C> | Static<U>, P>,
+    how: ResourceWrite<R, Static<C> | Static<U>, P>,
     transaction: Tx,
   ) => Promise<void>;
   /** Deletes dependent rows, or rejects the deletion. */

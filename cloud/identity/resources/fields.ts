@@ -19,12 +19,12 @@ export const options = closedObject({ immutable: Type.Optional(nullable(Type.Boo
 export type Options = Type.Static<typeof options>;
 
 /** An update must have at least one field. */
-export const some = <P extends Type.TProperties>(properties: P) =>
+export const updateSchema = <P extends Type.TProperties>(properties: P) =>
   Type.Object(properties, { minProperties: 1 });
 
-export const changed = <T>(input: T | undefined, before: T): T =>
+export const updatedValue = <T>(input: T | undefined, before: T): T =>
   input === undefined ? before : input;
-export const changedFlag = (input: boolean | undefined, before: number): number =>
+export const updatedFlag = (input: boolean | undefined, before: number): number =>
   input === undefined ? before : Number(input);
 
 export function extraOf(body: object, known: readonly string[]): Record<string, unknown> {
@@ -51,7 +51,7 @@ export function refuseOtherDomain(before: string, input: string | null | undefin
 }
 
 /** Filters a view, for computed listings that do not come from one table. */
-export function isWanted(
+export function matchesQuery(
   view: Readonly<Record<string, unknown>>,
   query: URLSearchParams,
   name: string,

@@ -52,7 +52,7 @@ export async function listRows<R extends Identified>(
   });
 }
 
-export function found<R>(row: R | undefined, what: string, id: string): R {
+export function requireRow<R>(row: R | undefined, what: string, id: string): R {
   if (row === undefined) throw notFound(what, id);
   return row;
 }

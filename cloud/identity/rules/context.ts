@@ -64,7 +64,7 @@ export interface TrustRef {
   readonly redelegationCount: number;
 }
 
-export interface ContextQuestion {
+export interface ContextQuery {
   readonly userId: string;
   readonly scope: TokenScope;
   readonly applicationCredentialId?: string;
@@ -73,7 +73,7 @@ export interface ContextQuestion {
 }
 
 export interface Resolver {
-  resolve(question: ContextQuestion): Promise<Context | undefined>;
+  resolve(question: ContextQuery): Promise<Context | undefined>;
 }
 
 const unlimited = {
@@ -85,7 +85,7 @@ const unlimited = {
 /** Undefined if the user, scope or a domain is missing or disabled, or the scope has no role. */
 export async function resolveContext(
   facts: Facts,
-  question: ContextQuestion,
+  question: ContextQuery,
   nowUs: number,
 ): Promise<Context | undefined> {
   const { trustId, applicationCredentialId, federated } = question;

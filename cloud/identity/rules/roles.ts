@@ -12,7 +12,7 @@ export type RoleTarget =
   | { readonly type: 'system' };
 
 /** Groups in addition to permanent memberships, from a token or a mapping. */
-export interface ActorsBeside {
+export interface EffectiveRoleOptions {
   readonly groupIds?: readonly string[];
   readonly nowUs?: number;
   /** Includes domain-specific roles, which only imply others and appear in no token. */
@@ -24,7 +24,7 @@ export async function effectiveRoles(
   facts: Facts,
   userId: string,
   target: RoleTarget,
-  also: ActorsBeside,
+  also: EffectiveRoleOptions,
 ): Promise<RoleRef[]> {
   const lineage = target.type === 'project' ? await lineageIn(facts, target.id) : [];
   const assignments = await assignmentsOfUser(facts, userId, also);
@@ -37,7 +37,7 @@ export async function effectiveRoles(
 export async function assignmentsOfUser(
   facts: Facts,
   userId: string,
-  also: ActorsBeside = {},
+  also: EffectiveRoleOptions = {},
 ): Promise<Fact<'assignment'>[]> {
   const lasting = await facts.find('membership', [userId]);
   const passing = (await facts.find('expiring_membership', [userId])).filter(

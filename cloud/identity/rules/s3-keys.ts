@@ -1,7 +1,7 @@
 /** Decrypts stored credentials, and resolves S3 access keys. */
 import { createHash } from 'node:crypto';
 import { type Fact, type Facts, findFact } from '../facts/facts.ts';
-import type { Sealer } from '../sealing.ts';
+import type { AtRestCipher } from '../sealing.ts';
 import type { Context, Resolver } from './context.ts';
 
 export interface KeyPair {
@@ -19,7 +19,7 @@ export interface S3Access extends Context {
 }
 
 interface Sealing {
-  readonly sealer: Sealer;
+  readonly sealer: AtRestCipher;
 }
 
 type EncryptedCredential = Pick<Fact<'credential'>, 'id' | 'sealed_blob'>;

@@ -7,7 +7,7 @@ type Trust = Fact<'trust'>;
 export const roleIdsOf = (trust: Pick<Trust, 'role_ids'>): string[] => idsIn(trust.role_ids);
 
 /** A trust and its redelegation ancestors, nearest first. */
-export async function pedigreeOf(facts: Facts, trust: Trust): Promise<Trust[]> {
+export async function redelegationChainOf(facts: Facts, trust: Trust): Promise<Trust[]> {
   const chain = [trust];
   let aboveId = trust.redelegated_trust_id;
   // Redelegation depth is limited; this bound guards against a cycle in a damaged table.
@@ -28,7 +28,7 @@ export async function findUsableTrust(
 ): Promise<Trust | undefined> {
   const trust = await findFact(facts, 'trust', id);
   if (trust === undefined) return undefined;
-  const pedigree = await pedigreeOf(facts, trust);
+  const pedigree = await redelegationChainOf(facts, trust);
   if (pedigree.some((one) => one.expires_at_us !== null && one.expires_at_us <= nowUs))
     return undefined;
   for (const above of pedigree.slice(1)) {
@@ -56,7 +56,7 @@ export async function trustRoles(
   nowUs: number,
 ): Promise<readonly RoleRef[] | undefined> {
   if (trust.project_id === null) return [];
-  const first = (await pedigreeOf(facts, trust)).at(-1) ?? trust;
+  const first = (await redelegationChainOf(facts, trust)).at(-1) ?? trust;
   const who = { userId: first.trustor_user_id, projectId: trust.project_id, nowUs };
   const held = await heldRoleIds(facts, who);
   const granted = roleIdsOf(trust);

@@ -20,7 +20,7 @@ import { type AdminCredentials, ensureAdminCredentials } from '../bootstrap.ts';
 import type { CoreOptions } from '../core.ts';
 import { createIdentity, type Identity } from '../identity.ts';
 import { identityMigrations } from '../migrations/index.ts';
-import { ensureSealingKey } from '../sealing.ts';
+import { ensureEncryptionKey } from '../sealing.ts';
 import { type IdentitySettings, identitySettings } from '../settings.ts';
 
 export interface TestCloud {
@@ -73,7 +73,7 @@ export async function startTestCloud(options: TestCloudOptions = {}): Promise<Te
     state,
     ...(options.notify === undefined ? {} : { notify: options.notify }),
     ...(options.copy === undefined ? {} : { copy: options.copy }),
-    sealingKey: await ensureSealingKey(systemDisk, join(folder, 'sealing.key'), random),
+    sealingKey: await ensureEncryptionKey(systemDisk, join(folder, 'sealing.key'), random),
     settings: { ...defaultsOf(identitySettings), ...cheap, ...options.settings },
     clock,
     random,

@@ -12,7 +12,7 @@ import {
 } from '#common';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import { IdentityFollower, type IdentitySource } from '../follower.ts';
-import { ensureSealingKey } from '../sealing.ts';
+import { ensureEncryptionKey } from '../sealing.ts';
 import { startTestCloud, type TestCloud } from './cloud.ts';
 import { shiftedClock } from './shifted-clock.ts';
 
@@ -38,7 +38,7 @@ export class Planes {
   static async start(database: EngineName | TestDatabase = 'sqlite'): Promise<Planes> {
     const planes = new Planes(typeof database === 'string' ? new TestDatabase(database) : database);
     const keyFile = join(planes.database.folder, 'sealing.key');
-    planes.sealingKey = await ensureSealingKey(systemDisk, keyFile, systemRandom);
+    planes.sealingKey = await ensureEncryptionKey(systemDisk, keyFile, systemRandom);
     await replaceWhole(planes.disk, sealingKeyPath, planes.sealingKey);
     await planes.startControl();
     return planes;

@@ -1,7 +1,7 @@
 /** Random changes through the identity API, and the resulting tokens and keys. */
 import { type Clock, isoMicros, type Random, systemRandom } from '#common';
 import { credentialIdOf } from '../rules/s3-keys.ts';
-import { Sealer } from '../sealing.ts';
+import { AtRestCipher } from '../sealing.ts';
 import type { IdentityTables } from '../tables.ts';
 import { Keyring } from '../tokens/keyring.ts';
 import { type Answer, adminToken, call, textAt } from './client.ts';
@@ -272,7 +272,7 @@ export class RandomChanges {
       random: systemRandom,
       keyLifetimeS: 0,
       tokenLifetimeS: 0,
-      sealer: new Sealer(sealingKey, systemRandom),
+      sealer: new AtRestCipher(sealingKey, systemRandom),
     });
     await keyring.reload();
     const auditId = this.name();

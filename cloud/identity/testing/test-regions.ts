@@ -5,7 +5,7 @@ import type { IdentityPeer, RegionLink } from '../regions/region-link.ts';
 import { type Row, rowsByAddress } from '../regions/replicated-tables.ts';
 import type { IdentityReplication } from '../regions/replication.ts';
 import { RowStore } from '../regions/row-store.ts';
-import { Sealer } from '../sealing.ts';
+import { AtRestCipher } from '../sealing.ts';
 import type { FormerName, IdentityTables } from '../tables.ts';
 import { Planes } from './planes.ts';
 
@@ -57,7 +57,7 @@ export class TestRegions {
     const { cloud, sealingKey } = this.get(name).planes;
     const db = cloud.state.db.$extendTables<IdentityTables>();
     return Object.fromEntries(
-      rowsByAddress(await new RowStore(db, new Sealer(sealingKey, systemRandom)).readAll()),
+      rowsByAddress(await new RowStore(db, new AtRestCipher(sealingKey, systemRandom)).readAll()),
     );
   }
 

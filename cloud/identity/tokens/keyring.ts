@@ -5,13 +5,13 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import type { Kysely, Transaction } from 'kysely';
 import { type Clock, Failure, type Random } from '#common';
-import type { Sealer } from '../sealing.ts';
+import type { AtRestCipher } from '../sealing.ts';
 import type { IdentityTables, TokenKeyRow } from '../tables.ts';
 import { encodeToken, publicKeyOf, type TokenClaims, verifyToken } from './claims.ts';
 
 export interface KeyringOptions {
   readonly db: Kysely<IdentityTables>;
-  readonly sealer: Sealer;
+  readonly sealer: AtRestCipher;
   readonly clock: Clock;
   readonly random: Random;
   readonly keyLifetimeS: number;

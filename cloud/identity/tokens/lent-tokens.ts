@@ -9,11 +9,11 @@ import { createHmac } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import type { Contexts } from '../contexts.ts';
 import type { IdentityCore } from '../core.ts';
-import { readStanding, type Standing } from '../standing.ts';
-import { lentPrefix, type TokenInfo } from './signed-tokens.ts';
+import { type AuthorizationSnapshot, parseAuthorizationSnapshot } from '../standing.ts';
+import { delegationTokenPrefix, type TokenInfo } from './signed-tokens.ts';
 
 interface Lent {
-  readonly standing: Standing;
+  readonly standing: AuthorizationSnapshot;
   readonly auditId: string;
   readonly issuedAtUs: number;
   readonly expiresAtUs: number;
@@ -23,10 +23,10 @@ const method = 'delegation';
 const memberRoles = ['member', 'reader'];
 
 /** Whether the token was obtained on a user's behalf, and so must not create credentials. */
-export const isStandIn = ({ methods }: Pick<TokenInfo, 'methods'>): boolean =>
+export const isActingForUser = ({ methods }: Pick<TokenInfo, 'methods'>): boolean =>
   methods.includes('ec2credential') || methods.includes(method);
 
-export class LentTokens {
+export class DelegationTokens {
   private readonly core: IdentityCore;
   private readonly contexts: Contexts;
   private readonly secret: Buffer;
@@ -41,9 +41,9 @@ export class LentTokens {
 
   /** Reuses one token per delegation, so frequent calls are cheap. */
   async tokenOf(delegation: string): Promise<string | undefined> {
-    const authorization = readStanding(delegation);
+    const authorization = parseAuthorizationSnapshot(delegation);
     const digest = createHmac('sha256', this.secret).update(delegation).digest('base64url');
-    const token = lentPrefix + digest;
+    const token = delegationTokenPrefix + digest;
     const nowUs = this.core.clock.nowUs();
     const { applicationCredentialId, trustId } = authorization;
     // A password change ends password logins, but not application credentials or trusts.
@@ -59,7 +59,7 @@ export class LentTokens {
   }
 
   isOne(token: string): boolean {
-    return token.startsWith(lentPrefix);
+    return token.startsWith(delegationTokenPrefix);
   }
 
   async validate(token: string): Promise<TokenInfo | undefined> {
@@ -89,7 +89,7 @@ export class LentTokens {
   }
 
   /** `validate` can skip this: revocation records outlive delegation tokens. */
-  private async isCutOff({ userId, issuedAtUs }: Standing): Promise<boolean> {
+  private async isCutOff({ userId, issuedAtUs }: AuthorizationSnapshot): Promise<boolean> {
     const cutoff = await this.core.db
       .selectFrom('identity_user_cutoff')
       .select('user_id')

@@ -22,7 +22,7 @@ export interface SignedTokensParts {
   readonly verifiedMax: number;
 }
 
-export const lentPrefix = 'lent.';
+export const delegationTokenPrefix = 'lent.';
 
 export class SignedTokens {
   private readonly parts: SignedTokensParts;

@@ -3,7 +3,7 @@
 import type { Contexts } from '../contexts.ts';
 import type { IdentityCore } from '../core.ts';
 import type { FederatedClaims, TokenClaims, TokenScope } from './claims.ts';
-import { LentTokens } from './lent-tokens.ts';
+import { DelegationTokens } from './lent-tokens.ts';
 import { infoOf, SignedTokens, type TokenInfo } from './signed-tokens.ts';
 
 export interface IssueRequest {
@@ -21,13 +21,13 @@ export interface IssueRequest {
 export class Tokens {
   private readonly core: IdentityCore;
   private readonly contexts: Contexts;
-  readonly lent: LentTokens;
+  readonly lent: DelegationTokens;
   private readonly signed: SignedTokens;
 
   constructor(core: IdentityCore, contexts: Contexts) {
     this.core = core;
     this.contexts = contexts;
-    this.lent = new LentTokens(core, contexts);
+    this.lent = new DelegationTokens(core, contexts);
     this.signed = new SignedTokens({
       contexts,
       clock: core.clock,

@@ -4,15 +4,19 @@ import { expect, it } from 'vitest';
 import type { Difference } from '#cloud/operations';
 import { until } from '#common/testing/until';
 import { newImage } from '../testing/client.ts';
-import { newRemains, openWorld, removeRemains } from '../testing/world.ts';
+import {
+  newImageTestStorage,
+  removeImageTestStorage,
+  startImageTestService,
+} from '../testing/world.ts';
 
 const ann = 'alpha/member,reader/ann';
 
 it('keeps its data during a recovery, while deleted images are still cleaned up', async () => {
-  const remains = await newRemains();
+  const remains = await newImageTestStorage();
   const stored = Promise.withResolvers<string>();
   const settings = { volumes: false, sweepMs: 20 };
-  const killed = await openWorld(remains, {
+  const killed = await startImageTestService(remains, {
     settings,
     hook: async (what, name) => {
       if (what !== 'put') return;
@@ -30,7 +34,7 @@ it('keeps its data during a recovery, while deleted images are still cleaned up'
   await killed.operations.restore.begin('command', 0);
   await killed.close();
 
-  const world = await openWorld(remains, { settings });
+  const world = await startImageTestService(remains, { settings });
   const differences = async () => {
     const found: Difference[] = [];
     const storedIds = (async function* () {
@@ -47,5 +51,5 @@ it('keeps its data during a recovery, while deleted images are still cleaned up'
   await world.operations.restore.finish();
   await until(() => expect(remains.files.size).toBe(0));
   await world.close();
-  await removeRemains(remains);
+  await removeImageTestStorage(remains);
 });

@@ -12,7 +12,7 @@ import type { ImageCore } from '../core.ts';
 import { reserve } from '../images/quotas.ts';
 import { localImages } from '../local.ts';
 import type { ImageRow } from '../tables.ts';
-import { follow } from '../usage.ts';
+import { recordImageUsage } from '../usage.ts';
 import { openContent, releaseContent } from './contents.ts';
 import type { StoredContent } from './interfaces.ts';
 
@@ -83,7 +83,7 @@ async function markKilled(core: ImageCore, image: ImageRow, contentId: string): 
       .executeTakeFirst();
     if (numUpdatedRows === 0n) return;
     await reserve(core, tx, image, { size_total: 0, stage_total: 0 });
-    await follow(core, tx, image.id);
+    await recordImageUsage(core, tx, image.id);
     await releaseContent(tx, contentId);
   });
   return 'its status is now killed';

@@ -52,7 +52,7 @@ export async function releaseContent(tx: Tx, contentId: string): Promise<void> {
 }
 
 /** Deduplicates: if an identical content exists, the one that was stored first is used. */
-export async function settleContent(
+export async function storeOrDeduplicate(
   tx: Tx,
   filled: {
     readonly id: string;

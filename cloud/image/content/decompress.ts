@@ -10,7 +10,7 @@ const magic = Buffer.from([0x1f, 0x8b, 0x08]);
 const isGzip = (head: Uint8Array): boolean =>
   magic.equals(Buffer.from(head.subarray(0, magic.length)));
 
-export async function startsPacked(stored: StoredContent): Promise<boolean> {
+export async function startsWithGzip(stored: StoredContent): Promise<boolean> {
   const head: Buffer[] = [];
   const length = Math.min(magic.length, stored.sizeBytes);
   for await (const chunk of stored.read(0, length)) head.push(chunk);

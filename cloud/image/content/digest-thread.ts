@@ -1,15 +1,15 @@
 /** The thread of `digests.ts`: hashes the buffers that arrive on a port, and returns them. */
 import { createHash } from 'node:crypto';
-import type { Bytes, Found, Task } from './digests.ts';
+import type { Bytes, HashJob, ImageHashes } from './digests.ts';
 
 /** Returns undefined if the port is closed before the end of the data. */
-export function digest({ algorithms, port }: Task): Promise<Found | undefined> {
+export function digest({ algorithms, port }: HashJob): Promise<ImageHashes | undefined> {
   const hashes = algorithms.map((name) => [name, createHash(name)] as const);
   return new Promise((resolve) => {
     port.on('message', (order: { readonly bytes: Bytes; readonly length: number } | 'finish') => {
       if (order === 'finish') {
         const digests = hashes.map(([name, hash]) => [name, hash.digest('hex')]);
-        resolve(Object.fromEntries(digests) as Found);
+        resolve(Object.fromEntries(digests) as ImageHashes);
         port.close();
         return;
       }

@@ -10,11 +10,11 @@ import { Piscina } from 'piscina';
 import { Failure } from '#common';
 
 export type Algorithm = 'md5' | 'sha512';
-export type Found = Readonly<Record<Algorithm, string>>;
+export type ImageHashes = Readonly<Record<Algorithm, string>>;
 export type Bytes = Uint8Array<ArrayBuffer>;
 
 /** One hashing job. The data arrives on the port. */
-export interface Task {
+export interface HashJob {
   readonly algorithms: readonly Algorithm[];
   readonly port: MessagePort;
 }
@@ -25,13 +25,13 @@ const buffersMax = 3;
 const tasksMax = 4_096;
 
 export class Digests {
-  private threads: Piscina<Task, Found | undefined> | undefined;
+  private threads: Piscina<HashJob, ImageHashes | undefined> | undefined;
 
   /** Passes `bytes` through, and reports the hashes after the last chunk. */
   async *of(
     bytes: AsyncIterable<Buffer>,
     algorithms: readonly Algorithm[],
-    onResult: (digests: Found) => void,
+    onResult: (digests: ImageHashes) => void,
   ): AsyncGenerator<Buffer> {
     const digest = new Digest(algorithms, (port) => this.begin({ algorithms, port }));
     try {
@@ -45,7 +45,7 @@ export class Digests {
     }
   }
 
-  private begin(task: Task): Promise<Found | undefined> {
+  private begin(task: HashJob): Promise<ImageHashes | undefined> {
     this.threads ??= new Piscina({
       filename: fileURLToPath(new URL('./digest-thread.ts', import.meta.url)),
       name: 'digest',
@@ -62,19 +62,19 @@ export class Digests {
 
 class Digest {
   private readonly algorithms: readonly Algorithm[];
-  private readonly begin: (port: MessagePort) => Promise<Found | undefined>;
+  private readonly begin: (port: MessagePort) => Promise<ImageHashes | undefined>;
   private port: MessagePort | undefined;
   private readonly free: Bytes[] = [];
   private allocated = 0;
   private filling: Bytes | undefined;
   private filled = 0;
-  private digests: Found | undefined;
+  private digests: ImageHashes | undefined;
   private failure: Failure | undefined;
   private onReply: (() => void) | undefined;
 
   constructor(
     algorithms: readonly Algorithm[],
-    begin: (port: MessagePort) => Promise<Found | undefined>,
+    begin: (port: MessagePort) => Promise<ImageHashes | undefined>,
   ) {
     this.algorithms = algorithms;
     this.begin = begin;
@@ -92,13 +92,13 @@ class Digest {
     }
   }
 
-  async finish(): Promise<Found> {
+  async finish(): Promise<ImageHashes> {
     const last = this.filling?.subarray(0, this.filled) ?? new Uint8Array();
     // Data that fits into one buffer is not worth a thread.
     if (this.port === undefined)
       return Object.fromEntries(
         this.algorithms.map((name) => [name, hash(name, last, 'hex')]),
-      ) as Found;
+      ) as ImageHashes;
     if (this.filling !== undefined) this.flush(this.filling);
     this.port.postMessage('finish');
     while (this.digests === undefined) await this.nextReply();

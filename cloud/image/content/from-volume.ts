@@ -12,12 +12,18 @@ import type { ImageCore } from '../core.ts';
 import { imageMissing } from '../failures.ts';
 import { quotaLeft } from '../images/quotas.ts';
 import { findImage } from '../images/records.ts';
-import { settleContent } from './contents.ts';
-import type { Found } from './digests.ts';
-import { takeIn } from './intake.ts';
+import { storeOrDeduplicate } from './contents.ts';
+import type { ImageHashes } from './digests.ts';
+import { ingestImageData } from './intake.ts';
 import type { VolumeContent } from './interfaces.ts';
-import { type Converter, tools } from './qemu-img.ts';
-import { beginTransfer, carry, refer, renewal, settleTransfer } from './transfers.ts';
+import { type Converter, qemuFormats } from './qemu-img.ts';
+import {
+  attachContent,
+  beginTransfer,
+  completeTransfer,
+  runTransfer,
+  transferLeaseRenewer,
+} from './transfers.ts';
 
 export interface VolumeSnapshot {
   readonly volume: string;
@@ -56,8 +62,8 @@ export async function fillFromVolume(
   const transfer = await beginTransfer(core, image, 'saving', { again: true });
   const { contentId: id } = transfer;
   const diskFormat = image.disk_format ?? 'raw';
-  const tool = tools[diskFormat];
-  const renew = renewal(core, transfer);
+  const tool = qemuFormats[diskFormat];
+  const renew = transferLeaseRenewer(core, transfer);
   const read = (disk: VolumeContent) =>
     withProgress(disk.readSparse(), (doneBytes) => {
       progress?.(doneBytes, disk.sizeBytes, 'bytes');
@@ -79,11 +85,12 @@ export async function fillFromVolume(
     const bytesMax = await quotaLeft(core, image.owner, 'size_total');
     const { inspection, ...file } = await converter.wrap(
       { id, format: tool, diskBytes: size, bytes: read(disk) },
-      (body) => takeIn(core, { contentId: id, body, declared, onProgress: renew, bytesMax }),
+      (body) =>
+        ingestImageData(core, { contentId: id, body, declared, onProgress: renew, bytesMax }),
     );
     return { ...file, format: inspection.format, virtualSize: inspection.virtualBytes };
   };
-  await carry(core, transfer, async () => {
+  await runTransfer(core, transfer, async () => {
     // Recorded first, so that the clone is deleted with the content if the rest fails.
     await updateRows(
       core.db,
@@ -97,8 +104,8 @@ export async function fillFromVolume(
     );
     const content = await describe(await volumes.open(id));
     await core.change(async (tx) => {
-      await settleTransfer(core, tx, transfer);
-      await refer(core, tx, imageId, await settleContent(tx, { id, ...content }));
+      await completeTransfer(core, tx, transfer);
+      await attachContent(core, tx, imageId, await storeOrDeduplicate(tx, { id, ...content }));
     });
   });
 }
@@ -107,8 +114,8 @@ async function hashesOf(
   core: ImageCore,
   runs: SparseBytes,
   renew: () => Promise<void>,
-): Promise<Found | undefined> {
-  let hashes: Found | undefined;
+): Promise<ImageHashes | undefined> {
+  let hashes: ImageHashes | undefined;
   const hashed = core.digests.of(withoutHoles(runs), ['md5', 'sha512'], (digests) => {
     hashes = digests;
   });

@@ -2,33 +2,36 @@
 import { createHash } from 'node:crypto';
 import type { ImageCore } from '../core.ts';
 import { imageFailure } from '../failures.ts';
-import { mismatch } from '../formats/declared.ts';
+import { findFormatMismatch } from '../formats/declared.ts';
 import type { Inspection } from '../formats/inspection.ts';
 import { ImageInspector } from '../formats/inspector.ts';
 
-export interface Declared {
+export interface DeclaredFormats {
   readonly diskFormat: string;
   readonly containerFormat: string;
 }
 
-export interface TakenContent {
+export interface IngestedContent {
   readonly size: number;
   readonly md5: string;
   readonly sha512: string;
   readonly inspection: Inspection;
 }
 
-export interface Intake {
+export interface IngestOptions {
   readonly contentId: string;
   readonly body: AsyncIterable<Uint8Array>;
   readonly lengthBytes?: number;
   /** The declared formats. If absent, any well-formed image is accepted. */
-  readonly declared?: Declared;
+  readonly declared?: DeclaredFormats;
   onProgress?(bytes: number): Promise<void>;
   readonly bytesMax: number;
 }
 
-export async function takeIn(core: ImageCore, intake: Intake): Promise<TakenContent> {
+export async function ingestImageData(
+  core: ImageCore,
+  intake: IngestOptions,
+): Promise<IngestedContent> {
   const sha512 = createHash('sha512');
   const inspector = inspectorFor(core, intake.declared);
   let size = 0;
@@ -59,10 +62,10 @@ export async function takeIn(core: ImageCore, intake: Intake): Promise<TakenCont
 }
 
 /** Hashes and inspects data that is already stored, in one pass. */
-export async function lookOver(
+export async function inspectStoredData(
   core: ImageCore,
-  intake: Omit<Intake, 'body' | 'lengthBytes'>,
-): Promise<TakenContent> {
+  intake: Omit<IngestOptions, 'body' | 'lengthBytes'>,
+): Promise<IngestedContent> {
   const stored = await core.store.open(intake.contentId);
   if (stored.sizeBytes > intake.bytesMax) throw tooLarge(intake.bytesMax);
   const inspector = inspectorFor(core, intake.declared);
@@ -82,7 +85,10 @@ export async function lookOver(
   return { size, ...hashes, inspection };
 }
 
-const inspectorFor = ({ settings }: ImageCore, declared: Declared | undefined): ImageInspector =>
+const inspectorFor = (
+  { settings }: ImageCore,
+  declared: DeclaredFormats | undefined,
+): ImageInspector =>
   new ImageInspector({
     virtualBytesMax: settings.virtualBytesMax,
     containerFormat: declared?.containerFormat,
@@ -95,10 +101,10 @@ const tooLarge = (bytesMax: number) =>
 
 export function checkDeclared(
   core: ImageCore,
-  declared: Declared | undefined,
+  declared: DeclaredFormats | undefined,
   inspection: Inspection,
 ): void {
   if (declared === undefined || !core.settings.formatMatch) return;
-  const why = mismatch(declared, inspection);
+  const why = findFormatMismatch(declared, inspection);
   if (why !== undefined) throw imageFailure('image-refused', { reason: why });
 }

@@ -22,10 +22,10 @@ export type ConverterSettings = Pick<
   'convertTimeoutMs' | 'convertMemoryBytesMax' | 'convertBytesMax'
 >;
 
-export type Tool = 'qcow2' | 'vdi' | 'vpc' | 'vhdx' | 'vmdk';
+export type QemuFormat = 'qcow2' | 'vdi' | 'vpc' | 'vhdx' | 'vmdk';
 
 /** Maps Glance's disk formats to `qemu-img`'s names for them. */
-export const tools: Readonly<Partial<Record<string, Tool>>> = {
+export const qemuFormats: Readonly<Partial<Record<string, QemuFormat>>> = {
   qcow2: 'qcow2',
   vdi: 'vdi',
   vhd: 'vpc',
@@ -34,7 +34,7 @@ export const tools: Readonly<Partial<Record<string, Tool>>> = {
 };
 
 /** Matches each format's native tools. A VHD would otherwise be rounded up to cylinders. */
-const written: Readonly<Record<Tool, readonly string[]>> = {
+const written: Readonly<Record<QemuFormat, readonly string[]>> = {
   qcow2: [],
   vdi: [],
   vpc: ['-o', 'subformat=dynamic,force_size=on'],
@@ -46,7 +46,7 @@ export interface Conversion {
   /** Names the scratch files. */
   readonly id: string;
   /** Always explicit, so that `qemu-img` never probes the format. */
-  readonly format: Tool;
+  readonly format: QemuFormat;
   readonly bytes: SparseBytes;
   readonly diskBytes: number;
   readonly signal?: AbortSignal;

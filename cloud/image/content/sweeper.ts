@@ -3,7 +3,7 @@ import { reportFailure, reportSuccess, type Timer } from '#common';
 import type { ImageCore } from '../core.ts';
 import { removeExpiredTasks } from '../tasks/task-rows.ts';
 import { deleteDropped } from './contents.ts';
-import { dropUnfilled, endTransfers } from './transfers.ts';
+import { dropOrphanedContents, endTransfers } from './transfers.ts';
 
 export class Sweeper {
   private readonly core: ImageCore;
@@ -39,7 +39,7 @@ export class Sweeper {
     try {
       await core.change(async (tx) => {
         await endTransfers(core, tx, {});
-        await dropUnfilled(tx);
+        await dropOrphanedContents(tx);
       });
       await removeExpiredTasks(core);
       await deleteDropped(core);

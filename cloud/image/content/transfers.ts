@@ -14,10 +14,10 @@ import { conflict, imageFailure } from '../failures.ts';
 import { quotaLeft, reserve } from '../images/quotas.ts';
 import type { ImageRecord } from '../images/records.ts';
 import type { ImageRow, TransferRow } from '../tables.ts';
-import { wantVolume } from '../tasks/volume-operation.ts';
-import { follow } from '../usage.ts';
-import { insertFilling, releaseContent, settleContent } from './contents.ts';
-import { type TakenContent, takeIn } from './intake.ts';
+import { requestImageVolume } from '../tasks/volume-operation.ts';
+import { recordImageUsage } from '../usage.ts';
+import { insertFilling, releaseContent, storeOrDeduplicate } from './contents.ts';
+import { type IngestedContent, ingestImageData } from './intake.ts';
 
 export interface Transfer {
   readonly imageId: string;
@@ -72,7 +72,7 @@ async function refuseImporting(tx: Tx, image: ImageRecord, kind: string): Promis
 const leaseEnd = (core: ImageCore) => core.nowUs() + core.settings.transferLeaseMs * 1000;
 
 /** Returns a function that renews the lease once a third of it has passed. */
-export function renewal(core: ImageCore, transfer: Transfer): () => Promise<void> {
+export function transferLeaseRenewer(core: ImageCore, transfer: Transfer): () => Promise<void> {
   let nextMs = core.clock.monotonicMs() + core.settings.transferLeaseMs / 3;
   return async () => {
     if (core.clock.monotonicMs() < nextMs) return;
@@ -86,7 +86,7 @@ export function renewal(core: ImageCore, transfer: Transfer): () => Promise<void
   };
 }
 
-export interface Received {
+export interface ReceivedImageData {
   readonly body: AsyncIterable<Uint8Array>;
   readonly lengthBytes?: number;
 }
@@ -95,22 +95,22 @@ export interface Received {
 export async function receiveData(
   core: ImageCore,
   image: ImageRecord,
-  received: Received,
+  received: ReceivedImageData,
 ): Promise<void> {
   const transfer = await beginTransfer(core, image, 'saving');
-  await carry(core, transfer, async () => {
-    const taken = await takeIn(core, {
+  await runTransfer(core, transfer, async () => {
+    const taken = await ingestImageData(core, {
       ...received,
       contentId: transfer.contentId,
       declared: {
         diskFormat: image.disk_format ?? 'raw',
         containerFormat: image.container_format ?? 'bare',
       },
-      onProgress: renewal(core, transfer),
+      onProgress: transferLeaseRenewer(core, transfer),
       bytesMax: await quotaLeft(core, image.owner, 'size_total'),
     });
     await core.change(async (tx) => {
-      await settleTransfer(core, tx, transfer);
+      await completeTransfer(core, tx, transfer);
       await activate(core, tx, { imageId: image.id, contentId: transfer.contentId, taken });
     });
   });
@@ -120,19 +120,19 @@ export async function receiveData(
 export async function stageData(
   core: ImageCore,
   image: ImageRecord,
-  received: Received,
+  received: ReceivedImageData,
 ): Promise<void> {
   const transfer = await beginTransfer(core, image, 'uploading');
-  await carry(core, transfer, async () => {
-    const taken = await takeIn(core, {
+  await runTransfer(core, transfer, async () => {
+    const taken = await ingestImageData(core, {
       ...received,
       contentId: transfer.contentId,
-      onProgress: renewal(core, transfer),
+      onProgress: transferLeaseRenewer(core, transfer),
       bytesMax: await quotaLeft(core, image.owner, 'stage_total'),
     });
     await core.change(async (tx) => {
-      await settleTransfer(core, tx, transfer);
-      const contentId = await settle(tx, transfer.contentId, taken);
+      await completeTransfer(core, tx, transfer);
+      const contentId = await markContentStored(tx, transfer.contentId, taken);
       await tx
         .updateTable('image_image')
         .set({ staged_id: contentId, size: taken.size, updated_at_us: core.nowUs(), reason: '' })
@@ -144,7 +144,7 @@ export async function stageData(
 }
 
 /** Runs the work that fills a transfer, and discards the transfer if that fails. */
-export async function carry(
+export async function runTransfer(
   core: ImageCore,
   transfer: Transfer,
   work: () => Promise<void>,
@@ -152,7 +152,7 @@ export async function carry(
   try {
     await work();
   } catch (error) {
-    await core.change((tx) => abandon(core, tx, transfer));
+    await core.change((tx) => abandonTransfer(core, tx, transfer));
     await deleteUnknown(core, transfer.contentId);
     throw error;
   }
@@ -164,7 +164,7 @@ async function deleteUnknown(core: ImageCore, contentId: string): Promise<void> 
   if (row === undefined) await core.store.delete(contentId);
 }
 
-export async function abandon(
+export async function abandonTransfer(
   core: ImageCore,
   tx: Tx,
   transfer: Pick<Transfer, 'contentId'>,
@@ -179,7 +179,7 @@ export async function abandon(
 }
 
 /** Completes the transfer. Fails if it has expired or the image was deleted meanwhile. */
-export async function settleTransfer(core: ImageCore, tx: Tx, transfer: Transfer): Promise<void> {
+export async function completeTransfer(core: ImageCore, tx: Tx, transfer: Transfer): Promise<void> {
   if (!(await removeTransfer(core, tx, transfer))) throw deletedMeanwhile(transfer.imageId);
 }
 
@@ -212,10 +212,14 @@ function deletedMeanwhile(id: string) {
 /** A container image must not share content with an identical raw image: their volumes differ. */
 const containerMark = 'container:';
 
-export async function settle(tx: Tx, contentId: string, taken: TakenContent): Promise<string> {
+export async function markContentStored(
+  tx: Tx,
+  contentId: string,
+  taken: IngestedContent,
+): Promise<string> {
   const { format, virtualBytes } = taken.inspection;
   const { size, md5, sha512 } = taken;
-  return await settleContent(tx, {
+  return await storeOrDeduplicate(tx, {
     id: contentId,
     size,
     md5,
@@ -232,19 +236,19 @@ export async function activate(
   input: {
     readonly imageId: string;
     readonly contentId: string;
-    readonly taken: TakenContent;
+    readonly taken: IngestedContent;
     readonly volume?: VolumeTiming;
   },
 ): Promise<void> {
-  const contentId = await settle(tx, input.contentId, input.taken);
-  await refer(core, tx, input.imageId, contentId, input.volume);
+  const contentId = await markContentStored(tx, input.contentId, input.taken);
+  await attachContent(core, tx, input.imageId, contentId, input.volume);
 }
 
 /** Whether the volume is created at once, so that servers need not wait, or at first use. */
 export type VolumeTiming = 'now' | 'later';
 
 /** Makes the image refer to a stored content. */
-export async function refer(
+export async function attachContent(
   core: ImageCore,
   tx: Tx,
   imageId: string,
@@ -274,8 +278,8 @@ export async function refer(
     updated_at_us: core.nowUs(),
   };
   await updateRows(tx, 'image_image', { id: imageId }, columns);
-  await follow(core, tx, imageId);
-  if (volume === 'now') await wantVolume(core, tx, content, image.owner);
+  await recordImageUsage(core, tx, imageId);
+  if (volume === 'now') await requestImageVolume(core, tx, content, image.owner);
   await core.tell(tx, 'upload', { id: imageId, owner: image.owner });
   if (image.staged_id !== null && image.staged_id !== contentId)
     await releaseContent(tx, image.staged_id);
@@ -292,12 +296,12 @@ export async function endTransfers(
   else if (which.alive !== true) ended = ended.where('lease_until_us', '<=', core.nowUs());
   if (which.imageId !== undefined) ended = ended.where('image_id', '=', which.imageId);
   const rows = await ended.limit(1_000).execute();
-  for (const row of rows) await abandon(core, tx, row);
+  for (const row of rows) await abandonTransfer(core, tx, row);
   return rows.length;
 }
 
 /** Drops `filling` contents whose transfer was deleted with its image. */
-export async function dropUnfilled(tx: Tx): Promise<void> {
+export async function dropOrphanedContents(tx: Tx): Promise<void> {
   await tx
     .updateTable('image_content')
     .set({ state: 'dropping' })

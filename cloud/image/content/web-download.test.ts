@@ -4,7 +4,7 @@ import { networkInterfaces } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { defaultsOf } from '#common';
 import { imageSettings } from '../settings.ts';
-import { checkUri, download, isInside } from './web-download.ts';
+import { checkUri, download, isNonPublicAddress } from './web-download.ts';
 
 const settings = { ...defaultsOf(imageSettings), webDownloadPorts: '*' };
 let server: Server;
@@ -47,7 +47,7 @@ test('refuses private, local and reserved addresses in any notation', () => {
   ])
     expect(() => checkUri(settings, `http://${host}/x`), host).toThrow(/does not pass filtering/);
   for (const address of ['8.8.8.8', '1.1.1.1', '2606:4700:4700::1111'])
-    expect(isInside(address), address).toBe(false);
+    expect(isNonPublicAddress(address), address).toBe(false);
 });
 
 test('refuses other schemes, credentials and unlisted ports', () => {

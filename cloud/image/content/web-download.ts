@@ -76,7 +76,7 @@ export async function download(
 }
 
 /** Sends a POST under the same address rules. Returns the status and `Retry-After`. */
-export async function postOut(
+export async function postToAllowedHost(
   settings: WebSettings,
   uri: string,
   { body, signal }: { readonly body: string; readonly signal: AbortSignal },
@@ -184,7 +184,7 @@ function guardedLookup(settings: WebSettings): LookupFunction {
 }
 
 /** Includes this machine's public addresses, because its listeners trust local callers. */
-const isForbidden = (address: string): boolean => isInside(address) || isOwn(address);
+const isForbidden = (address: string): boolean => isNonPublicAddress(address) || isOwn(address);
 
 function isOwn(address: string): boolean {
   const own = new BlockList();
@@ -235,5 +235,5 @@ for (const [network, prefix] of [
   inside6.addSubnet(network, prefix, 'ipv6');
 
 /** Loopback, link-local, private, reserved, or an IPv4 address embedded in IPv6. */
-export const isInside = (address: string): boolean =>
+export const isNonPublicAddress = (address: string): boolean =>
   isIP(address) === 4 ? inside4.check(address, 'ipv4') : inside6.check(address, 'ipv6');

@@ -1,7 +1,7 @@
 /** Asserts an invariant of the inspectors. If it fails, the file is not trusted. */
 import { Failure } from '#common';
 
-export function assertFact(fact: boolean): asserts fact {
+export function assertInspectorInvariant(fact: boolean): asserts fact {
   if (!fact)
     throw new Failure(
       'bug',

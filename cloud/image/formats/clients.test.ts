@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { defaultsOf, seededRandom } from '#common';
 import { withoutHoles } from '#common/system/sparse';
-import { qemuImgConverter, tools } from '../content/qemu-img.ts';
+import { qemuFormats, qemuImgConverter } from '../content/qemu-img.ts';
 import { imageSettings } from '../settings.ts';
 import { ImageInspector } from './inspector.ts';
 
@@ -75,7 +75,7 @@ describe('images made by qemu-img', () => {
     });
   }
 
-  for (const [format, tool] of Object.entries(tools))
+  for (const [format, tool] of Object.entries(qemuFormats))
     it(`a disk converts to ${format}`, async () => {
       if (tool === undefined) return;
       const converter = qemuImgConverter(join(folder, 'scratch'), defaultsOf(imageSettings));

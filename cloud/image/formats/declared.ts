@@ -16,7 +16,7 @@ const allowed: Readonly<Record<string, readonly ContentFormat[]>> = {
 };
 
 /** Returns why the content does not match the declaration, or undefined. */
-export function mismatch(
+export function findFormatMismatch(
   declared: { readonly diskFormat: string; readonly containerFormat: string },
   inspection: Inspection,
 ): string | undefined {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { isFailure, seededRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
 import { ova, ovf, qcow2, tar, vmdk } from '../testing/samples.ts';
-import { mismatch } from './declared.ts';
+import { findFormatMismatch } from './declared.ts';
 import { ImageInspector } from './inspector.ts';
 
 const limits = { virtualBytesMax: 2 ** 44 };
@@ -189,13 +189,24 @@ describe('the declared format', () => {
   const found = { format: 'qcow2', virtualBytes: 1 } as const;
   it('must match the detected one', () => {
     const bare = { containerFormat: 'bare' };
-    expect(mismatch({ ...bare, diskFormat: 'qcow2' }, found)).toBeUndefined();
-    expect(mismatch({ ...bare, diskFormat: 'raw' }, found)).toContain('its content is qcow2');
-    expect(mismatch({ ...bare, diskFormat: 'ami' }, { ...found, format: 'raw' })).toBeUndefined();
+    expect(findFormatMismatch({ ...bare, diskFormat: 'qcow2' }, found)).toBeUndefined();
+    expect(findFormatMismatch({ ...bare, diskFormat: 'raw' }, found)).toContain(
+      'its content is qcow2',
+    );
     expect(
-      mismatch({ diskFormat: 'vmdk', containerFormat: 'ova' }, { ...found, format: 'ova' }),
+      findFormatMismatch({ ...bare, diskFormat: 'ami' }, { ...found, format: 'raw' }),
     ).toBeUndefined();
-    expect(mismatch({ diskFormat: 'vmdk', containerFormat: 'ova' }, found)).toContain('an OVA');
-    expect(mismatch({ diskFormat: 'raw', containerFormat: 'docker' }, found)).toBeUndefined();
+    expect(
+      findFormatMismatch(
+        { diskFormat: 'vmdk', containerFormat: 'ova' },
+        { ...found, format: 'ova' },
+      ),
+    ).toBeUndefined();
+    expect(findFormatMismatch({ diskFormat: 'vmdk', containerFormat: 'ova' }, found)).toContain(
+      'an OVA',
+    );
+    expect(
+      findFormatMismatch({ diskFormat: 'raw', containerFormat: 'docker' }, found),
+    ).toBeUndefined();
   });
 });

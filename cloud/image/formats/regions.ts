@@ -1,5 +1,5 @@
 /** Captures bounded byte ranges of a stream for a format's checker. */
-import { assertFact } from './assert.ts';
+import { assertInspectorInvariant } from './assert.ts';
 
 const regionBytesMax = 1024 * 1024;
 
@@ -20,10 +20,12 @@ export class Regions {
 
   /** Invariant: the region has not begun yet, or its start is in `replay`, the retained bytes. */
   want(name: string, offset: number, length: number, replay?: Buffer): void {
-    assertFact(length <= regionBytesMax && length >= 0 && !this.regions.has(name));
+    assertInspectorInvariant(length <= regionBytesMax && length >= 0 && !this.regions.has(name));
     const region = { offset, bytes: Buffer.alloc(length), filled: 0 };
     if (offset < this.at) {
-      assertFact(replay !== undefined && replay.length >= Math.min(this.at, offset + length));
+      assertInspectorInvariant(
+        replay !== undefined && replay.length >= Math.min(this.at, offset + length),
+      );
       region.filled = replay.copy(region.bytes, 0, offset, Math.min(this.at, offset + length));
     }
     this.regions.set(name, region);

@@ -1,6 +1,6 @@
 /** JSON Patch for images: validated before the image is read, and then applied to a draft. */
 import { conflict, forbidden, imageFailure, invalid } from '../failures.ts';
-import { baseNames, checkImage, readOnlyNames, reserved } from './schema.ts';
+import { baseNames, checkImage, isReservedProperty, readOnlyNames } from './schema.ts';
 
 export interface Change {
   readonly op: 'add' | 'remove' | 'replace';
@@ -82,7 +82,7 @@ function parsePointer(pointer: string): string[] {
 
 function checkChange({ op, name, value }: Change): void {
   if (readOnlyNames.has(name)) throw forbidden(`Attribute '${name}' is read-only.`);
-  if (reserved(name)) throw forbidden(`Attribute '${name}' is reserved.`);
+  if (isReservedProperty(name)) throw forbidden(`Attribute '${name}' is reserved.`);
   if (name.length === 0 || name.length > 255)
     throw invalid('Custom property should not be greater than 255 characters.');
   if (op !== 'remove')

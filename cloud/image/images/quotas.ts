@@ -7,23 +7,23 @@ const MiB = 1024 * 1024;
 const unlimited = -1;
 
 /** Sizes are counted in bytes, and shown to clients in MiB. */
-export type Counted = 'size_total' | 'stage_total' | 'count_total' | 'count_uploading';
+export type ImageQuotaName = 'size_total' | 'stage_total' | 'count_total' | 'count_uploading';
 
-const nameOf = (counted: Counted) => `image.${counted}`;
+const nameOf = (counted: ImageQuotaName) => `image.${counted}`;
 
 /** A setting of 0 means unlimited. */
 const limit = (setting: number) => (setting === 0 ? unlimited : setting);
 
 export function declareQuotas(core: ImageCore): void {
   const { settings } = core;
-  const defaults: Record<Counted, number> = {
+  const defaults: Record<ImageQuotaName, number> = {
     size_total: settings.projectBytesMax,
     stage_total: settings.projectStagedBytesMax,
     count_total: settings.projectImagesMax,
     count_uploading: settings.projectUploadsMax,
   };
   core.quotas.add(
-    (Object.keys(defaults) as Counted[]).map((counted) => ({
+    (Object.keys(defaults) as ImageQuotaName[]).map((counted) => ({
       resource: nameOf(counted),
       defaultLimit: limit(defaults[counted]),
     })),
@@ -35,11 +35,11 @@ export async function reserve(
   core: ImageCore,
   tx: Tx,
   image: { readonly id: string; readonly owner: string | null },
-  amounts: Partial<Record<Counted, number>>,
+  amounts: Partial<Record<ImageQuotaName, number>>,
 ): Promise<void> {
   if (image.owner === null) return;
   const named = Object.entries(amounts).map(([counted, amount]) => [
-    nameOf(counted as Counted),
+    nameOf(counted as ImageQuotaName),
     amount,
   ]);
   await core.quotas.reserve(
@@ -74,7 +74,7 @@ export async function quotaLeft(
 /** Sizes are in MiB, and -1 means unlimited, as in Glance's usage API. */
 export async function usageView(core: ImageCore, owner: string | null) {
   const usage = owner === null ? {} : await core.quotas.usage(owner, 'image');
-  const counted: Counted[] = ['size_total', 'stage_total', 'count_total', 'count_uploading'];
+  const counted: ImageQuotaName[] = ['size_total', 'stage_total', 'count_total', 'count_uploading'];
   return Object.fromEntries(
     counted.map((name) => {
       const unit = name.startsWith('count') ? 1 : MiB;

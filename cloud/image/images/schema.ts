@@ -159,5 +159,5 @@ export const readOnlyNames: ReadonlySet<string> = new Set([
   ...['self', 'file', 'schema', 'id', 'os_hash_algo', 'os_hash_value', 'stores'],
 ]);
 
-export const reserved = (name: string): boolean =>
+export const isReservedProperty = (name: string): boolean =>
   ['location', 'deleted', 'deleted_at'].includes(name) || name.startsWith('os_glance');

@@ -1,11 +1,11 @@
 /** Metadata definitions, loaded in the form of Glance's files and queried as dashboards do. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
-  newRemains,
-  openWorld,
-  type Remains,
-  removeRemains,
-  type World,
+  type ImageTestService,
+  type ImageTestStorage,
+  newImageTestStorage,
+  removeImageTestStorage,
+  startImageTestService,
 } from '../testing/world.ts';
 
 const admin = 'alpha/admin,member,reader/ann';
@@ -31,15 +31,15 @@ const disks = {
   tags: [{ name: 'ssd' }],
 };
 
-let remains: Remains;
-let world: World;
+let remains: ImageTestStorage;
+let world: ImageTestService;
 beforeAll(async () => {
-  remains = await newRemains();
-  world = await openWorld(remains);
+  remains = await newImageTestStorage();
+  world = await startImageTestService(remains);
 });
 afterAll(async () => {
   await world.close();
-  await removeRemains(remains);
+  await removeImageTestStorage(remains);
 });
 
 const call = async (who: string, method: string, to: string, body?: unknown) => {

@@ -18,11 +18,11 @@ import { listImages } from '../images/listing.ts';
 import { applyChange, type Change, type Draft, parsePatch, patchTypes } from '../images/patch.ts';
 import { reserve } from '../images/quotas.ts';
 import { findImage, type ImageRecord } from '../images/records.ts';
-import { baseNames, checkImage, reserved } from '../images/schema.ts';
+import { baseNames, checkImage, isReservedProperty } from '../images/schema.ts';
 import { imageView, storeId } from '../images/view.ts';
 import { pageLinks } from '../paging.ts';
 import { importMethods } from '../tasks/methods.ts';
-import { follow } from '../usage.ts';
+import { recordImageUsage } from '../usage.ts';
 
 type Document = Readonly<Record<string, unknown>>;
 
@@ -118,7 +118,7 @@ function draftOf(body: Document): Pick<Draft, 'tags' | 'properties'> {
       throw imageFailure('invalid', {
         why: 'Custom property should not be greater than 255 characters.',
       });
-    if (reserved(name)) throw forbidden(`Attribute '${name}' is reserved.`);
+    if (isReservedProperty(name)) throw forbidden(`Attribute '${name}' is reserved.`);
     properties.set(name, String(value));
   }
   for (const name of ['status', 'checksum', 'size', 'virtual_size', 'created_at', 'updated_at'])
@@ -197,7 +197,7 @@ async function moveQuota(
   const size = image.content_id === null ? 0 : (image.size ?? 0);
   const to = { id: image.id, owner: typeof owner === 'string' ? owner : null };
   await reserve(core, tx, to, { count_total: 1, size_total: size });
-  await follow(core, tx, image.id);
+  await recordImageUsage(core, tx, image.id);
 }
 
 function mayChange(request: Request, image: ImageRecord, { name, op, value }: Change): void {
@@ -217,7 +217,7 @@ async function deleteImage(core: ImageCore, tx: Tx, request: Request): Promise<v
     throw forbidden(`Image ${image.id} is protected and cannot be deleted.`);
   await tx.deleteFrom('image_image').where('id', '=', image.id).execute();
   await core.quotas.release(tx, image.id);
-  await follow(core, tx, image.id);
+  await recordImageUsage(core, tx, image.id);
   await core.tell(tx, 'delete', image, request);
   for (const contentId of [image.content_id, image.staged_id])
     if (contentId !== null) await releaseContent(tx, contentId);

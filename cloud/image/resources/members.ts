@@ -8,11 +8,11 @@ import type { Db, ImageCore } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid, missing } from '../failures.ts';
 import { enforce, getImage, targetOf } from '../images/access.ts';
 import type { ImageRecord } from '../images/records.ts';
-import type { MemberRow } from '../tables.ts';
+import type { ImageMemberRow } from '../tables.ts';
 
 const memberStatuses = ['pending', 'accepted', 'rejected'];
 
-const memberView = (row: MemberRow) => ({
+const memberView = (row: ImageMemberRow) => ({
   member_id: row.member_id,
   image_id: row.image_id,
   status: row.status,
@@ -68,7 +68,7 @@ async function sharedImage(
 }
 
 /** The owner sees all members, and a member sees only itself. */
-async function membersFor(db: Db, request: Request, image: ImageRecord): Promise<MemberRow[]> {
+async function membersFor(db: Db, request: Request, image: ImageRecord): Promise<ImageMemberRow[]> {
   const { projectId = '' } = callerOf(request);
   const rows = db.selectFrom('image_member').selectAll().where('image_id', '=', image.id);
   const seen =
@@ -76,7 +76,7 @@ async function membersFor(db: Db, request: Request, image: ImageRecord): Promise
   return await seen.orderBy('created_at_us').orderBy('member_id').execute();
 }
 
-async function getMember(db: Db, request: Request, image: ImageRecord): Promise<MemberRow> {
+async function getMember(db: Db, request: Request, image: ImageRecord): Promise<ImageMemberRow> {
   const memberId = parameter(request, 'member_id');
   const why = `${memberId.slice(0, 255)} not found in the member list of the image ${image.id}.`;
   if (image.visibility !== 'shared') throw missing('Only shared images have members.');
@@ -99,7 +99,7 @@ function addMember(core: ImageCore, request: Request, memberId: string) {
         why: `Image member limit exceeded for image ${image.id}: The limit has been exceeded on the number of allowed image members for this image. Attempted: ${members.length + 1}, Maximum: ${membersMax}:`,
       });
     const nowUs = core.nowUs();
-    const row: MemberRow = {
+    const row: ImageMemberRow = {
       image_id: image.id,
       member_id: memberId,
       status: 'pending',

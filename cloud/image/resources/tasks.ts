@@ -17,7 +17,7 @@ import type { ImageCore } from '../core.ts';
 import { conflict, imageFailure, invalid, missing } from '../failures.ts';
 import { columnsOf, insertImage, writeParts } from '../images/changing.ts';
 import { reserve } from '../images/quotas.ts';
-import { baseNames, checkImage, readOnlyNames, reserved } from '../images/schema.ts';
+import { baseNames, checkImage, isReservedProperty, readOnlyNames } from '../images/schema.ts';
 import { limitOf, pageLinks, unknownMarker } from '../paging.ts';
 import type { TaskRow } from '../tables.ts';
 import { startTask } from '../tasks/task-rows.ts';
@@ -130,7 +130,7 @@ async function createTask(
   const uri = object === undefined ? checkUri(core.settings, from).href : from;
   const properties: Record<string, unknown> = { ...input.image_properties };
   for (const name of Object.keys(properties))
-    if (readOnlyNames.has(name) || reserved(name))
+    if (readOnlyNames.has(name) || isReservedProperty(name))
       throw conflict(`Attribute '${name}' is reserved.`);
   const document = {
     disk_format: input.import_from_format,

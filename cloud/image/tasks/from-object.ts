@@ -1,15 +1,26 @@
 /** Imports a user's object, by reference if possible. It is read once, to hash and inspect it. */
 
 import type { SourceObject } from '#cloud/api';
-import { decompressed, startsPacked } from '../content/decompress.ts';
-import { type Intake, lookOver, type TakenContent, takeIn } from '../content/intake.ts';
+import { decompressed, startsWithGzip } from '../content/decompress.ts';
+import {
+  type IngestedContent,
+  type IngestOptions,
+  ingestImageData,
+  inspectStoredData,
+} from '../content/intake.ts';
 import type { UserObjects } from '../content/interfaces.ts';
-import { activate, beginTransfer, carry, renewal, settleTransfer } from '../content/transfers.ts';
+import {
+  activate,
+  beginTransfer,
+  completeTransfer,
+  runTransfer,
+  transferLeaseRenewer,
+} from '../content/transfers.ts';
 import type { ImageCore } from '../core.ts';
 import { imageFailure } from '../failures.ts';
 import { quotaLeft } from '../images/quotas.ts';
 import type { ImageRecord } from '../images/records.ts';
-import { declaredBy, type ImportProgress, unpacks } from './import-progress.ts';
+import { declaredFormatsOf, type ImportProgress, shouldDecompress } from './import-progress.ts';
 
 export interface ObjectImport extends ImportProgress {
   readonly source: SourceObject;
@@ -25,11 +36,11 @@ export async function fromObject(
   const objects = objectsOf(core);
   const transfer = await beginTransfer(core, image, 'uploading', { again: true });
   const { contentId } = transfer;
-  await carry(core, transfer, async () => {
-    const renew = renewal(core, transfer);
+  await runTransfer(core, transfer, async () => {
+    const renew = transferLeaseRenewer(core, transfer);
     const intake = {
       contentId,
-      declared: declaredBy(image),
+      declared: declaredFormatsOf(image),
       onProgress: async (bytes: number) => {
         progress(bytes, source.sizeBytes, 'bytes');
         await renew();
@@ -37,10 +48,11 @@ export async function fromObject(
       bytesMax: await quotaLeft(core, image.owner, 'size_total'),
     };
     // Decompressed data differs from the object, so it cannot be shared.
-    const unpack = unpacks(core, image) && (await startsPacked(await objects.open(source)));
+    const unpack =
+      shouldDecompress(core, image) && (await startsWithGzip(await objects.open(source)));
     const isShared = !unpack && (await objects.share(source, contentId));
     const taken = isShared
-      ? await lookOver(core, intake)
+      ? await inspectStoredData(core, intake)
       : await copy(core, source, { ...intake, unpack });
     if (sha512 !== undefined && sha512.toLowerCase() !== taken.sha512)
       throw imageFailure('invalid', {
@@ -49,7 +61,7 @@ export async function fromObject(
     // The volume of a raw image would be a copy, so it is created at first use.
     const isRaw = taken.inspection.format === 'raw' || taken.inspection.format === 'iso';
     await core.change(async (tx) => {
-      await settleTransfer(core, tx, transfer);
+      await completeTransfer(core, tx, transfer);
       const volume = isShared && isRaw ? 'later' : 'now';
       await activate(core, tx, { imageId: image.id, contentId, taken, volume });
       await succeeded(tx);
@@ -67,10 +79,10 @@ function objectsOf(core: ImageCore): UserObjects {
 async function copy(
   core: ImageCore,
   source: SourceObject,
-  { unpack, ...intake }: Omit<Intake, 'body'> & { readonly unpack: boolean },
-): Promise<TakenContent> {
+  { unpack, ...intake }: Omit<IngestOptions, 'body'> & { readonly unpack: boolean },
+): Promise<IngestedContent> {
   const stored = await objectsOf(core).open(source);
   const body = stored.read(0, stored.sizeBytes);
-  if (unpack) return await takeIn(core, { ...intake, body: decompressed(body) });
-  return await takeIn(core, { ...intake, body, lengthBytes: stored.sizeBytes });
+  if (unpack) return await ingestImageData(core, { ...intake, body: decompressed(body) });
+  return await ingestImageData(core, { ...intake, body, lengthBytes: stored.sizeBytes });
 }

@@ -1,5 +1,5 @@
 /** The parts that all import methods share. */
-import type { Declared } from '../content/intake.ts';
+import type { DeclaredFormats } from '../content/intake.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import type { ImageRecord } from '../images/records.ts';
 
@@ -11,10 +11,10 @@ export interface ImportProgress {
 }
 
 /** Whether to decompress the data. An image can declare that it is meant to be compressed. */
-export const unpacks = (core: ImageCore, image: ImageRecord): boolean =>
+export const shouldDecompress = (core: ImageCore, image: ImageRecord): boolean =>
   core.settings.decompress && image.container_format !== 'compressed';
 
-export const declaredBy = (image: ImageRecord): Declared => ({
+export const declaredFormatsOf = (image: ImageRecord): DeclaredFormats => ({
   diskFormat: image.disk_format ?? 'raw',
   containerFormat: image.container_format ?? 'bare',
 });

@@ -11,15 +11,15 @@ import { findRow, tablesOf } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import { isRegistryUri, pull } from '../containers/registry.ts';
 import { openContent, releaseContent } from '../content/contents.ts';
-import { decompressed, startsPacked } from '../content/decompress.ts';
-import { checkDeclared, takeIn } from '../content/intake.ts';
+import { decompressed, startsWithGzip } from '../content/decompress.ts';
+import { checkDeclared, ingestImageData } from '../content/intake.ts';
 import {
   activate,
+  attachContent,
   beginTransfer,
-  carry,
-  refer,
-  renewal,
-  settleTransfer,
+  completeTransfer,
+  runTransfer,
+  transferLeaseRenewer,
 } from '../content/transfers.ts';
 import { type Download, download } from '../content/web-download.ts';
 import type { ImageCore, Tx } from '../core.ts';
@@ -29,8 +29,8 @@ import { quotaLeft, reserve } from '../images/quotas.ts';
 import { findImage, type ImageRecord } from '../images/records.ts';
 import type { ImageTables } from '../tables.ts';
 import { fromObject } from './from-object.ts';
-import { declaredBy, type ImportProgress, unpacks } from './import-progress.ts';
-import { plainFailure } from './reasons.ts';
+import { declaredFormatsOf, type ImportProgress, shouldDecompress } from './import-progress.ts';
+import { withDetailedMessage } from './reasons.ts';
 import { endTask } from './task-rows.ts';
 
 const Input = Type.Object({
@@ -66,7 +66,7 @@ export function importWorkflow(core: ImageCore): Workflow {
         timeoutMs,
         retriesMax: 3,
         run: ({ input, signal, progress }) =>
-          plainFailure(async () => {
+          withDetailedMessage(async () => {
             const succeeded = (tx: Tx) => succeed(core, tx, input);
             await importData(core, input, { signal, progress, succeeded });
             return undefined;
@@ -118,9 +118,9 @@ async function fromStaged(
     });
   // Staged data was inspected as a disk.
   const isContainer = image.container_format === 'docker';
-  if (isContainer || unpacks(core, image)) {
+  if (isContainer || shouldDecompress(core, image)) {
     const stored = await openContent(core, stagedId);
-    if (isContainer || (await startsPacked(stored))) {
+    if (isContainer || (await startsWithGzip(stored))) {
       const body = stored.read(0, stored.sizeBytes);
       await receive(core, image, { body, lengthBytes: undefined }, progress);
       return;
@@ -131,13 +131,13 @@ async function fromStaged(
     .select(['format', 'virtual_size'])
     .where('id', '=', stagedId)
     .executeTakeFirstOrThrow();
-  checkDeclared(core, declaredBy(image), {
+  checkDeclared(core, declaredFormatsOf(image), {
     // The inspector wrote this column, so the cast is safe.
     format: (content.format ?? 'raw') as ContentFormat,
     virtualBytes: content.virtual_size ?? 0,
   });
   await core.change(async (tx) => {
-    await refer(core, tx, image.id, stagedId);
+    await attachContent(core, tx, image.id, stagedId);
     await progress.succeeded(tx);
   });
 }
@@ -164,17 +164,17 @@ async function receive(
   { progress, succeeded }: ImportProgress,
 ): Promise<void> {
   const transfer = await beginTransfer(core, image, 'uploading', { again: true });
-  await carry(core, transfer, async () => {
+  await runTransfer(core, transfer, async () => {
     const incoming = typeof from === 'function' ? await from() : from;
-    const renew = renewal(core, transfer);
+    const renew = transferLeaseRenewer(core, transfer);
     try {
-      const unpack = unpacks(core, image);
+      const unpack = shouldDecompress(core, image);
       const { lengthBytes } = incoming;
-      const taken = await takeIn(core, {
+      const taken = await ingestImageData(core, {
         contentId: transfer.contentId,
         body: unpack ? decompressed(incoming.body) : incoming.body,
         ...(lengthBytes === undefined || unpack ? {} : { lengthBytes }),
-        declared: declaredBy(image),
+        declared: declaredFormatsOf(image),
         onProgress: async (bytes) => {
           progress(bytes, unpack ? 0 : (lengthBytes ?? 0), 'bytes');
           await renew();
@@ -182,7 +182,7 @@ async function receive(
         bytesMax: await quotaLeft(core, image.owner, 'size_total'),
       });
       await core.change(async (tx) => {
-        await settleTransfer(core, tx, transfer);
+        await completeTransfer(core, tx, transfer);
         await activate(core, tx, { imageId: image.id, contentId: transfer.contentId, taken });
         await succeeded(tx);
       });

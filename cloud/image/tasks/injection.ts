@@ -4,7 +4,7 @@ import type { Request } from '../caller.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import { writeParts } from '../images/changing.ts';
 import type { ImageRecord } from '../images/records.ts';
-import { baseNames, reserved } from '../images/schema.ts';
+import { baseNames, isReservedProperty } from '../images/schema.ts';
 import type { ImageSettings } from '../settings.ts';
 
 const splitList = (text: string) =>
@@ -21,7 +21,7 @@ export function injectedProperties({
   for (const pair of splitList(injectProperties)) {
     const cut = pair.indexOf('=');
     const name = pair.slice(0, Math.max(cut, 0)).trim();
-    if (name === '' || name.length > 255 || baseNames.has(name) || reserved(name))
+    if (name === '' || name.length > 255 || baseNames.has(name) || isReservedProperty(name))
       throw new Failure(
         'invalid',
         'bad-injection',

@@ -2,7 +2,7 @@
 import { Failure, isFailure } from '#common';
 import { imageFailures } from '../failures.ts';
 
-export async function plainFailure<T>(work: () => Promise<T>): Promise<T> {
+export async function withDetailedMessage<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

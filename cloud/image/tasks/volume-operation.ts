@@ -6,13 +6,13 @@ import { hasObject } from '../content/contents.ts';
 import type { Converter } from '../content/qemu-img.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import type { ContentRow, ImageTables } from '../tables.ts';
-import { plainFailure } from './reasons.ts';
+import { withDetailedMessage } from './reasons.ts';
 import { type MadeVolume, makeVolume } from './volume.ts';
 
 const Input = Type.Object({ contentId: Type.String() });
 
 /** Starts the creation of a content's volume, unless it has one or cannot have one. */
-export async function wantVolume(
+export async function requestImageVolume(
   core: ImageCore,
   tx: Tx,
   content: ContentRow,
@@ -48,7 +48,7 @@ export function volumeWorkflow(core: ImageCore, converter: Converter): Workflow 
         timeoutMs: 2 * core.settings.convertTimeoutMs,
         retriesMax: 3,
         run: ({ input, signal, progress }) =>
-          plainFailure(async () => {
+          withDetailedMessage(async () => {
             const created = await makeVolume(core, converter, input.contentId, {
               signal,
               progress,

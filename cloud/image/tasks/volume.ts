@@ -6,7 +6,7 @@ import { Failure } from '#common';
 import { type SparseBytes, withProgress } from '#common/system/sparse';
 import { hasObject, openContent } from '../content/contents.ts';
 import type { StoredContent } from '../content/interfaces.ts';
-import { type Converter, tools } from '../content/qemu-img.ts';
+import { type Converter, qemuFormats } from '../content/qemu-img.ts';
 import type { ImageCore } from '../core.ts';
 import { imageFailure } from '../failures.ts';
 import type { ContentFormat } from '../formats/inspection.ts';
@@ -58,7 +58,7 @@ export async function makeVolume(
     }));
   }
   const disk = await diskOf(core, content, stored);
-  const tool = tools[disk.format];
+  const tool = qemuFormats[disk.format];
   if (tool === undefined) {
     const volumeId = await make(disk.sizeBytes, stored.read(disk.offset, disk.bytes));
     return { volumeId, holdsBytes: await holds(core, content) };

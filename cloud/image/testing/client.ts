@@ -2,9 +2,9 @@
 
 import type { Readable } from 'node:stream';
 import { request } from '#common/testing/http';
-import type { World } from './world.ts';
+import type { ImageTestService } from './world.ts';
 
-export interface Answer {
+export interface ImageApiResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly bytes: Buffer;
@@ -24,7 +24,7 @@ export async function send(
   token: string,
   method: string,
   { body, raw, headers: extra }: CallOptions,
-): Promise<Answer> {
+): Promise<ImageApiResponse> {
   const type = raw === undefined ? 'application/json' : 'application/octet-stream';
   const headers: Record<string, string> = { 'x-auth-token': token };
   if (body !== undefined || raw !== undefined) headers['content-type'] = type;
@@ -41,7 +41,7 @@ export async function send(
   return { status: answer.statusCode, headers: answer.headers, bytes, json };
 }
 
-export const patch = (world: World, token: string, id: string, changes: unknown) =>
+export const patch = (world: ImageTestService, token: string, id: string, changes: unknown) =>
   world.call(token, 'PATCH', `/v2/images/${id}`, {
     body: changes,
     headers: { 'content-type': 'application/openstack-images-v2.1-json-patch' },
@@ -54,7 +54,7 @@ export function textOf(value: JsonValue | undefined): string {
 
 /** Creates an image, uploads any data, and returns its ID. */
 export async function newImage(
-  world: World,
+  world: ImageTestService,
   token: string,
   fields: object = {},
   data?: Buffer,

@@ -21,44 +21,50 @@ import {
   systemRandom,
 } from '#common';
 import { until } from '#common/testing/until';
-import { bearerOf } from '../../api/testing/service-cloud.ts';
+import { parseTestToken } from '../../api/testing/service-cloud.ts';
 import { ensureMigratedFile } from '../../state/testing/migrated-file.ts';
 import { checkUsage } from '../../usage/testing/check-usage.ts';
 import { createImages, type Images } from '../images.ts';
 import { imageMigrations } from '../migrations/index.ts';
 import { type ImageSettings, imageSettings } from '../settings.ts';
-import { imagesNow } from '../usage.ts';
-import { type Answer, type CallOptions, send } from './client.ts';
+import { currentImageUsage } from '../usage.ts';
+import { type CallOptions, type ImageApiResponse, send } from './client.ts';
 import { type Hook, memoryObjects, memoryStore, memoryVolumes } from './stores.ts';
 
 /** The state that survives a restart: files, volumes and the database folder. */
-export interface Remains {
+export interface ImageTestStorage {
   readonly folder: string;
   readonly files: Map<string, Buffer>;
   readonly volumes: Map<string, Buffer>;
 }
 
-export interface World {
+export interface ImageTestService {
   readonly state: State;
   readonly operations: Operations;
   readonly forVolumes: Images['forVolumes'];
   readonly local: Images['local'];
   readonly compare: Images['compare'];
-  call(token: string, method: string, path: string, options?: CallOptions): Promise<Answer>;
+  call(
+    token: string,
+    method: string,
+    path: string,
+    options?: CallOptions,
+  ): Promise<ImageApiResponse>;
   /** Waits until no operation is running. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }
 
-export async function newRemains(): Promise<Remains> {
+export async function newImageTestStorage(): Promise<ImageTestStorage> {
   const folder = await mkdtemp(join(tmpdir(), 'pileus-image-'));
   return { folder, files: new Map(), volumes: new Map() };
 }
 
-export const removeRemains = ({ folder }: Remains) => rm(folder, { recursive: true, force: true });
+export const removeImageTestStorage = ({ folder }: ImageTestStorage) =>
+  rm(folder, { recursive: true, force: true });
 
-export async function openWorld(
-  remains: Remains,
+export async function startImageTestService(
+  remains: ImageTestStorage,
   options: {
     readonly settings?: Partial<ImageSettings>;
     readonly hook?: Hook;
@@ -67,7 +73,7 @@ export async function openWorld(
     /** Called at each point at which an operation could crash. */
     readonly reached?: (point: string) => void;
   } = {},
-): Promise<World> {
+): Promise<ImageTestService> {
   const hook = options.hook ?? (async () => undefined);
   const common = { clock: systemClock, log: silentLogger };
   const path = join(remains.folder, 'state.sqlite');
@@ -102,7 +108,7 @@ export async function openWorld(
       : { objects: memoryObjects(options.object, remains.files) }),
     scratch: join(remains.folder, 'scratch'),
     holder: 'test',
-    authenticate: bearerOf,
+    authenticate: parseTestToken,
     ...common,
   });
   await operations.open();
@@ -135,7 +141,7 @@ export async function openWorld(
       await server.close();
       await operations.close();
       await images.close();
-      await checkUsage(state, 'image', imagesNow);
+      await checkUsage(state, 'image', currentImageUsage);
       await state.close();
     },
   };

@@ -1,5 +1,5 @@
 /** Monitors, which poll resources for samples like Ceilometer's pollsters. */
-import type { KeptValue } from '../search/resource-types.ts';
+import type { StoredAttribute } from '../search/resource-types.ts';
 
 export interface Meter {
   readonly name: string;
@@ -14,7 +14,7 @@ export interface Sample {
   readonly projectId: string | null;
   readonly userId?: string | null;
   /** In stored form: times are microseconds. */
-  readonly attributes?: Readonly<Record<string, KeptValue>>;
+  readonly attributes?: Readonly<Record<string, StoredAttribute>>;
   readonly meters: readonly Meter[];
 }
 

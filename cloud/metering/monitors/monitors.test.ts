@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type Clock, systemClock } from '#common';
-import { forgetOne } from '../forget.ts';
+import { purgeNextGroup } from '../forget.ts';
 import { type MeteringCloud, projects, startMeteringCloud } from '../testing/cloud.ts';
 import type { Monitor, Sample } from './monitor.ts';
 import { Recorder } from './recorder.ts';
@@ -146,7 +146,7 @@ it('nothing expires during a recovery', async () => {
   await cloud.operations.restore.finish();
   await recorder.end('volume', new Set(), cloud.core.nowUs());
   await cloud.operations.restore.begin('command', 0);
-  expect([await isThere(), await forgetOne(cloud.core)]).toEqual([false, false]);
+  expect([await isThere(), await purgeNextGroup(cloud.core)]).toEqual([false, false]);
 });
 
 it('measures queued for deletion are retained if a metric uses their group', async () => {
@@ -157,7 +157,10 @@ it('measures queued for deletion are retained if a metric uses their group', asy
     .select('series_group')
     .executeTakeFirstOrThrow();
   await db.insertInto('metering_forgotten').values(group).execute();
-  expect([await forgetOne(cloud.core), await forgetOne(cloud.core)]).toEqual([true, false]);
+  expect([await purgeNextGroup(cloud.core), await purgeNextGroup(cloud.core)]).toEqual([
+    true,
+    false,
+  ]);
   expect(await cloud.get('reader', `${path}/metric/twice/measures?granularity=60`)).toHaveLength(1);
 });
 

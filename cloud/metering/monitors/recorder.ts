@@ -14,10 +14,10 @@ import { keepUsOf } from '../series/archive.ts';
 import type { Value } from '../store/varints.ts';
 import type { ResourceRow } from '../tables.ts';
 import type { Meter, Sample } from './monitor.ts';
-import { type Claim, isRightful, setAside } from './set-aside.ts';
+import { type Claim, isRecorderOwned, moveResourceAside } from './set-aside.ts';
 
 /** The creator of built-in metrics, which users cannot change. */
-export const cloudItself: Creator = { userId: 'pileus', projectId: '' };
+export const builtInCreator: Creator = { userId: 'pileus', projectId: '' };
 const policyName = 'cloud';
 
 interface Known {
@@ -33,7 +33,7 @@ interface Owned {
   readonly nowUs: number;
 }
 
-export interface Kept extends Owned {
+export interface SampleMeasures extends Owned {
   readonly measures: readonly (readonly { readonly timeUs: number; readonly value: Value }[])[];
 }
 
@@ -53,11 +53,11 @@ export class Recorder {
     const measures = sample.meters.map(({ value }) =>
       Number.isFinite(value) ? [{ timeUs, value }] : [],
     );
-    return await this.keep(sample, { creator: cloudItself, nowUs: timeUs, measures });
+    return await this.keep(sample, { creator: builtInCreator, nowUs: timeUs, measures });
   }
 
   /** Stores measures with their own timestamps for each meter of the sample. */
-  async keep(sample: Sample, { creator, nowUs, measures }: Kept): Promise<string> {
+  async keep(sample: Sample, { creator, nowUs, measures }: SampleMeasures): Promise<string> {
     const id = resourceIdOf(sample.id, creator);
     const { group, series } = await this.resource(id, sample, { creator, nowUs });
     const all = sample.meters.flatMap(({ name }, at) => {
@@ -135,7 +135,7 @@ export class Recorder {
             selectFrom('metering_metric as metric')
               .select('metric.id')
               .whereRef('metric.resource_id', '=', 'metering_resource.id')
-              .where('metric.creator_user_id', '<>', cloudItself.userId),
+              .where('metric.creator_user_id', '<>', builtInCreator.userId),
           ),
         ),
       )
@@ -175,8 +175,8 @@ export class Recorder {
 
   private async rightfulRow(tx: Tx, id: string, claim: Claim): Promise<ResourceRow | undefined> {
     const row = await presentResource(tx, id);
-    if (row === undefined || (await isRightful(tx, row, claim))) return row;
-    const movedTo = await setAside(tx, row, claim);
+    if (row === undefined || (await isRecorderOwned(tx, row, claim))) return row;
+    const movedTo = await moveResourceAside(tx, row, claim);
     this.core.log.warn(
       { resource: id, movedTo, creatorProject: row.creator_project_id },
       'moved a user resource whose ID the cloud needs for its own metrics',
@@ -250,8 +250,8 @@ const ownResources = (db: Db | Tx, type: string) =>
     .select('id')
     .where('revision', '=', 0)
     .where('type', '=', type)
-    .where('creator_user_id', '=', cloudItself.userId)
-    .where('creator_project_id', '=', cloudItself.projectId);
+    .where('creator_user_id', '=', builtInCreator.userId)
+    .where('creator_project_id', '=', builtInCreator.projectId);
 
 const changing = (row: ResourceRow) => ({
   started_at_us: row.started_at_us,

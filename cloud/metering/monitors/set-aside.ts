@@ -12,7 +12,7 @@ export interface Claim {
 }
 
 /** Whether the recorder, or an operator for the same project, created the row. */
-export async function isRightful(tx: Tx, row: ResourceRow, claim: Claim): Promise<boolean> {
+export async function isRecorderOwned(tx: Tx, row: ResourceRow, claim: Claim): Promise<boolean> {
   if (row.creator_project_id === claim.creator.projectId) return true;
   if (claim.projectId === null || row.creator_project_id === claim.projectId) return false;
   // Earlier versions overwrote the project of any row, so only the first revision is reliable.
@@ -21,7 +21,7 @@ export async function isRightful(tx: Tx, row: ResourceRow, claim: Claim): Promis
 }
 
 /** Moves a resource, its history and its creator's metrics to a new ID, and returns that. */
-export async function setAside(tx: Tx, row: ResourceRow, claim: Claim): Promise<string> {
+export async function moveResourceAside(tx: Tx, row: ResourceRow, claim: Claim): Promise<string> {
   let id = row.id;
   do id = derivedIdOf(id, creatorOfRow(row));
   while ((await presentResource(tx, id)) !== undefined);

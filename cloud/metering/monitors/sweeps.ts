@@ -4,7 +4,7 @@ import type { MeteringCore } from '../core.ts';
 import { RemoteWriter } from '../prometheus/remote-writer.ts';
 import { resourceIdOf } from '../resources/resource-rows.ts';
 import type { Monitor, Sample } from './monitor.ts';
-import { cloudItself, Recorder } from './recorder.ts';
+import { builtInCreator, Recorder } from './recorder.ts';
 
 const pollMs = 1_000;
 const recordsAtOnce = 32;
@@ -80,7 +80,7 @@ export async function sweep(
   const failures: unknown[] = [];
   const record = async (sample: Sample) => {
     // A resource has not ended when its sample cannot be stored.
-    present.add(resourceIdOf(sample.id, cloudItself));
+    present.add(resourceIdOf(sample.id, builtInCreator));
     await recorder.record(sample, timeUs);
   };
   for await (const sample of monitor.look(signal)) {

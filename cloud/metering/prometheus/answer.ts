@@ -6,18 +6,18 @@ import {
   type EvaluateOptions,
   evaluateInstant,
   evaluateRange,
+  evaluateRangeVector,
   type Steps,
-  stretchesOf,
 } from '../promql/evaluate.ts';
 import { sizeOf } from '../promql/label-sets.ts';
 import { durationMs, parseQuery } from '../promql/parse.ts';
 import type { Labels, Series } from '../promql/series.ts';
 import { costs } from '../work/costs.ts';
-import { Finder, type MetricSource, type Scope } from './find.ts';
+import { type MetricSource, type Scope, SeriesFinder } from './find.ts';
 import { labelNames, labelValues, metadata, seriesList } from './labels.ts';
-import { type Given, limited, lookbackMs, spanMs, timeMs } from './parameters.ts';
+import { limited, lookbackMs, type QueryContext, spanMs, timeMs } from './parameters.ts';
 
-export interface Question {
+export interface PrometheusRequest {
   readonly kind: keyof typeof answers;
   readonly parameters: [name: string, value: string][];
   readonly label: string;
@@ -25,15 +25,15 @@ export interface Question {
   readonly scope: Scope;
 }
 
-export async function answerQuestion(
-  question: Question,
+export async function servePrometheusRequest(
+  question: PrometheusRequest,
   context: TaskContext<MetricSource>,
 ): Promise<Uint8Array> {
   const { kind, parameters, scope, ...rest } = question;
-  const input: Given = {
+  const input: QueryContext = {
     ...rest,
     budget: context.budget,
-    finder: new Finder(scope, context),
+    finder: new SeriesFinder(scope, context),
     query: new URLSearchParams(parameters),
     warnings: [],
   };
@@ -46,27 +46,27 @@ export async function answerQuestion(
 const answers = {
   query: instant,
   query_range: range,
-  series: async (context: Given) =>
+  series: async (context: QueryContext) =>
     `[${(await seriesList(context)).map((labels) => labelsText(labels, context.budget)).join()}]`,
-  labels: async (context: Given) => JSON.stringify(await labelNames(context)),
-  values: async (context: Given) => JSON.stringify(await labelValues(context)),
-  metadata: async (context: Given) => JSON.stringify(await metadata(context)),
+  labels: async (context: QueryContext) => JSON.stringify(await labelNames(context)),
+  values: async (context: QueryContext) => JSON.stringify(await labelValues(context)),
+  metadata: async (context: QueryContext) => JSON.stringify(await metadata(context)),
 };
 
-const optionsOf = ({ query, finder, budget }: Given, steps: Steps): EvaluateOptions => ({
+const optionsOf = ({ query, finder, budget }: QueryContext, steps: Steps): EvaluateOptions => ({
   ...steps,
   budget,
   find: finder.series,
   lookbackMs: spanMs(query, 'lookback_delta') ?? lookbackMs,
 });
 
-async function instant(context: Given): Promise<string> {
+async function instant(context: QueryContext): Promise<string> {
   const { query, budget } = context;
   const atMs = timeMs(query, 'time', context.nowMs);
   const options = optionsOf(context, { startMs: atMs, endMs: atMs, stepMs: 0 });
   const node = parseQuery(query.get('query') ?? '', budget);
   if (node.kind === 'window' || node.kind === 'subquery')
-    return matrix(limited(context, await stretchesOf(node, options)), budget);
+    return matrix(limited(context, await evaluateRangeVector(node, options)), budget);
   const value = await evaluateInstant(node, options);
   if (typeof value === 'number') return resultText('scalar', pointText(atMs, value));
   if (typeof value === 'string') return resultText('string', JSON.stringify([atMs / 1_000, value]));
@@ -76,7 +76,7 @@ async function instant(context: Given): Promise<string> {
   return resultText('vector', `[${rows.join()}]`);
 }
 
-async function range(context: Given): Promise<string> {
+async function range(context: QueryContext): Promise<string> {
   const { query, budget } = context;
   const [startMs, endMs] = [timeMs(query, 'start'), timeMs(query, 'end')];
   const stepMs = durationMs(query.get('step') ?? '') ?? 0;

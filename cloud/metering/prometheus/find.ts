@@ -2,9 +2,9 @@
 import type { Budget, TaskContext } from '#common';
 import { inChunks, keysAtOnce } from '../chunks.ts';
 import { invalid } from '../failures.ts';
-import type { Find } from '../promql/evaluate.ts';
+import type { SelectSeries } from '../promql/evaluate.ts';
 import { sizeOf } from '../promql/label-sets.ts';
-import { fits } from '../promql/matchers.ts';
+import { compileMatchers } from '../promql/matchers.ts';
 import { type Labels, nameLabel, type Series } from '../promql/series.ts';
 import type { Matcher } from '../promql/tree.ts';
 import { cachedParts } from '../store/cached-parts.ts';
@@ -61,7 +61,7 @@ export const promName = (name: string): string =>
 const plainName = (name: string): string => promName(name).replaceAll(':', '_');
 
 /** Serves one request, whose selectors share cached names, metrics, resources and parts. */
-export class Finder {
+export class SeriesFinder {
   readonly reader: MeasureReader;
   private readonly scope: Scope;
   private readonly source: MetricSource;
@@ -78,7 +78,7 @@ export class Finder {
   }
 
   async metrics(matchers: readonly Matcher[]): Promise<readonly LabelledMetric[]> {
-    const isFit = fits(matchers, this.budget);
+    const isFit = compileMatchers(matchers, this.budget);
     const candidates = await this.candidates(matchers);
     await this.readResources(candidates);
     const matches: LabelledMetric[] = [];
@@ -95,7 +95,7 @@ export class Finder {
     return matches.sort((a, b) => (a.metric.id < b.metric.id ? -1 : 1));
   }
 
-  readonly series: Find = async (matchers, span) => {
+  readonly series: SelectSeries = async (matchers, span) => {
     const metrics = await this.metrics(matchers);
     const groups = [...Map.groupBy(metrics, ({ metric }) => metric.series_group).values()];
     const all: (readonly Series[])[] = [];
@@ -136,7 +136,7 @@ export class Finder {
       this.budget.charge(known.length * nameCost, known.length * 100);
       this.names.set(projectId, known);
     }
-    const isFit = fits(matchers, this.budget);
+    const isFit = compileMatchers(matchers, this.budget);
     return known.filter((name) => {
       this.budget.charge(5 + name.length / 4);
       return isFit({ [nameLabel]: promName(name) });
@@ -167,7 +167,7 @@ export class Finder {
   /** Series that are stored together are read together. */
   private async seriesOf(
     group: readonly LabelledMetric[],
-    { fromMs, toMs }: Parameters<Find>[1],
+    { fromMs, toMs }: Parameters<SelectSeries>[1],
   ): Promise<readonly Series[]> {
     const indexes = new Set(group.map(({ metric }) => metric.series));
     const bySeries = new Map(

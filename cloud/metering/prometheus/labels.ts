@@ -5,19 +5,19 @@ import { parseQuery } from '../promql/parse.ts';
 import { keyOf, type Labels, labelOf, nameLabel } from '../promql/series.ts';
 import { costs } from '../work/costs.ts';
 import type { LabelledMetric } from './find.ts';
-import { type Given, limited, timeMs } from './parameters.ts';
+import { limited, type QueryContext, timeMs } from './parameters.ts';
 
 const readsAtOnce = 8;
 
-export async function seriesList(context: Given): Promise<readonly Labels[]> {
+export async function seriesList(context: QueryContext): Promise<readonly Labels[]> {
   return limited(context, [...(await matchingKeys(context, (labels) => [keyOf(labels)])).values()]);
 }
 
-export async function labelNames(context: Given): Promise<readonly string[]> {
+export async function labelNames(context: QueryContext): Promise<readonly string[]> {
   return limited(context, [...(await matchingKeys(context, Object.keys)).keys()].sort());
 }
 
-export async function labelValues(context: Given): Promise<readonly string[]> {
+export async function labelValues(context: QueryContext): Promise<readonly string[]> {
   const values = await matchingKeys(context, (labels) =>
     [labelOf(labels, context.label)].filter((one) => one !== ''),
   );
@@ -25,7 +25,7 @@ export async function labelValues(context: Given): Promise<readonly string[]> {
 }
 
 /** Ceilometer's units by metric name. One entry per name satisfies any `limit_per_metric`. */
-export async function metadata(context: Given): Promise<unknown> {
+export async function metadata(context: QueryContext): Promise<unknown> {
   const { finder, query } = context;
   const metricName = query.get('metric');
   const matchers = metricName ? [{ name: nameLabel, op: '=', value: metricName } as const] : [];
@@ -42,7 +42,7 @@ export async function metadata(context: Given): Promise<unknown> {
 
 /** Keys of the `match[]` series with a sample in the range. Skips series that add no key. */
 async function matchingKeys(
-  context: Given,
+  context: QueryContext,
   keysOf: (labels: Labels) => readonly string[],
 ): Promise<ReadonlyMap<string, Labels>> {
   const { finder, query, budget } = context;
@@ -79,7 +79,11 @@ async function matchingKeys(
   return keys;
 }
 
-async function matching({ finder, query, budget }: Given): Promise<readonly LabelledMetric[]> {
+async function matching({
+  finder,
+  query,
+  budget,
+}: QueryContext): Promise<readonly LabelledMetric[]> {
   const selectors = query.getAll('match[]').map((text) => {
     const node = parseQuery(text, budget);
     if (node.kind !== 'selector' || node.offsetMs !== 0 || node.atMs !== undefined)

@@ -1,5 +1,5 @@
 /** Reads the metrics and resources that a query's caller may see from the database. */
-import type { Asking } from '../caller.ts';
+import type { ReadRequest } from '../caller.ts';
 import { creatorOf } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { allowedBy } from '../resources/list-resources.ts';
@@ -7,7 +7,11 @@ import type { MetricSource } from './find.ts';
 import { labelledType } from './labelled.ts';
 
 /** `written` includes the series of remote write. */
-export function metricSource(core: MeteringCore, request: Asking, written = true): MetricSource {
+export function metricSource(
+  core: MeteringCore,
+  request: ReadRequest,
+  written = true,
+): MetricSource {
   const reader = creatorOf(request).projectId;
   const visible = core.db
     .selectFrom('metering_resource as resource')

@@ -3,13 +3,13 @@ import { type Budget, parseIsoTime } from '#common';
 import { invalid } from '../failures.ts';
 import { durationMs } from '../promql/parse.ts';
 import { decimalNumber } from '../series/times.ts';
-import type { Finder } from './find.ts';
+import type { SeriesFinder } from './find.ts';
 
-export interface Given {
+export interface QueryContext {
   readonly query: URLSearchParams;
   readonly label: string;
   readonly nowMs: number;
-  readonly finder: Finder;
+  readonly finder: SeriesFinder;
   readonly budget: Budget;
   readonly warnings: string[];
 }
@@ -41,7 +41,7 @@ export function spanMs(query: URLSearchParams, name: string): number | undefined
 }
 
 /** A limit of 0 means no limit. */
-export function limited<T>({ query, warnings }: Given, all: readonly T[]): readonly T[] {
+export function limited<T>({ query, warnings }: QueryContext, all: readonly T[]): readonly T[] {
   const text = query.get('limit') || '0';
   if (!/^\d+$/.test(text)) throw unparsable('limit', text, 'limit');
   const limit = Number(text);

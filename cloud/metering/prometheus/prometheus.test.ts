@@ -7,7 +7,7 @@ import { fetch } from '#common/testing/http';
 import { type MeteringCloud, projects, startMeteringCloud } from '../testing/cloud.ts';
 import { unlimited } from '../work/costs.ts';
 import { RemoteWriter } from './remote-writer.ts';
-import { writtenIn } from './write-request.ts';
+import { decodeWriteRequest } from './write-request.ts';
 
 const server = '75c44741-cc60-4033-804e-2d3098c7d2e9';
 const now = Math.floor(Date.now() / 60_000) * 60;
@@ -149,7 +149,7 @@ it('forwards samples by remote write, retries, and drops the oldest when the que
     const parts: Buffer[] = [];
     for await (const part of request) parts.push(part);
     told.push(request.headers.authorization);
-    for (const { labels, samples } of writtenIn(Buffer.concat(parts), unlimited()))
+    for (const { labels, samples } of decodeWriteRequest(Buffer.concat(parts), unlimited()))
       taken.push([labels, samples[0]?.value]);
     response.writeHead(answers.shift() ?? 500).end();
   });

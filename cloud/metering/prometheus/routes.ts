@@ -5,7 +5,7 @@ import { creatorOf, type MeteringCaller, type Request, route } from '../caller.t
 import type { MeteringCore } from '../core.ts';
 import { RequestWork } from '../work/request-work.ts';
 import { tasks } from '../work/tasks.ts';
-import type { Question } from './answer.ts';
+import type { PrometheusRequest } from './answer.ts';
 import { metricSource } from './metric-source.ts';
 import { spanMs } from './parameters.ts';
 
@@ -20,7 +20,7 @@ const reading = {
 };
 
 export function prometheusRoutes(core: MeteringCore): Route<MeteringCaller>[] {
-  const handlerFor = (kind: Question['kind']) =>
+  const handlerFor = (kind: PrometheusRequest['kind']) =>
     (['GET', 'POST'] as const).map((method) =>
       route({
         method,
@@ -65,7 +65,7 @@ const viewOf = (core: MeteringCore, request: Request) => ({
 async function inPrometheusFormat(
   core: MeteringCore,
   request: Request,
-  kind: Question['kind'],
+  kind: PrometheusRequest['kind'],
 ): Promise<ApiReply> {
   try {
     const query = await parametersOf(request);

@@ -4,7 +4,7 @@ import { numberText } from '../promql/aggregate.ts';
 import { sizeOf } from '../promql/label-sets.ts';
 import { nameLabel } from '../promql/series.ts';
 import { costs } from '../work/costs.ts';
-import { Finder, type MetricSource, type Scope } from './find.ts';
+import { type MetricSource, type Scope, SeriesFinder } from './find.ts';
 import { lookbackMs } from './parameters.ts';
 
 export async function scrapePage(
@@ -12,7 +12,7 @@ export async function scrapePage(
   context: TaskContext<MetricSource>,
 ): Promise<Uint8Array> {
   const span = { fromMs: nowMs - lookbackMs, toMs: nowMs };
-  const lines = (await new Finder(scope, context).series([], span)).map(
+  const lines = (await new SeriesFinder(scope, context).series([], span)).map(
     ({ labels, times, values }) => {
       const { count, characters } = sizeOf(labels);
       context.budget.charge(count * costs.label + characters / 8, 4 * characters);

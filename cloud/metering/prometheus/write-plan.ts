@@ -1,11 +1,11 @@
 /** The task that turns a remote write body into a write plan, and charges for storing it. */
 import { createHash } from 'node:crypto';
 import type { Budget, TaskContext } from '#common';
-import { keyOf, nameLabel, nameless } from '../promql/series.ts';
+import { keyOf, nameLabel, withoutMetricName } from '../promql/series.ts';
 import { dayOf, timeUsMax } from '../store/parts.ts';
 import type { Value } from '../store/varints.ts';
 import { costs } from '../work/costs.ts';
-import { type WrittenSeries, writtenIn } from './write-request.ts';
+import { decodeWriteRequest, type WrittenSeries } from './write-request.ts';
 
 /** Series with equal labels apart from the metric name. */
 export interface WrittenGroup {
@@ -29,7 +29,7 @@ const sampleCost = 60;
 
 export function planWrite(body: Uint8Array, { budget }: TaskContext): WritePlan {
   const packed = Buffer.from(body.buffer, body.byteOffset, body.length);
-  const checked = writtenIn(packed, budget).map(check);
+  const checked = decodeWriteRequest(packed, budget).map(check);
   const written = checked.filter(({ samples }) => samples.length > 0);
   const groups = [...Map.groupBy(written, ({ key }) => key)].map(([key, all]) =>
     groupOf(key, all, budget),
@@ -51,7 +51,7 @@ function groupOf(key: string, all: readonly Checked[], budget: Budget): WrittenG
     return { name: labels[nameLabel] ?? '', timesUs, values: samples.map(({ value }) => value) };
   });
   budget.charge(days.size * costs.partWrite);
-  const labels = JSON.stringify(nameless(all[0]?.labels ?? {}));
+  const labels = JSON.stringify(withoutMetricName(all[0]?.labels ?? {}));
   return { id: createHash('sha256').update(key).digest('hex'), labels, series };
 }
 
@@ -63,7 +63,7 @@ interface Checked extends WrittenSeries {
 
 function check(series: WrittenSeries): Checked {
   const { labels } = series;
-  const key = keyOf(nameless(labels));
+  const key = keyOf(withoutMetricName(labels));
   const labelProblem = series.labelProblem ?? limitProblem(labels[nameLabel] ?? '', key);
   if (labelProblem !== undefined) return { labels, key, samples: [], problem: labelProblem };
   const samples = series.samples.filter(({ timeMs }) => timeMs * 1_000 <= timeUsMax);

@@ -26,7 +26,7 @@ const fieldBytes = 160;
 const seriesBytes = 400;
 const sampleBytes = 150;
 
-export function writtenIn(packed: Buffer, budget: Budget): readonly WrittenSeries[] {
+export function decodeWriteRequest(packed: Buffer, budget: Budget): readonly WrittenSeries[] {
   const length = Math.min(varintAt(packed, 0).value, unpackedMax);
   budget.charge(packed.length / 4 + length / 8, length);
   const bytes = unpackSnappy(packed, unpackedMax);

@@ -2,7 +2,7 @@ import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { packSnappy } from '#common';
 import { fetch } from '#common/testing/http';
-import { forgetOne } from '../forget.ts';
+import { purgeNextGroup } from '../forget.ts';
 import { type MeteringCloud, startMeteringCloud } from '../testing/cloud.ts';
 
 const now = Math.floor(Date.now() / 1_000);
@@ -127,7 +127,7 @@ it('a series that is written again after its deletion has only the new samples',
   );
   await store(series('again', 'again', [0, 2]));
   expect(await values('sum_over_time(again[1m])')).toEqual(['2']);
-  expect(await forgetOne(cloud.core)).toBe(true);
+  expect(await purgeNextGroup(cloud.core)).toBe(true);
   expect(await values('sum_over_time(again[1m])')).toEqual(['2']);
 });
 

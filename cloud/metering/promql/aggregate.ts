@@ -25,7 +25,7 @@ const together: Readonly<Record<string, Together>> = {
 
 const costly = new Set(['topk', 'bottomk', 'quantile', 'count_values']);
 
-export function aggregated(
+export function evaluateAggregation(
   { op, grouping }: { readonly op: string; readonly grouping: Grouping },
   samples: readonly Sample[],
   parameter: number | string | undefined,

@@ -1,7 +1,7 @@
 /** Calls of PromQL functions that take no range vector. */
 import { invalid } from '../failures.ts';
 import { costs } from '../work/costs.ts';
-import { each, histogramQuantile, ofTime, unique } from './functions.ts';
+import { dateFunctions, elementwiseFunctions, histogramQuantile, unique } from './functions.ts';
 import type { LabelSets } from './label-sets.ts';
 import { labelJoin, labelReplace } from './relabel.ts';
 import { type Labels, nameLabel, type Sample } from './series.ts';
@@ -9,17 +9,19 @@ import type { Call, Node } from './tree.ts';
 
 export type Result = number | string | readonly Sample[];
 
-export interface Calling {
+export interface FunctionCallContext {
   readonly node: Call;
   readonly atMs: number;
   readonly sets: LabelSets;
 }
 
-export function called(args: readonly Result[], calling: Calling): Result {
+export function evaluateCall(args: readonly Result[], calling: FunctionCallContext): Result {
   const { node, atMs, sets } = calling;
   const { name } = node;
   const [first] = args;
-  const perValue = Object.hasOwn(each, name) ? each[name] : undefined;
+  const perValue = Object.hasOwn(elementwiseFunctions, name)
+    ? elementwiseFunctions[name]
+    : undefined;
   if (perValue !== undefined) {
     const parameters = args.slice(1).map((one) => scalar(name, one));
     const [min = 0, max = 0] = parameters;
@@ -29,7 +31,7 @@ export function called(args: readonly Result[], calling: Calling): Result {
       value: perValue(value, ...parameters),
     }));
   }
-  const read = Object.hasOwn(ofTime, name) ? ofTime[name] : undefined;
+  const read = Object.hasOwn(dateFunctions, name) ? dateFunctions[name] : undefined;
   if (read !== undefined) {
     const samples =
       first === undefined ? [{ labels: sets.none, value: atMs / 1_000 }] : vector(first);
@@ -73,7 +75,7 @@ function namedBy(node: Node | undefined): Labels {
   );
 }
 
-type Whole = (args: readonly Result[], calling: Calling) => Result;
+type Whole = (args: readonly Result[], calling: FunctionCallContext) => Result;
 
 const sorting =
   (sign: number): Whole =>

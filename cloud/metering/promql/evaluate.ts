@@ -2,18 +2,18 @@
 import type { Budget } from '#common';
 import { invalid } from '../failures.ts';
 import { costs } from '../work/costs.ts';
-import { aggregated } from './aggregate.ts';
-import { absence, called, type Result, scalar, vector } from './calls.ts';
+import { evaluateAggregation } from './aggregate.ts';
+import { absence, evaluateCall, type Result, scalar, vector } from './calls.ts';
 import { unique } from './functions.ts';
 import { LabelSets } from './label-sets.ts';
-import { operated } from './match.ts';
-import { merged } from './merge.ts';
+import { evaluateBinary } from './match.ts';
+import { mergeEqualSeries } from './merge.ts';
 import type { Labels, Sample, Series } from './series.ts';
-import type { Call, Matcher, Node, Selector, Shift, Subquery, Window } from './tree.ts';
-import { keepsName, overTime, pointCostOf, type Stretch } from './windows.ts';
+import type { Call, Matcher, Node, Selector, Subquery, TimeModifiers, Window } from './tree.ts';
+import { keepsName, overTime, pointCostOf, type RangeSeries } from './windows.ts';
 
 /** Returns the samples in (`fromMs`, `toMs`]. */
-export type Find = (
+export type SelectSeries = (
   matchers: readonly Matcher[],
   span: { readonly fromMs: number; readonly toMs: number },
 ) => Promise<readonly Series[]>;
@@ -25,7 +25,7 @@ export interface Steps {
 }
 
 export interface EvaluateOptions extends Steps {
-  readonly find: Find;
+  readonly find: SelectSeries;
   /** Prometheus' lookback delta. */
   readonly lookbackMs: number;
   readonly budget: Budget;
@@ -64,7 +64,7 @@ export async function evaluateRange(
 }
 
 /** The raw samples, for a query that is only a range selector or subquery. */
-export async function stretchesOf(
+export async function evaluateRangeVector(
   node: Window | Subquery,
   options: EvaluateOptions,
 ): Promise<readonly Series[]> {
@@ -129,16 +129,16 @@ class Evaluation {
     const equals = Map.groupBy(selected, ({ labels }) => this.sets.intern(labels));
     this.loaded.set(
       selector,
-      [...equals].map(([labels, all]) => ({ ...merged(all, this.budget), labels })),
+      [...equals].map(([labels, all]) => ({ ...mergeEqualSeries(all, this.budget), labels })),
     );
   }
 
-  private moved(shift: Shift, { fromMs, toMs }: Span): Span {
+  private moved(shift: TimeModifiers, { fromMs, toMs }: Span): Span {
     const [from, to] = [this.shifted(shift, fromMs), this.shifted(shift, toMs)];
     return { fromMs: Math.min(from, to), toMs: Math.max(from, to) };
   }
 
-  private shifted({ offsetMs, atMs }: Shift, timeMs: number): number {
+  private shifted({ offsetMs, atMs }: TimeModifiers, timeMs: number): number {
     const { startMs, endMs } = this.options;
     const base = atMs === 'start' ? startMs : atMs === 'end' ? endMs : (atMs ?? timeMs);
     return base - offsetMs;
@@ -198,17 +198,17 @@ class Evaluation {
         }));
       }
       case 'binary':
-        return operated(node, this.side(node.left, atMs), this.side(node.right, atMs), sets);
+        return evaluateBinary(node, this.side(node.left, atMs), this.side(node.right, atMs), sets);
       case 'aggregate': {
         const { parameter: args, op } = node;
         const parameter = args === undefined ? undefined : this.at(args, atMs);
         if (typeof parameter === 'object') throw invalid(`expected type scalar in ${op}`);
-        return aggregated(node, vector(this.at(node.of, atMs)), parameter, sets);
+        return evaluateAggregation(node, vector(this.at(node.of, atMs)), parameter, sets);
       }
       case 'call': {
         const range = node.of.find((one) => one.kind === 'window' || one.kind === 'subquery');
         if (range !== undefined) return this.over(node, range, atMs);
-        return called(
+        return evaluateCall(
           node.of.map((one) => this.at(one, atMs)),
           { node, atMs, sets },
         );
@@ -238,8 +238,8 @@ class Evaluation {
     return samples;
   }
 
-  stretches(node: Window | Subquery, atMs: number): readonly Stretch[] {
-    const ranges: Stretch[] = [];
+  stretches(node: Window | Subquery, atMs: number): readonly RangeSeries[] {
+    const ranges: RangeSeries[] = [];
     this.eachStretch(node, atMs, (stretch) => {
       this.budget.charge(0, stretch.times.length * pointBytes);
       ranges.push(stretch);
@@ -247,7 +247,11 @@ class Evaluation {
     return ranges;
   }
 
-  private eachStretch(node: Window | Subquery, nowMs: number, take: (one: Stretch) => void): void {
+  private eachStretch(
+    node: Window | Subquery,
+    nowMs: number,
+    take: (one: RangeSeries) => void,
+  ): void {
     const toMs = this.shifted(node.kind === 'window' ? node.of : node, nowMs);
     const fromMs = toMs - node.rangeMs;
     const { all = [], bytes = 0 } =

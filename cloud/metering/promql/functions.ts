@@ -9,7 +9,7 @@ type Each = (value: number, ...parameters: readonly number[]) => number;
 const degrees = 180 / Math.PI;
 const clamp = (value: number, min: number, max: number) => Math.max(min, Math.min(max, value));
 
-export const each: Readonly<Record<string, Each>> = {
+export const elementwiseFunctions: Readonly<Record<string, Each>> = {
   abs: Math.abs,
   ceil: Math.ceil,
   floor: Math.floor,
@@ -46,7 +46,7 @@ const at = (read: (date: Date) => number) => (seconds: number) => {
 const dayMs = 86_400_000;
 
 /** Date functions of Unix seconds, which default to the evaluation time. */
-export const ofTime: Readonly<Record<string, (seconds: number) => number>> = {
+export const dateFunctions: Readonly<Record<string, (seconds: number) => number>> = {
   minute: at((date) => date.getUTCMinutes()),
   hour: at((date) => date.getUTCHours()),
   day_of_week: at((date) => date.getUTCDay()),

@@ -1,7 +1,7 @@
 /** Interns a query's label sets, so they compare by identity and are relabeled only once. */
 import type { Budget } from '#common';
 import { costs } from '../work/costs.ts';
-import { keyOf, type Labels, nameless } from './series.ts';
+import { keyOf, type Labels, withoutMetricName } from './series.ts';
 
 export type Relabel = (labels: Labels) => Labels;
 
@@ -17,7 +17,7 @@ export class LabelSets {
   constructor(budget: Budget) {
     this.budget = budget;
     this.none = this.intern({});
-    this.nameless = this.remembered(nameless, 0);
+    this.nameless = this.remembered(withoutMetricName, 0);
   }
 
   intern(labels: Labels): Labels {

@@ -2,7 +2,15 @@
 import { invalid } from '../failures.ts';
 import { costs } from '../work/costs.ts';
 import type { LabelSets } from './label-sets.ts';
-import { keyOf, type Labels, nameLabel, nameless, only, type Sample, without } from './series.ts';
+import {
+  keyOf,
+  type Labels,
+  nameLabel,
+  only,
+  type Sample,
+  without,
+  withoutMetricName,
+} from './series.ts';
 import type { Binary, VectorMatching } from './tree.ts';
 
 type Compute = (a: number, b: number) => number;
@@ -30,7 +38,7 @@ const setOperators = new Set(['and', 'or', 'unless']);
 
 type Side = number | readonly Sample[];
 
-export function operated(node: Binary, left: Side, right: Side, sets: LabelSets): Side {
+export function evaluateBinary(node: Binary, left: Side, right: Side, sets: LabelSets): Side {
   if (setOperators.has(node.op)) {
     if (typeof left === 'number' || typeof right === 'number')
       throw invalid(`set operator "${node.op}" not allowed in binary scalar expression`);
@@ -142,7 +150,7 @@ function matched(
 
 function resultLabels(node: Binary, sets: LabelSets): (own: Labels, other: Labels) => Labels {
   const { on, labels: names, many, included } = node.matching;
-  const named = (labels: Labels) => (keepsName(node) ? labels : nameless(labels));
+  const named = (labels: Labels) => (keepsName(node) ? labels : withoutMetricName(labels));
   if (many === undefined)
     return sets.relabel(
       node,

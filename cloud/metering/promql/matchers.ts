@@ -1,14 +1,17 @@
 /** Label matchers of selectors. */
 import type { Budget } from '#common';
-import { fitter } from './patterns.ts';
+import { anchoredMatcher } from './patterns.ts';
 import { type Labels, labelOf } from './series.ts';
 import type { Matcher } from './tree.ts';
 
 /** A missing label matches as the empty string. */
-export function fits(matchers: readonly Matcher[], budget: Budget): (labels: Labels) => boolean {
+export function compileMatchers(
+  matchers: readonly Matcher[],
+  budget: Budget,
+): (labels: Labels) => boolean {
   const checks = matchers.map(({ name, op, value }) => {
     const isSame =
-      op === '=' || op === '!=' ? (text: string) => text === value : fitter(value, budget);
+      op === '=' || op === '!=' ? (text: string) => text === value : anchoredMatcher(value, budget);
     const isPositive = op === '=' || op === '=~';
     return (labels: Labels) => isSame(labelOf(labels, name)) === isPositive;
   });

@@ -4,7 +4,7 @@ import { inOrder } from '../store/block.ts';
 import { costs } from '../work/costs.ts';
 import type { Series } from './series.ts';
 
-export function merged(equals: readonly Series[], budget: Budget): Series {
+export function mergeEqualSeries(equals: readonly Series[], budget: Budget): Series {
   const [first] = equals;
   if (first !== undefined && equals.length === 1) return first;
   for (const { times } of equals) budget.charge(times.length * 2 * costs.groupedSample);

@@ -12,7 +12,7 @@ import type {
   Matching,
   Node,
   Selector,
-  Shift,
+  TimeModifiers,
   VectorMatching,
 } from './tree.ts';
 
@@ -191,7 +191,7 @@ class Reader {
   }
 
   /** The grammar attaches a modifier to the whole preceding expression, not its last selector. */
-  private changed(of: Node, change: Partial<Shift>): Node {
+  private changed(of: Node, change: Partial<TimeModifiers>): Node {
     if (of.kind === 'binary') return { ...of, right: this.changed(of.right, change) };
     if (of.kind === 'minus') return { ...of, of: this.changed(of.of, change) };
     if (of.kind === 'window') return { ...of, of: { ...of.of, ...change } };

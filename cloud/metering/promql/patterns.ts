@@ -29,7 +29,7 @@ export const chargeMatch = (pattern: RE2JS, text: string, budget: Budget): void 
   budget.charge((text.length + 10) * (1 + pattern.programSize() / 32));
 
 /** The pattern is anchored at both ends. */
-export function fitter(text: string, budget: Budget): (value: string) => boolean {
+export function anchoredMatcher(text: string, budget: Budget): (value: string) => boolean {
   const pattern = patternOf(text, budget);
   const known = new Map<string, boolean>();
   return (value) => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Budget } from '#common';
 import { evaluateInstant } from './evaluate.ts';
-import { fits } from './matchers.ts';
+import { compileMatchers } from './matchers.ts';
 import { parseQuery } from './parse.ts';
 import { keyOf, type Labels, type Series } from './series.ts';
 
@@ -43,7 +43,8 @@ async function ask(query: string, atMinute = 5): Promise<unknown> {
     stepMs: 0,
     lookbackMs: 5 * minuteMs,
     budget,
-    find: async (matchers) => stored.filter(({ labels }) => fits(matchers, budget)(labels)),
+    find: async (matchers) =>
+      stored.filter(({ labels }) => compileMatchers(matchers, budget)(labels)),
   });
   if (typeof result !== 'object') return result;
   return Object.fromEntries(
@@ -122,6 +123,8 @@ it('rejects invalid queries, and those that exceed the budget', async () => {
     await expect(ask(query), query).rejects.toThrow(why);
   // A JavaScript regular expression would backtrack indefinitely here.
   const long = `${'a'.repeat(60)}!`;
-  expect(fits([{ name: 'x', op: '=~', value: '(a+)+' }], newBudget())({ x: long })).toBe(false);
+  expect(compileMatchers([{ name: 'x', op: '=~', value: '(a+)+' }], newBudget())({ x: long })).toBe(
+    false,
+  );
   expect(keyOf({ b: '1', a: '2' })).toBe(keyOf({ a: '2', b: '1' }));
 });

@@ -40,4 +40,4 @@ export const only = (labels: Labels, names: readonly string[]): Labels =>
     }),
   );
 
-export const nameless = (labels: Labels): Labels => without(labels, [nameLabel]);
+export const withoutMetricName = (labels: Labels): Labels => without(labels, [nameLabel]);

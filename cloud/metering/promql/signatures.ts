@@ -1,6 +1,6 @@
 /** Argument counts and types of PromQL's functions, aggregations and operators. */
 import { invalid } from '../failures.ts';
-import { each, ofTime } from './functions.ts';
+import { dateFunctions, elementwiseFunctions } from './functions.ts';
 import type { Binary, Node } from './tree.ts';
 import { overTime } from './windows.ts';
 
@@ -12,8 +12,8 @@ const all = (names: readonly string[], signature: string) =>
 
 /** One letter of `typeNames` per argument. The last may be optional (`?`) or repeated (`*`). */
 const signatures: ReadonlyMap<string, string> = new Map([
-  ...all(Object.keys(each), 'v'),
-  ...all(Object.keys(ofTime), 'v?'),
+  ...all(Object.keys(elementwiseFunctions), 'v'),
+  ...all(Object.keys(dateFunctions), 'v?'),
   ...all([...Object.keys(overTime), 'absent_over_time'], 'r'),
   ...all(['scalar', 'timestamp', 'absent', 'sort', 'sort_desc'], 'v'),
   ...all(['sum', 'avg', 'count', 'group', 'min', 'max', 'stdvar', 'stddev'], 'v'),

@@ -9,17 +9,17 @@ export interface Matcher {
 }
 
 /** The `offset` and `@` modifiers. */
-export interface Shift {
+export interface TimeModifiers {
   readonly offsetMs: number;
   readonly atMs?: number | 'start' | 'end';
 }
 
-export interface Selector extends Shift {
+export interface Selector extends TimeModifiers {
   readonly kind: 'selector';
   readonly matchers: readonly Matcher[];
 }
 
-export interface Subquery extends Shift {
+export interface Subquery extends TimeModifiers {
   readonly kind: 'subquery';
   readonly of: Node;
   readonly rangeMs: number;

@@ -1,13 +1,13 @@
 /** PromQL functions over range vectors. */
 import type { Series } from './series.ts';
 
-export interface Stretch extends Series {
+export interface RangeSeries extends Series {
   readonly nowMs: number;
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-type Over = (stretch: Stretch, parameter: number) => number | undefined;
+type Over = (stretch: RangeSeries, parameter: number) => number | undefined;
 
 const sum = (values: readonly number[]): number => {
   // Neumaier's compensated summation.
@@ -44,7 +44,7 @@ function growth({ values }: Series, isCounter: boolean): number {
 }
 
 /** Extrapolates to the ends of the range, unless the samples are far from them. */
-function extrapolated(stretch: Stretch, isCounter: boolean): number | undefined {
+function extrapolated(stretch: RangeSeries, isCounter: boolean): number | undefined {
   const { times, values, fromMs, toMs } = stretch;
   const [first, last] = [times[0], times.at(-1)];
   if (first === undefined || last === undefined || times.length < 2) return undefined;
@@ -61,11 +61,11 @@ function extrapolated(stretch: Stretch, isCounter: boolean): number | undefined 
   return grown * ((sampledMs + beforeMs + afterMs) / sampledMs);
 }
 
-const perSecond = (grown: number | undefined, { fromMs, toMs }: Stretch) =>
+const perSecond = (grown: number | undefined, { fromMs, toMs }: RangeSeries) =>
   grown === undefined ? undefined : (grown * 1_000) / (toMs - fromMs);
 
 /** `irate` and `idelta`, from the last two samples. */
-function newest({ times, values }: Stretch, isCounter: boolean, isRate: boolean) {
+function newest({ times, values }: RangeSeries, isCounter: boolean, isRate: boolean) {
   const [before, last] = values.slice(-2);
   const [beforeMs = 0, lastMs = 0] = times.slice(-2);
   if (before === undefined || last === undefined || lastMs === beforeMs) return undefined;

@@ -2,25 +2,25 @@
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import {
-  type Asking,
   creatorOf,
   flagOf,
   json,
   type MeteringCaller,
   parameter,
+  type ReadRequest,
   type Request,
   route,
   uuidOf,
 } from '../caller.ts';
 import { inChunks, keysAtOnce } from '../chunks.ts';
 import type { MeteringCore } from '../core.ts';
-import { explained, invalid, meteringFailure, missing } from '../failures.ts';
+import { invalid, meteringFailure, missing, structuredFailure } from '../failures.ts';
 import { resourceTypeOf } from '../search/resource-types.ts';
 import {
-  acrossMethods,
   type MetricRef,
   type Node,
   parseOperations,
+  reaggregationMethods,
   refsIn,
 } from '../series/operations.ts';
 import type { MetricRow, ResourceRow } from '../tables.ts';
@@ -28,9 +28,9 @@ import { costs } from '../work/costs.ts';
 import { RequestWork } from '../work/request-work.ts';
 import { tasks } from '../work/tasks.ts';
 import { archivePolicies } from './archive-rows.ts';
-import { computed, type Reference } from './compute.ts';
-import { fieldsOf, searched } from './list-resources.ts';
-import { granularitiesOf, resamplesNothing } from './measures.ts';
+import { computeMeasures, type Reference } from './compute.ts';
+import { fieldsOf, searchCondition } from './list-resources.ts';
+import { granularitiesOf, resampleWithoutGranularity } from './measures.ts';
 import { listedMetricView, noMetric, visibleMetrics } from './metric-rows.ts';
 import { isLiteral } from './patterns.ts';
 import { attributesOf, metricsOf, resourceView } from './resource-rows.ts';
@@ -95,7 +95,7 @@ interface AggregatesInput {
 /** Returns JSON. */
 export async function aggregates(
   core: MeteringCore,
-  request: Asking,
+  request: ReadRequest,
   input: AggregatesInput,
 ): Promise<string> {
   const operations = parseOperations(input.operations);
@@ -112,7 +112,7 @@ export async function aggregates(
     detailsOf: typeof metricsIn | typeof resourcesIn,
   ) => {
     const specs = all.map((references) => ({ references, operations }));
-    const measures = await computed(core, request, specs, { work, usualFill: 'dropna' });
+    const measures = await computeMeasures(core, request, specs, { work, usualFill: 'dropna' });
     const texts: string[] = [];
     for (const [at, references] of all.entries()) {
       const details = isDetailed
@@ -144,14 +144,14 @@ const groupedText = (groups: readonly Pick<Group, 'group'>[], measures: readonly
   `[${groups.map(({ group }, at) => `{"group":${JSON.stringify(group)},"measures":${measures[at]}}`).join()}]`;
 
 const noMetrics = (ids: readonly string[]) =>
-  explained('missing', {
+  structuredFailure('missing', {
     cause: 'Unknown metrics',
     reason: "Provided metrics don't exist",
     detail: ids,
   });
 
 const noneNamed = (refs: readonly MetricRef[]) =>
-  explained('invalid', {
+  structuredFailure('invalid', {
     cause: 'Metrics not found',
     detail: [...new Set(refs.map(([name]) => name))].sort(),
   });
@@ -175,7 +175,7 @@ async function resourcesIn(core: MeteringCore, references: readonly Reference[])
 
 async function byIds(
   core: MeteringCore,
-  request: Asking,
+  request: ReadRequest,
   refs: readonly MetricRef[],
   refuse: (unknown: readonly string[]) => Error,
 ): Promise<Reference[]> {
@@ -244,7 +244,7 @@ const rowBytes = 500;
 
 async function searchedResources(
   core: MeteringCore,
-  request: Asking,
+  request: ReadRequest,
   typeName: string,
   filter: unknown,
 ): Promise<readonly ResourceRow[]> {
@@ -254,7 +254,7 @@ async function searchedResources(
   const rows = await core.db
     .selectFrom('metering_resource as resource')
     .selectAll()
-    .where(searched(core, request, search))
+    .where(searchCondition(core, request, search))
     .orderBy('resource.id')
     .limit(metricsPerAnswerMax + 1)
     .execute();
@@ -272,7 +272,7 @@ interface Group {
 
 async function groupsOf(
   core: MeteringCore,
-  request: Asking,
+  request: ReadRequest,
   typeName: string,
   resources: readonly ResourceRow[],
 ): Promise<readonly Group[] | undefined> {
@@ -302,7 +302,7 @@ const methodIn = ({ query }: Pick<Request, 'query'>) => query.get('aggregation')
 /** The legacy `/v1/aggregation` API, which combines all metrics into one series. */
 async function together(
   core: MeteringCore,
-  request: Asking,
+  request: ReadRequest,
   all: readonly (readonly Reference[])[],
   work: RequestWork,
 ): Promise<readonly string[]> {
@@ -311,16 +311,17 @@ async function together(
     .map((references) => ({ references, operations: operationsFor(request, references) }));
   if (specs.length === 0) return all.map(() => '[]');
   const texts = (
-    await computed(core, request, specs, { work, usualFill: 'overlap', flat: true })
+    await computeMeasures(core, request, specs, { work, usualFill: 'overlap', flat: true })
   ).values();
   return all.map((references) => (references.length > 0 && texts.next().value) || '[]');
 }
 
-function operationsFor(request: Asking, references: readonly Reference[]): Node {
+function operationsFor(request: ReadRequest, references: readonly Reference[]): Node {
   const method = request.query.get('reaggregation') ?? methodIn(request);
   const all: Node = { kind: 'metric', refs: references.map(({ ref }) => ref) };
   const resample = request.query.get('resample');
-  if (resample !== null && granularitiesOf(request) === undefined) throw resamplesNothing();
+  if (resample !== null && granularitiesOf(request) === undefined)
+    throw resampleWithoutGranularity();
   const of: Node =
     resample === null
       ? all
@@ -330,7 +331,7 @@ function operationsFor(request: Asking, references: readonly Reference[]): Node 
           resample,
           ['metric', ...references.map(({ ref }) => ref)],
         ]);
-  if (references.length > 1 && !acrossMethods.has(method))
+  if (references.length > 1 && !reaggregationMethods.has(method))
     throw missing(
       `Aggregation method '${method.slice(0, 64)}' cannot combine several metrics. Use mean, sum, min or max`,
     );

@@ -4,15 +4,15 @@ import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { deleteRows, findRow } from '#cloud/state';
 import { json, type MeteringCaller, parameter, type Request, route } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
-import { conflict, explained, invalid, invalidInput, missing } from '../failures.ts';
+import { conflict, invalid, invalidInput, missing, structuredFailure } from '../failures.ts';
 import {
   type ArchivePolicy,
-  type GivenPeriod,
+  defaultAggregationMethods,
+  type PeriodInput,
   periodsOf,
   policyView,
   secondsText,
   unknownMethod,
-  usualMethods,
 } from '../series/archive.ts';
 import { archivePolicies, findArchivePolicy } from './archive-rows.ts';
 
@@ -93,14 +93,14 @@ async function createPolicy(
     readonly name: string;
     readonly back_window?: number | string;
     readonly aggregation_methods?: readonly string[];
-    readonly definition: readonly GivenPeriod[];
+    readonly definition: readonly PeriodInput[];
   },
 ): Promise<ApiReply> {
   const policy: ArchivePolicy = {
     name: input.name,
     backWindow: Number(input.back_window ?? 0),
     definition: periodsOf(input.definition, refusePeriod),
-    methods: input.aggregation_methods ?? usualMethods,
+    methods: input.aggregation_methods ?? defaultAggregationMethods,
   };
   const unknown = unknownMethod(policy.methods);
   if (unknown !== undefined) throw invalid(`Invalid value for aggregation_methods: ${unknown}`);
@@ -123,7 +123,7 @@ async function createPolicy(
 async function changePolicy(
   core: MeteringCore,
   request: Request,
-  input: { readonly definition: readonly GivenPeriod[]; readonly back_window?: number | string },
+  input: { readonly definition: readonly PeriodInput[]; readonly back_window?: number | string },
 ): Promise<ApiReply> {
   const before = await policyOf(core, request);
   const refuse = (why: string) =>
@@ -192,7 +192,7 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
         const rule = request.body;
         await core.change(async (tx) => {
           if ((await findArchivePolicy(tx, rule.archive_policy_name)) === undefined)
-            throw explained('invalid', {
+            throw structuredFailure('invalid', {
               cause: 'Archive policy does not exist',
               detail: rule.archive_policy_name,
             });

@@ -5,7 +5,7 @@ import type { Db, Tx } from '../core.ts';
 import { invalid } from '../failures.ts';
 import { type ArchivePolicy, keepUsOf } from '../series/archive.ts';
 import type { ArchivePolicyRow } from '../tables.ts';
-import { fits } from './patterns.ts';
+import { matchesMetricPattern } from './patterns.ts';
 
 export const policyOfRow = (row: ArchivePolicyRow): ArchivePolicy => ({
   name: row.name,
@@ -49,7 +49,7 @@ export async function keepUsOfGroup(db: Db, group: string): Promise<number> {
 export async function policyByRule(db: Db | Tx, metricName: string | null): Promise<string> {
   const rules = await db.selectFrom('metering_archive_rule').selectAll().execute();
   const [rule] = rules
-    .filter(({ metric_pattern }) => fits(metric_pattern, metricName ?? ''))
+    .filter(({ metric_pattern }) => matchesMetricPattern(metric_pattern, metricName ?? ''))
     .sort((a, b) => b.metric_pattern.length - a.metric_pattern.length);
   if (rule !== undefined) return rule.archive_policy_name;
   throw invalid(

@@ -1,7 +1,7 @@
 /** Prepares an aggregation: each metric's granularities, and the handling of missing values. */
-import type { Asking } from '../caller.ts';
+import type { ReadRequest } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
-import { explained, invalid, invalidArgument, notAggregable } from '../failures.ts';
+import { invalid, invalidArgument, notAggregable, structuredFailure } from '../failures.ts';
 import { type ArchivePolicy, methodsOf } from '../series/archive.ts';
 import { type Fill, fillOf } from '../series/grid.ts';
 import type { MetricRef, Node } from '../series/operations.ts';
@@ -9,7 +9,7 @@ import type { MetricRow, ResourceRow } from '../tables.ts';
 import type { RequestWork } from '../work/request-work.ts';
 import { tasks } from '../work/tasks.ts';
 import { archivePolicies } from './archive-rows.ts';
-import { granularitiesOf, noMethod, periodsAsked, rangeOf } from './measures.ts';
+import { granularitiesOf, noMethod, rangeOf, requestedPeriods } from './measures.ts';
 
 export interface Reference {
   readonly ref: MetricRef;
@@ -18,12 +18,12 @@ export interface Reference {
   readonly resource?: ResourceRow | undefined;
 }
 
-export interface Wanted {
+export interface AggregateSpec {
   readonly references: readonly Reference[];
   readonly operations: Node;
 }
 
-export interface Manner {
+export interface AggregateOptions {
   readonly work: RequestWork;
   readonly usualFill: 'dropna' | 'overlap';
   /** Returns only the measures, as for a single metric. */
@@ -32,11 +32,11 @@ export interface Manner {
 
 type Policies = ReadonlyMap<string, ArchivePolicy & { readonly known: ReadonlySet<string> }>;
 
-export async function computed(
+export async function computeMeasures(
   core: MeteringCore,
-  request: Asking,
-  all: readonly Wanted[],
-  { work, usualFill, flat = false }: Manner,
+  request: ReadRequest,
+  all: readonly AggregateSpec[],
+  { work, usualFill, flat = false }: AggregateOptions,
 ): Promise<readonly string[]> {
   const { metricsPerAnswerMax, pointsMax } = core.settings;
   const policies: Policies = new Map(
@@ -82,7 +82,7 @@ function periodsOf(
     const policy = policies.get(metric.archive_policy_name);
     if (policy?.known.has(method) === true) return policy;
     if (flat) throw noMethod(metric.id, method);
-    throw explained('missing', {
+    throw structuredFailure('missing', {
       cause: 'Metrics with unknown aggregation',
       detail: [[metric.id, method]],
     });
@@ -105,7 +105,7 @@ function periodsOf(
     );
   return known.map((policy, at) => {
     const { metric, method } = references[at] ?? {};
-    return periodsAsked(metric?.id ?? '', policy, method ?? '', requested ?? common);
+    return requestedPeriods(metric?.id ?? '', policy, method ?? '', requested ?? common);
   });
 }
 
@@ -115,7 +115,7 @@ interface Filling {
   readonly needed: number;
 }
 
-function fillingOf({ query }: Asking, usual: 'dropna' | 'overlap'): Filling {
+function fillingOf({ query }: ReadRequest, usual: 'dropna' | 'overlap'): Filling {
   const requested = query.get('needed_overlap');
   const needed = requested === null ? 100 : Number(requested);
   if (requested === '' || !Number.isFinite(needed))

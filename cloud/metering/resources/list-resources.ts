@@ -1,7 +1,7 @@
 /** Lists and searches the resources that a caller may see. */
 import { sql } from 'kysely';
 import { readPage } from '#cloud/api';
-import { type Asking, creatorOf, flagOf, type Request } from '../caller.ts';
+import { creatorOf, flagOf, type ReadRequest, type Request } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { ResourceFields } from '../search/fields.ts';
 import { type Condition, filterOf } from '../search/filter.ts';
@@ -15,7 +15,7 @@ const all: Condition = sql<boolean>`1 = 1`;
 const none: Condition = sql<boolean>`1 = 0`;
 
 /** A policy rule as a SQL condition: all resources, the project's, or those that it created. */
-export function allowedBy(request: Asking, rule: string, alias: string): Condition {
+export function allowedBy(request: ReadRequest, rule: string, alias: string): Condition {
   const { projectId } = creatorOf(request);
   if (request.may(rule, {})) return all;
   if (projectId === '') return none;
@@ -38,7 +38,11 @@ export interface Search {
 const alias = 'resource';
 
 /** The search as a condition on `metering_resource as resource`. */
-export function searched(core: MeteringCore, request: Asking, search: Search): Condition {
+export function searchCondition(
+  core: MeteringCore,
+  request: ReadRequest,
+  search: Search,
+): Condition {
   const { type, rule, filter, history } = search;
   const creator = creatorOf(request);
   const conditions: Condition[] = [allowedBy(request, rule, alias)];
@@ -83,7 +87,7 @@ export async function pageOfResources(
   const resources = core.db.selectFrom('metering_resource as resource').selectAll();
   const { rows, next } = await readPage(resources, {
     ...paging,
-    where: [searched(core, request, search), within],
+    where: [searchCondition(core, request, search), within],
     marker: id,
     markerAmong: resources.where('revision', '=', Math.max(0, Number(revision) || 0)),
   });

@@ -3,25 +3,25 @@ import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
 import { findRow, findRows } from '#cloud/state';
 import {
-  type Asking,
   creatorOf,
   flagOf,
   json,
   type MeteringCaller,
   measuresBytesMax,
   projectCreatorOf,
+  type ReadRequest,
   type Request,
   route,
   uuidOf,
 } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import {
-  explained,
   invalid,
   invalidArgument,
   invalidInput,
   meteringFailure,
   missing,
+  structuredFailure,
 } from '../failures.ts';
 import { type ArchivePolicy, methodsOf, secondsText } from '../series/archive.ts';
 import type { Range } from '../series/read.ts';
@@ -33,8 +33,8 @@ import { RequestWork } from '../work/request-work.ts';
 import { tasks } from '../work/tasks.ts';
 import { findArchivePolicy } from './archive-rows.ts';
 import {
-  type FoundMetric,
   insertMetric,
+  type MetricWithResource,
   metricOf,
   metricTarget,
   targetOfMetric,
@@ -169,7 +169,7 @@ async function addToMetrics(
   return { status: 202 };
 }
 
-function checkPosting(request: Request, metrics: readonly FoundMetric[]): void {
+function checkPosting(request: Request, metrics: readonly MetricWithResource[]): void {
   if (metrics.every((one) => request.may('post measures', metricTarget(one)))) return;
   throw meteringFailure('forbidden-action');
 }
@@ -215,7 +215,7 @@ async function addToResources(
   }
   // Clients create the resources that this error lists, and resend their measures.
   if (nowhere.size > 0)
-    throw explained('invalid', {
+    throw structuredFailure('invalid', {
       cause: 'Unknown resources',
       detail: [...nowhere].map(([resource_id, original_resource_id]) => ({
         resource_id,
@@ -271,7 +271,7 @@ export function granularitiesOf({ query }: Pick<Request, 'query'>): readonly num
 }
 
 /** The requested granularities of a policy, coarsest first. */
-export function periodsAsked(
+export function requestedPeriods(
   metricId: string,
   policy: ArchivePolicy,
   method: string,
@@ -291,12 +291,12 @@ export function periodsAsked(
 }
 
 export const noMethod = (metric: string, method: string) =>
-  explained('missing', {
+  structuredFailure('missing', {
     cause: 'Aggregation method does not exist for this metric',
     detail: { metric, aggregation_method: method.slice(0, 64) },
   });
 
-export async function seriesWanted(
+export async function requestedSeries(
   core: MeteringCore,
   metric: MetricRow,
   method: string,
@@ -304,24 +304,25 @@ export async function seriesWanted(
 ) {
   const policy = await findArchivePolicy(core.db, metric.archive_policy_name);
   if (policy === undefined || !methodsOf(policy).has(method)) throw noMethod(metric.id, method);
-  return periodsAsked(metric.id, policy, method, granularities);
+  return requestedPeriods(metric.id, policy, method, granularities);
 }
 
-export const resamplesNothing = () => invalid('A granularity must be specified to resample');
+export const resampleWithoutGranularity = () =>
+  invalid('A granularity must be specified to resample');
 
 async function measuresText(
   core: MeteringCore,
-  request: Asking,
+  request: ReadRequest,
   metric: MetricRow,
 ): Promise<string> {
   const { query } = request;
   const granularities = granularitiesOf(request);
   const resample = query.get('resample');
-  if (resample !== null && granularities === undefined) throw resamplesNothing();
+  if (resample !== null && granularities === undefined) throw resampleWithoutGranularity();
   const method = query.get('aggregation') ?? 'mean';
   const question = {
     place: { group: metric.series_group, series: metric.series },
-    wanted: await seriesWanted(core, metric, method, granularities),
+    wanted: await requestedSeries(core, metric, method, granularities),
     range: rangeOf(core, request),
     resample: resample ?? undefined,
     pointsMax: core.settings.pointsMax,

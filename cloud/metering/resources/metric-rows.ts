@@ -1,10 +1,10 @@
 /** Metrics: their rows, views and policy targets, and their creation and deletion. */
 import type { PolicyTarget } from '#cloud/api';
 import {
-  type Asking,
   type Creator,
   creatorText,
   parameter,
+  type ReadRequest,
   type Request,
   uuidOf,
 } from '../caller.ts';
@@ -23,14 +23,14 @@ import {
   resourceView,
 } from './resource-rows.ts';
 
-export interface FoundMetric {
+export interface MetricWithResource {
   readonly row: MetricRow;
   readonly resource: ResourceRow | undefined;
 }
 
 export const noMetric = (id: string) => missing(`Metric ${id} does not exist`);
 
-export function metricTarget({ row, resource }: FoundMetric): PolicyTarget {
+export function metricTarget({ row, resource }: MetricWithResource): PolicyTarget {
   return {
     creator: creatorText(creatorOfRow(row)),
     created_by_project_id: row.creator_project_id,
@@ -42,9 +42,12 @@ export function metricTarget({ row, resource }: FoundMetric): PolicyTarget {
 }
 
 /** Finds the path's metric by ID, or by name in a resource; undefined unless it is visible. */
-async function findMetric(core: MeteringCore, request: Asking): Promise<FoundMetric | undefined> {
+async function findMetric(
+  core: MeteringCore,
+  request: ReadRequest,
+): Promise<MetricWithResource | undefined> {
   const metrics = core.db.selectFrom('metering_metric').selectAll();
-  let metric: FoundMetric | undefined;
+  let metric: MetricWithResource | undefined;
   if (request.params.metric_name === undefined) {
     const id = uuidOf(parameter(request, 'metric_id'));
     const row =
@@ -73,7 +76,10 @@ export const targetOfMetric =
     return metric === undefined ? ownTarget(request) : metricTarget(metric);
   };
 
-export async function metricOf(core: MeteringCore, request: Asking): Promise<FoundMetric> {
+export async function metricOf(
+  core: MeteringCore,
+  request: ReadRequest,
+): Promise<MetricWithResource> {
   const metric = await findMetric(core, request);
   if (metric !== undefined) return metric;
   const { metric_id, metric_name, resource_id } = request.params;
@@ -84,10 +90,10 @@ export async function metricOf(core: MeteringCore, request: Asking): Promise<Fou
 
 export async function visibleMetrics(
   core: MeteringCore,
-  request: Asking,
+  request: ReadRequest,
   ids: readonly string[],
-): Promise<readonly FoundMetric[]> {
-  const metrics: FoundMetric[] = [];
+): Promise<readonly MetricWithResource[]> {
+  const metrics: MetricWithResource[] = [];
   for (const some of inChunks(ids, keysAtOnce)) {
     const rows = await core.db
       .selectFrom('metering_metric')
@@ -102,7 +108,7 @@ export async function visibleMetrics(
 export async function withResources(
   db: Db | Tx,
   rows: readonly MetricRow[],
-): Promise<readonly FoundMetric[]> {
+): Promise<readonly MetricWithResource[]> {
   const ids = [...new Set(rows.flatMap(({ resource_id }) => resource_id ?? []))];
   const resources =
     ids.length === 0
@@ -138,13 +144,13 @@ export const listedMetricView = (row: MetricRow, policy: ArchivePolicy) => ({
   archive_policy: policyView(policy),
 });
 
-export const metricView = ({ row, resource }: FoundMetric, policy: ArchivePolicy) => ({
+export const metricView = ({ row, resource }: MetricWithResource, policy: ArchivePolicy) => ({
   ...fieldsOf(row),
   resource: resource === undefined ? null : resourceView(resource, undefined),
   archive_policy: policyView(policy),
 });
 
-export interface WantedMetric {
+export interface MetricSpec {
   readonly name: string | null;
   readonly unit: string | null;
   /** By default an archive policy rule selects it. */
@@ -158,7 +164,7 @@ export async function insertMetric(
   core: MeteringCore,
   tx: Tx,
   creator: Creator,
-  spec: WantedMetric,
+  spec: MetricSpec,
 ): Promise<MetricRow> {
   const { name, unit, resourceId, shared } = spec;
   if (name?.includes('/')) throw invalid("'/' is not supported in metric name");

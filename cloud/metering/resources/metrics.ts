@@ -13,7 +13,7 @@ import {
   uuidOf,
 } from '../caller.ts';
 import type { MeteringCore, Tx } from '../core.ts';
-import { conflict, explained, invalid } from '../failures.ts';
+import { conflict, invalid, structuredFailure } from '../failures.ts';
 import type { Field } from '../search/fields.ts';
 import type { Condition } from '../search/filter.ts';
 import { nextLink, pagingOf } from '../search/pages.ts';
@@ -21,9 +21,9 @@ import { archivePolicies, findArchivePolicy } from './archive-rows.ts';
 import { allowedBy } from './list-resources.ts';
 import {
   deleteMetrics,
-  type FoundMetric,
   insertMetric,
   listedMetricView,
+  type MetricWithResource,
   metricOf,
   metricView,
   noMetric,
@@ -39,7 +39,7 @@ import {
   targetOfResource,
 } from './resource-rows.ts';
 import { metricsBody } from './resources.ts';
-import { addMetrics, type GivenMetrics } from './write-resource.ts';
+import { addMetrics, type MetricsInput } from './write-resource.ts';
 
 const named = '/v1/resource/:resource_type/:resource_id/metric';
 
@@ -98,7 +98,7 @@ export function metricRoutes(core: MeteringCore): Route<MeteringCaller>[] {
       handle: async (request) => {
         const resource = await resourceOf(core, request);
         const creator = projectCreatorOf(request);
-        const input: GivenMetrics = request.body;
+        const input: MetricsInput = request.body;
         await core.changeOf(creator.projectId, (tx) =>
           addMetrics(core, tx, creator, resource, input),
         );
@@ -108,7 +108,7 @@ export function metricRoutes(core: MeteringCore): Route<MeteringCaller>[] {
   ];
 }
 
-async function shown(core: MeteringCore, metric: FoundMetric) {
+async function shown(core: MeteringCore, metric: MetricWithResource) {
   const policy = await findArchivePolicy(core.db, metric.row.archive_policy_name);
   if (policy === undefined) throw noMetric(metric.row.id);
   return metricView(metric, policy);
@@ -131,7 +131,7 @@ async function createMetric(
   const resourceId =
     input.resource_id === undefined ? null : resourceIdOf(input.resource_id, creator);
   if (resourceId !== null && name === null)
-    throw explained('invalid', {
+    throw structuredFailure('invalid', {
       cause: 'Attribute value error',
       detail: 'name',
       reason: 'Name cannot be null if resource_id is not null',

@@ -4,7 +4,8 @@ import type { TaskContext } from '#common';
 
 type Part = 'any' | ((character: string) => boolean);
 
-export const fits = (pattern: string, text: string): boolean => matches(partsOf(pattern), text);
+export const matchesMetricPattern = (pattern: string, text: string): boolean =>
+  matches(partsOf(pattern), text);
 
 export const isLiteral = (pattern: string): boolean => !/[*?[]/.test(pattern);
 

@@ -5,21 +5,21 @@ import { createHash } from 'node:crypto';
 import type { PolicyTarget } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import {
-  type Asking,
   type Creator,
   creatorOf,
   creatorText,
   parameter,
+  type ReadRequest,
   type Request,
   uuidOf,
 } from '../caller.ts';
 import type { Db, MeteringCore, Tx } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
 import {
-  type KeptValue,
+  fromStoredAttribute,
   type ResourceType,
   resourceTypeOf,
-  shownValue,
+  type StoredAttribute,
 } from '../search/resource-types.ts';
 import { resourceTime } from '../series/times.ts';
 import type { ResourceRow } from '../tables.ts';
@@ -70,7 +70,7 @@ export function resourceTarget(row: ResourceRow): PolicyTarget {
 }
 
 /** A missing resource counts as the caller's own, so that the response is 404, not 403. */
-export function ownTarget(request: Asking): PolicyTarget {
+export function ownTarget(request: ReadRequest): PolicyTarget {
   const creator = creatorOf(request);
   return { creator: creatorText(creator), created_by_project_id: creator.projectId };
 }
@@ -78,7 +78,7 @@ export function ownTarget(request: Asking): PolicyTarget {
 /** Undefined if the path's resource is missing, of another type, or not visible. */
 export async function findResource(
   core: MeteringCore,
-  request: Asking,
+  request: ReadRequest,
   db: Db | Tx = core.db,
 ): Promise<ResourceRow | undefined> {
   const type = parameter(request, 'resource_type');
@@ -107,7 +107,7 @@ export async function resourceOf(
 }
 
 export const attributesOf = (row: Pick<ResourceRow, 'attributes'>) =>
-  JSON.parse(row.attributes) as Readonly<Record<string, KeptValue>>;
+  JSON.parse(row.attributes) as Readonly<Record<string, StoredAttribute>>;
 
 export type MetricIds = Readonly<Record<string, string>>;
 
@@ -155,7 +155,7 @@ export function resourceView(
     ...Object.fromEntries(
       Object.entries(type?.attributes ?? {}).map(([name, attribute]) => [
         name,
-        shownValue(attribute, stored[name]),
+        fromStoredAttribute(attribute, stored[name]),
       ]),
     ),
   };

@@ -8,10 +8,10 @@ import type { MeteringCore, Tx } from '../core.ts';
 import { conflict, invalid } from '../failures.ts';
 import {
   type Attribute,
-  type KeptValue,
-  keptValue,
   type ResourceType,
   resourceTypeOf,
+  type StoredAttribute,
+  toStoredAttribute,
 } from '../search/resource-types.ts';
 
 const length = (least: number) => Type.Optional(Type.Integer({ minimum: least, maximum: 256 }));
@@ -176,7 +176,7 @@ async function patched(
   const type = await core.change(async (tx) => {
     const before = await resourceTypeOf(tx, name);
     const attributes = { ...before.attributes };
-    const fills: Record<string, KeptValue> = {};
+    const fills: Record<string, StoredAttribute> = {};
     for (const { op, path: pointer, value } of steps) {
       const key = pointer.slice('/attributes/'.length).replaceAll('~1', '/').replaceAll('~0', '~');
       if (op === 'remove') {
@@ -212,9 +212,9 @@ async function patched(
   return { body: view(type) };
 }
 
-function filled(name: string, spec: Attribute, fill: unknown, nowUs: number): KeptValue {
+function filled(name: string, spec: Attribute, fill: unknown, nowUs: number): StoredAttribute {
   try {
-    return keptValue(name, spec, fill, nowUs);
+    return toStoredAttribute(name, spec, fill, nowUs);
   } catch (error) {
     if (!isFailure(error, 'invalid')) throw error;
     const why = String(error.facts.reason).replace(/ for dictionary value.*/, '');
@@ -227,11 +227,11 @@ async function refit(
   tx: Tx,
   type: string,
   attributes: ResourceType['attributes'],
-  fills: Readonly<Record<string, KeptValue>>,
+  fills: Readonly<Record<string, StoredAttribute>>,
 ): Promise<void> {
   const rows = await findRows(tx, 'metering_resource', { type }, ['id', 'revision', 'attributes']);
   for (const row of rows) {
-    const present = JSON.parse(row.attributes) as Record<string, KeptValue>;
+    const present = JSON.parse(row.attributes) as Record<string, StoredAttribute>;
     const retained = Object.entries({ ...fills, ...present }).filter(([name]) =>
       Object.hasOwn(attributes, name),
     );

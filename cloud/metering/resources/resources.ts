@@ -18,7 +18,7 @@ import { invalid, invalidInput, meteringFailure } from '../failures.ts';
 import type { Condition } from '../search/filter.ts';
 import { resourceTypeOf } from '../search/resource-types.ts';
 import type { ResourceRow } from '../tables.ts';
-import { isDetailed, pageOfResources, searched, typesOf } from './list-resources.ts';
+import { isDetailed, pageOfResources, searchCondition, typesOf } from './list-resources.ts';
 import {
   metricsOf,
   noResource,
@@ -29,7 +29,7 @@ import {
 import {
   createResource,
   deleteResource,
-  type GivenResource,
+  type ResourceInput,
   updateResource,
 } from './write-resource.ts';
 
@@ -95,7 +95,7 @@ export function resourceRoutes(core: MeteringCore): Route<MeteringCaller>[] {
       body: Type.Object(fields),
       handle: async (request) => {
         const { id, type: typeName } = await present(core, request);
-        const input: GivenResource = request.body;
+        const input: ResourceInput = request.body;
         checkProject(request, input.project_id);
         if (input.id !== undefined) throw invalidInput('extra keys not allowed', 'id');
         const type = await resourceTypeOf(core.db, typeName);
@@ -219,7 +219,7 @@ async function deleteMany(core: MeteringCore, request: Request, body: unknown): 
   if (filter === undefined || hasEmptyCondition(filter))
     throw invalid('caution: the query can not be empty, or it will delete entire database');
   const type = await resourceTypeOf(core.db, parameter(request, 'resource_type'));
-  const matching = searched(core, request, {
+  const matching = searchCondition(core, request, {
     type,
     rule: 'delete resources',
     history: false,

@@ -5,13 +5,17 @@ import { type Creator, uuidOf } from '../caller.ts';
 import type { MeteringCore, Tx } from '../core.ts';
 import { conflict, invalid, invalidInput } from '../failures.ts';
 import { labelledType, parseLabels } from '../prometheus/labelled.ts';
-import { type KeptValue, keptValue, type ResourceType } from '../search/resource-types.ts';
+import {
+  type ResourceType,
+  type StoredAttribute,
+  toStoredAttribute,
+} from '../search/resource-types.ts';
 import { timeOf } from '../series/times.ts';
 import type { ResourceRow } from '../tables.ts';
 import { deleteMetrics, insertMetric, noMetric } from './metric-rows.ts';
 import { presentResource, resourceIdOf } from './resource-rows.ts';
 
-export type GivenMetrics = Readonly<
+export type MetricsInput = Readonly<
   Record<string, string | { readonly archive_policy_name?: string; readonly unit?: string | null }>
 >;
 
@@ -22,9 +26,9 @@ interface CommonFields {
   readonly project_id?: string | null;
 }
 
-export type GivenResource = CommonFields & {
+export type ResourceInput = CommonFields & {
   readonly id?: string;
-  readonly metrics?: GivenMetrics;
+  readonly metrics?: MetricsInput;
 } & Readonly<Record<string, unknown>>;
 
 const fields = ['id', 'metrics', 'started_at', 'ended_at', 'user_id', 'project_id'];
@@ -39,7 +43,7 @@ type Changing = Pick<
 
 function changed(
   type: ResourceType,
-  input: GivenResource,
+  input: ResourceInput,
   before: Changing,
   nowUs: number,
 ): Changing {
@@ -50,12 +54,12 @@ function changed(
       throw invalidInput('expected a timestamp', name);
     return us;
   };
-  const attributes: Record<string, KeptValue> = { ...JSON.parse(before.attributes) };
+  const attributes: Record<string, StoredAttribute> = { ...JSON.parse(before.attributes) };
   for (const [name, value] of Object.entries(input)) {
     if (fields.includes(name)) continue;
     const attribute = Object.hasOwn(type.attributes, name) ? type.attributes[name] : undefined;
     if (attribute === undefined) throw invalidInput('extra keys not allowed', name);
-    attributes[name] = keptValue(name, attribute, value, nowUs);
+    attributes[name] = toStoredAttribute(name, attribute, value, nowUs);
   }
   const { labels } = type.name === labelledType ? input : {};
   if (typeof labels === 'string' && parseLabels(labels) === undefined)
@@ -82,7 +86,7 @@ export async function createResource(
   core: MeteringCore,
   creator: Creator,
   type: ResourceType,
-  input: GivenResource & { readonly id: string },
+  input: ResourceInput & { readonly id: string },
 ): Promise<ResourceRow> {
   const nowUs = core.nowUs();
   const id = resourceIdOf(input.id, creator);
@@ -112,7 +116,7 @@ export async function updateResource(
   creator: Creator,
   type: ResourceType,
   id: string,
-  input: GivenResource,
+  input: ResourceInput,
 ): Promise<ResourceRow | undefined> {
   return await core.changeOf(creator.projectId, async (tx) => {
     const before = await presentResource(tx, id);
@@ -164,7 +168,7 @@ export async function addMetrics(
   tx: Tx,
   creator: Creator,
   resource: Pick<ResourceRow, 'id' | 'creator_project_id'>,
-  input: GivenMetrics,
+  input: MetricsInput,
 ): Promise<void> {
   for (const [name, spec] of Object.entries(input)) {
     const clash = await findRow(tx, 'metering_metric', { resource_id: resource.id, name }, ['id']);

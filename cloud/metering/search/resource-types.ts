@@ -21,7 +21,7 @@ export interface ResourceType {
 }
 
 /** The stored form: flags are 0 and 1, times microseconds. */
-export type KeptValue = string | number | null;
+export type StoredAttribute = string | number | null;
 
 export async function resourceTypeOf(db: Db | Tx, name: string): Promise<ResourceType> {
   const row = await findRow(db, 'metering_resource_type', { name });
@@ -29,12 +29,12 @@ export async function resourceTypeOf(db: Db | Tx, name: string): Promise<Resourc
   return { name, attributes: JSON.parse(row.attributes) as ResourceType['attributes'] };
 }
 
-export function keptValue(
+export function toStoredAttribute(
   name: string,
   attribute: Attribute,
   value: unknown,
   nowUs: number,
-): KeptValue {
+): StoredAttribute {
   const refuse = (why: string) => invalidInput(why, name);
   if (value === null && !attribute.required) return null;
   if (attribute.type === 'string') {
@@ -64,7 +64,10 @@ export function keptValue(
   return stored;
 }
 
-export function shownValue({ type }: Attribute, stored: KeptValue | undefined): unknown {
+export function fromStoredAttribute(
+  { type }: Attribute,
+  stored: StoredAttribute | undefined,
+): unknown {
   if (stored === undefined || stored === null) return null;
   if (type === 'bool') return stored === 1;
   return type === 'datetime' ? resourceTime(Number(stored)) : stored;

@@ -16,9 +16,9 @@ export interface ArchivePolicy {
   readonly methods: readonly string[];
 }
 
-export const usualMethods = ['mean', 'min', 'max', 'sum', 'std', 'count'] as const;
+export const defaultAggregationMethods = ['mean', 'min', 'max', 'sum', 'std', 'count'] as const;
 
-export interface GivenPeriod {
+export interface PeriodInput {
   readonly granularity?: unknown;
   readonly points?: unknown;
   readonly timespan?: unknown;
@@ -28,7 +28,7 @@ const pointsMax = 1_000_000_000;
 
 type Refuse = (why: string, ...at: readonly string[]) => Error;
 
-export function periodsOf(input: readonly GivenPeriod[], refuse: Refuse): Period[] {
+export function periodsOf(input: readonly PeriodInput[], refuse: Refuse): Period[] {
   const periods = input.map((one, at) => periodOf(one, String(at), refuse));
   const double = periods.find(
     ({ granularityUs }, at) =>
@@ -41,7 +41,7 @@ export function periodsOf(input: readonly GivenPeriod[], refuse: Refuse): Period
   return periods;
 }
 
-function periodOf(input: GivenPeriod, at: string, refuse: Refuse): Period {
+function periodOf(input: PeriodInput, at: string, refuse: Refuse): Period {
   const span = (name: 'granularity' | 'timespan') => {
     if (input[name] === undefined || input[name] === null) return undefined;
     const us = timespanOf(input[name]);
@@ -80,7 +80,7 @@ export function methodsOf({ methods: named }: Pick<ArchivePolicy, 'methods'>): R
     named.includes('*')
       ? methods
       : signed
-        ? usualMethods
+        ? defaultAggregationMethods
         : named.filter((name) => !/^[+-]/.test(name)),
   );
   all.delete('*');

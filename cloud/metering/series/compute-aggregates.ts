@@ -20,7 +20,7 @@ export interface Computation {
   readonly operations: Node;
 }
 
-export interface AggregatesQuestion extends Pick<ReadOptions, 'range' | 'pointsMax' | 'nowUs'> {
+export interface AggregatesQuery extends Pick<ReadOptions, 'range' | 'pointsMax' | 'nowUs'> {
   readonly computations: readonly Computation[];
   readonly fill: Fill;
   /** Gnocchi's `needed_overlap`, in percent. */
@@ -34,7 +34,7 @@ type Row = readonly [time: string, seconds: number, value: number | null];
 const readsAtOnce = 8;
 
 export async function computeAggregates(
-  question: AggregatesQuestion,
+  question: AggregatesQuery,
   { host, budget }: TaskContext<PartSource>,
 ): Promise<readonly string[]> {
   const { fill, needed, range, flat } = question;
@@ -60,7 +60,7 @@ export async function computeAggregates(
 /** Charges for each grid as it grows, so an oversized one fails before everything is read. */
 async function periodsOf(
   sources: readonly Source[],
-  { range, pointsMax, nowUs }: AggregatesQuestion,
+  { range, pointsMax, nowUs }: AggregatesQuery,
   reader: MeasureReader,
 ) {
   const periods = (sources[0]?.wanted ?? []).map(({ granularityUs }) => ({

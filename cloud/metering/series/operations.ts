@@ -1,5 +1,5 @@
 /** Parses Gnocchi's operations, such as `(* 2 (aggregate mean (metric ID mean)))`, into a tree. */
-import { explained, invalidInput } from '../failures.ts';
+import { invalidInput, structuredFailure } from '../failures.ts';
 import { methods } from './aggregate.ts';
 import { timespanOf } from './times.ts';
 
@@ -34,7 +34,7 @@ const calls: ReadonlyMap<string, readonly number[]> = new Map<string, readonly n
 ]);
 
 const acrossSeries = 'mean median std min max sum var count'.split(' ');
-export const acrossMethods: ReadonlySet<string> = new Set([
+export const reaggregationMethods: ReadonlySet<string> = new Set([
   ...acrossSeries,
   ...acrossSeries.map((name) => `rate:${name}`),
 ]);
@@ -58,7 +58,7 @@ export function parseOperations(input: unknown): Node {
 const refused = (why: string) => invalidInput(why, 'operations');
 
 const unreadable = (why: string) =>
-  explained('invalid', {
+  structuredFailure('invalid', {
     cause: 'Invalid operations',
     reason: 'Fail to parse the operations string',
     detail: why,
@@ -86,9 +86,9 @@ function operation(list: readonly unknown[], one: (value: unknown) => Node): Nod
   }
   const method = String(operands[0]);
   const of = operands.at(-1);
-  if (name === 'aggregate' && operands.length === 2 && acrossMethods.has(method))
+  if (name === 'aggregate' && operands.length === 2 && reaggregationMethods.has(method))
     return { kind: 'aggregate', method, of: one(of) };
-  if (name === 'rolling' && operands.length === 3 && acrossMethods.has(method)) {
+  if (name === 'rolling' && operands.length === 3 && reaggregationMethods.has(method)) {
     const window = Number(operands[1]);
     if (!Number.isInteger(window) || window < 1 || window > windowMax)
       throw refused('a rolling window must be a positive integer');

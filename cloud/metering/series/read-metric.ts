@@ -5,12 +5,12 @@ import { costs } from '../work/costs.ts';
 import { type ReadOptions, readSeries, resamplingOf, type Series } from './read.ts';
 import { measureTime } from './times.ts';
 
-export interface MetricQuestion extends Omit<ReadOptions, 'resampling'> {
+export interface MetricQuery extends Omit<ReadOptions, 'resampling'> {
   readonly resample?: string | undefined;
 }
 
 export function readMetric(
-  { resample, ...options }: MetricQuestion,
+  { resample, ...options }: MetricQuery,
   { host, budget }: TaskContext<PartSource>,
 ): Promise<Series[]> {
   const resampling = resample === undefined ? undefined : resamplingOf(resample);
@@ -19,7 +19,7 @@ export function readMetric(
 
 /** JSON rows of timestamp, granularity and value. */
 export async function measuresText(
-  question: MetricQuestion,
+  question: MetricQuery,
   context: TaskContext<PartSource>,
 ): Promise<string> {
   const rows = (await readMetric(question, context)).flatMap(({ granularity, times, values }) => {

@@ -13,7 +13,7 @@ export interface Series {
   readonly values: readonly number[];
 }
 
-export interface WantedSeries {
+export interface SeriesSpec {
   readonly method: string;
   readonly granularityUs: number;
   /** Counted back from the newest measure that is not in the future; null for all. */
@@ -49,7 +49,7 @@ export function resamplingOf(text: string): Resampling {
 
 export interface ReadOptions {
   readonly place: { readonly group: string; readonly series: number };
-  readonly wanted: readonly WantedSeries[];
+  readonly wanted: readonly SeriesSpec[];
   readonly range: Range;
   readonly resampling?: Resampling | undefined;
   /** Across all series. */
@@ -82,7 +82,7 @@ export async function readSeries(reader: MeasureReader, options: ReadOptions): P
 }
 
 interface Part {
-  readonly wanted: WantedSeries;
+  readonly wanted: SeriesSpec;
   readonly aggregator: Aggregator;
   readonly oldestUs: number;
   readonly readFromUs: number;
@@ -90,7 +90,7 @@ interface Part {
 }
 
 function partOf(
-  spec: WantedSeries,
+  spec: SeriesSpec,
   { fromUs, toUs }: Range,
   newestUs: number,
   resampling: Resampling | undefined,

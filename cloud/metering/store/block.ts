@@ -70,7 +70,7 @@ export function rowOf({ full, packed, loose }: Block): RowValue {
 }
 
 /** Encodes measures for appending. Measures with one timestamp store it once. */
-export function looseOf(measures: readonly Measure[], originUs: number): Buffer {
+export function encodeMeasures(measures: readonly Measure[], originUs: number): Buffer {
   const out = new ByteWriter();
   let before: number | undefined;
   for (const { series, timeUs, value } of measures) {
@@ -83,7 +83,7 @@ export function looseOf(measures: readonly Measure[], originUs: number): Buffer 
   return out.done();
 }
 
-export function withLoose(block: Block, loose: Buffer, originUs: number): Block {
+export function appendToBlock(block: Block, loose: Buffer, originUs: number): Block {
   const grown = { ...block, loose: Buffer.concat([block.loose, loose]) };
   const full = grown.packed.length + grown.loose.length > openBytesMax;
   // Backfills come in long runs, for days that may never get another measure.

@@ -4,7 +4,7 @@ import type { Budget } from '#common';
 import { costs } from '../work/costs.ts';
 import { type Block, blockOf, dayUs, emptyBlock, inOrder, pointsIn } from './block.ts';
 import type { Points } from './columns.ts';
-import { dayOf, nameOf, placeOf, timeUsMax } from './parts.ts';
+import { dayOf, nameOf, parsePartKey, timeUsMax } from './parts.ts';
 import type { Value } from './varints.ts';
 
 export interface MeasureRange {
@@ -121,7 +121,7 @@ export class MeasureReader {
       this.budget.charge((sorts.length * costs.partRead) / 10);
       for (const sort of sorts) {
         marker = sort;
-        const { day } = placeOf(sort);
+        const { day } = parsePartKey(sort);
         // Earlier versions stored days beyond `timeUsMax`, whose longer keys sort in between.
         if (day <= last) yield { day, sort };
       }

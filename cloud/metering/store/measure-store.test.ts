@@ -6,15 +6,15 @@ import { seededRandom } from '#common';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { unlimited } from '../work/costs.ts';
 import {
+  appendToBlock,
   blockOf,
   dayUs,
   emptyBlock,
-  looseOf,
+  encodeMeasures,
   type Measure,
   packedBlock,
   pointsIn,
   rowOf,
-  withLoose,
 } from './block.ts';
 import { MeasureReader } from './measure-reader.ts';
 import { MeasureStore } from './measure-store.ts';
@@ -52,7 +52,7 @@ describe('blocks', () => {
         timeUs: count + at,
         value: 1,
       }));
-      block = withLoose(block, looseOf(same, 0), 0);
+      block = appendToBlock(block, encodeMeasures(same, 0), 0);
     }
     expect([count, pointsIn(block, 0).get(0)?.times.length]).toEqual([33_000, 33_000]);
   });
@@ -61,7 +61,7 @@ describe('blocks', () => {
   const whole = ({ meta, body }: { meta: Buffer; body: Buffer }) => Buffer.concat([meta, body]);
   const opened = (bytes: Buffer) =>
     blockOf({ meta: bytes.subarray(0, 8), body: bytes.subarray(8) });
-  const loose = withLoose(emptyBlock, looseOf(sample, originUs), originUs);
+  const loose = appendToBlock(emptyBlock, encodeMeasures(sample, originUs), originUs);
 
   it('of version 1 are written and read unchanged', () => {
     const points = pointsIn(loose, originUs);
@@ -75,7 +75,7 @@ describe('blocks', () => {
   it('keep NaN, infinities and stale markers apart', () => {
     const values = [1, Number.NaN, null, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY];
     const measures = values.map((value, at) => ({ series: 0, timeUs: originUs + at, value }));
-    const block = withLoose(emptyBlock, looseOf(measures, originUs), originUs);
+    const block = appendToBlock(emptyBlock, encodeMeasures(measures, originUs), originUs);
     for (const one of [
       block,
       packedBlock(block, originUs),
@@ -104,7 +104,7 @@ describe('blocks', () => {
         levels[series] = level + step;
         sweeps.push({ series, timeUs: originUs + minute * 60_000_000, value: level + step });
       }
-    const block = packedBlock({ ...emptyBlock, loose: looseOf(sweeps, originUs) }, originUs);
+    const block = packedBlock({ ...emptyBlock, loose: encodeMeasures(sweeps, originUs) }, originUs);
     expect(block.packed.length / sweeps.length).toBeLessThan(2);
   });
 });
@@ -200,7 +200,7 @@ describe('stored measures', () => {
     for (const sort of ['1000000/0000', '20814815/0000', 'Infinity/0000'])
       await cluster.tables.put(
         { table: 'measure', partition: 'g', sort },
-        rowOf({ ...emptyBlock, loose: looseOf([{ series: 0, timeUs: 1, value: 2 }], 0) }),
+        rowOf({ ...emptyBlock, loose: encodeMeasures([{ series: 0, timeUs: 1, value: 2 }], 0) }),
       );
     expect(await readerOf(store).newest('g', 0)).toBe(originUs);
     await store.forget('g');

@@ -6,17 +6,17 @@ import { LRUCache } from 'lru-cache';
 import type { Rows } from '#cluster';
 import {
   appendMax,
+  appendToBlock,
   blockOf,
   dayUs,
   emptyBlock,
-  looseOf,
+  encodeMeasures,
   type Measure,
   packedBlock,
   rowOf,
-  withLoose,
 } from './block.ts';
 import type { PartSource } from './measure-reader.ts';
-import { dayOf, lastPart, nameOf, pageRows, placeOf, refOf, table } from './parts.ts';
+import { dayOf, lastPart, nameOf, pageRows, parsePartKey, refOf, table } from './parts.ts';
 import { deleteRows, expire, type Retention } from './retention.ts';
 
 const partsKnownMax = 20_000;
@@ -75,7 +75,7 @@ export class MeasureStore {
   ): Promise<void> {
     const key = `${group}/${day}`;
     const originUs = day * dayUs;
-    const loose = looseOf(measures, originUs);
+    const loose = encodeMeasures(measures, originUs);
     let part = this.parts.get(key) ?? (await this.beginDay(group, day, expires));
     for (;;) {
       let full = false;
@@ -84,7 +84,7 @@ export class MeasureStore {
         (present) => {
           const block = present === undefined ? emptyBlock : blockOf(present);
           full = block.full;
-          return full ? 'keep' : rowOf(withLoose(block, loose, originUs));
+          return full ? 'keep' : rowOf(appendToBlock(block, loose, originUs));
         },
         { body: true },
       );
@@ -105,7 +105,7 @@ export class MeasureStore {
     });
     const sort = entries[0]?.row?.sort;
     if (sort === undefined) return 0;
-    const last = placeOf(sort);
+    const last = parsePartKey(sort);
     if (last.day === day) return last.part;
     // Before any write, so that it frees space on a full device too.
     if (expires && this.retention !== undefined) await expire(this.tables, group, this.retention);

@@ -21,7 +21,7 @@ export const refOf = (group: string, day: number, part: number): RowRef => ({
   sort: nameOf(day, part),
 });
 
-export function placeOf(sort: string): { readonly day: number; readonly part: number } {
+export function parsePartKey(sort: string): { readonly day: number; readonly part: number } {
   const [day = '', part = ''] = sort.split('/');
   return { day: Number(day), part: Number(part) };
 }

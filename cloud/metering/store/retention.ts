@@ -5,7 +5,7 @@
  */
 import type { Rows } from '#cluster';
 import { dayUs } from './block.ts';
-import { dayOf, lastPart, nameOf, pageRows, placeOf, table } from './parts.ts';
+import { dayOf, lastPart, nameOf, pageRows, parsePartKey, table } from './parts.ts';
 
 export interface Retention {
   nowUs(): number;
@@ -28,7 +28,7 @@ export async function expire(tables: Rows, group: string, retention: Retention):
     });
     const oldest = entries.at(-1)?.prefix;
     if (!more || oldest === undefined) return;
-    marker = nameOf(placeOf(oldest).day, 0);
+    marker = nameOf(parsePartKey(oldest).day, 0);
     daysLeft -= entries.length;
     if (daysLeft === 0) await deleteRows(tables, group, { endMarker: marker });
   }

@@ -7,16 +7,20 @@ import {
   createMemoryCluster,
   type MemoryCluster,
 } from '../../../objects/testing/memory-cluster.ts';
-import { type Answer, personOf, startServiceCloud } from '../../api/testing/service-cloud.ts';
+import {
+  type ServiceResponse,
+  startServiceCloud,
+  testUserOf,
+} from '../../api/testing/service-cloud.ts';
 import type { EngineName } from '../../state/testing/engines.ts';
 import type { MeteringCaller } from '../caller.ts';
 import { MeteringCore } from '../core.ts';
 import { meteringMigrations } from '../migrations/index.ts';
 import { meteringService } from '../service.ts';
 import { type MeteringSettings, meteringSettings } from '../settings.ts';
-import { asked, type MeteringRequest } from './oversized.ts';
+import { type MeteringRequest, prometheusFormRequest } from './oversized.ts';
 
-export { type Answer, projects } from '../../api/testing/service-cloud.ts';
+export { projects, type ServiceResponse } from '../../api/testing/service-cloud.ts';
 
 export interface MeteringCloud {
   readonly url: string;
@@ -24,15 +28,21 @@ export interface MeteringCloud {
   readonly cluster: MemoryCluster;
   readonly operations: Operations;
   /** The path is relative to `/v1`. */
-  call(token: string, method: string, path: string, body?: unknown, type?: string): Promise<Answer>;
+  call(
+    token: string,
+    method: string,
+    path: string,
+    body?: unknown,
+    type?: string,
+  ): Promise<ServiceResponse>;
   // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
   get(token: string, path: string): Promise<any>;
   prometheus(
     token: string,
     end: string,
     form: Readonly<Record<string, string>>,
-  ): Promise<Pick<Answer, 'status' | 'body'>>;
-  send(token: string, request: MeteringRequest): Promise<Pick<Answer, 'status' | 'text'>>;
+  ): Promise<Pick<ServiceResponse, 'status' | 'body'>>;
+  send(token: string, request: MeteringRequest): Promise<Pick<ServiceResponse, 'status' | 'text'>>;
   close(): Promise<void>;
 }
 
@@ -85,7 +95,7 @@ export async function startMeteringCloud(
     operations: cloud.operations,
     send,
     prometheus: async (token, end, form) => {
-      const { status, text } = await send(token, asked(end, form));
+      const { status, text } = await send(token, prometheusFormRequest(end, form));
       return { status, body: JSON.parse(text) };
     },
     get: async (token, path) => {
@@ -98,7 +108,7 @@ export async function startMeteringCloud(
 
 /** Administrators have their own project, so only their role gives access to others. */
 export function callerOf(token: string): MeteringCaller | undefined {
-  const person = personOf(token);
+  const person = testUserOf(token);
   if (person === undefined) return undefined;
   const projectId = person.isAdmin ? 'a'.repeat(32) : person.projectId;
   const user = `${person.userId}:${projectId}`;

@@ -25,14 +25,14 @@ const times = <T>(count: number, make: (index: number) => T): T[] =>
 /** The start of the stored series, in Unix seconds. */
 export const origin = 1_700_006_400;
 
-export const posted = (path: string, body: unknown): MeteringRequest => ({
+export const jsonPostRequest = (path: string, body: unknown): MeteringRequest => ({
   method: 'POST',
   path,
   type: 'application/json',
   body: JSON.stringify(body),
 });
 
-export const asked = (
+export const prometheusFormRequest = (
   end: string,
   form: Record<string, string> | [string, string][],
 ): MeteringRequest => ({
@@ -43,7 +43,7 @@ export const asked = (
 });
 
 export const rangeQuery = (query: string, steps = 1_000, step = 10): MeteringRequest =>
-  asked('query_range', {
+  prometheusFormRequest('query_range', {
     query,
     start: `${origin}`,
     end: `${origin + (steps - 1) * step}`,
@@ -88,9 +88,9 @@ export function gauges(
       return [`m${from + at}`, { archive_policy_name: 'high', measures }];
     });
   return [
-    posted('/v1/resource/generic', { id }),
+    jsonPostRequest('/v1/resource/generic', { id }),
     ...times(Math.ceil(count / 50), (at) =>
-      posted('/v1/batch/resources/metrics/measures?create_metrics=true', {
+      jsonPostRequest('/v1/batch/resources/metrics/measures?create_metrics=true', {
         [id]: Object.fromEntries(metrics(at * 50)),
       }),
     ),
@@ -98,7 +98,7 @@ export function gauges(
 }
 
 export const aggregatesOf = (id: string, operations: string, more = ''): MeteringRequest =>
-  posted(`/v1/aggregates?granularity=1${more}`, {
+  jsonPostRequest(`/v1/aggregates?granularity=1${more}`, {
     operations,
     resource_type: 'generic',
     search: { '=': { original_resource_id: id } },
@@ -163,23 +163,29 @@ const promql: Readonly<Record<string, OversizedMeasures>> = {
   ),
   'long-answer': {
     before: storedCounters,
-    request: () => asked('query', { query: 'requests[3h:250ms]', time: `${origin + 10_000}` }),
+    request: () =>
+      prometheusFormRequest('query', { query: 'requests[3h:250ms]', time: `${origin + 10_000}` }),
     refusal: values,
   },
   'broken-query': query(() => '{(['.repeat(5_000), /parse error/),
   'long-step': {
     request: () =>
-      asked('query_range', { query: '1', start: '0', end: '1', step: `${'1'.repeat(60_000)}x` }),
+      prometheusFormRequest('query_range', {
+        query: '1',
+        start: '0',
+        end: '1',
+        step: `${'1'.repeat(60_000)}x`,
+      }),
     refusal: /step widths/,
   },
   'long-time': {
-    request: () => asked('query', { query: '1', time: `${'1'.repeat(60_000)}x` }),
+    request: () => prometheusFormRequest('query', { query: '1', time: `${'1'.repeat(60_000)}x` }),
     refusal: /cannot parse/,
   },
   'many-matches': {
     before: storedCounters,
     request: () =>
-      asked(
+      prometheusFormRequest(
         'series',
         times(2_500, () => ['match[]', 'requests']),
       ),
@@ -241,13 +247,16 @@ const aggregates: Readonly<Record<string, OversizedMeasures>> = {
   'long-filter': {
     request: () => {
       const list = { in: { user_id: times(500, () => 1) } };
-      return posted('/v1/search/resource/generic', { or: times(100, () => list) });
+      return jsonPostRequest('/v1/search/resource/generic', { or: times(100, () => list) });
     },
     refusal: /more than 10000 values/,
   },
   'many-metric-ids': {
     request: () =>
-      posted('/v1/batch/metrics/measures', Object.fromEntries(times(40_000, (at) => [at, []]))),
+      jsonPostRequest(
+        '/v1/batch/metrics/measures',
+        Object.fromEntries(times(40_000, (at) => [at, []])),
+      ),
     refusal: /Unknown metrics/,
   },
 };

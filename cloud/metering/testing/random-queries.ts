@@ -2,11 +2,11 @@
 import { seededRandom } from '#common';
 import {
   aggregatesOf,
-  asked,
   counters,
   gauges,
   type MeteringRequest,
   origin,
+  prometheusFormRequest,
   rangeQuery,
 } from './oversized.ts';
 
@@ -61,7 +61,7 @@ export function randomQuery(seed: number): MeteringRequest {
   while (query.length > lengthMax);
   const steps = pick(1, 100, 1_000, 11_000);
   if (steps > 1) return rangeQuery(query, steps, pick(1, 10));
-  return asked('query', { query, time: `${origin + 5_000}` });
+  return prometheusFormRequest('query', { query, time: `${origin + 5_000}` });
 }
 
 type Ordinary = (factor: number) => {

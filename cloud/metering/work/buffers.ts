@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream';
 import { type ApiReply, callerOf, tenantOf } from '#cloud/api';
 import { Failure, Shares } from '#common';
-import type { Asking } from '../caller.ts';
+import type { ReadRequest } from '../caller.ts';
 
 const unitBytes = 2 ** 18;
 const bytesMax = 256 * 2 ** 20;
@@ -12,7 +12,7 @@ export class Buffers {
   private readonly shares = new Shares(bytesMax / unitBytes);
 
   /** Held until the returned function is called. Less than one unit is not counted. */
-  hold(request: Asking, bytes: number): () => void {
+  hold(request: ReadRequest, bytes: number): () => void {
     const tenant = tenantOf(callerOf(request));
     const units = Math.floor(bytes / unitBytes);
     if (units === 0) return () => {};
@@ -21,7 +21,7 @@ export class Buffers {
     throw new Failure('busy', 'overloaded', why, { facts: { why }, worded: true });
   }
 
-  reply(request: Asking, text: string | Uint8Array, type = 'application/json'): ApiReply {
+  reply(request: ReadRequest, text: string | Uint8Array, type = 'application/json'): ApiReply {
     const bytes = typeof text === 'string' ? Buffer.from(text) : text;
     const release = this.hold(request, bytes.length);
     return {

@@ -8,7 +8,7 @@ import {
   type TaskHost,
   type TaskPool,
 } from '#common';
-import type { Asking } from '../caller.ts';
+import type { ReadRequest } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 
 /** A caller who may read all projects has more series, and gets a larger budget. */
@@ -23,12 +23,12 @@ const wordings = {
 export class RequestWork {
   readonly budget: Budget;
   private readonly core: MeteringCore;
-  private readonly request: Asking;
+  private readonly request: ReadRequest;
   private readonly untilMs: number;
 
   constructor(
     core: MeteringCore,
-    request: Asking,
+    request: ReadRequest,
     kind: keyof typeof wordings = 'query',
     timeoutMs = Number.POSITIVE_INFINITY,
   ) {

@@ -1,5 +1,5 @@
 /** The entry point of worker threads. It imports neither the API server nor the database. */
-export { answerQuestion } from '../prometheus/answer.ts';
+export { servePrometheusRequest } from '../prometheus/answer.ts';
 export { scrapePage } from '../prometheus/scrape.ts';
 export { planWrite } from '../prometheus/write-plan.ts';
 export { matchNames } from '../resources/patterns.ts';

@@ -14,11 +14,11 @@ const step = 32;
 const cursors = new Map<string, bigint>();
 const cursorsMax = 10_000;
 
-export const givesItself = (subnet: Subnet): boolean =>
+export const usesSlaac = (subnet: Subnet): boolean =>
   subnet.ipv6_address_mode === 'slaac' || subnet.ipv6_address_mode === 'dhcpv6-stateless';
 
 /** Allocates from the subnet's pools. Undefined if they are exhausted. */
-export async function takeAny(
+export async function allocateFreeIp(
   tx: Tx,
   subnet: Subnet,
   portId: string,
@@ -50,7 +50,7 @@ export async function takeAny(
   return undefined;
 }
 
-export async function takeThis(
+export async function allocateIp(
   tx: Tx,
   subnet: Subnet,
   address: string,
@@ -76,7 +76,7 @@ export async function takeThis(
   return { subnet_id: subnet.id, ip_address: address };
 }
 
-export async function takeSlaac(
+export async function allocateSlaac(
   tx: Tx,
   subnet: Subnet,
   mac: string,
@@ -91,7 +91,7 @@ export async function takeSlaac(
   return { subnet_id: subnet.id, ip_address: address };
 }
 
-export async function giveBack(tx: Tx, fixed: FixedIp, portId: string): Promise<void> {
+export async function releaseIp(tx: Tx, fixed: FixedIp, portId: string): Promise<void> {
   await unclaim(tx, scopeOf(fixed.subnet_id), fixed.ip_address, portId);
 }
 

@@ -3,7 +3,7 @@ import { fail } from '../failures.ts';
 import type { Pool, Subnet } from '../model/documents.ts';
 import { cidrOf, contains, parseIp, renderIp } from './ip.ts';
 
-export function poolsFor(text: string, gateway: string | null): Pool[] {
+export function defaultPools(text: string, gateway: string | null): Pool[] {
   const cidr = cidrOf(text);
   const wide = cidr.version === 4 ? cidr.prefixLength < 31 : cidr.prefixLength < 127;
   const first = wide ? cidr.first + 1n : cidr.first;

@@ -23,7 +23,7 @@ interface SegmentSpec {
   readonly id: number | undefined;
 }
 
-export async function takeSegment(
+export async function allocateSegment(
   core: NetworkCore,
   tx: Tx,
   networkId: string,
@@ -69,7 +69,7 @@ export async function changeSegment(
       'Invalid input for operation: provider:segmentation_id cannot be changed while ports of the network are in use.',
     );
   const candidate = { type, physical: physical ?? undefined, id: next };
-  const taken = await takeSegment(core, tx, network.id, candidate);
+  const taken = await allocateSegment(core, tx, network.id, candidate);
   const scope = type === 'vlan' ? `segment vlan ${physical}` : `segment ${type}`;
   await unclaim(tx, scope, String(id), network.id);
   return taken;

@@ -1,5 +1,5 @@
 /** Allocates a subnet's prefix from a subnet pool. */
-import type { Asker } from '../caller.ts';
+import type { Actor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import type { SubnetPool } from '../model/documents.ts';
@@ -10,14 +10,14 @@ import { bitsOf, type Cidr, cidrAt, cidrOf, overlaps, renderCidr } from './ip.ts
 export interface PoolRequest {
   readonly id: string;
   readonly version: 4 | 6;
-  readonly asker: Asker;
+  readonly asker: Actor;
   readonly poolId: string | undefined;
   readonly byDefault: boolean;
   readonly cidr: string | undefined;
   readonly prefixLength: number | undefined;
 }
 
-export async function takeFromPool(
+export async function allocatePrefix(
   core: NetworkCore,
   tx: Tx,
   spec: PoolRequest,
@@ -84,7 +84,7 @@ async function checkQuota(
   core: NetworkCore,
   tx: Tx,
   pool: SubnetPool,
-  actor: Asker,
+  actor: Actor,
   length: number,
 ): Promise<void> {
   if (pool.default_quota === null) return;

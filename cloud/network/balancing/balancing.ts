@@ -5,7 +5,7 @@ import type { NetworkCore, Tx } from '../core.ts';
 import type { NetworkTables } from '../migrations.ts';
 import type { Subnet } from '../model/documents.ts';
 import type { Balancing, Forwarding, VipStatus } from './interface.ts';
-import { holds, interfaceOwner, Topology } from './topology.ts';
+import { containsIp, interfaceOwner, Topology } from './topology.ts';
 import { claimVip, releaseVip, syncProbePort, usableNetwork } from './vip-ports.ts';
 import type { VipWatch } from './vip-watch.ts';
 
@@ -70,7 +70,7 @@ async function forward(
   const probed = forwarding.frontends.flatMap(({ probe, targets }) => (probe ? targets : []));
   const subnets = probed.length === 0 ? [] : await routedSubnets(core, tx, before.subnetId);
   const probeSubnetIds = subnets
-    .filter((subnet) => probed.some(({ address }) => holds(subnet, address)))
+    .filter((subnet) => probed.some(({ address }) => containsIp(subnet, address)))
     .map((subnet) => subnet.id);
   const changes = { ...forwarding, probeSubnetIds };
   if (isDeepStrictEqual(before, { ...before, ...changes })) return;

@@ -3,12 +3,12 @@ import { type Cidr, cidrAt, cidrOf, overlaps, renderCidr, versionOf } from '../a
 import type { Desired } from '../ovn/desired.ts';
 import { groupName } from '../ovn/render-groups.ts';
 import type { BalancedVip } from './interface.ts';
-import type { Site } from './render-balancers.ts';
+import type { BalancerSite } from './render-balancers.ts';
 
 /** Higher than the priorities of security group ACLs. */
 const priority = 1_500;
 
-export function renderAllowed(desired: Desired, vip: BalancedVip, site: Site): void {
+export function renderAllowed(desired: Desired, vip: BalancedVip, site: BalancerSite): void {
   const subject = { kind: 'balancer', id: vip.id } as const;
   const version = versionOf(vip.address);
   const name = groupName(`${vip.id}-${site.name}`);

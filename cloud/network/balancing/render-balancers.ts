@@ -18,7 +18,7 @@ import type { Endpoint, Selection, Selections } from './selection.ts';
 import { isProbePort, Topology } from './topology.ts';
 
 /** Switches or a router, and the addresses that are balanced there. */
-export interface Site {
+export interface BalancerSite {
   readonly name: string;
   readonly isRouter: boolean;
   readonly rowKeys: readonly string[];
@@ -63,7 +63,7 @@ function sitesOf(
   topology: Topology,
   vip: BalancedVip,
   floating: readonly FloatingIp[],
-): Site[] {
+): BalancerSite[] {
   const subnet = model.subnet.get(vip.subnetId);
   if (subnet === undefined)
     throw new Error('The subnet of the VIP was deleted: delete the load balancer');
@@ -71,7 +71,7 @@ function sitesOf(
   const routerId = topology.gatewayOf(subnet)?.device_id ?? '';
   const transits = [...model.function.values()].filter((one) => one.transit?.routerId === routerId);
   const portIds = [vip.portId, ...routed.flatMap((one) => topology.gatewayOf(one)?.id ?? [])];
-  const inside: Site = {
+  const inside: BalancerSite = {
     name: 'inside',
     isRouter: false,
     rowKeys: [
@@ -85,7 +85,7 @@ function sitesOf(
     addresses: [vip.address, ...floating.map((one) => one.floating_ip_address)],
   };
   const routerIds = new Set([routerId, ...floating.flatMap((one) => one.router_id ?? [])]);
-  const outside = [...routerIds].flatMap((id): Site[] => {
+  const outside = [...routerIds].flatMap((id): BalancerSite[] => {
     const { external_gateway_info: gateway, gatewayPortId } = model.router.get(id) ?? {};
     if (gateway == null) return [];
     const addresses = floating
@@ -108,7 +108,7 @@ function sitesOf(
 
 function renderFrontend(
   desired: Desired,
-  { vip, site, frontend }: { vip: BalancedVip; site: Site; frontend: Frontend },
+  { vip, site, frontend }: { vip: BalancedVip; site: BalancerSite; frontend: Frontend },
   { active, draining }: Selection,
 ): void {
   const subject = { kind: 'balancer', id: vip.id } as const;

@@ -1,8 +1,8 @@
 /** The router behind a VIP's port. It answers ARP and ping, and forwards only to targets. */
 import type { Desired } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
-import { withLength } from '../ovn/naming.ts';
-import { none } from '../ovn/render-switches.ts';
+import { withPrefixLength } from '../ovn/naming.ts';
+import { emptySet } from '../ovn/render-switches.ts';
 import type { BalancedVip } from './interface.ts';
 import type { Selections } from './selection.ts';
 
@@ -25,7 +25,7 @@ export function renderVipRouter(
     enabled: true,
     options: { map: { 'router-port': name } },
     addresses: { set: ['router'] },
-    port_security: none,
+    port_security: emptySet,
   };
   desired.add('Logical_Switch_Port', `port ${port.id}`, peer, subject);
   const ip = `ip${subnet.ip_version}`;
@@ -44,7 +44,7 @@ export function renderVipRouter(
   ];
   const { gateway_ip: nexthop } = subnet;
   const ip_prefix = subnet.ip_version === 4 ? '0.0.0.0/0' : '::/0';
-  const networks = { set: [withLength(subnet, vip.address)] };
+  const networks = { set: [withPrefixLength(subnet, vip.address)] };
   add('Logical_Router', 'router', {
     name: `vip-${vip.id}`,
     ports: {

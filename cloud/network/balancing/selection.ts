@@ -1,7 +1,7 @@
 /** Decides which targets of a frontend get new connections. */
 import type { Port, Subnet } from '../model/documents.ts';
 import type { BalancedVip, Frontend, Target } from './interface.ts';
-import { holds, type Topology } from './topology.ts';
+import { containsIp, type Topology } from './topology.ts';
 
 export interface Endpoint extends Target {
   /** The logical port that OVN probes, and the probe's source address. */
@@ -26,7 +26,7 @@ export interface ProxyInstance {
   readonly frontendIds: readonly string[] | undefined;
 }
 
-export interface Surroundings {
+export interface SelectionInput {
   readonly vip: BalancedVip;
   readonly topology: Topology;
   readonly routed: readonly Subnet[];
@@ -39,7 +39,7 @@ export interface Surroundings {
   isConnected(hostname: string): boolean;
 }
 
-export function select(frontend: Frontend, around: Surroundings): Selection {
+export function select(frontend: Frontend, around: SelectionInput): Selection {
   const direct = selectTargets(frontend, around);
   if (frontend.proxies === 'none') return direct;
   const ready = around.proxies.filter((one) => one.frontendIds?.includes(frontend.id) ?? true);
@@ -64,11 +64,11 @@ function preferring<T>(all: readonly T[], isBetter: (one: T) => boolean): readon
   return all.some(isBetter) ? all.filter(isBetter) : all;
 }
 
-function selectTargets(frontend: Frontend, around: Surroundings): Selection {
+function selectTargets(frontend: Frontend, around: SelectionInput): Selection {
   const { health, routed, topology } = around;
   const stranded = new Set<string>();
   const endpoints = frontend.targets.flatMap((target): Endpoint[] => {
-    const subnet = routed.find((one) => holds(one, target.address));
+    const subnet = routed.find((one) => containsIp(one, target.address));
     if (subnet === undefined) {
       if (frontend.proxies === 'none') health.set(target.id, 'unrouted');
       return [];
@@ -98,7 +98,7 @@ function selectTargets(frontend: Frontend, around: Surroundings): Selection {
 }
 
 /** OVN's probes bypass security groups, so they must not reach another project's port. */
-function probedPort(subnet: Subnet, target: Target, around: Surroundings): Port | undefined {
+function probedPort(subnet: Subnet, target: Target, around: SelectionInput): Port | undefined {
   const port = around.topology.portAt(subnet, target.address);
   const isOwn = [port?.project_id, subnet.project_id].includes(around.vip.project_id);
   return port !== undefined && isOwn && around.isUp(port.id) ? port : undefined;

@@ -8,7 +8,7 @@ export const probeOwner = 'network:health_monitor';
 export const isProbePort = (port: Port): boolean =>
   port.device_owner === probeOwner && port.project_id === '';
 
-export function holds(subnet: Pick<Subnet, 'cidr'>, address: string): boolean {
+export function containsIp(subnet: Pick<Subnet, 'cidr'>, address: string): boolean {
   const ip = parseIp(address);
   return ip !== undefined && contains(cidrOf(subnet.cidr), ip);
 }

@@ -1,15 +1,15 @@
 /** Ports that hold a balancer's VIP or the source address of its health probes. */
 import { invalid } from '#cloud/api';
 import { parseIp, versionOf } from '../addresses/ip.ts';
-import { programFor } from '../caller.ts';
+import { systemActor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import type { Network, Port, Subnet } from '../model/documents.ts';
 import { mayUse } from '../model/sharing.ts';
-import { makePort } from '../resources/ports/making.ts';
+import { insertPort } from '../resources/ports/making.ts';
 import { removePort } from '../resources/ports/removing.ts';
 import type { Tenant, Vip, VipRequest } from './interface.ts';
-import { holds, interfaceOwner, isProbePort, probeOwner } from './topology.ts';
+import { containsIp, interfaceOwner, isProbePort, probeOwner } from './topology.ts';
 
 const deviceOf = (balancerId: string) => ({
   device_owner: 'Octavia',
@@ -23,7 +23,7 @@ export async function usableNetwork(
   { projectId, isAdmin }: Tenant,
 ): Promise<Network | undefined> {
   const network = await core.find(tx, 'network', id);
-  const actor = { ...programFor(projectId), isAdmin };
+  const actor = { ...systemActor(projectId), isAdmin };
   return network && (await mayUse(core, tx, network, 'network', actor)) ? network : undefined;
 }
 
@@ -72,7 +72,7 @@ async function createPort(core: NetworkCore, tx: Tx, request: VipRequest): Promi
     throw invalid(`Subnet ${subnetId} not found.`);
   const all = named ? [named] : await core.list(tx, 'subnet', { by: { network_id: network.id } });
   const [subnet] = all
-    .filter((one) => address === null || holds(one, address))
+    .filter((one) => address === null || containsIp(one, address))
     .sort((one, other) => one.ip_version - other.ip_version);
   if (subnet === undefined)
     throw invalid(
@@ -83,7 +83,7 @@ async function createPort(core: NetworkCore, tx: Tx, request: VipRequest): Promi
     throw invalid(
       `${address} is reserved by the network's owner. Choose one of its allocation pools.`,
     );
-  return await makePort(core, tx, network, {
+  return await insertPort(core, tx, network, {
     ...deviceOf(balancerId),
     project_id: projectId,
     fixed_ips: [{ subnet_id: subnet.id, ...(address !== null && { ip_address: address }) }],
@@ -114,7 +114,7 @@ export async function syncProbePort(core: NetworkCore, tx: Tx, subnetId: string)
   if (port !== undefined || users.length === 0) return;
   const subnet = await core.get(tx, 'subnet', subnetId);
   const network = await core.get(tx, 'network', subnet.network_id);
-  await makePort(core, tx, network, {
+  await insertPort(core, tx, network, {
     ...device,
     project_id: '',
     fixed_ips: [{ subnet_id: subnetId }],

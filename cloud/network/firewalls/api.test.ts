@@ -1,11 +1,11 @@
 /** The APIs of firewalls and taps without a backend. test/functions has the traffic. */
 import { sql } from 'kysely';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { admin, alice, bob, carol, openWorld, type World } from '../testing/world.ts';
+import { admin, alice, bob, carol, openTestNetwork, type TestNetwork } from '../testing/world.ts';
 
-let world: World;
+let world: TestNetwork;
 beforeAll(async () => {
-  world = await openWorld('sqlite', { tapServicesMax: 2 });
+  world = await openTestNetwork('sqlite', { tapServicesMax: 2 });
 });
 afterAll(() => world.close());
 

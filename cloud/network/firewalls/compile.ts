@@ -7,7 +7,7 @@
  */
 import { bitsOf } from '../addresses/ip.ts';
 import type { FirewallRule } from './documents.ts';
-import { cut, type Prefix, prefixesOf, type Range } from './ranges.ts';
+import { type Prefix, prefixesOf, type Range, splitRanges } from './ranges.ts';
 
 export const fields = ['destinationPort', 'destination', 'source', 'sourcePort'] as const;
 export type Field = (typeof fields)[number];
@@ -77,7 +77,7 @@ function split(
   }
   const bits = field.endsWith('Port') ? 16 : tree.addressBits;
   const ranges = filters.flatMap((one) => one[field] ?? []);
-  const pieces = cut(ranges, bits);
+  const pieces = splitRanges(ranges, bits);
   tree.comparisons += pieces.length * (ranges.length + filters.length);
   if (tree.comparisons > comparisonsMax) return undefined;
   const branches = new Map<string, { matching: Filter[]; pieces: Range[] }>();

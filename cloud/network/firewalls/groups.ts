@@ -1,9 +1,9 @@
 /** Firewall groups: an ingress and an egress policy, applied to ports of routers and servers. */
 import { endUsage, setUsage } from '#cloud/usage';
-import type { Asker } from '../caller.ts';
+import type { Actor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import { open, shown } from '../model/attributes.ts';
+import { mutable, readOnly } from '../model/attributes.ts';
 import { insertCounted } from '../model/counted.ts';
 import { notFound } from '../model/not-found.ts';
 import { flag, listOf, orNull, uuid } from '../model/readers.ts';
@@ -12,19 +12,19 @@ import { plainView } from '../model/views.ts';
 import { checkComplexity } from './complexity.ts';
 import { defaultName, ensureDefaultFirewall } from './default-group.ts';
 import { type FirewallGroup, isEnforced, policiesOf } from './documents.ts';
-import { checkReferences, commonAttributes, declared, refuseUsed } from './references.ts';
+import { checkReferences, commonAttributes, firewallResource, refuseUsed } from './references.ts';
 import { isRouterPort } from './scopes.ts';
 
 const portsMax = 256;
 
 const attributes = {
   ...commonAttributes,
-  admin_state_up: open(flag, true),
-  ingress_firewall_policy_id: open(orNull(uuid), null),
-  egress_firewall_policy_id: open(orNull(uuid), null),
-  ports: open(listOf(uuid, portsMax), [], { sort: false }),
-  status: shown(),
-  status_reason: shown(),
+  admin_state_up: mutable(flag, true),
+  ingress_firewall_policy_id: mutable(orNull(uuid), null),
+  egress_firewall_policy_id: mutable(orNull(uuid), null),
+  ports: mutable(listOf(uuid, portsMax), [], { sort: false }),
+  status: readOnly(),
+  status_reason: readOnly(),
 };
 
 const reservedName = (): Error =>
@@ -35,7 +35,7 @@ const reservedName = (): Error =>
 
 export function firewallGroups(core: NetworkCore): Resource<'firewall_group'> {
   return {
-    ...declared('firewall_group', 'firewall_groups'),
+    ...firewallResource('firewall_group', 'firewall_groups'),
     attributes,
     beforeList: (actor) => ensureDefaultFirewall(core, actor.projectId),
     views: async (_db, groups) =>
@@ -84,7 +84,7 @@ async function admit(
   core: NetworkCore,
   tx: Tx,
   group: FirewallGroup,
-  actor: Asker,
+  actor: Actor,
 ): Promise<FirewallGroup> {
   const ids = policiesOf(group);
   await checkReferences(core, tx, { user: group, kind: 'firewall_policy', ids, actor });
@@ -101,7 +101,7 @@ async function checkPorts(
   core: NetworkCore,
   tx: Tx,
   group: FirewallGroup,
-  actor: Asker,
+  actor: Actor,
 ): Promise<void> {
   const holders = await core.list(tx, 'firewall_group', { by: { uses: group.ports } });
   for (const id of group.ports) {
@@ -136,7 +136,7 @@ async function recordUsage(core: NetworkCore, tx: Tx, group: FirewallGroup): Pro
   else await endUsage(tx, used, core.nowUs());
 }
 
-export async function leaveFirewall(core: NetworkCore, tx: Tx, portId: string): Promise<void> {
+export async function removeFirewallPort(core: NetworkCore, tx: Tx, portId: string): Promise<void> {
   for (const group of await core.list(tx, 'firewall_group', { by: { uses: portId } })) {
     const ports = group.ports.filter((id) => id !== portId);
     await recordUsage(core, tx, await core.update(tx, 'firewall_group', group, { ports }));

@@ -1,31 +1,31 @@
 /** Firewall policies: ordered lists of rules. */
 import Type from 'typebox';
 import type { Caller, Route } from '#cloud/api';
-import { type Asker, askerOf, route } from '../caller.ts';
+import { type Actor, actorOf, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import { open } from '../model/attributes.ts';
+import { mutable } from '../model/attributes.ts';
 import { insertCounted } from '../model/counted.ts';
 import { enforceChange } from '../model/policing.ts';
 import { flag, listOf, uuid } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
-import { announce, getInPath } from '../model/routes.ts';
+import { emitChange, getInPath } from '../model/routes.ts';
 import { plainView } from '../model/views.ts';
 import { checkComplexity } from './complexity.ts';
 import type { FirewallPolicy } from './documents.ts';
-import { checkReferences, commonAttributes, declared, refuseUsed } from './references.ts';
+import { checkReferences, commonAttributes, firewallResource, refuseUsed } from './references.ts';
 
 const rulesMax = 100;
 
 const attributes = {
   ...commonAttributes,
-  audited: open(flag, false),
-  firewall_rules: open(listOf(uuid, rulesMax), [], { sort: false }),
+  audited: mutable(flag, false),
+  firewall_rules: mutable(listOf(uuid, rulesMax), [], { sort: false }),
 };
 
 export function firewallPolicies(core: NetworkCore): Resource<'firewall_policy'> {
   return {
-    ...declared('firewall_policy', 'firewall_policies'),
+    ...firewallResource('firewall_policy', 'firewall_policies'),
     attributes,
     views: async (_db, policies) => policies.map((one) => plainView(attributes, one)),
     create: async (tx, values, { asker }) =>
@@ -49,7 +49,7 @@ async function checked(
   core: NetworkCore,
   tx: Tx,
   policy: FirewallPolicy,
-  actor: Asker,
+  actor: Actor,
 ): Promise<FirewallPolicy> {
   await checkReferences(core, tx, {
     user: policy,
@@ -76,7 +76,7 @@ export function firewallPolicyActions(core: NetworkCore): Route<Caller>[] {
       policy: 'any-token',
       body: Placement,
       handle: async (request) => {
-        const actor = askerOf(request);
+        const actor = actorOf(request);
         const changed = await core.change(async (tx) => {
           const { document, target } = await getInPath(core, tx, resource, request);
           enforceChange(resource, 'update', target, new Set(), actor);
@@ -89,7 +89,7 @@ export function firewallPolicyActions(core: NetworkCore): Route<Caller>[] {
           });
           const changes = { audited: false, firewall_rules: edit(document, request.body) };
           const policy = await core.update(tx, 'firewall_policy', document, changes);
-          await announce(core, tx, resource, policy, actor, 'update');
+          await emitChange(core, tx, resource, policy, actor, 'update');
           return checked(core, tx, policy, actor);
         });
         return { body: plainView(attributes, changed) };

@@ -10,13 +10,13 @@ export interface Prefix {
   readonly length: number;
 }
 
-export const everything = (bits: number): Range => ({ first: 0n, last: (1n << BigInt(bits)) - 1n });
+export const fullRange = (bits: number): Range => ({ first: 0n, last: (1n << BigInt(bits)) - 1n });
 
 const ascending = (one: bigint, other: bigint): number => Number(one - other);
 
 /** Cuts a field at the ends of all ranges, so that each piece is inside or outside each of them. */
-export function cut(ranges: readonly Range[], bits: number): Range[] {
-  const ends = [...ranges, everything(bits)].flatMap(({ first, last }) => [first, last + 1n]);
+export function splitRanges(ranges: readonly Range[], bits: number): Range[] {
+  const ends = [...ranges, fullRange(bits)].flatMap(({ first, last }) => [first, last + 1n]);
   const sorted = [...new Set(ends)].sort(ascending);
   return sorted.slice(1).map((next, at) => ({ first: sorted[at] ?? 0n, last: next - 1n }));
 }

@@ -1,8 +1,8 @@
 /** Declarations and reference checks shared by firewall rules, policies and groups. */
-import type { Asker } from '../caller.ts';
+import type { Actor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import { type Attributes, open, standard } from '../model/attributes.ts';
+import { type Attributes, mutable, standardFields } from '../model/attributes.ts';
 import { notFound } from '../model/not-found.ts';
 import { flag, name } from '../model/readers.ts';
 import type { FirewallKinds } from './documents.ts';
@@ -10,10 +10,10 @@ import type { FirewallKinds } from './documents.ts';
 type FirewallKind = keyof FirewallKinds;
 type Shareable = FirewallKinds[FirewallKind];
 
-const { tags: _, ...untagged } = standard(name);
-export const commonAttributes: Attributes = { ...untagged, shared: open(flag, false) };
+const { tags: _, ...untagged } = standardFields(name);
+export const commonAttributes: Attributes = { ...untagged, shared: mutable(flag, false) };
 
-export const declared = <K extends FirewallKind>(kind: K, collection: string) => ({
+export const firewallResource = <K extends FirewallKind>(kind: K, collection: string) => ({
   kind,
   collection,
   member: kind,
@@ -41,7 +41,7 @@ export async function checkReferences(
     kind,
     ids,
     actor,
-  }: { user: Shareable; kind: FirewallKind; ids: readonly string[]; actor: Asker },
+  }: { user: Shareable; kind: FirewallKind; ids: readonly string[]; actor: Actor },
 ): Promise<void> {
   const documents = await core.list(tx, kind, { ids });
   const { noun } = relations[kind];

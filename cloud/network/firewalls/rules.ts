@@ -1,16 +1,16 @@
 /** Firewall rules. */
 import { versionOf } from '../addresses/ip.ts';
-import type { Asker } from '../caller.ts';
+import type { Actor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail, invalid } from '../failures.ts';
-import { open, type Reader, shown, shownValue, Wrong } from '../model/attributes.ts';
+import { formatValue, InvalidValue, mutable, type Reader, readOnly } from '../model/attributes.ts';
 import { insertCounted } from '../model/counted.ts';
 import { flag, ipOrCidr, oneOf, orNull, toNumber, uuid } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
 import { plainView } from '../model/views.ts';
 import { checkComplexity } from './complexity.ts';
 import { type FirewallRule, groupsOf } from './documents.ts';
-import { checkReferences, commonAttributes, declared, refuseUsed } from './references.ts';
+import { checkReferences, commonAttributes, firewallResource, refuseUsed } from './references.ts';
 
 const lowerCase = (value: unknown): unknown =>
   typeof value === 'string' ? value.toLowerCase() : value;
@@ -25,24 +25,24 @@ const protocol = oneOf(
 );
 
 const portRange: Reader = (value) => {
-  const text = shownValue(value);
+  const text = formatValue(value);
   const [first = 0, last = first] = /^\d{1,5}(:\d{1,5})?$/.test(text)
     ? text.split(':').map(Number)
     : [];
   if (first < 1 || last < first || last > 65_535)
-    throw new Wrong(`'${text}' is not a port from 1 to 65535 or a range such as 80:89`);
+    throw new InvalidValue(`'${text}' is not a port from 1 to 65535 or a range such as 80:89`);
   return first === last ? `${first}` : `${first}:${last}`;
 };
 
 /** Some clients clear an attribute with an empty string. */
 const optional = (reader: Reader) =>
-  open((value) => orNull(reader)(value === '' ? null : value), null);
+  mutable((value) => orNull(reader)(value === '' ? null : value), null);
 
 export const ruleAttributes = {
   ...commonAttributes,
-  enabled: open(flag, true),
-  action: open(oneOf(['allow', 'deny', 'reject'], lowerCase), 'deny'),
-  ip_version: open(oneOf([4, 6], toNumber), 4),
+  enabled: mutable(flag, true),
+  action: mutable(oneOf(['allow', 'deny', 'reject'], lowerCase), 'deny'),
+  ip_version: mutable(oneOf([4, 6], toNumber), 4),
   protocol: optional(protocol),
   source_ip_address: optional(ipOrCidr),
   destination_ip_address: optional(ipOrCidr),
@@ -50,12 +50,12 @@ export const ruleAttributes = {
   destination_port: optional(portRange),
   source_firewall_group_id: optional(uuid),
   destination_firewall_group_id: optional(uuid),
-  firewall_policy_id: shown({ sort: false }),
+  firewall_policy_id: readOnly({ sort: false }),
 };
 
 export function firewallRules(core: NetworkCore): Resource<'firewall_rule'> {
   return {
-    ...declared('firewall_rule', 'firewall_rules'),
+    ...firewallResource('firewall_rule', 'firewall_rules'),
     attributes: ruleAttributes,
     views: async (db, rules, actor) => {
       const all = await core.list(db, 'firewall_policy', {
@@ -93,7 +93,7 @@ export function firewallRules(core: NetworkCore): Resource<'firewall_rule'> {
   };
 }
 
-async function check(core: NetworkCore, tx: Tx, rule: FirewallRule, actor: Asker): Promise<void> {
+async function check(core: NetworkCore, tx: Tx, rule: FirewallRule, actor: Actor): Promise<void> {
   for (const end of ['source', 'destination'] as const) {
     if (rule[`${end}_port`] !== null && rule.protocol !== 'tcp' && rule.protocol !== 'udp')
       throw fail(

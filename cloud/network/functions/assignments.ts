@@ -5,30 +5,30 @@ import { versionOf } from '../addresses/ip.ts';
 import type { Assignment } from '../host/functions/messages.ts';
 import type { HostRoute, Subnet } from '../model/documents.ts';
 import type { Model } from '../ovn/model.ts';
-import { withLength } from '../ovn/naming.ts';
+import { withPrefixLength } from '../ovn/naming.ts';
 import { backplanePortOf } from './backplane.ts';
 import type { FunctionInstance, NetworkFunction } from './interface.ts';
 import { transitPortOf } from './transit.ts';
 
-export interface Planned extends Omit<Assignment, 'spec'> {
+export interface PlannedInstance extends Omit<Assignment, 'spec'> {
   readonly stored: NetworkFunction;
   readonly host: string;
   /** The model is read without a transaction, so a new port may be missing until the next pass. */
   readonly isComplete: boolean;
 }
 
-export function plannedOf(
+export function planInstance(
   model: Model,
   stored: NetworkFunction,
   instance: FunctionInstance,
-): Planned {
+): PlannedInstance {
   const ports = stored.ports.flatMap((declared, at): Assignment['ports'] => {
     const port = model.port.get(instance.ports[at]?.id ?? '');
     const network = model.network.get(port?.network_id ?? '');
     if (port === undefined || network === undefined) return [];
     const subnets = declared.subnetIds.flatMap((id) => model.subnet.get(id) ?? []);
     const addresses = port.fixed_ips.flatMap(({ subnet_id, ip_address }) =>
-      subnets.filter(({ id }) => id === subnet_id).map((one) => withLength(one, ip_address)),
+      subnets.filter(({ id }) => id === subnet_id).map((one) => withPrefixLength(one, ip_address)),
     );
     const routes = [
       ...(declared.isDefaultRoute === true ? subnets.flatMap(routesOf) : []),

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AnyTransaction, tablesOf } from '#cloud/state';
 import type { NetworkCore, Tx } from '../core.ts';
 import type { NetworkTables } from '../migrations.ts';
-import { makePort } from '../resources/ports/making.ts';
+import { insertPort } from '../resources/ports/making.ts';
 import { removePort } from '../resources/ports/removing.ts';
 import type {
   FunctionDeclaration,
@@ -110,7 +110,7 @@ export class Declarations implements NetworkFunctions {
       return { id, fixedIps: held.fixed_ips };
     }
     const subnet = await core.get(tx, 'subnet', subnetIds[0] ?? '');
-    const port = await makePort(core, tx, await core.get(tx, 'network', subnet.network_id), {
+    const port = await insertPort(core, tx, await core.get(tx, 'network', subnet.network_id), {
       // The owner counts towards a quota of its own.
       project_id: '',
       device_id: ownerId,

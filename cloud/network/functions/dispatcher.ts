@@ -2,10 +2,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '#common';
 import type { NetworkCore } from '../core.ts';
-import type { HostEnd } from '../host/host-end.ts';
+import type { ManagedHost } from '../host/host-end.ts';
 import type { Model } from '../ovn/model.ts';
 import type { Chassis } from '../ovn/render.ts';
-import { type Planned, plannedOf } from './assignments.ts';
+import { type PlannedInstance, planInstance } from './assignments.ts';
 import { HostPoller } from './host-poller.ts';
 import type {
   FunctionInstance,
@@ -19,7 +19,7 @@ import { Specs } from './specs.ts';
 
 export interface DispatcherParts {
   readonly core: NetworkCore;
-  readonly hosts: ReadonlyMap<string, Pick<HostEnd, 'functions' | 'problem'>>;
+  readonly hosts: ReadonlyMap<string, Pick<ManagedHost, 'functions' | 'problem'>>;
   chassis(): readonly Chassis[];
   problem(): string | undefined;
   changed(): void;
@@ -35,7 +35,7 @@ export class Dispatcher {
   /** Since when a host has been unreachable, or a function without a host. */
   private waiting = new Map<string, number>();
   private phases = new Map<string, string>();
-  private planned = new Map<string, Planned>();
+  private planned = new Map<string, PlannedInstance>();
   private model: Model | undefined;
   private placing: Promise<void> | undefined;
   private isClosed = false;
@@ -51,7 +51,7 @@ export class Dispatcher {
     this.model = model;
     this.planned = new Map(
       functions.flatMap((stored) =>
-        stored.instances.map((one) => [one.id, plannedOf(model, stored, one)] as const),
+        stored.instances.map((one) => [one.id, planInstance(model, stored, one)] as const),
       ),
     );
     this.specs.keep(model.function);
@@ -215,7 +215,7 @@ export class Dispatcher {
       core.log.info({ kind: from.kind, owner: from.ownerId, hosts }, 'placed a network function');
   }
 
-  private async announce(reported: readonly Planned[]): Promise<void> {
+  private async announce(reported: readonly PlannedInstance[]): Promise<void> {
     const before = this.phases;
     const all = [...(this.model?.function.values() ?? [])].map((stored) => {
       const status = this.status(stored);

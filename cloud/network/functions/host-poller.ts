@@ -2,15 +2,15 @@
 import { isFailure, messageOf, type Timer } from '#common';
 import type { NetworkCore } from '../core.ts';
 import type { FunctionHost, Report } from '../host/functions/messages.ts';
-import type { Planned } from './assignments.ts';
+import type { PlannedInstance } from './assignments.ts';
 
 export interface PollerParts {
   readonly core: NetworkCore;
   readonly hostname: string;
   readonly host: FunctionHost;
-  planned(): readonly Planned[];
-  specOf(planned: Planned): { readonly spec: unknown } | undefined;
-  polled(changed: readonly Planned[]): Promise<void>;
+  planned(): readonly PlannedInstance[];
+  specOf(planned: PlannedInstance): { readonly spec: unknown } | undefined;
+  polled(changed: readonly PlannedInstance[]): Promise<void>;
 }
 
 const pollMs = 200;
@@ -89,7 +89,7 @@ export class HostPoller {
     return isApplying ? eagerMs : pollMs;
   }
 
-  private async assign(planned: Planned): Promise<void> {
+  private async assign(planned: PlannedInstance): Promise<void> {
     const { id, kind, digest, ports, isComplete } = planned;
     if (this.sent.get(id) === digest || !isComplete) return;
     const resolved = this.parts.specOf(planned);
@@ -98,7 +98,7 @@ export class HostPoller {
     this.sent.set(id, digest);
   }
 
-  private async receive(planned: Planned | undefined, report: Report): Promise<void> {
+  private async receive(planned: PlannedInstance | undefined, report: Report): Promise<void> {
     if (planned === undefined) return;
     const { core, hostname } = this.parts;
     this.reports.set(report.id, { ...report, events: [] });

@@ -21,24 +21,24 @@ import {
 import { probeColumns, VipWatch } from '../balancing/vip-watch.ts';
 import type { NetworkCore } from '../core.ts';
 import { Dispatcher } from '../functions/dispatcher.ts';
-import { metadataPlacesOf, whoIs } from '../metadata-askers.ts';
+import { identifyGuest, metadataNetworksOf } from '../metadata-askers.ts';
 import { hasPortOrRouter } from '../model/store.ts';
 import { agentsOf, removeChassis } from '../ovn/chassis.ts';
-import { followed } from '../ovn/desired.ts';
+import { monitoredColumns } from '../ovn/desired.ts';
 import type { Model } from '../ovn/model.ts';
 import { chassisOf, type Drift, Reconciler } from '../ovn/reconciler.ts';
 import { OvsdbClient } from '../ovsdb/client.ts';
 import { mapOf } from '../ovsdb/values.ts';
-import { Central } from './central.ts';
+import { OvnCentral } from './central.ts';
 import { expectedDatapath } from './datapath.ts';
-import { type Crossing, outsidersOf } from './flows/outside.ts';
+import { externalAddressesOf, type TrafficCount } from './flows/outside.ts';
 import { guardedMacs } from './flows/router-guard.ts';
 import { HostAddressWatch } from './host-address-watch.ts';
 import {
-  type HostEnd,
   type HostProblem,
   LocalHost,
   type LocalHostParts,
+  type ManagedHost,
   problemsOf,
 } from './host-end.ts';
 import type { HostNetwork, HostNetworkStatus } from './host-network.ts';
@@ -48,7 +48,7 @@ import { overlaysOf } from './overlays.ts';
 import { RemoteHost } from './remote-host.ts';
 import { Supervision } from './supervision.ts';
 import type { Uplink } from './switch.ts';
-import type { UpWatch } from './up-watch.ts';
+import type { PortStatusWatch } from './up-watch.ts';
 
 export type HostPlan = Omit<LocalHostParts, 'central' | 'clock' | 'log' | 'handler' | 'whoIs'>;
 
@@ -62,7 +62,7 @@ export interface BackendOptions {
   readonly hosts: readonly HostPlan[];
   /** Set on the controller of a cluster, where all hosts are in other processes. */
   readonly cluster?: Pick<MemberCentralParts, 'term' | 'self' | 'members'>;
-  readonly up: UpWatch;
+  readonly up: PortStatusWatch;
   /** Checks privileges and programs. Idempotent; fails `missing`, `denied` or `conflict`. */
   prepare(): Promise<void>;
 }
@@ -74,16 +74,16 @@ const retryMs = 10_000;
 
 const chassisColumns = ['name', 'hostname', 'external_ids', 'other_config'];
 
-export class Backend {
+export class NetworkBackend {
   readonly functions: Dispatcher;
   readonly vips: VipWatch;
-  private readonly up: UpWatch;
+  private readonly up: PortStatusWatch;
   private readonly options: BackendOptions;
-  private readonly central: Central;
+  private readonly central: OvnCentral;
   private readonly members: MemberCentral | undefined;
   private readonly local: readonly LocalHost[];
-  private readonly ends: Map<string, HostEnd>;
-  private readonly placing = new Map<HostEnd, Promise<void>>();
+  private readonly ends: Map<string, ManagedHost>;
+  private readonly placing = new Map<ManagedHost, Promise<void>>();
   private starting: Promise<void> | undefined;
   private northbound: OvsdbClient | undefined;
   private southbound: OvsdbClient | undefined;
@@ -104,7 +104,7 @@ export class Backend {
     this.options = options;
     this.up = options.up;
     const { clock, log, core } = options;
-    this.central = new Central(join(options.folder, 'c'), clock, core.random);
+    this.central = new OvnCentral(join(options.folder, 'c'), clock, core.random);
     const session = (name: string) => this.remote(name)?.asking;
     const shared = { clock, log, session, random: core.random, folder: this.central.folder };
     this.members = options.cluster && new MemberCentral({ ...options.cluster, ...shared });
@@ -116,7 +116,7 @@ export class Backend {
           log,
           central: this.central.southSocket,
           handler: () => this.handler,
-          whoIs: (networkId, address) => whoIs(core, networkId, address),
+          whoIs: (networkId, address) => identifyGuest(core, networkId, address),
         }),
     );
     this.ends = new Map(this.local.map((end) => [end.hostname, end]));
@@ -171,7 +171,7 @@ export class Backend {
   }
 
   /** Adds a remote host that has connected. The returned function removes it. */
-  join(end: HostEnd): () => void {
+  join(end: ManagedHost): () => void {
     this.ends.set(end.hostname, end);
     this.members?.cluster.wake();
     // A member's switch need not wait for the databases to elect their leaders.
@@ -244,7 +244,7 @@ export class Backend {
         tables,
         changed: () => this.changed(),
       });
-    this.northbound = follow(this.central.socket, 'OVN_Northbound', followed);
+    this.northbound = follow(this.central.socket, 'OVN_Northbound', monitoredColumns);
     this.southbound = follow(this.central.southSocket, 'OVN_Southbound', {
       Chassis: chassisColumns,
       Encap: ['ip'],
@@ -300,7 +300,7 @@ export class Backend {
     this.reconciler?.wake();
   }
 
-  private others(): HostEnd[] {
+  private others(): ManagedHost[] {
     return [...this.ends.values()].filter((end) => !this.local.some((one) => one === end));
   }
 
@@ -324,7 +324,7 @@ export class Backend {
   }
 
   /** A failure on a remote host does not affect the others. */
-  private async reach(end: HostEnd): Promise<void> {
+  private async reach(end: ManagedHost): Promise<void> {
     try {
       await end.ensure();
       this.reconciler?.wake();
@@ -340,7 +340,7 @@ export class Backend {
     this.addressWatch.look(model);
     this.functions.follow(model);
     const overlays = overlaysOf(model);
-    const outside = outsidersOf(model, this.members !== undefined);
+    const outside = externalAddressesOf(model, this.members !== undefined);
     // Hosts keep their tunnels to one that is reconnecting, as after a failover.
     const known = [...(this.southbound?.rows('Encap').values() ?? [])].map(({ ip }) => String(ip));
     const connected = [...this.ends.values()].flatMap(({ address }) => address ?? []);
@@ -352,7 +352,7 @@ export class Backend {
           overlays,
           outside,
           peers: addresses.filter((address) => address !== end.address && address !== '127.0.0.1'),
-          places: metadataPlacesOf(model, end.hostname),
+          places: metadataNetworksOf(model, end.hostname),
           guarded: guardedMacs(model, end.hostname),
         })
         .finally(() => this.placing.delete(end));
@@ -396,8 +396,8 @@ export class Backend {
   }
 
   /** External traffic by host. A host that does not respond is left for the next call. */
-  async crossings(): Promise<ReadonlyMap<string, readonly Crossing[]>> {
-    const byHost = new Map<string, readonly Crossing[]>();
+  async crossings(): Promise<ReadonlyMap<string, readonly TrafficCount[]>> {
+    const byHost = new Map<string, readonly TrafficCount[]>();
     if (this.northbound?.synced !== true) return byHost;
     for (const [name, end] of this.ends)
       try {

@@ -4,12 +4,12 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Clock, Random } from '#common';
 import { commandLineOf } from '#common/system/processes';
-import { Daemon } from './daemon.ts';
+import { OvsDaemon } from './daemon.ts';
 import { prepareDatabase } from './databases.ts';
 import { SouthAccess } from './south-access.ts';
 
-export class Central {
-  readonly daemons: readonly Daemon[];
+export class OvnCentral {
+  readonly daemons: readonly OvsDaemon[];
   readonly access: SouthAccess;
   readonly folder: string;
 
@@ -18,7 +18,7 @@ export class Central {
     this.access = new SouthAccess({ folder, socket: this.southSocket, clock, random });
     const control = (name: string) => `--unixctl=${join(folder, `${name}.ctl`)}`;
     this.daemons = [
-      new Daemon(
+      new OvsDaemon(
         {
           name: 'central',
           program: 'ovsdb-server',
@@ -27,7 +27,7 @@ export class Central {
         },
         clock,
       ),
-      new Daemon(
+      new OvsDaemon(
         {
           name: 'south',
           program: 'ovsdb-server',
@@ -41,7 +41,7 @@ export class Central {
         },
         clock,
       ),
-      new Daemon(
+      new OvsDaemon(
         {
           name: 'northd',
           program: 'ovn-northd',
@@ -97,7 +97,7 @@ export class Central {
   }
 }
 
-export async function ensureAll(daemons: readonly Daemon[]): Promise<string[]> {
+export async function ensureAll(daemons: readonly OvsDaemon[]): Promise<string[]> {
   const started: string[] = [];
   for (const daemon of daemons)
     if ((await daemon.ensure()) === 'started') started.push(daemon.plan.name);

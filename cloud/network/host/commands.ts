@@ -12,20 +12,20 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-export interface Launch {
+export interface ToolInvocation {
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string>>;
   readonly timeoutMs: number;
   readonly outputBytesMax: number;
 }
 
-export interface Launched {
+export interface ToolOutput {
   readonly stdout: string;
   readonly stderr: string;
   readonly failure?: string;
 }
 
-async function launchChild({ command, ...options }: Launch): Promise<Launched> {
+async function launchChild({ command, ...options }: ToolInvocation): Promise<ToolOutput> {
   const { stdout, stderr, failure } = await tryTool(command, { ...options, killSignal: 'SIGTERM' });
   return { stdout, stderr, ...(failure && { failure: failure.message }) };
 }

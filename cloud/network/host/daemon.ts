@@ -11,7 +11,7 @@ import { type Clock, Failure } from '#common';
 import { commandLineOf, findProcess, parentPidOf, stopProcess } from '#common/system/processes';
 import { run } from './commands.ts';
 
-export interface DaemonPlan {
+export interface OvsDaemonPlan {
   readonly name: string;
   readonly program: string;
   readonly args: readonly string[];
@@ -25,14 +25,14 @@ export interface DaemonPlan {
 const endMs = 5_000;
 const comesBackMs = 2_000;
 
-export class Daemon {
-  readonly plan: DaemonPlan;
+export class OvsDaemon {
+  readonly plan: OvsDaemonPlan;
   private readonly clock: Clock;
   private starting: Promise<void> | undefined;
   private lastMonitor: number | undefined;
   private awaySinceMs: number | undefined;
 
-  constructor(plan: DaemonPlan, clock: Clock) {
+  constructor(plan: OvsDaemonPlan, clock: Clock) {
     this.plan = plan;
     this.clock = clock;
   }

@@ -6,14 +6,14 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { systemClock } from '#common';
 import { run } from './commands.ts';
-import { Daemon } from './daemon.ts';
+import { OvsDaemon } from './daemon.ts';
 import { prepareDatabase } from './databases.ts';
 
 const folder = fs.mkdtempSync(join(tmpdir(), 'pnd-'));
 const schema = '/usr/share/ovn/ovn-sb.ovsschema';
 const file = join(folder, 'sb.db');
 const socket = join(folder, 'sb.sock');
-const server = new Daemon(
+const server = new OvsDaemon(
   {
     name: 'sb',
     program: 'ovsdb-server',

@@ -1,7 +1,11 @@
 /** The backend's interface to a local or remote host, and its local implementation. */
 
 import { type Clock, type Logger, messageOf } from '#common';
-import { type Crossing, OutsideCounter, type Outsiders } from './flows/outside.ts';
+import {
+  type ExternalAddresses,
+  ExternalTrafficCounter,
+  type TrafficCount,
+} from './flows/outside.ts';
 import { RouterGuard } from './flows/router-guard.ts';
 import type { InstanceParts } from './functions/instance.ts';
 import { LocalFunctions, removeFunctions } from './functions/local-functions.ts';
@@ -13,12 +17,12 @@ import {
   removeStrayTaps,
   unplugPort,
 } from './host-network.ts';
-import { MemberLinks } from './members/member-links.ts';
+import { MemberMeshes } from './members/member-links.ts';
 import {
+  type MetadataEndpoint,
+  MetadataEndpoints,
   type MetadataHandler,
   type MetadataParts,
-  type MetadataPlace,
-  MetadataPlaces,
 } from './metadata.ts';
 import { ensureOverlays, type Overlay } from './overlays.ts';
 import type { Supervised } from './supervision.ts';
@@ -27,18 +31,18 @@ import { TunnelAddress } from './tunnel-address.ts';
 import { SwitchUpkeep } from './upkeep.ts';
 
 /** The desired state of a host, derived from the model. */
-export interface Arrangement {
+export interface DesiredHostState {
   readonly overlays: readonly Overlay[];
   /** Addresses of the other hosts. */
   readonly peers: readonly string[];
-  readonly places: readonly MetadataPlace[];
+  readonly places: readonly MetadataEndpoint[];
   /** The MAC addresses that may not send router advertisements. */
   readonly guarded: readonly string[];
   /** The addresses whose external traffic is counted. */
-  readonly outside: Outsiders;
+  readonly outside: ExternalAddresses;
 }
 
-export interface HostEnd extends Pick<HostNetwork, 'plug' | 'unplug' | 'plugged'> {
+export interface ManagedHost extends Pick<HostNetwork, 'plug' | 'unplug' | 'plugged'> {
   readonly hostname: string;
   /** Its tunnel address; undefined if there are no other hosts. */
   readonly address: string | undefined;
@@ -47,8 +51,8 @@ export interface HostEnd extends Pick<HostNetwork, 'plug' | 'unplug' | 'plugged'
   /** Starts the daemons that are not running, and returns their names. */
   ensure(): Promise<readonly string[]>;
   /** Applies the desired state. Idempotent. */
-  arrange(desired: Arrangement): Promise<void>;
-  crossings(): Promise<readonly Crossing[]>;
+  arrange(desired: DesiredHostState): Promise<void>;
+  crossings(): Promise<readonly TrafficCount[]>;
   isAlive(): boolean;
   /** The addresses of other hosts that do not answer ARP. */
   readonly silent: readonly string[];
@@ -64,15 +68,15 @@ export interface LocalHostParts
   handler(): MetadataHandler | undefined;
 }
 
-export class LocalHost implements HostEnd {
+export class LocalHost implements ManagedHost {
   readonly functions: LocalFunctions;
   private readonly host: HostSwitch;
-  private readonly metadata: MetadataPlaces;
+  private readonly metadata: MetadataEndpoints;
   private readonly guard: RouterGuard;
   private readonly upkeep: SwitchUpkeep;
-  private readonly outside: OutsideCounter;
+  private readonly outside: ExternalTrafficCounter;
   private readonly tunnelAddress: TunnelAddress;
-  private readonly links: MemberLinks | undefined;
+  private readonly links: MemberMeshes | undefined;
   private peers: readonly string[] = [];
   private overlaid: string | undefined;
   private arranging: Promise<void> | undefined;
@@ -92,11 +96,11 @@ export class LocalHost implements HostEnd {
     this.functions = new LocalFunctions({ host: this.host, log, install, kinds });
     this.guard = new RouterGuard(this.host);
     this.upkeep = new SwitchUpkeep(this.host);
-    this.outside = new OutsideCounter(this.host);
+    this.outside = new ExternalTrafficCounter(this.host);
     this.tunnelAddress = new TunnelAddress(this.host);
-    this.links = parts.member && new MemberLinks(this.host, parts.member);
+    this.links = parts.member && new MemberMeshes(this.host, parts.member);
     this.log = log;
-    this.metadata = new MetadataPlaces({ host: this.host, log, clock, handler, whoIs });
+    this.metadata = new MetadataEndpoints({ host: this.host, log, clock, handler, whoIs });
   }
 
   get hostname(): string {
@@ -157,7 +161,7 @@ export class LocalHost implements HostEnd {
   }
 
   /** A call during another one only waits for it. The next check applies the newer state. */
-  async arrange(desired: Arrangement): Promise<void> {
+  async arrange(desired: DesiredHostState): Promise<void> {
     if (this.arranging !== undefined) return await this.arranging;
     this.arranging = this.make(desired).finally(() => {
       this.arranging = undefined;
@@ -165,7 +169,13 @@ export class LocalHost implements HostEnd {
     await this.arranging;
   }
 
-  private async make({ overlays, peers, places, guarded, outside }: Arrangement): Promise<void> {
+  private async make({
+    overlays,
+    peers,
+    places,
+    guarded,
+    outside,
+  }: DesiredHostState): Promise<void> {
     this.peers = peers;
     await this.guard.ensure(guarded);
     const reachable = this.host.uplink === undefined ? [] : peers;
@@ -220,7 +230,7 @@ export interface HostProblem {
 }
 
 export function problemsOf(
-  ends: readonly HostEnd[],
+  ends: readonly ManagedHost[],
   ofDatabases: ReadonlyMap<string, string> | undefined,
 ): HostProblem[] {
   const silent = new Set(ends.flatMap((host) => host.silent));

@@ -16,7 +16,7 @@ export interface PlugPort {
   readonly nic?: string;
 }
 
-export interface Plugged {
+export interface PluggedDevice {
   /** The device that the hypervisor uses: the tap, the peer of a veth, or the bridge. */
   readonly tap: string;
   /** Whether the tap may use a virtio header (offloads); never in the userspace datapath. */
@@ -48,7 +48,10 @@ export interface HostNetwork {
   status(): HostNetworkStatus;
   /** Starts the daemons. A failure names the remedy. */
   ensure(): Promise<void>;
-  plug(port: PlugPort, owner?: { readonly uid?: number; readonly gid?: number }): Promise<Plugged>;
+  plug(
+    port: PlugPort,
+    owner?: { readonly uid?: number; readonly gid?: number },
+  ): Promise<PluggedDevice>;
   unplug(portId: string): Promise<void>;
   plugged(): Promise<readonly PluggedPort[]>;
 }
@@ -57,7 +60,7 @@ export async function plugPort(
   host: HostSwitch,
   port: PlugPort,
   owner: { readonly uid?: number; readonly gid?: number } = {},
-): Promise<Plugged> {
+): Promise<PluggedDevice> {
   const tap = tapOf(port.id);
   const { namespace } = host.options;
   await dropOthers(host, port.id, owner.uid);

@@ -18,7 +18,7 @@ const Place = Type.Object({
   subnets: Type.Array(Type.Object({ id: Id, cidr: Text })),
 });
 
-export const Arranged = Type.Object({
+export const DesiredHostStateShape = Type.Object({
   overlays: Type.Array(
     Type.Object({
       type: Type.Union([Type.Literal('gre'), Type.Literal('vxlan')]),
@@ -32,7 +32,7 @@ export const Arranged = Type.Object({
   outside: Type.Optional(Type.Object({ macs: Type.Array(Text), addresses: Type.Array(Text) })),
 });
 
-export const Pluggable = Type.Object({
+export const PlugPortShape = Type.Object({
   id: Id,
   macAddress: Text,
   mtu: Type.Number(),
@@ -69,22 +69,22 @@ export const PluggedPorts = Type.Array(
   }),
 );
 
-export const Crossings = Type.Array(
+export const TrafficCountsShape = Type.Array(
   Type.Object({ who: Text, incomingBytes: Count, outgoingBytes: Count }),
 );
 
-export const Named = Type.Object({ portId: Id });
+export const PortIdShape = Type.Object({ portId: Id });
 
-export const Started = Type.Array(Text);
+export const StartedDaemonsShape = Type.Array(Text);
 
 /** Identifies a guest by its network and its source address, which port security enforces. */
-export interface MetadataQuestion {
+export interface MetadataRequest {
   readonly networkId: string;
   readonly address: string;
 }
 
 /** The request as the controller receives it, with the host that sent it. */
-export interface MetadataQuestionOf extends MetadataQuestion {
+export interface HostMetadataRequest extends MetadataRequest {
   readonly host: string;
 }
 

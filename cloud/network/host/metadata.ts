@@ -12,14 +12,14 @@ import { cidrOf } from '../addresses/ip.ts';
 import type { Network, Port, Subnet } from '../model/documents.ts';
 import { ensureNamespace, hasDevice, hasNamespace, run, succeeds } from './commands.ts';
 import { attach, detach } from './host-network.ts';
-import { metadataNamespace, metadataWire } from './names.ts';
+import { metadataNamespace, metadataVeth } from './names.ts';
 import type { HostSwitch } from './switch.ts';
 
 const address = '169.254.169.254';
 const requestMs = 30_000;
 const connectionsMax = 256;
 
-export interface MetadataAsker {
+export interface MetadataClient {
   readonly portId: string;
   readonly deviceId: string;
   readonly projectId: string;
@@ -30,10 +30,10 @@ export interface MetadataAsker {
 export type MetadataHandler = (
   request: http.IncomingMessage,
   response: http.ServerResponse,
-  client: MetadataAsker,
+  client: MetadataClient,
 ) => void;
 
-export interface MetadataPlace {
+export interface MetadataEndpoint {
   readonly network: Pick<Network, 'id' | 'mtu'>;
   readonly port: Pick<Port, 'id' | 'mac_address' | 'device_id' | 'fixed_ips'>;
   readonly subnets: readonly Pick<Subnet, 'id' | 'cidr'>[];
@@ -44,10 +44,10 @@ export interface MetadataParts {
   readonly log: Logger;
   readonly clock: Clock;
   handler(): MetadataHandler | undefined;
-  whoIs(networkId: string, address: string): Promise<MetadataAsker | undefined>;
+  whoIs(networkId: string, address: string): Promise<MetadataClient | undefined>;
 }
 
-export class MetadataPlaces {
+export class MetadataEndpoints {
   private readonly parts: MetadataParts;
   private readonly open = new Map<string, { server: http.Server; stamp: string }>();
   private swept = false;
@@ -57,7 +57,7 @@ export class MetadataPlaces {
   }
 
   /** Creates these endpoints and removes all others. Idempotent. */
-  async ensure(endpoints: readonly MetadataPlace[]): Promise<void> {
+  async ensure(endpoints: readonly MetadataEndpoint[]): Promise<void> {
     const desired = new Set(endpoints.map((endpoint) => endpoint.network.id));
     if (!this.swept)
       await removeMetadataNamespaces(
@@ -91,10 +91,10 @@ export class MetadataPlaces {
     return metadataNamespace(this.parts.host.options.tag, networkId);
   }
 
-  private async place({ network, port, subnets }: MetadataPlace): Promise<void> {
+  private async place({ network, port, subnets }: MetadataEndpoint): Promise<void> {
     const { host } = this.parts;
     const namespace = this.namespaceOf(network.id);
-    const { outer, inner } = metadataWire(port.id);
+    const { outer, inner } = metadataVeth(port.id);
     const inside = { namespace };
     await ensureNamespace(namespace);
     if (!(await hasDevice(inner, namespace))) {

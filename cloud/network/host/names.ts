@@ -18,7 +18,7 @@ export const tapOf = (portId: string) => `tap${portId.slice(0, 11)}`;
 
 export const metadataNamespace = (tag: string, networkId: string) =>
   `pm-${tag}-${networkId.slice(0, 8)}`;
-export const metadataWire = (portId: string) => ({
+export const metadataVeth = (portId: string) => ({
   outer: `pmo${portId.slice(0, 11)}`,
   inner: `pmi${portId.slice(0, 11)}`,
 });

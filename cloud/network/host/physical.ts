@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { HostSwitch } from './switch.ts';
-import { ensureWire, type Wire } from './wires.ts';
+import { type BridgeVeth, ensureBridgeVeth } from './wires.ts';
 
 export interface PhysicalNetwork {
   /** For example `physnet1`. */
@@ -31,7 +31,7 @@ const tagOf = (host: HostSwitch) => host.options.tag.slice(0, 9);
 const nameOf = (host: HostSwitch, prefix: string, name: string) =>
   `${prefix}${markOf(name, 4)}${tagOf(host)}`;
 
-const wireOf = (host: HostSwitch, name: string, bridge: string): Wire => ({
+const wireOf = (host: HostSwitch, name: string, bridge: string): BridgeVeth => ({
   bridge,
   namespace: host.options.namespace,
   outer: nameOf(host, 'po', name),
@@ -53,7 +53,7 @@ export async function ensurePhysical(host: HostSwitch): Promise<void> {
   for (const { name, bridge: outside } of host.options.physical ?? []) {
     const bridge = nameOf(host, 'pp', name);
     const wire = wireOf(host, name, outside);
-    await ensureWire(wire);
+    await ensureBridgeVeth(wire);
     await host.configure(
       [
         '--may-exist',

@@ -5,12 +5,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Failure, systemNet } from '#common';
 import { until } from '#common/testing/until';
 import { Lab } from '../testing/lab.ts';
-import { admin, openWorld, type World } from '../testing/world.ts';
+import { admin, openTestNetwork, type TestNetwork } from '../testing/world.ts';
 import { deviceNames } from './names.ts';
 
 const lab = new Lab(`w${process.pid.toString(36)}`);
 const [namespace] = lab.twoHosts();
-let world: World;
+let world: TestNetwork;
 /** The address of another cloud on the machine. */
 let taken = '172.24.4.1/24';
 let leg: string | undefined;
@@ -22,7 +22,7 @@ const addresses = () =>
   }).split(/\s+/);
 
 beforeAll(async () => {
-  world = await openWorld('sqlite', { reconcileMs: 1_000 });
+  world = await openTestNetwork('sqlite', { reconcileMs: 1_000 });
   await world.networks.connect({
     net: systemNet,
     folder: lab.folder,

@@ -1,27 +1,33 @@
 /** The RPC client for the network of a host in another process. */
 
 import { messageOf } from '#common';
-import type { Asking } from '#wire';
-import type { Crossing } from './flows/outside.ts';
+import type { RpcClient } from '#wire';
+import type { TrafficCount } from './flows/outside.ts';
 import { type FunctionHost, Reports } from './functions/messages.ts';
-import type { Arrangement, HostEnd } from './host-end.ts';
-import type { HostNetwork, Plugged, PluggedPort } from './host-network.ts';
-import { Crossings, PluggedPorts, PluggedShape, readCall, Started } from './host-shapes.ts';
+import type { DesiredHostState, ManagedHost } from './host-end.ts';
+import type { HostNetwork, PluggedDevice, PluggedPort } from './host-network.ts';
+import {
+  PluggedPorts,
+  PluggedShape,
+  readCall,
+  StartedDaemonsShape,
+  TrafficCountsShape,
+} from './host-shapes.ts';
 
 export interface RemoteHostParts {
   readonly hostname: string;
   readonly address: string | undefined;
-  readonly asking: Asking;
+  readonly asking: RpcClient;
   /** Set for a member: the gateway address of `public`, which it must have. */
   readonly gateway?: (() => Promise<string | undefined>) | undefined;
 }
 
 const functionCallMs = 5_000;
 
-export class RemoteHost implements HostEnd {
+export class RemoteHost implements ManagedHost {
   readonly hostname: string;
   readonly address: string | undefined;
-  readonly asking: Asking;
+  readonly asking: RpcClient;
   private readonly gateway: RemoteHostParts['gateway'];
   private readonly functionCalls: FunctionHost = {
     assign: async (assignment) => void (await this.callBriefly('function-assign', assignment)),
@@ -52,7 +58,10 @@ export class RemoteHost implements HostEnd {
     try {
       const gateway = await this.gateway?.();
       const request = gateway === undefined ? {} : { gateway };
-      const started = readCall(Started, await this.asking.call('network-ensure', request));
+      const started = readCall(
+        StartedDaemonsShape,
+        await this.asking.call('network-ensure', request),
+      );
       this.isStarted = true;
       this.problem = undefined;
       return started;
@@ -62,7 +71,7 @@ export class RemoteHost implements HostEnd {
     }
   }
 
-  async arrange({ overlays, peers, places, guarded, outside }: Arrangement): Promise<void> {
+  async arrange({ overlays, peers, places, guarded, outside }: DesiredHostState): Promise<void> {
     if (!this.isStarted) return;
     const request = {
       overlays,
@@ -86,7 +95,7 @@ export class RemoteHost implements HostEnd {
     this.arranged = stamp;
   }
 
-  async plug(...[port, owner]: Parameters<HostNetwork['plug']>): Promise<Plugged> {
+  async plug(...[port, owner]: Parameters<HostNetwork['plug']>): Promise<PluggedDevice> {
     if (!this.isStarted) await this.ensure();
     const { id, macAddress, mtu, deviceId, kind, nic } = port;
     const request = {
@@ -110,12 +119,12 @@ export class RemoteHost implements HostEnd {
     return readCall(PluggedPorts, await this.asking.call('network-plugged', {}));
   }
 
-  async crossings(): Promise<readonly Crossing[]> {
-    return readCall(Crossings, await this.asking.call('network-crossings', {}));
+  async crossings(): Promise<readonly TrafficCount[]> {
+    return readCall(TrafficCountsShape, await this.asking.call('network-crossings', {}));
   }
 
   async readSilent(): Promise<void> {
-    this.silent = readCall(Started, await this.asking.call('network-silent', {}));
+    this.silent = readCall(StartedDaemonsShape, await this.asking.call('network-silent', {}));
   }
 
   /** A connected host supervises its own daemons. */

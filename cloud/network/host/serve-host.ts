@@ -2,10 +2,16 @@
 
 import { type Clock, type Logger, messageOf } from '#common';
 import type { CallHandler } from '#wire';
-import { nobody } from './flows/outside.ts';
-import { Roster } from './functions/messages.ts';
-import { type Arrangement, LocalHost, type LocalHostParts } from './host-end.ts';
-import { Arranged, type MetadataQuestion, Named, Pluggable, readCall } from './host-shapes.ts';
+import { noExternalAddresses } from './flows/outside.ts';
+import { InstanceRoster } from './functions/messages.ts';
+import { type DesiredHostState, LocalHost, type LocalHostParts } from './host-end.ts';
+import {
+  DesiredHostStateShape,
+  type MetadataRequest,
+  PlugPortShape,
+  PortIdShape,
+  readCall,
+} from './host-shapes.ts';
 import type { MetadataHandler } from './metadata.ts';
 import { Supervision } from './supervision.ts';
 
@@ -14,7 +20,7 @@ export interface NetworkHostParts extends Omit<LocalHostParts, 'handler' | 'whoI
   readonly log: Logger;
   prepare(): Promise<void>;
   /** Forwards a guest's metadata request to the controller, which identifies the guest. */
-  answer(question: MetadataQuestion, ...exchange: Parameters<MetadataHandler>): void;
+  answer(question: MetadataRequest, ...exchange: Parameters<MetadataHandler>): void;
 }
 
 export interface NetworkHost {
@@ -56,7 +62,7 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
     return next;
   };
   const ensure = () => alone(() => host.ensure());
-  let arranged: Arrangement | undefined;
+  let arranged: DesiredHostState | undefined;
   /** The controller sends the desired state only once, so this host retries it. */
   const arrange = () => alone(async () => arranged && (await host.arrange(arranged)));
   const supervision = new Supervision({
@@ -87,22 +93,22 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
         return started;
       },
       'network-arrange': (args) => {
-        const { outside = nobody, ...desired } = readCall(Arranged, args);
+        const { outside = noExternalAddresses, ...desired } = readCall(DesiredHostStateShape, args);
         arranged = { ...desired, outside };
         return arrange();
       },
       'network-plug': (args) => {
-        const { owner, ...port } = readCall(Pluggable, args);
+        const { owner, ...port } = readCall(PlugPortShape, args);
         return host.plug(port, {
           ...(owner?.uid === undefined ? {} : { uid: owner.uid }),
           ...(owner?.gid === undefined ? {} : { gid: owner.gid }),
         });
       },
-      'network-unplug': (args) => host.unplug(readCall(Named, args).portId),
+      'network-unplug': (args) => host.unplug(readCall(PortIdShape, args).portId),
       'network-plugged': async () => (host.anyRuns() ? host.plugged() : []),
       'network-crossings': async () => (host.anyRuns() ? host.crossings() : []),
       'function-assign': (args) => host.functions.assign(args),
-      'function-poll': (args) => host.functions.poll(readCall(Roster, args)),
+      'function-poll': (args) => host.functions.poll(readCall(InstanceRoster, args)),
       'network-silent': async () => host.silent,
       'network-alive': async () => host.isAlive(),
     },

@@ -14,7 +14,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
 import { type Clock, Failure, ifThere, pollUntil, type Random } from '#common';
-import { type CertificateAndKey, createAuthority, issueCertificate } from '#wire';
+import { type CertificateAndKey, createCa, issueCertificate } from '#wire';
 import { run } from './commands.ts';
 import { readCall } from './host-shapes.ts';
 import { databases, RaftPlan } from './members/raft-plan.ts';
@@ -92,7 +92,7 @@ export class SouthAccess {
   authorityOf(): Promise<CertificateAndKey> {
     const { clock, random } = this.parts;
     this.ca ??= this.loadOrCreate(files.authority, () =>
-      createAuthority({ cluster: 'southbound', clock, random }),
+      createCa({ cluster: 'southbound', clock, random }),
     );
     return this.ca;
   }

@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { type Clock, Failure } from '#common';
 import { ensureAll } from './central.ts';
 import { ensureNamespace, hasDevice, run, succeeds } from './commands.ts';
-import { Daemon } from './daemon.ts';
+import { OvsDaemon } from './daemon.ts';
 import { prepareDatabase } from './databases.ts';
 import { chooseDatapath, type Datapath, datapath } from './datapath.ts';
 import { allowBridged } from './firewall/forwarding.ts';
 import { type GuestPorts, InputFilter } from './firewall/input-filter.ts';
-import type { MemberLinkOptions } from './members/member-links.ts';
+import type { MemberMeshOptions } from './members/member-links.ts';
 import { type DeviceNames, deviceNames } from './names.ts';
 import { ensurePhysical, type PhysicalNetwork, physicalBridges, physicalMacs } from './physical.ts';
 import { removePortBridges } from './ports/port-bridges.ts';
-import { addNic, cutWires, ensureWire } from './wires.ts';
+import { addNic, deleteBridgeVeths, ensureBridgeVeth } from './wires.ts';
 
 export interface SwitchOptions {
   readonly folder: string;
@@ -42,7 +42,7 @@ export interface SwitchOptions {
   /** Use the userspace datapath even if the kernel has its own. */
   readonly userspace?: boolean;
   /** Set on the members of a cluster. */
-  readonly member?: MemberLinkOptions;
+  readonly member?: MemberMeshOptions;
 }
 
 export interface Uplink {
@@ -65,7 +65,7 @@ export class HostSwitch {
   readonly options: SwitchOptions;
   uplink: Uplink | undefined;
   readonly names: DeviceNames;
-  readonly daemons: readonly Daemon[];
+  readonly daemons: readonly OvsDaemon[];
   /** The ports of the integration bridge, by device. */
   readonly attached = new Map<string, AttachedPort>();
   /** The bridges of GRE and VXLAN networks, by physical network. */
@@ -92,7 +92,7 @@ export class HostSwitch {
     const control = (name: string) => `--unixctl=${join(folder, `${name}.ctl`)}`;
     const database = `unix:${this.socket}`;
     this.daemons = [
-      new Daemon(
+      new OvsDaemon(
         {
           name: 'switchdb',
           program: 'ovsdb-server',
@@ -102,7 +102,7 @@ export class HostSwitch {
         },
         clock,
       ),
-      new Daemon(
+      new OvsDaemon(
         {
           name: 'vswitchd',
           program: 'ovs-vswitchd',
@@ -114,7 +114,7 @@ export class HostSwitch {
         clock,
       ),
       // ovn-controller has no option for its control socket, and uses OVN_RUNDIR.
-      new Daemon(
+      new OvsDaemon(
         { name: 'controller', program: 'ovn-controller', folder, namespace, args: [database] },
         clock,
       ),
@@ -279,7 +279,7 @@ export class HostSwitch {
     const { uplink } = this;
     if (uplink === undefined) return;
     if (uplink.bridge !== undefined) {
-      await ensureWire({ ...this.wire(uplink.bridge), device: uplink.device });
+      await ensureBridgeVeth({ ...this.wire(uplink.bridge), device: uplink.device });
       await this.keepNic();
     }
     const bridge = this.names.uplink;
@@ -451,7 +451,7 @@ export class HostSwitch {
     await this.stopDaemons();
     await this.filter.remove();
     // The kernel deletes a namespace's veth pairs only some time after the namespace.
-    await cutWires(tag);
+    await deleteBridgeVeths(tag);
     await removePortBridges(tag);
     if (ownNamespace !== true || namespace === undefined) return;
     await succeeds('ip', ['link', 'delete', this.names.external]);

@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, ifThere, type Random } from '#common';
-import { Central } from './central.ts';
+import { OvnCentral } from './central.ts';
 import { removeFunctions } from './functions/local-functions.ts';
 import { removeMetadataNamespaces } from './metadata.ts';
 import { HostSwitch } from './switch.ts';
@@ -14,7 +14,7 @@ export async function tearDownNetworks(
   clock: Clock,
   random: Random,
 ): Promise<number> {
-  const central = new Central(join(root, 'c'), clock, random);
+  const central = new OvnCentral(join(root, 'c'), clock, random);
   // A compute host keeps its switch in the folder itself, a controller in subfolders.
   const hosts = ['', 'h', 'h2'].flatMap((name) => {
     const folder = join(root, name);

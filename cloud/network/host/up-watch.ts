@@ -1,14 +1,14 @@
 /** Notifies listeners when OVN reports a port as up or down. */
 import type { Row } from '../ovsdb/values.ts';
 
-export interface UpEvent {
+export interface PortStatusEvent {
   readonly portId: string;
   readonly up: boolean;
 }
 
-export class UpWatch {
+export class PortStatusWatch {
   private held = new Set<string>();
-  private readonly listeners = new Set<(event: UpEvent) => void>();
+  private readonly listeners = new Set<(event: PortStatusEvent) => void>();
 
   isUp(portId: string): boolean {
     return this.held.has(portId);
@@ -23,12 +23,12 @@ export class UpWatch {
     for (const portId of before) if (!now.has(portId)) this.notify({ portId, up: false });
   }
 
-  watch(listener: (event: UpEvent) => void): () => void {
+  watch(listener: (event: PortStatusEvent) => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }
 
-  private notify(event: UpEvent): void {
+  private notify(event: PortStatusEvent): void {
     for (const listener of this.listeners) listener(event);
   }
 }

@@ -8,7 +8,7 @@ import { hasDevice, run, succeeds } from './commands.ts';
 import { allowBridged, revokeBridged } from './firewall/forwarding.ts';
 import { removeMesh } from './members/mesh.ts';
 
-export interface Wire {
+export interface BridgeVeth {
   /** A Linux bridge of the machine, created if it is missing. */
   readonly bridge: string;
   /** The end in the bridge. `device` is the end in the host's namespace. */
@@ -17,7 +17,12 @@ export interface Wire {
   readonly namespace: string | undefined;
 }
 
-export async function ensureWire({ bridge, outer, device, namespace }: Wire): Promise<void> {
+export async function ensureBridgeVeth({
+  bridge,
+  outer,
+  device,
+  namespace,
+}: BridgeVeth): Promise<void> {
   if (!(await hasDevice(bridge))) await run('ip', ['link', 'add', bridge, 'type', 'bridge']);
   await run('ip', ['link', 'set', bridge, 'up']);
   if (!(await hasDevice(outer))) {
@@ -66,7 +71,7 @@ export async function addNic(bridge: string, card: string): Promise<void> {
 const devices = '/sys/class/net';
 
 /** The outer ends of all veth pairs from a switch into a tunnel or provider bridge. */
-export function listWires(): { outer: string; tag: string; bridge: string | undefined }[] {
+export function listBridgeVeths(): { outer: string; tag: string; bridge: string | undefined }[] {
   return fs.readdirSync(devices).flatMap((outer) => {
     const [, tag] = /^(?:p[lq]-|po[0-9a-f]{4})(.+)/.exec(outer) ?? [];
     if (tag === undefined) return [];
@@ -79,11 +84,11 @@ export function listWires(): { outer: string; tag: string; bridge: string | unde
 }
 
 /** Also deletes an empty tunnel bridge. Provider bridges are the operator's and stay. */
-export async function cutWires(hostTag: string): Promise<void> {
-  for (const { outer, tag, bridge } of listWires()) {
+export async function deleteBridgeVeths(hostTag: string): Promise<void> {
+  for (const { outer, tag, bridge } of listBridgeVeths()) {
     if (tag !== hostTag.slice(0, 9)) continue;
     await succeeds('ip', ['link', 'delete', outer]);
-    if (bridge === undefined || listWires().some((wire) => wire.bridge === bridge)) continue;
+    if (bridge === undefined || listBridgeVeths().some((wire) => wire.bridge === bridge)) continue;
     await revokeBridged(bridge);
     const isOwn = /^p[lq]-/.test(outer);
     if (isOwn) await removeMesh(bridge);

@@ -31,7 +31,7 @@ const needsTun = {
 const rightsNeeded = (1n << 12n) | (1n << 21n);
 
 /** Why this process cannot run networks, or undefined. `status` is `/proc/self/status`. */
-export function networkBar(
+export function findNetworkObstacle(
   uid = process.getuid?.(),
   status = fs.readFileSync('/proc/self/status', 'utf8'),
   tun = '/dev/net/tun',
@@ -62,7 +62,7 @@ export async function prepareNetworkHost(folder: string): Promise<void> {
       `The path of the data folder is too long for the sockets of Open vSwitch and OVN (${folder})`,
       { facts: { advice: 'use a data folder with a shorter path' } },
     );
-  const bar = networkBar();
+  const bar = findNetworkObstacle();
   if (bar !== undefined)
     throw new Failure('denied', 'network-needs-root', `Networks are unavailable: ${bar.reason}`, {
       facts: { advice: bar.advice },

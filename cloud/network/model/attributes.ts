@@ -4,7 +4,7 @@ import { badRequest, fail } from '../failures.ts';
 /** Validates a value and returns its stored form, or throws `InvalidValue` with the reason. */
 export type Reader = (value: unknown) => unknown;
 
-export class Wrong extends Error {}
+export class InvalidValue extends Error {}
 
 export interface Attribute {
   /** Neutron's `allow_post` and `allow_put`. */
@@ -34,43 +34,45 @@ const declared = (more: Partial<Attribute> & { read: Reader }): Attribute => ({
   ...more,
 });
 
-export const open = (read: Reader, byDefault: unknown, extra: Extra = {}): Attribute =>
+export const mutable = (read: Reader, byDefault: unknown, extra: Extra = {}): Attribute =>
   declared({ read, default: byDefault, ...extra });
-export const atStart = (read: Reader, byDefault: unknown, extra: Extra = {}): Attribute =>
+export const createOnly = (read: Reader, byDefault: unknown, extra: Extra = {}): Attribute =>
   declared({ read, put: false, default: byDefault, ...extra });
 export const required = (read: Reader, extra: Extra & { put?: boolean } = {}): Attribute =>
   declared({ read, put: false, ...extra });
-export const decided = (read: Reader, extra: Extra & { put?: boolean } = {}): Attribute =>
+export const optionalField = (read: Reader, extra: Extra & { put?: boolean } = {}): Attribute =>
   declared({ read, optional: true, ...extra });
-export const shown = (extra: Extra = {}): Attribute =>
+export const readOnly = (extra: Extra = {}): Attribute =>
   declared({ read: (value) => value, post: false, put: false, ...extra });
 
-export const standard = (nameReader: Reader): Attributes => ({
-  id: shown(),
-  name: open(nameReader, ''),
-  project_id: decided(projectReader, { put: false }),
-  tenant_id: decided(projectReader, { put: false }),
-  description: open(descriptionReader, ''),
-  tags: shown({ filter: false, sort: false }),
-  created_at: shown(),
-  updated_at: shown(),
-  revision_number: shown(),
+export const standardFields = (nameReader: Reader): Attributes => ({
+  id: readOnly(),
+  name: mutable(nameReader, ''),
+  project_id: optionalField(projectReader, { put: false }),
+  tenant_id: optionalField(projectReader, { put: false }),
+  description: mutable(descriptionReader, ''),
+  tags: readOnly({ filter: false, sort: false }),
+  created_at: readOnly(),
+  updated_at: readOnly(),
+  revision_number: readOnly(),
 });
 
 const projectReader: Reader = (value) => {
   if (typeof value !== 'string' || value.length > 255)
-    throw new Wrong(`'${shownValue(value)}' is not a valid string`);
+    throw new InvalidValue(`'${formatValue(value)}' is not a valid string`);
   return value;
 };
 
 const descriptionReader: Reader = (value) => {
   if (value === null) return '';
-  if (typeof value !== 'string') throw new Wrong(`'${shownValue(value)}' is not a valid string`);
-  if (value.length > 255) throw new Wrong(`'${value.slice(0, 64)}' exceeds maximum length of 255`);
+  if (typeof value !== 'string')
+    throw new InvalidValue(`'${formatValue(value)}' is not a valid string`);
+  if (value.length > 255)
+    throw new InvalidValue(`'${value.slice(0, 64)}' exceeds maximum length of 255`);
   return value;
 };
 
-export function shownValue(value: unknown): string {
+export function formatValue(value: unknown): string {
   return (typeof value === 'string' ? value : (JSON.stringify(value) ?? 'None')).slice(0, 200);
 }
 
@@ -109,7 +111,7 @@ function readValue(name: string, attribute: Attribute, value: unknown): unknown 
   try {
     return attribute.read(value);
   } catch (error) {
-    if (error instanceof Wrong)
+    if (error instanceof InvalidValue)
       throw fail('http-bad-request', `Invalid input for ${name}. Reason: ${error.message}.`);
     throw error;
   }

@@ -6,7 +6,7 @@
 
 import { sql } from 'kysely';
 import { readPage, type Sort, tagFilter, tagFilters, wholeNumber } from '#cloud/api';
-import type { Asker, Request } from '../caller.ts';
+import type { Actor, Request } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest } from '../failures.ts';
 import type { Kind, Kinds } from './documents.ts';
@@ -28,7 +28,7 @@ export async function listResources<K extends Kind>(
   core: NetworkCore,
   resource: Resource<K>,
   request: Request,
-  actor: Asker,
+  actor: Actor,
 ): Promise<ListedPage> {
   const { query } = request;
   refuseUnknownFilters(resource, query);
@@ -80,7 +80,7 @@ async function shownOf<K extends Kind>(
   { db }: NetworkCore,
   resource: Resource<K>,
   documents: Kinds[K][],
-  { query, actor }: { readonly query: URLSearchParams; readonly actor: Asker },
+  { query, actor }: { readonly query: URLSearchParams; readonly actor: Actor },
 ): Promise<View[]> {
   const views = await resource.views(db, documents, actor);
   const targets = await targetsOf(db, resource, documents, views, actor);
@@ -109,7 +109,7 @@ function refuseUnknownFilters(resource: Resource, query: URLSearchParams): void 
     );
 }
 
-async function visibleTo(core: NetworkCore, resource: Resource, actor: Asker): Promise<Where[]> {
+async function visibleTo(core: NetworkCore, resource: Resource, actor: Actor): Promise<Where[]> {
   if (actor.isAdmin) return [{}];
   const wheres: Where[] = [];
   if (actor.projectId !== undefined) wheres.push({ projectId: actor.projectId });

@@ -1,5 +1,5 @@
 /** Policy enforcement for resources and their attributes. */
-import type { Asker } from '../caller.ts';
+import type { Actor } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { fail } from '../failures.ts';
 import { networkRules } from '../policies.ts';
@@ -24,13 +24,13 @@ export async function targetsOf<K extends Kind>(
   resource: Resource<K>,
   documents: readonly Kinds[K][],
   views: readonly View[],
-  actor: Asker,
+  actor: Actor,
 ): Promise<View[]> {
   const more = (await resource.targets?.(db, documents, actor)) ?? [];
   return views.map((view, at) => ({ ...view, ...more[at] }));
 }
 
-export function enforce(actor: Asker, rule: string, target: View): void {
+export function enforce(actor: Actor, rule: string, target: View): void {
   if (!actor.may(rule, target)) throw refused([rule]);
 }
 
@@ -39,7 +39,7 @@ export function enforceChange(
   verb: 'create' | 'update',
   target: View,
   explicit: ReadonlySet<string>,
-  actor: Asker,
+  actor: Actor,
 ): void {
   const main = `${verb}_${resource.rule}`;
   enforce(actor, main, target);
@@ -70,7 +70,7 @@ export async function getVisible<K extends Kind>(
   db: Db,
   resource: Resource<K>,
   id: string,
-  actor: Asker,
+  actor: Actor,
 ): Promise<{ readonly document: Kinds[K]; readonly view: View; readonly target: View }> {
   const document = await core.find(db, resource.kind, id);
   if (document === undefined) throw notFound(resource.kind, id);
@@ -80,7 +80,7 @@ export async function getVisible<K extends Kind>(
   return { document, view, target };
 }
 
-export function readable(resource: Resource, view: View, target: View, actor: Asker): View {
+export function readable(resource: Resource, view: View, target: View, actor: Actor): View {
   const shown = Object.entries(view).filter(([name]) => {
     const rule = `get_${resource.rule}:${name}`;
     return !hasRule(rule) || actor.may(rule, target);

@@ -1,5 +1,5 @@
 /** The declaration of a resource type, from which `routes.ts` builds its HTTP API. */
-import type { Asker } from '../caller.ts';
+import type { Actor } from '../caller.ts';
 import type { Attributes, Input } from './attributes.ts';
 import type { Kind, Kinds } from './documents.ts';
 import type { Db, Tx, Where } from './store.ts';
@@ -7,8 +7,8 @@ import type { Db, Tx, Where } from './store.ts';
 export type View = Readonly<Record<string, unknown>>;
 
 /** The context of a write: the caller, and the attributes that were set explicitly. */
-export interface Change {
-  readonly asker: Asker;
+export interface WriteContext {
+  readonly asker: Actor;
   readonly explicit: ReadonlySet<string>;
 }
 
@@ -25,22 +25,22 @@ export interface Resource<K extends Kind = Kind> {
   /** The `object_type` of the RBAC policies that share it. */
   readonly sharedAs?: string;
   readonly indexed: Readonly<Record<string, string>>;
-  views(db: Db, documents: readonly Kinds[K][], actor: Asker): Promise<View[]>;
-  targets?(db: Db, documents: readonly TargetOf<K>[], actor: Asker): Promise<View[]>;
+  views(db: Db, documents: readonly Kinds[K][], actor: Actor): Promise<View[]>;
+  targets?(db: Db, documents: readonly TargetOf<K>[], actor: Actor): Promise<View[]>;
   /** Other projects' documents that the caller may see although they are not shared. */
-  alsoVisible?(db: Db, actor: Asker): Promise<readonly Where[]>;
+  alsoVisible?(db: Db, actor: Actor): Promise<readonly Where[]>;
   /** Filters other than equality. Each receives all of its values from the query. */
   readonly filters?: Readonly<Record<string, (view: View, values: readonly string[]) => boolean>>;
   /** Normalizes a filter value to the attribute's stored form. */
   readonly written?: Readonly<Record<string, (value: string) => string>>;
   /** Runs before a listing, for example to create a default resource as Neutron does. */
-  beforeList?(actor: Asker): Promise<void>;
+  beforeList?(actor: Actor): Promise<void>;
   within?(params: Readonly<Record<string, string>>): Where;
-  create?(tx: Tx, values: Input, change: Change, params: Params): Promise<Kinds[K]>;
-  update?(tx: Tx, before: Kinds[K], values: Input, change: Change): Promise<Kinds[K]>;
-  remove?(tx: Tx, document: Kinds[K], change: Change): Promise<void>;
+  create?(tx: Tx, values: Input, change: WriteContext, params: Params): Promise<Kinds[K]>;
+  update?(tx: Tx, before: Kinds[K], values: Input, change: WriteContext): Promise<Kinds[K]>;
+  remove?(tx: Tx, document: Kinds[K], change: WriteContext): Promise<void>;
   /** Creations with the same lock name are serialized. */
-  lock?(values: Input, actor: Asker): string | undefined;
+  lock?(values: Input, actor: Actor): string | undefined;
 }
 
 export type Params = Readonly<Record<string, string>>;

@@ -2,7 +2,7 @@
 import Type from 'typebox';
 import type { ApiReply, Caller, Route } from '#cloud/api';
 import { isFailure } from '#common';
-import { type Asker, askerOf, type Request, route } from '../caller.ts';
+import { type Actor, actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import { type Input, readBody } from './attributes.ts';
@@ -24,7 +24,7 @@ export const getInPath = <K extends Kind>(
   db: Db,
   resource: Resource<K>,
   request: Request,
-) => getVisible(core, db, resource, param(request, 'id'), askerOf(request));
+) => getVisible(core, db, resource, param(request, 'id'), actorOf(request));
 
 export function resourceRoutes<K extends Kind>(
   core: NetworkCore,
@@ -36,7 +36,7 @@ export function resourceRoutes<K extends Kind>(
     route.get(path, {
       policy: 'any-token',
       handle: async (request) => {
-        const { views, links } = await listResources(core, resource, request, askerOf(request));
+        const { views, links } = await listResources(core, resource, request, actorOf(request));
         return {
           body: {
             [collection]: views.map((view) => withFields(view, request.query)),
@@ -48,7 +48,7 @@ export function resourceRoutes<K extends Kind>(
     route.get(one, {
       policy: 'any-token',
       handle: async (request) => {
-        const actor = askerOf(request);
+        const actor = actorOf(request);
         const { document, view, target } = await getInPath(core, core.db, resource, request);
         checkParent(resource, request, document);
         const shown = readable(resource, view, target, actor);
@@ -101,7 +101,7 @@ async function createResources<K extends Kind>(
   resource: Resource<K>,
   request: Request,
 ): Promise<ApiReply> {
-  const actor = askerOf(request);
+  const actor = actorOf(request);
   const { member, collection } = resource;
   const body = request.body as Input;
   const many = Object.hasOwn(body, collection);
@@ -136,7 +136,7 @@ async function createOne<K extends Kind>(
   resource: Resource<K>,
   tx: Tx,
   read: ReturnType<typeof readBody>,
-  actor: Asker,
+  actor: Actor,
   params: Readonly<Record<string, string>>,
 ): Promise<Kinds[K]> {
   const projectId = read.values.project_id ?? actor.projectId;
@@ -158,7 +158,7 @@ async function createOne<K extends Kind>(
     { asker: actor, explicit: read.explicit },
     params,
   );
-  await announce(core, tx, resource, document, actor, 'create');
+  await emitChange(core, tx, resource, document, actor, 'create');
   return document;
 }
 
@@ -166,7 +166,7 @@ async function targetOfValues<K extends Kind>(
   resource: Resource<K>,
   tx: Tx,
   values: Input,
-  actor: Asker,
+  actor: Actor,
 ): Promise<View> {
   // Policy targets use only the IDs, which values and documents both have.
   const [more = {}] = (await resource.targets?.(tx, [values as Partial<Kinds[K]>], actor)) ?? [];
@@ -177,7 +177,7 @@ async function viewsOf<K extends Kind>(
   core: NetworkCore,
   resource: Resource<K>,
   documents: readonly Kinds[K][],
-  actor: Asker,
+  actor: Actor,
 ): Promise<View[]> {
   const views = await resource.views(core.db, documents, actor);
   const targets = await targetsOf(core.db, resource, documents, views, actor);
@@ -189,7 +189,7 @@ async function updateResource<K extends Kind>(
   resource: Resource<K>,
   request: Request,
 ): Promise<ApiReply> {
-  const actor = askerOf(request);
+  const actor = actorOf(request);
   const input = request.body as Input;
   const { memberAlias: alias = resource.member } = resource;
   const member = input[alias] === undefined ? resource.member : alias;
@@ -207,7 +207,7 @@ async function updateResource<K extends Kind>(
       if (resource.update === undefined)
         throw badRequest(`A ${resource.member} cannot be updated. Delete it and create a new one.`);
       const changed = await resource.update(tx, document, values, { asker: actor, explicit });
-      await announce(core, tx, resource, changed, actor, 'update');
+      await emitChange(core, tx, resource, changed, actor, 'update');
       return changed;
     },
     resource.lock?.(values, actor),
@@ -221,7 +221,7 @@ async function removeResource<K extends Kind>(
   resource: Resource<K>,
   request: Request,
 ): Promise<ApiReply> {
-  const actor = askerOf(request);
+  const actor = actorOf(request);
   await core.change(async (tx) => {
     const { document, target } = await getInPath(core, tx, resource, request);
     checkParent(resource, request, document);
@@ -229,7 +229,7 @@ async function removeResource<K extends Kind>(
     unlessForeign(resource, { document, target }, actor, () => enforce(actor, rule, target));
     checkRevision(request, document);
     await resource.remove?.(tx, document, { asker: actor, explicit: new Set() });
-    await announce(core, tx, resource, document, actor, 'delete');
+    await emitChange(core, tx, resource, document, actor, 'delete');
   });
   return { status: 204 };
 }
@@ -238,7 +238,7 @@ async function removeResource<K extends Kind>(
 function unlessForeign<K extends Kind>(
   resource: Resource<K>,
   { document, target }: { readonly document: Kinds[K]; readonly target: View },
-  actor: Asker,
+  actor: Actor,
   check: () => void,
 ): void {
   try {
@@ -264,12 +264,12 @@ export function checkRevision(request: Request, document: { revision: number }):
     );
 }
 
-export async function announce<K extends Kind>(
+export async function emitChange<K extends Kind>(
   core: NetworkCore,
   tx: Tx,
   resource: Pick<Resource<K>, 'kind'>,
   document: Kinds[K],
-  actor: Asker,
+  actor: Actor,
   verb: string,
 ): Promise<void> {
   await core.emit(tx, {

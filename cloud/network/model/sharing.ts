@@ -1,9 +1,9 @@
 /** Access to other projects' objects through RBAC policies. */
-import type { Asker } from '../caller.ts';
+import type { Actor } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import type { Db } from './store.ts';
 
-export type Access = 'access_as_shared' | 'access_as_external';
+export type RbacAction = 'access_as_shared' | 'access_as_external';
 
 /** Object ID → the RBAC actions granted to the caller's project or to all projects. */
 export async function sharedWith(
@@ -28,7 +28,7 @@ export async function mayUse(
   db: Db,
   object: { readonly id: string; readonly project_id: string },
   objectType: string,
-  actor: Asker,
+  actor: Actor,
 ): Promise<boolean> {
   if (actor.isAdmin || object.project_id === actor.projectId) return true;
   const shared = await sharedWith(core, db, objectType, actor.projectId);

@@ -1,7 +1,7 @@
 /** Tags, for every type of resource. */
 import Type from 'typebox';
 import type { Caller, Route } from '#cloud/api';
-import { askerOf, type Request, route } from '../caller.ts';
+import { actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { fail } from '../failures.ts';
 import type { Kind, Kinds } from './documents.ts';
@@ -88,7 +88,7 @@ async function changeTags<K extends Kind>(
   request: Request,
   next: (tags: readonly string[]) => readonly string[],
 ): Promise<readonly string[]> {
-  const actor = askerOf(request);
+  const actor = actorOf(request);
   return await core.change(async (tx) => {
     const { document, target } = await getInPath(core, tx, resource, request);
     if (!actor.may(`update_${resource.rule}`, target))

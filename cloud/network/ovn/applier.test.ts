@@ -7,14 +7,14 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { silentLogger, systemClock, systemNet } from '#common';
 import { until } from '#common/testing/until';
 import { run } from '../host/commands.ts';
-import { Daemon } from '../host/daemon.ts';
+import { OvsDaemon } from '../host/daemon.ts';
 import { OvsdbClient } from '../ovsdb/client.ts';
 import { Applier } from './applier.ts';
-import { Desired, followed } from './desired.ts';
+import { Desired, monitoredColumns } from './desired.ts';
 
 const folder = fs.mkdtempSync(join(tmpdir(), 'pna-'));
 const socket = join(folder, 'nb.sock');
-const server = new Daemon(
+const server = new OvsDaemon(
   {
     name: 'nb',
     program: 'ovsdb-server',
@@ -37,7 +37,7 @@ beforeAll(async () => {
     log: silentLogger,
     path: socket,
     database: 'OVN_Northbound',
-    tables: followed,
+    tables: monitoredColumns,
     changed: () => undefined,
   });
   await until(() => client.synced);

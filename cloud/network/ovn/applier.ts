@@ -11,8 +11,8 @@
  */
 import { type Clock, Failure, isFailure, messageOf } from '#common';
 import type { Schema } from '../ovsdb/schema.ts';
-import { raise } from './commit-watch.ts';
-import type { Desired, DesiredRow, Subject } from './desired.ts';
+import { incrementNbCfg } from './commit-watch.ts';
+import type { Desired, DesiredRow, RowOwner } from './desired.ts';
 import { type Difference, differenceOf, type Replica } from './difference.ts';
 
 export interface Database extends Replica {
@@ -20,14 +20,14 @@ export interface Database extends Replica {
   transact(operations: readonly object[]): Promise<unknown>;
 }
 
-export interface Refusal {
-  readonly subject: Subject;
+export interface RejectedRow {
+  readonly subject: RowOwner;
   readonly table: string;
   readonly reason: string;
   readonly sinceUs: number;
 }
 
-interface Aside extends Refusal {
+interface Aside extends RejectedRow {
   readonly stamp: string;
   readonly tryAgainMs: number;
 }
@@ -47,7 +47,7 @@ export class Applier {
     this.clock = clock;
   }
 
-  get refusals(): readonly Refusal[] {
+  get refusals(): readonly RejectedRow[] {
     return [...this.aside.values()];
   }
 
@@ -103,7 +103,7 @@ export class Applier {
   }
 
   private async send({ operations }: Difference): Promise<void> {
-    if (operations.length > 0) await this.database.transact([...operations, raise]);
+    if (operations.length > 0) await this.database.transact([...operations, incrementNbCfg]);
   }
 
   private async separate(desired: Desired, touched: readonly string[]): Promise<void> {

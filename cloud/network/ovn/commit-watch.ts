@@ -3,7 +3,7 @@ import type { Clock } from '#common';
 import type { Replica } from './difference.ts';
 
 /** Each change increments `nb_cfg`; northd copies it to `sb_cfg` when it has committed. */
-export const raise = {
+export const incrementNbCfg = {
   op: 'mutate',
   table: 'NB_Global',
   where: [],

@@ -4,7 +4,7 @@ import type { Kind } from '../model/documents.ts';
 import type { Value } from '../ovsdb/values.ts';
 
 /** The API resource that a row was rendered from. A rejection is reported on it. */
-export interface Subject {
+export interface RowOwner {
   readonly kind: Kind;
   readonly id: string;
 }
@@ -15,13 +15,13 @@ export interface DesiredRow {
   readonly table: string;
   readonly columns: Readonly<Record<string, Value>>;
   /** Undefined for shared rows. */
-  readonly subject: Subject | undefined;
+  readonly subject: RowOwner | undefined;
 }
 
 export const keyName = 'pileus:key';
 
 /** Table → the columns that the reconciler manages. Others are left unchanged. */
-export const managed: Readonly<Record<string, readonly string[]>> = {
+export const managedColumns: Readonly<Record<string, readonly string[]>> = {
   Logical_Switch: [
     'name',
     'ports',
@@ -88,17 +88,17 @@ export const managed: Readonly<Record<string, readonly string[]>> = {
   DNS: ['records', 'external_ids'],
 };
 
-export const followed: Readonly<Record<string, readonly string[]>> = {
-  ...managed,
-  Logical_Switch_Port: [...(managed.Logical_Switch_Port ?? []), 'up'],
+export const monitoredColumns: Readonly<Record<string, readonly string[]>> = {
+  ...managedColumns,
+  Logical_Switch_Port: [...(managedColumns.Logical_Switch_Port ?? []), 'up'],
   NB_Global: ['nb_cfg', 'sb_cfg', 'external_ids'],
 };
 
 export class Desired {
   readonly rows = new Map<string, DesiredRow>();
-  readonly unrendered: { readonly subject: Subject; readonly reason: string }[] = [];
+  readonly unrendered: { readonly subject: RowOwner; readonly reason: string }[] = [];
 
-  add(table: string, key: string, columns: DesiredRow['columns'], subject?: Subject): string {
+  add(table: string, key: string, columns: DesiredRow['columns'], subject?: RowOwner): string {
     const external =
       typeof columns.external_ids === 'object' && 'map' in columns.external_ids
         ? columns.external_ids.map
@@ -120,7 +120,7 @@ export class Desired {
   }
 
   /** Renders one resource. If that fails, other resources are unaffected. */
-  of<T>(subject: Subject, render: () => T): T | undefined {
+  of<T>(subject: RowOwner, render: () => T): T | undefined {
     try {
       return render();
     } catch (error) {

@@ -74,7 +74,7 @@ function tableOf(version: 4 | 6): ReadonlyMap<string, Option> {
 }
 
 /** A pseudo-option: the value `true` disables DHCP for the port. */
-export const offSwitch = 'dhcp_disabled';
+export const dhcpDisabledOption = 'dhcp_disabled';
 
 /** Options for addressing and network boot. Ignoring a bad value would cut off the guest. */
 const validated: ReadonlySet<string> = new Set(

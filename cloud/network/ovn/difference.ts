@@ -8,8 +8,8 @@ import {
   type Value,
   wireOf,
 } from '../ovsdb/values.ts';
-import { type Desired, type DesiredRow, keyName, managed } from './desired.ts';
-import { livingRows } from './living-rows.ts';
+import { type Desired, type DesiredRow, keyName, managedColumns } from './desired.ts';
+import { reachableRows } from './living-rows.ts';
 
 export interface Replica {
   rows(table: string): ReadonlyMap<string, Row>;
@@ -22,7 +22,7 @@ export interface Difference {
   readonly removed: number;
 }
 
-export interface Limits {
+export interface DiffOptions {
   readonly schema: Schema;
   /** Rows that are neither inserted nor updated. References to them stay valid. */
   readonly aside?: ReadonlySet<string>;
@@ -31,10 +31,10 @@ export interface Limits {
 export function differenceOf(
   desired: Desired,
   replica: Replica,
-  { schema, aside = new Set() }: Limits,
+  { schema, aside = new Set() }: DiffOptions,
 ): Difference {
   const { uuids, strangers } = recognise(desired, replica);
-  const living = livingRows(desired, schema, (key) => aside.has(key) && !uuids.has(key));
+  const living = reachableRows(desired, schema, (key) => aside.has(key) && !uuids.has(key));
   const uuidOf = (key: string) => uuids.get(key);
   const names = new Map<string, string>();
   for (const key of living) if (!uuids.has(key)) names.set(key, `row${names.size}`);
@@ -87,7 +87,7 @@ const withOnly = (living: ReadonlySet<string>, value: Value): Value =>
 function recognise(desired: Desired, replica: Replica) {
   const uuids = new Map<string, string>();
   const strangers: { table: string; uuid: string }[] = [];
-  for (const table of Object.keys(managed)) {
+  for (const table of Object.keys(managedColumns)) {
     for (const [uuid, row] of replica.rows(table)) {
       const key = mapOf(row.external_ids)[keyName];
       const desiredRow = key === undefined ? undefined : desired.rows.get(key);

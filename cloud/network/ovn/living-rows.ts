@@ -3,7 +3,7 @@ import type { Schema } from '../ovsdb/schema.ts';
 import type { Desired } from './desired.ts';
 
 /** Each row follows one that references it. References from `isAbsent` rows do not count. */
-export function livingRows(
+export function reachableRows(
   desired: Desired,
   schema: Schema,
   isAbsent: (key: string) => boolean,

@@ -12,16 +12,16 @@ import { until } from '#common/testing/until';
 import { TestDatabase } from '../../state/testing/engines.ts';
 import { NetworkCore } from '../core.ts';
 import { run } from '../host/commands.ts';
-import { Daemon } from '../host/daemon.ts';
+import { OvsDaemon } from '../host/daemon.ts';
 import { networkMigrations } from '../migrations.ts';
 import { OvsdbClient } from '../ovsdb/client.ts';
 import { networkSettings } from '../settings.ts';
-import { followed } from './desired.ts';
+import { monitoredColumns } from './desired.ts';
 import { Reconciler } from './reconciler.ts';
 
 const folder = fs.mkdtempSync(join(tmpdir(), 'pnr-'));
 const socket = join(folder, 'nb.sock');
-const server = new Daemon(
+const server = new OvsDaemon(
   {
     name: 'nb',
     program: 'ovsdb-server',
@@ -61,7 +61,7 @@ beforeAll(async () => {
       ...common,
       changed: () => reconciler?.wake(),
     });
-  northbound = follow(followed);
+  northbound = follow(monitoredColumns);
   southbound = follow({});
   const parts = { core, northbound, southbound, log: silentLogger, clock: hasty };
   reconciler = new Reconciler({ ...parts, rendered: () => {} });

@@ -7,8 +7,8 @@ import type { Kind } from '../model/documents.ts';
 import type { OvsdbClient } from '../ovsdb/client.ts';
 import { mapOf } from '../ovsdb/values.ts';
 import { Applier, type Database } from './applier.ts';
-import { CommitWatch, raise } from './commit-watch.ts';
-import type { Desired, Subject } from './desired.ts';
+import { CommitWatch, incrementNbCfg } from './commit-watch.ts';
+import type { Desired, RowOwner } from './desired.ts';
 import type { Difference } from './difference.ts';
 import { ModelCache } from './model.ts';
 import { type Chassis, render } from './render.ts';
@@ -24,11 +24,11 @@ export interface Drift {
   /** The last pass found no difference and no rejected row. */
   readonly inSync: boolean;
   /** Resources with a row that OVN rejects. Only these differ from the model. */
-  readonly setAside: readonly SetAside[];
+  readonly setAside: readonly RejectedResource[];
 }
 
-export interface SetAside {
-  readonly subject: Subject;
+export interface RejectedResource {
+  readonly subject: RowOwner;
   readonly reason: string;
 }
 
@@ -137,7 +137,7 @@ export class Reconciler {
       const applied = JSON.stringify([this.cache.version, chassis, selections]);
       if (applied === this.applied) this.note(difference);
       // The first pass checks that northd can commit, because it may have been upgraded.
-      if (this.applied === undefined) await this.database.transact([raise]);
+      if (this.applied === undefined) await this.database.transact([incrementNbCfg]);
       this.applied = applied;
       const lastError = this.commits.look();
       const isDone = difference.operations.length === 0 && this.state.setAside.length === 0;
@@ -159,7 +159,7 @@ export class Reconciler {
   }
 
   /** Logs each rejection once. */
-  private logRejections(setAside: readonly SetAside[]): void {
+  private logRejections(setAside: readonly RejectedResource[]): void {
     const before = new Set(this.state.setAside.map(lineOf));
     for (const one of setAside)
       if (!before.has(lineOf(one)))
@@ -179,7 +179,7 @@ export class Reconciler {
   }
 }
 
-const lineOf = ({ subject, reason }: SetAside): string =>
+const lineOf = ({ subject, reason }: RejectedResource): string =>
   `${subject.kind} ${subject.id}: ${reason}`;
 
 export function chassisOf(southbound: OvsdbClient): Chassis[] {

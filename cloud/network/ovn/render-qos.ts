@@ -1,6 +1,6 @@
 /** Renders the QoS policies of ports, networks, floating IPs and router gateways. */
 import type { Network, Port, QosRule } from '../model/documents.ts';
-import type { Desired, Subject } from './desired.ts';
+import type { Desired, RowOwner } from './desired.ts';
 import { distributionOf } from './distributed-floating.ts';
 import type { Model } from './model.ts';
 import type { RenderOptions } from './render.ts';
@@ -84,7 +84,7 @@ const directionOf = (rule: QosRule): Direction =>
 interface RowOf {
   readonly target: QosTarget;
   readonly direction: Direction;
-  readonly subject: Subject;
+  readonly subject: RowOwner;
 }
 
 /** Mark and rate share a row, because newer OVN versions apply only the first match. */

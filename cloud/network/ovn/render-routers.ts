@@ -6,7 +6,7 @@ import { bounds } from '../resources/port-forwardings.ts';
 import type { Desired } from './desired.ts';
 import { distributionOf } from './distributed-floating.ts';
 import type { Model } from './model.ts';
-import { withLength } from './naming.ts';
+import { withPrefixLength } from './naming.ts';
 import type { Chassis, RenderOptions } from './render.ts';
 
 const chassisMax = 5;
@@ -89,7 +89,7 @@ function renderInterface(
   const columns = {
     name: `lrp-${port.id}`,
     mac: port.mac_address,
-    networks: { set: addresses.map(({ subnet, address }) => withLength(subnet, address)) },
+    networks: { set: addresses.map(({ subnet, address }) => withPrefixLength(subnet, address)) },
     gateway_chassis: {
       refs:
         chassis === undefined

@@ -2,8 +2,8 @@
 import type { Network, Port, Subnet } from '../model/documents.ts';
 import type { Value } from '../ovsdb/values.ts';
 import { AddressPairs, pairsOf } from './address-pairs.ts';
-import type { Desired, Subject } from './desired.ts';
-import { offSwitch } from './dhcp-options.ts';
+import type { Desired, RowOwner } from './desired.ts';
+import { dhcpDisabledOption } from './dhcp-options.ts';
 import type { Model } from './model.ts';
 import { overlayName } from './naming.ts';
 import type { PortsByNetwork, RenderOptions } from './render.ts';
@@ -12,7 +12,7 @@ import { namesOf } from './render-names.ts';
 import { renderQos } from './render-qos.ts';
 
 export const switchName = (networkId: string) => `pileus-${networkId}`;
-export const none: Value = { set: [] };
+export const emptySet: Value = { set: [] };
 
 export function renderSwitches(
   desired: Desired,
@@ -76,7 +76,7 @@ interface PortParts {
 }
 
 /** Floating IP ports only reserve an address, and are not rendered. */
-function renderPort(desired: Desired, parts: PortParts, subject: Subject): string | undefined {
+function renderPort(desired: Desired, parts: PortParts, subject: RowOwner): string | undefined {
   const { port } = parts;
   if (port.device_owner === 'network:floatingip') return undefined;
   const addresses = port.fixed_ips.map((fixed) => fixed.ip_address);
@@ -87,11 +87,11 @@ function renderPort(desired: Desired, parts: PortParts, subject: Subject): strin
   const common = {
     name: port.id,
     enabled: port.admin_state_up,
-    parent_name: none,
-    tag: none,
-    tag_request: none,
-    dhcpv4_options: none,
-    dhcpv6_options: none,
+    parent_name: emptySet,
+    tag: emptySet,
+    tag_request: emptySet,
+    dhcpv4_options: emptySet,
+    dhcpv6_options: emptySet,
     external_ids,
   };
   const own = port.device_owner.startsWith('network:router')
@@ -106,14 +106,14 @@ const routerPort = (port: Port) => ({
   type: 'router',
   options: { map: { 'router-port': `lrp-${port.id}`, 'nat-addresses': 'router' } },
   addresses: { set: ['router'] },
-  port_security: none,
+  port_security: emptySet,
 });
 
 const servicePort = (addresses: string) => ({
   type: 'localport',
   options: { map: {} },
   addresses: { set: [addresses] },
-  port_security: none,
+  port_security: emptySet,
 });
 
 /**
@@ -129,7 +129,7 @@ function virtualPort({ port, pairs, trunks }: PortParts, addresses: readonly str
       type: 'virtual',
       options: { map: { 'virtual-ip': address, 'virtual-parents': parents.join(',') } },
       addresses: { set: [[port.mac_address, ...addresses].join(' ')] },
-      port_security: none,
+      port_security: emptySet,
     };
   }
   return undefined;
@@ -154,9 +154,11 @@ function guestPort(
     );
     const isOff = port.extra_dhcp_opts.some(
       (one) =>
-        one.ip_version === version && one.opt_name === offSwitch && /^true$/i.test(one.opt_value),
+        one.ip_version === version &&
+        one.opt_name === dhcpDisabledOption &&
+        /^true$/i.test(one.opt_value),
     );
-    if (subnet === undefined || isOff || network['router:external']) return none;
+    if (subnet === undefined || isOff || network['router:external']) return emptySet;
     return { refs: [extraOptions(desired, subnet, port, options) ?? dhcpKey(subnet)] };
   };
   return {
@@ -169,16 +171,16 @@ function guestPort(
     },
     addresses: { set: [own, ...(port.port_security_enabled ? pairs.macsOf(port) : ['unknown'])] },
     port_security: { set: port.port_security_enabled ? [own, ...pairsOf(port)] : [] },
-    parent_name: tag === undefined ? none : { set: [tag.parent] },
-    tag: tag === undefined ? none : { set: [tag.tag] },
-    tag_request: tag === undefined ? none : { set: [tag.tag] },
+    parent_name: tag === undefined ? emptySet : { set: [tag.parent] },
+    tag: tag === undefined ? emptySet : { set: [tag.tag] },
+    tag_request: tag === undefined ? emptySet : { set: [tag.tag] },
     dhcpv4_options: dhcp(4),
     dhcpv6_options: dhcp(6),
   };
 }
 
 /** The localnet port connects a provider network to a bridge of the host. */
-function renderLocalnet(desired: Desired, network: Network, subject: Subject): string[] {
+function renderLocalnet(desired: Desired, network: Network, subject: RowOwner): string[] {
   const type = network['provider:network_type'];
   const id = network['provider:segmentation_id'];
   if (type === 'geneve') return [];
@@ -189,13 +191,13 @@ function renderLocalnet(desired: Desired, network: Network, subject: Subject): s
     type: 'localnet',
     options: { map: { network_name: name, mcast_flood: 'false' } },
     addresses: { set: ['unknown'] },
-    port_security: none,
+    port_security: emptySet,
     enabled: true,
-    parent_name: none,
-    tag: type === 'vlan' && id !== null ? { set: [id] } : none,
-    tag_request: none,
-    dhcpv4_options: none,
-    dhcpv6_options: none,
+    parent_name: emptySet,
+    tag: type === 'vlan' && id !== null ? { set: [id] } : emptySet,
+    tag_request: emptySet,
+    dhcpv4_options: emptySet,
+    dhcpv6_options: emptySet,
   };
   return [desired.add('Logical_Switch_Port', `localnet ${network.id}`, columns, subject)];
 }
@@ -204,7 +206,7 @@ function renderLocalnet(desired: Desired, network: Network, subject: Subject): s
 function renderNames(
   desired: Desired,
   records: Readonly<Record<string, string>>,
-  subject: Subject,
+  subject: RowOwner,
 ): string[] {
   if (Object.keys(records).length === 0) return [];
   const columns = { records: { map: records } };

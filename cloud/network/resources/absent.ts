@@ -3,7 +3,7 @@ import type { Caller, Route } from '#cloud/api';
 import { route } from '../caller.ts';
 import { notImplemented } from '../failures.ts';
 
-export const absent: Readonly<Record<string, string>> = {
+export const unimplemented: Readonly<Record<string, string>> = {
   segments: 'Segments of routed networks',
   network_segment_ranges: 'Segment ranges',
   'log/logs': 'Packet logging',
@@ -16,8 +16,8 @@ export const absent: Readonly<Record<string, string>> = {
   'bgp-speakers': 'BGP',
 };
 
-export function absentRoutes(): Route<Caller>[] {
-  return Object.entries(absent).flatMap(([collection, what]) =>
+export function unimplementedRoutes(): Route<Caller>[] {
+  return Object.entries(unimplemented).flatMap(([collection, what]) =>
     (['GET', 'POST'] as const).map((method) =>
       route({
         method,

@@ -1,10 +1,17 @@
 /** Address groups: named lists of prefixes that security group rules can refer to. */
 import type { Caller, Route } from '#cloud/api';
 import { parseCidr, renderCidr } from '../addresses/ip.ts';
-import { askerOf, type Request, route } from '../caller.ts';
+import { actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
-import { atStart, type Input, type Reader, shown, standard, Wrong } from '../model/attributes.ts';
+import {
+  createOnly,
+  type Input,
+  InvalidValue,
+  type Reader,
+  readOnly,
+  standardFields,
+} from '../model/attributes.ts';
 import type { AddressGroup } from '../model/documents.ts';
 import { ipOrCidr, listOf, name } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
@@ -16,20 +23,21 @@ import { unshare } from './rbac-grants.ts';
 const entry: Reader = (value) => {
   ipOrCidr(value);
   const cidr = parseCidr(String(value));
-  if (cidr === undefined) throw new Wrong(`'${String(value)}' is not a valid IP subnet`);
+  if (cidr === undefined) throw new InvalidValue(`'${String(value)}' is not a valid IP subnet`);
   return renderCidr(cidr);
 };
 const addresses = listOf(entry, 1_000);
 /** Creation accepts only prefixes; the add and remove actions also accept addresses. */
 const prefix: Reader = (value) => {
-  if (!String(value).includes('/')) throw new Wrong(`'${String(value)}' is not a valid IP subnet`);
+  if (!String(value).includes('/'))
+    throw new InvalidValue(`'${String(value)}' is not a valid IP subnet`);
   return entry(value);
 };
 
 const attributes = {
-  ...standard(name),
-  addresses: atStart(listOf(prefix, 1_000), [], { filter: false, sort: false }),
-  shared: shown({ sort: false }),
+  ...standardFields(name),
+  addresses: createOnly(listOf(prefix, 1_000), [], { filter: false, sort: false }),
+  shared: readOnly({ sort: false }),
 };
 
 export function addressGroups(core: NetworkCore): Resource<'address_group'> {
@@ -81,7 +89,7 @@ export function addressGroupActions(core: NetworkCore): Route<Caller>[] {
       body: AnyBody,
       handle: async (request) => {
         const input = readAddresses(request);
-        const actor = askerOf(request);
+        const actor = actorOf(request);
         const changed = await core.change(async (tx) => {
           const { document, target } = await getInPath(core, tx, resource, request);
           if (!actor.may('update_address_group', target))
@@ -128,7 +136,7 @@ function readAddresses(request: Request): string[] {
     if (read.length === 0) throw badRequest('Addresses are required');
     return read;
   } catch (error) {
-    if (error instanceof Wrong)
+    if (error instanceof InvalidValue)
       throw badRequest(`Invalid input for addresses. Reason: ${error.message}.`);
     throw error;
   }

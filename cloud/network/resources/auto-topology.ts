@@ -1,11 +1,11 @@
 /** Auto-allocated topology: a project's network, subnet and router, created on demand. */
 import type { ApiReply, Caller, Route } from '#cloud/api';
-import { type Asker, askerOf, programFor, type Request, route } from '../caller.ts';
+import { type Actor, actorOf, type Request, route, systemActor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import { readBody } from '../model/attributes.ts';
 import type { Network, Router } from '../model/documents.ts';
-import type { Change } from '../model/resource.ts';
+import type { WriteContext } from '../model/resource.ts';
 import { param } from '../model/routes.ts';
 import { claim, claimant } from '../model/store.ts';
 import { networks } from './networks.ts';
@@ -29,7 +29,7 @@ export function topologyRoutes(core: NetworkCore): Route<Caller>[] {
   ];
 }
 
-function projectInPath(request: Request, actor: Asker): string {
+function projectInPath(request: Request, actor: Actor): string {
   const requested = param(request, 'project_id');
   const project =
     requested === 'None' || requested === 'null' ? (actor.projectId ?? '') : requested;
@@ -39,7 +39,7 @@ function projectInPath(request: Request, actor: Asker): string {
 }
 
 async function getTopology(core: NetworkCore, request: Request): Promise<ApiReply> {
-  const project = projectInPath(request, askerOf(request));
+  const project = projectInPath(request, actorOf(request));
   const dry = request.query.getAll('fields').includes('dry-run');
   if (dry) {
     await core.change((tx) => requirements(core, tx));
@@ -67,8 +67,8 @@ async function requirements(core: NetworkCore, tx: Tx): Promise<Network> {
 
 async function makeTopology(core: NetworkCore, tx: Tx, project: string): Promise<string> {
   const external = await requirements(core, tx);
-  const actor = programFor(project);
-  const change: Change = { asker: actor, explicit: new Set() };
+  const actor = systemActor(project);
+  const change: WriteContext = { asker: actor, explicit: new Set() };
   const values = (attributes: Parameters<typeof readBody>[0], body: object) => ({
     ...readBody(attributes, body, 'post').values,
     project_id: project,
@@ -129,7 +129,7 @@ async function freeRange(core: NetworkCore, tx: Tx, project: string): Promise<st
 }
 
 async function removeTopology(core: NetworkCore, request: Request): Promise<ApiReply> {
-  const actor = askerOf(request);
+  const actor = actorOf(request);
   const project = projectInPath(request, actor);
   const rule = 'delete_auto_allocated_topology';
   if (!actor.may(rule, { project_id: project }))
@@ -144,7 +144,7 @@ async function removeTopology(core: NetworkCore, request: Request): Promise<ApiR
       );
     await removeRouters(core, tx, network);
     const resource = networks(core);
-    await resource.remove?.(tx, network, { asker: programFor(project), explicit: new Set() });
+    await resource.remove?.(tx, network, { asker: systemActor(project), explicit: new Set() });
   });
   return { status: 204 };
 }
@@ -157,6 +157,6 @@ async function removeRouters(core: NetworkCore, tx: Tx, network: Network): Promi
   for (const leg of legs) {
     const router: Router = await core.get(tx, 'router', leg.device_id);
     await removeInterface(core, tx, router, { port_id: leg.id });
-    await resource.remove?.(tx, router, { asker: programFor(undefined), explicit: new Set() });
+    await resource.remove?.(tx, router, { asker: systemActor(undefined), explicit: new Set() });
   }
 }

@@ -1,9 +1,9 @@
 /** Router flavors and service profiles. OVN is the only driver, so they only gate creation. */
 import type { Caller, Route } from '#cloud/api';
-import { askerOf, route } from '../caller.ts';
+import { actorOf, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
-import { type Input, open, required, shown } from '../model/attributes.ts';
+import { type Input, mutable, readOnly, required } from '../model/attributes.ts';
 import type { Flavor, ServiceProfile } from '../model/documents.ts';
 import { getVisible } from '../model/policing.ts';
 import { flag, name, oneOf, text } from '../model/readers.ts';
@@ -16,19 +16,19 @@ const services = [routerService, 'FLAVORS', 'QOS', 'TRUNK', 'PORTFORWARDING'];
 /** The driver's short name, and the one in Neutron's documentation. */
 const drivers = ['', 'ovn', 'neutron.services.ovn_l3.service_providers.ovn.OvnDriver'];
 
-const common = { id: shown(), description: open((value) => text(1024)(value ?? ''), '') };
+const common = { id: readOnly(), description: mutable((value) => text(1024)(value ?? ''), '') };
 const flavorAttributes = {
   ...common,
-  name: open(name, ''),
-  enabled: open(flag, true),
+  name: mutable(name, ''),
+  enabled: mutable(flag, true),
   service_type: required(oneOf(services)),
-  service_profiles: shown({ filter: false, sort: false }),
+  service_profiles: readOnly({ filter: false, sort: false }),
 };
 const profileAttributes = {
   ...common,
-  enabled: open(flag, true),
-  driver: open(text(1024), ''),
-  metainfo: open(text(4096), ''),
+  enabled: mutable(flag, true),
+  driver: mutable(text(1024), ''),
+  metainfo: mutable(text(4096), ''),
 };
 
 export function flavors(core: NetworkCore): Resource<'flavor'> {
@@ -135,7 +135,7 @@ export function flavorActions(core: NetworkCore): Route<Caller>[] {
     verb: string,
     next: (tx: Tx, flavor: Flavor) => Promise<string[]>,
   ): Promise<Flavor> => {
-    const actor = askerOf(request);
+    const actor = actorOf(request);
     if (!actor.may(`${verb}_flavor_service_profile`, {}))
       throw fail(
         'policy-not-authorized',

@@ -1,37 +1,44 @@
 /** Floating IPs: external addresses that are mapped to a port behind a router. */
-import type { Asker } from '../caller.ts';
+import type { Actor } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
-import { atStart, type Input, open, required, shown, standard } from '../model/attributes.ts';
+import {
+  createOnly,
+  type Input,
+  mutable,
+  readOnly,
+  required,
+  standardFields,
+} from '../model/attributes.ts';
 import type { FloatingIp, Port } from '../model/documents.ts';
 import { dnsDomain, dnsName, ip, name, orNull, uuid } from '../model/readers.ts';
-import type { Change, Resource, View } from '../model/resource.ts';
+import type { Resource, View, WriteContext } from '../model/resource.ts';
 import { plainView } from '../model/views.ts';
 import { beginFloating, endFloating } from '../usage.ts';
 import { routerFor } from './find-router.ts';
 import { forwardingSummary } from './port-forwardings.ts';
-import { makePort } from './ports/making.ts';
+import { insertPort } from './ports/making.ts';
 import { removePort } from './ports/removing.ts';
 import { statusOf } from './ports/views.ts';
 import { checkQos, checkQosChange } from './qos-choice.ts';
 import { visibleNetwork } from './subnets.ts';
 
 const attributes = {
-  ...standard(name),
-  name: { ...shown(), hidden: true, filter: false },
+  ...standardFields(name),
+  name: { ...readOnly(), hidden: true, filter: false },
   floating_network_id: required(uuid),
-  floating_ip_address: atStart(orNull(ip), null),
-  subnet_id: { ...atStart(orNull(uuid), null), hidden: true, filter: false },
-  router_id: shown(),
-  port_id: open(orNull(uuid), null),
-  fixed_ip_address: open(orNull(ip), null),
-  status: shown(),
-  port_details: shown({ filter: false }),
-  port_forwardings: shown({ filter: false }),
-  qos_policy_id: open(orNull(uuid), null),
-  qos_network_policy_id: shown({ filter: false }),
-  dns_name: open(dnsName, ''),
-  dns_domain: open(dnsDomain, ''),
+  floating_ip_address: createOnly(orNull(ip), null),
+  subnet_id: { ...createOnly(orNull(uuid), null), hidden: true, filter: false },
+  router_id: readOnly(),
+  port_id: mutable(orNull(uuid), null),
+  fixed_ip_address: mutable(orNull(ip), null),
+  status: readOnly(),
+  port_details: readOnly({ filter: false }),
+  port_forwardings: readOnly({ filter: false }),
+  qos_policy_id: mutable(orNull(uuid), null),
+  qos_network_policy_id: readOnly({ filter: false }),
+  dns_name: mutable(dnsName, ''),
+  dns_domain: mutable(dnsDomain, ''),
 };
 
 export function floatingIps(core: NetworkCore): Resource<'floatingip'> {
@@ -106,7 +113,7 @@ async function createFloating(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: Change,
+  { asker }: WriteContext,
 ): Promise<FloatingIp> {
   const {
     subnet_id: subnetId,
@@ -134,7 +141,7 @@ async function createFloating(
     ...(subnetId == null ? {} : { subnet_id: subnetId }),
     ...(address == null ? {} : { ip_address: address }),
   };
-  const external = await makePort(core, tx, network, {
+  const external = await insertPort(core, tx, network, {
     project_id: '',
     device_id: id,
     device_owner: 'network:floatingip',
@@ -186,7 +193,7 @@ async function updateFloating(
   tx: Tx,
   before: FloatingIp,
   values: Input,
-  { asker, explicit }: Change,
+  { asker, explicit }: WriteContext,
 ): Promise<FloatingIp> {
   const { port_id: portId, fixed_ip_address: fixed, ...input } = values as Partial<FloatingIp>;
   if (input.qos_policy_id !== undefined)
@@ -211,7 +218,7 @@ async function updateFloating(
 }
 
 /** A network's owner can see other projects' ports on it. */
-async function maySee(core: NetworkCore, tx: Tx, port: Port, actor: Asker): Promise<boolean> {
+async function maySee(core: NetworkCore, tx: Tx, port: Port, actor: Actor): Promise<boolean> {
   if (actor.isAdmin || port.project_id === actor.projectId) return true;
   return (await core.get(tx, 'network', port.network_id)).project_id === actor.projectId;
 }
@@ -226,7 +233,7 @@ async function associate(
   tx: Tx,
   floating: FloatingIp,
   spec: Association,
-  actor: Asker,
+  actor: Actor,
 ): Promise<FloatingIp> {
   const port = await core.find(tx, 'port', spec.portId);
   if (port === undefined || !(await maySee(core, tx, port, actor)))

@@ -1,13 +1,21 @@
 /** Networks, including shared and external ones. */
-import { changeSegment, mtuOf, takeSegment } from '../addresses/segments.ts';
-import type { Asker } from '../caller.ts';
+import { allocateSegment, changeSegment, mtuOf } from '../addresses/segments.ts';
+import type { Actor } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { fail, invalid } from '../failures.ts';
-import { atStart, decided, type Input, open, shown, standard } from '../model/attributes.ts';
+import {
+  createOnly,
+  type Input,
+  mutable,
+  optionalField,
+  readOnly,
+  standardFields,
+} from '../model/attributes.ts';
 import type { Network } from '../model/documents.ts';
 import {
   dnsDomain,
   flag,
+  integerIn,
   listOf,
   name,
   oneOf,
@@ -15,9 +23,8 @@ import {
   text,
   toNumber,
   uuid,
-  whole,
 } from '../model/readers.ts';
-import type { Change, Resource, View } from '../model/resource.ts';
+import type { Resource, View, WriteContext } from '../model/resource.ts';
 import { sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { ensureDefaultGroup } from './default-group.ts';
@@ -26,29 +33,32 @@ import { removePort } from './ports/removing.ts';
 import { checkQos, checkQosChange } from './qos-choice.ts';
 import { shareWith, unshare } from './rbac-grants.ts';
 
-const segmentId = orNull((value) => whole(1, 16_777_215)(toNumber(value)));
+const segmentId = orNull((value) => integerIn(1, 16_777_215)(toNumber(value)));
 
 export const networkAttributes = {
-  ...standard(name),
-  admin_state_up: open(flag, true),
-  status: shown(),
-  shared: open(flag, false, { sort: false }),
-  'router:external': open(flag, false, { sort: false }),
-  subnets: shown({ filter: false, sort: false }),
-  mtu: decided(whole(0, 65_535), { put: true }),
-  port_security_enabled: open(flag, true),
-  is_default: open(flag, false),
-  'provider:network_type': decided(orNull(text(32))),
-  'provider:physical_network': decided(orNull(text(64))),
-  'provider:segmentation_id': decided(segmentId),
-  availability_zone_hints: atStart(listOf(text(255), 16), []),
-  availability_zones: shown({ filter: false }),
-  dns_domain: open(dnsDomain, ''),
-  qos_policy_id: open(orNull(uuid), null),
-  vlan_transparent: atStart(orNull(oneOf([0, 1, 'false'], (value) => (flag(value) ? 1 : 0))), null),
-  ipv4_address_scope: shown(),
-  ipv6_address_scope: shown(),
-  l2_adjacency: shown(),
+  ...standardFields(name),
+  admin_state_up: mutable(flag, true),
+  status: readOnly(),
+  shared: mutable(flag, false, { sort: false }),
+  'router:external': mutable(flag, false, { sort: false }),
+  subnets: readOnly({ filter: false, sort: false }),
+  mtu: optionalField(integerIn(0, 65_535), { put: true }),
+  port_security_enabled: mutable(flag, true),
+  is_default: mutable(flag, false),
+  'provider:network_type': optionalField(orNull(text(32))),
+  'provider:physical_network': optionalField(orNull(text(64))),
+  'provider:segmentation_id': optionalField(segmentId),
+  availability_zone_hints: createOnly(listOf(text(255), 16), []),
+  availability_zones: readOnly({ filter: false }),
+  dns_domain: mutable(dnsDomain, ''),
+  qos_policy_id: mutable(orNull(uuid), null),
+  vlan_transparent: createOnly(
+    orNull(oneOf([0, 1, 'false'], (value) => (flag(value) ? 1 : 0))),
+    null,
+  ),
+  ipv4_address_scope: readOnly(),
+  ipv6_address_scope: readOnly(),
+  l2_adjacency: readOnly(),
 };
 
 export function networks(core: NetworkCore): Resource<'network'> {
@@ -82,7 +92,7 @@ async function networkViews(
   core: NetworkCore,
   db: Db,
   documents: readonly Network[],
-  actor: Asker,
+  actor: Actor,
 ): Promise<View[]> {
   const shared = await sharedWith(core, db, 'network', actor.projectId);
   const ids = documents.map(({ id }) => id);
@@ -125,11 +135,11 @@ async function createNetwork(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  change: Change,
+  change: WriteContext,
 ): Promise<Network> {
   const { shared, ...input } = values as Input & Partial<Network> & { shared: boolean };
   const id = core.newId();
-  const segment = await takeSegment(core, tx, id, {
+  const segment = await allocateSegment(core, tx, id, {
     type: input['provider:network_type'] ?? undefined,
     physical: input['provider:physical_network'] ?? undefined,
     id: input['provider:segmentation_id'] ?? undefined,
@@ -181,7 +191,7 @@ async function updateNetwork(
   tx: Tx,
   before: Network,
   values: Input,
-  change: Change,
+  change: WriteContext,
 ): Promise<Network> {
   const { shared, ...input } = values as Input & Partial<Network> & { shared?: boolean };
   if (input.qos_policy_id !== undefined)

@@ -2,27 +2,33 @@
 import { versionOf } from '../addresses/ip.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
-import { decided, type Input, required, shown, standard } from '../model/attributes.ts';
+import {
+  type Input,
+  optionalField,
+  readOnly,
+  required,
+  standardFields,
+} from '../model/attributes.ts';
 import type { FloatingIp, PortForwarding } from '../model/documents.ts';
-import { ip, name, oneOf, orNull, text, uuid, whole } from '../model/readers.ts';
-import type { Change, Params, Resource, View } from '../model/resource.ts';
+import { integerIn, ip, name, oneOf, orNull, text, uuid } from '../model/readers.ts';
+import type { Params, Resource, View, WriteContext } from '../model/resource.ts';
 import { plainView } from '../model/views.ts';
 import { routerFor } from './find-router.ts';
 
 const range = orNull(text(11));
-const portNumber = orNull(whole(1, 65_535));
+const portNumber = orNull(integerIn(1, 65_535));
 const lower = (value: unknown) => (typeof value === 'string' ? value.toLowerCase() : value);
 
 const attributes = {
-  ...standard(name),
-  name: { ...shown(), hidden: true, filter: false },
-  tags: { ...shown(), hidden: true, filter: false },
+  ...standardFields(name),
+  name: { ...readOnly(), hidden: true, filter: false },
+  tags: { ...readOnly(), hidden: true, filter: false },
   protocol: required(oneOf(['tcp', 'udp'], lower), { put: true }),
-  external_port: decided(portNumber, { put: true }),
-  internal_port: decided(portNumber, { put: true, filter: false }),
-  external_port_range: decided(range, { put: true }),
-  internal_port_range: decided(range, { put: true }),
-  internal_ip_address: decided(ip, { put: true }),
+  external_port: optionalField(portNumber, { put: true }),
+  internal_port: optionalField(portNumber, { put: true, filter: false }),
+  external_port_range: optionalField(range, { put: true }),
+  internal_port_range: optionalField(range, { put: true }),
+  internal_ip_address: optionalField(ip, { put: true }),
   internal_port_id: required(uuid, { put: true }),
 };
 
@@ -98,7 +104,7 @@ async function createForwarding(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: Change,
+  { asker }: WriteContext,
   params: Params,
 ): Promise<PortForwarding> {
   const floating = await core.find(tx, 'floatingip', params.floatingip_id ?? '');

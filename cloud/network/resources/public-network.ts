@@ -1,10 +1,10 @@
 /** The initial external network. It is created once, and not recreated after a deletion. */
 import { cidrOf } from '../addresses/ip.ts';
-import { programFor } from '../caller.ts';
+import { systemActor } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { readBody } from '../model/attributes.ts';
 import type { Kinds } from '../model/documents.ts';
-import type { Change } from '../model/resource.ts';
+import type { WriteContext } from '../model/resource.ts';
 import { claim, claimant } from '../model/store.ts';
 import { networks } from './networks.ts';
 import { subnets } from './subnets.ts';
@@ -21,7 +21,7 @@ export async function ensurePublic(
   if ((await claimant(core.db, ...marker)) !== undefined) return;
   await core.change(async (tx) => {
     if (!(await claim(tx, ...marker, 'first start'))) return;
-    const change: Change = { asker: programFor(projectId), explicit: new Set() };
+    const change: WriteContext = { asker: systemActor(projectId), explicit: new Set() };
     const values = (attributes: Parameters<typeof readBody>[0], body: object) => ({
       ...readBody(attributes, body, 'post').values,
       project_id: projectId,

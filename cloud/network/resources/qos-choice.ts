@@ -1,5 +1,5 @@
 /** Checks the caller's right to assign or remove a QoS policy. */
-import type { Asker } from '../caller.ts';
+import type { Actor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import { sharedWith } from '../model/sharing.ts';
@@ -8,7 +8,7 @@ export async function checkQos(
   core: NetworkCore,
   tx: Tx,
   id: string | null,
-  actor: Asker,
+  actor: Actor,
 ): Promise<void> {
   if (id === null) return;
   const policy = await core.find(tx, 'qos_policy', id);
@@ -25,7 +25,7 @@ export async function checkQosChange(
   tx: Tx,
   before: string | null,
   next: string | null,
-  actor: Asker,
+  actor: Actor,
 ): Promise<void> {
   if (next === before) return;
   await checkQos(core, tx, next, actor);

@@ -1,18 +1,18 @@
 /** QoS policies, with their bandwidth limit and DSCP marking rules. */
 import type { Caller, Route } from '#cloud/api';
-import { type Asker, route } from '../caller.ts';
+import { type Actor, route } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import {
   type Attributes,
   type Input,
-  open,
+  mutable,
+  readOnly,
   required,
-  shown,
-  standard,
+  standardFields,
 } from '../model/attributes.ts';
 import type { QosPolicy, QosRule } from '../model/documents.ts';
-import { flag, name, oneOf, toNumber, whole } from '../model/readers.ts';
+import { flag, integerIn, name, oneOf, toNumber } from '../model/readers.ts';
 import type { Params, Resource, View } from '../model/resource.ts';
 import { param, resourceRoutes } from '../model/routes.ts';
 import { sharedWith } from '../model/sharing.ts';
@@ -21,14 +21,14 @@ import { plainView } from '../model/views.ts';
 import { shareWith, unshare } from './rbac-grants.ts';
 
 const policyAttributes = {
-  ...standard(name),
-  shared: open(flag, false),
-  is_default: open(flag, false),
-  rules: shown({ filter: false, sort: false }),
+  ...standardFields(name),
+  shared: mutable(flag, false),
+  is_default: mutable(flag, false),
+  rules: readOnly({ filter: false, sort: false }),
 };
 
 const rateMax = 2_147_483_647;
-const rate = whole(0, rateMax);
+const rate = integerIn(0, rateMax);
 const dscpMarks = [
   0, 8, 10, 12, 14, 16, 18, 20, 22, 24, 26, 28, 30, 32, 34, 36, 38, 40, 46, 48, 56,
 ];
@@ -36,13 +36,13 @@ const dscpMarks = [
 const ofRule: Readonly<Record<string, Attributes>> = {
   bandwidth_limit: {
     max_kbps: required(rate, { put: true }),
-    max_burst_kbps: open(rate, 0),
-    direction: open(oneOf(['egress', 'ingress']), 'egress'),
+    max_burst_kbps: mutable(rate, 0),
+    direction: mutable(oneOf(['egress', 'ingress']), 'egress'),
   },
   dscp_marking: { dscp_mark: required(oneOf(dscpMarks, toNumber), { put: true }) },
 };
 
-export const refusedRules = ['minimum_bandwidth', 'packet_rate_limit', 'minimum_packet_rate'];
+export const unsupportedRules = ['minimum_bandwidth', 'packet_rate_limit', 'minimum_packet_rate'];
 
 export function qosPolicies(core: NetworkCore): Resource<'qos_policy'> {
   return {
@@ -106,7 +106,7 @@ async function removePolicy(core: NetworkCore, tx: Tx, policy: QosPolicy): Promi
 }
 
 function ruleView(rule: QosRule): View {
-  const view = plainView({ id: shown(), ...ofRule[rule.type] }, rule);
+  const view = plainView({ id: readOnly(), ...ofRule[rule.type] }, rule);
   return view;
 }
 
@@ -117,7 +117,7 @@ function rulesOfType(core: NetworkCore, type: string): Resource<'qos_rule'> {
     collection: `${type}_rules`,
     path: `/v2.0/qos/policies/:policy_id/${type}_rules`,
     rule: `policy_${type}_rule`,
-    attributes: { id: shown(), project_id: shown(), ...ofRule[type] },
+    attributes: { id: readOnly(), project_id: readOnly(), ...ofRule[type] },
     indexed: {},
     within: (params) => ({ by: { policy_id: params.policy_id ?? '' } }),
     views: async (_, documents) => documents.filter((rule) => rule.type === type).map(ruleView),
@@ -157,7 +157,7 @@ async function policyTargets(
   core: NetworkCore,
   db: Db,
   documents: readonly Partial<QosRule>[],
-  actor: Asker,
+  actor: Actor,
 ): Promise<View[]> {
   const ids = [...new Set(documents.map((rule) => String(rule.policyId)))];
   const byId = new Map((await core.list(db, 'qos_policy', { ids })).map((one) => [one.id, one]));
@@ -201,7 +201,7 @@ export function qosRoutes(core: NetworkCore): Route<Caller>[] {
   return [
     ...types.flatMap((type) => resourceRoutes(core, rulesOfType(core, type))),
     ...types.flatMap((type) => aliasRoutes(core, type)),
-    ...refusedRules.flatMap((type) =>
+    ...unsupportedRules.flatMap((type) =>
       (['GET', 'POST'] as const).map((method) =>
         route({
           method,

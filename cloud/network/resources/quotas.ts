@@ -1,7 +1,7 @@
 /** Project quotas: limits, usage and reset to the defaults. */
 import type { ApiReply, Caller, Route } from '#cloud/api';
 import { unlimited } from '#cloud/quotas';
-import { type Asker, askerOf, type Request, route } from '../caller.ts';
+import { type Actor, actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import type { Input } from '../model/attributes.ts';
@@ -54,7 +54,7 @@ export function quotaRoutes(core: NetworkCore): Route<Caller>[] {
       policy: 'any-token',
       handle: async (request) => {
         const project = param(request, 'project_id');
-        mayRead(askerOf(request), project);
+        mayRead(actorOf(request), project);
         return { body: { quota: await body(project) } };
       },
     });
@@ -82,7 +82,7 @@ export function quotaRoutes(core: NetworkCore): Route<Caller>[] {
   ];
 }
 
-function mayRead(actor: Asker, project: string): void {
+function mayRead(actor: Actor, project: string): void {
   if (actor.may('get_quota') || actor.projectId === project) return;
   throw fail('policy-not-authorized', 'rule:get_quota is disallowed by policy');
 }

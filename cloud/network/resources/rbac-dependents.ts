@@ -23,7 +23,7 @@ const uses: Readonly<Record<string, readonly (readonly [Kind, string])[]>> = {
 };
 
 /** Fails if a project would lose access that it uses. `next` is the policy's new target. */
-export async function checkReleased(
+export async function checkRbacUnused(
   core: NetworkCore,
   tx: Tx,
   policy: RbacPolicy,

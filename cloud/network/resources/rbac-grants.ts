@@ -1,7 +1,7 @@
 /** The RBAC policies behind the attributes `shared` and `router:external`. */
 import type { NetworkCore, Tx } from '../core.ts';
 import type { Kind, Kinds } from '../model/documents.ts';
-import type { Access } from '../model/sharing.ts';
+import type { RbacAction } from '../model/sharing.ts';
 
 type Shareable = Pick<Kinds[Kind], 'id' | 'project_id'>;
 
@@ -10,7 +10,7 @@ export async function shareWith(
   tx: Tx,
   object: Shareable,
   target: string,
-  action: Access,
+  action: RbacAction,
   objectType = 'network',
 ): Promise<void> {
   const policies = await core.list(tx, 'rbac_policy', { by: { object_id: object.id } });
@@ -30,7 +30,7 @@ export async function unshare(
   core: NetworkCore,
   tx: Tx,
   objectId: string,
-  action?: Access,
+  action?: RbacAction,
 ): Promise<void> {
   for (const policy of await core.list(tx, 'rbac_policy', { by: { object_id: objectId } }))
     if (action === undefined || (policy.action === action && policy.target_tenant === '*'))

@@ -1,13 +1,13 @@
 /** RBAC policies, which share an object with another project or with all. */
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import { type Input, open, required, shown, standard } from '../model/attributes.ts';
+import { type Input, mutable, readOnly, required, standardFields } from '../model/attributes.ts';
 import type { Kind, Network, RbacPolicy } from '../model/documents.ts';
 import { name, notEmpty, oneOf, uuid } from '../model/readers.ts';
-import type { Change, Resource } from '../model/resource.ts';
+import type { Resource, WriteContext } from '../model/resource.ts';
 import { mayUse } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
-import { checkReleased } from './rbac-dependents.ts';
+import { checkRbacUnused } from './rbac-dependents.ts';
 
 const kindOf: Readonly<Record<string, Kind>> = {
   network: 'network',
@@ -19,17 +19,17 @@ const kindOf: Readonly<Record<string, Kind>> = {
 };
 
 const attributes = {
-  ...standard(name),
+  ...standardFields(name),
   ...Object.fromEntries(
     ['name', 'description', 'tags', 'created_at', 'updated_at', 'revision_number'].map((absent) => [
       absent,
-      { ...shown(), hidden: true, filter: false },
+      { ...readOnly(), hidden: true, filter: false },
     ]),
   ),
   object_type: required(oneOf(Object.keys(kindOf))),
   object_id: required(uuid),
   action: required(oneOf(['access_as_shared', 'access_as_external'])),
-  target_tenant: { ...open(notEmpty(255), undefined) },
+  target_tenant: { ...mutable(notEmpty(255), undefined) },
 };
 
 export function rbacPolicies(core: NetworkCore): Resource<'rbac_policy'> {
@@ -46,7 +46,7 @@ export function rbacPolicies(core: NetworkCore): Resource<'rbac_policy'> {
     update: async (tx, before, values) => {
       const object = await core.get(tx, kindOf[before.object_type] ?? 'network', before.object_id);
       const next = String(values.target_tenant ?? before.target_tenant);
-      await checkReleased(core, tx, before, object.project_id, next);
+      await checkRbacUnused(core, tx, before, object.project_id, next);
       return await core.update(tx, 'rbac_policy', before, values);
     },
     remove: (tx, policy) => removePolicy(core, tx, policy),
@@ -57,7 +57,7 @@ async function createPolicy(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: Change,
+  { asker }: WriteContext,
 ): Promise<RbacPolicy> {
   const input = values as unknown as RbacPolicy;
   const kind = kindOf[input.object_type] ?? 'network';
@@ -101,7 +101,7 @@ async function createPolicy(
 /** A network stays external while any `access_as_external` policy remains. */
 async function removePolicy(core: NetworkCore, tx: Tx, policy: RbacPolicy): Promise<void> {
   const object = await core.find(tx, kindOf[policy.object_type] ?? 'network', policy.object_id);
-  if (object !== undefined) await checkReleased(core, tx, policy, object.project_id);
+  if (object !== undefined) await checkRbacUnused(core, tx, policy, object.project_id);
   if (policy.action === 'access_as_external' && object !== undefined) {
     const network = object as Network;
     if (network.is_default && policy.target_tenant === '*')

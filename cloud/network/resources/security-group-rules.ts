@@ -3,16 +3,16 @@ import { parseCidr, renderCidr } from '../addresses/ip.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import {
-  atStart,
+  createOnly,
   type Input,
   type Reader,
+  readOnly,
   required,
-  shown,
-  standard,
+  standardFields,
 } from '../model/attributes.ts';
 import type { SecurityGroup, SecurityGroupRule } from '../model/documents.ts';
 import { name, oneOf, orNull, text, uuid } from '../model/readers.ts';
-import type { Change, Resource, TargetOf, View } from '../model/resource.ts';
+import type { Resource, TargetOf, View, WriteContext } from '../model/resource.ts';
 import { mayUse } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 
@@ -93,19 +93,19 @@ const prefix: Reader = (value) => {
 };
 
 const attributes = {
-  ...standard(name),
-  name: { ...shown(), hidden: true, filter: false },
+  ...standardFields(name),
+  name: { ...readOnly(), hidden: true, filter: false },
   security_group_id: required(uuid),
   direction: required(oneOf(['ingress', 'egress'])),
-  ethertype: atStart(ethertype, 'IPv4'),
-  protocol: atStart(protocol, null),
-  port_range_min: atStart(port, null),
-  port_range_max: atStart(port, null),
-  remote_ip_prefix: atStart(prefix, null),
+  ethertype: createOnly(ethertype, 'IPv4'),
+  protocol: createOnly(protocol, null),
+  port_range_min: createOnly(port, null),
+  port_range_max: createOnly(port, null),
+  remote_ip_prefix: createOnly(prefix, null),
   // Any text is accepted, so that an invalid ID yields 404 as in Neutron.
-  remote_group_id: atStart(orNull(text(255)), null),
-  remote_address_group_id: atStart(orNull(uuid), null),
-  normalized_cidr: shown(),
+  remote_group_id: createOnly(orNull(text(255)), null),
+  remote_address_group_id: createOnly(orNull(uuid), null),
+  normalized_cidr: readOnly(),
 };
 
 export const ruleView = (rule: SecurityGroupRule): View => plainView(attributes, rule);
@@ -147,7 +147,7 @@ async function createRule(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: Change,
+  { asker }: WriteContext,
 ): Promise<SecurityGroupRule> {
   const rule = values as unknown as SecurityGroupRule;
   const group = await usableGroup(core, tx, rule.security_group_id, rule.project_id, asker.isAdmin);

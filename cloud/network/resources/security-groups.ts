@@ -1,12 +1,12 @@
 /** The security group resource. */
 
-import type { Asker } from '../caller.ts';
+import type { Actor } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import { type Input, open, shown, standard } from '../model/attributes.ts';
+import { type Input, mutable, readOnly, standardFields } from '../model/attributes.ts';
 import type { SecurityGroup } from '../model/documents.ts';
 import { flag, name } from '../model/readers.ts';
-import type { Change, Resource, View } from '../model/resource.ts';
+import type { Resource, View, WriteContext } from '../model/resource.ts';
 import { sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { addEgress, ensureDefaultGroup, isDefaultGroup } from './default-group.ts';
@@ -14,10 +14,10 @@ import { unshare } from './rbac-grants.ts';
 import { ruleView } from './security-group-rules.ts';
 
 const attributes = {
-  ...standard(name),
-  stateful: open(flag, true),
-  security_group_rules: shown({ filter: false, sort: false }),
-  shared: shown(),
+  ...standardFields(name),
+  stateful: mutable(flag, true),
+  security_group_rules: readOnly({ filter: false, sort: false }),
+  shared: readOnly(),
 };
 
 export function securityGroups(core: NetworkCore): Resource<'security_group'> {
@@ -45,7 +45,7 @@ async function groupViews(
   core: NetworkCore,
   db: Db,
   documents: readonly SecurityGroup[],
-  actor: Asker,
+  actor: Actor,
 ): Promise<View[]> {
   const rules = await core.list(db, 'security_group_rule', {
     by: { security_group_id: documents.map(({ id }) => id) },
@@ -94,7 +94,7 @@ async function removeGroup(
   core: NetworkCore,
   tx: Tx,
   group: SecurityGroup,
-  { asker }: Change,
+  { asker }: WriteContext,
 ): Promise<void> {
   if ((await isDefaultGroup(core, group)) && !asker.isAdmin)
     throw fail(

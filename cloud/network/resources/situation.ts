@@ -2,7 +2,7 @@
 import type { Caller, Route } from '#cloud/api';
 import { scopeOf } from '../addresses/allocation.ts';
 import { parseIp } from '../addresses/ip.ts';
-import { askerOf, route } from '../caller.ts';
+import { actorOf, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import type { Network, Subnet } from '../model/documents.ts';
@@ -12,7 +12,7 @@ import { param } from '../model/routes.ts';
 import { countClaims } from '../model/store.ts';
 import { visibleNetwork } from './subnets.ts';
 
-export function situationRoutes(core: NetworkCore): Route<Caller>[] {
+export function availabilityRoutes(core: NetworkCore): Route<Caller>[] {
   return [
     route.get('/v2.0/agents', {
       policy: 'any-token',
@@ -37,7 +37,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
     route.get('/v2.0/networks/:id/dhcp-agents', {
       policy: 'get_dhcp-agents',
       handle: async (request) => {
-        await visibleNetwork(core, core.db, param(request, 'id'), askerOf(request));
+        await visibleNetwork(core, core.db, param(request, 'id'), actorOf(request));
         // ovn-controller serves DHCP on each host, so there are no DHCP agents.
         return { body: { agents: [] } };
       },
@@ -99,7 +99,7 @@ export function situationRoutes(core: NetworkCore): Route<Caller>[] {
       route.get(`/v2.0/${name}`, {
         policy: 'any-token',
         handle: async (request) => {
-          const actor = askerOf(request);
+          const actor = actorOf(request);
           const external = (await core.list(core.db, 'network')).filter(
             (one) => one['router:external'],
           );

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { alice, bob, openWorld, type World } from '../testing/world.ts';
+import { alice, bob, openTestNetwork, type TestNetwork } from '../testing/world.ts';
 
-let world: World;
+let world: TestNetwork;
 beforeAll(async () => {
-  world = await openWorld();
+  world = await openTestNetwork();
 });
 afterAll(() => world.close());
 

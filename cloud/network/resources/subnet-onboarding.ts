@@ -1,14 +1,14 @@
 /** `onboard_network_subnets`: moves subnets without a pool into a subnet pool. */
 import type { Caller, Route } from '#cloud/api';
 import { cidrOf, overlaps } from '../addresses/ip.ts';
-import { askerOf, type Request, route } from '../caller.ts';
+import { actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { fail, invalid } from '../failures.ts';
 import type { Input } from '../model/attributes.ts';
 import { notFound } from '../model/not-found.ts';
 import { enforce } from '../model/policing.ts';
 import { AnyBody, getInPath } from '../model/routes.ts';
-import { checkPool, compact, subnetPools } from './subnet-pools.ts';
+import { checkPool, mergePrefixes, subnetPools } from './subnet-pools.ts';
 import { visibleNetwork } from './subnets.ts';
 
 export function onboardRoute(core: NetworkCore): Route<Caller> {
@@ -18,7 +18,7 @@ export function onboardRoute(core: NetworkCore): Route<Caller> {
     policy: 'any-token',
     body: AnyBody,
     handle: async (request: Request) => {
-      const actor = askerOf(request);
+      const actor = actorOf(request);
       const networkId = (request.body as Input).network_id;
       if (typeof networkId !== 'string') throw invalid('network_id must be specified.');
       const onboarded = await core.change(async (tx) => {
@@ -38,7 +38,7 @@ export function onboardRoute(core: NetworkCore): Route<Caller> {
               'illegal-subnet-pool-update',
               `Illegal subnetpool update : Onboarding subnet ${id}: ${cidr} conflicts with allocations already in subnetpool ${pool.id}.`,
             );
-        const prefixes = compact([...pool.prefixes, ...subnets.map(({ cidr }) => cidr)]);
+        const prefixes = mergePrefixes([...pool.prefixes, ...subnets.map(({ cidr }) => cidr)]);
         await checkPool(core, tx, { ...pool, prefixes }, actor);
         await core.update(tx, 'subnetpool', pool, { prefixes });
         for (const subnet of subnets)

@@ -1,16 +1,24 @@
 /** Subnet pools, and address scopes, within which pools cannot overlap. */
 import type { Caller, Route } from '#cloud/api';
 import { bitsOf, cidrOf, overlaps, versionOf } from '../addresses/ip.ts';
-import { type Asker, askerOf, type Request, route } from '../caller.ts';
+import { type Actor, actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
-import { decided, type Input, open, required, shown, standard } from '../model/attributes.ts';
+import {
+  type Input,
+  mutable,
+  optionalField,
+  readOnly,
+  required,
+  standardFields,
+} from '../model/attributes.ts';
 import type { AddressScope, SubnetPool } from '../model/documents.ts';
 import { notFound } from '../model/not-found.ts';
 import { enforce } from '../model/policing.ts';
 import {
   cidr,
   flag,
+  integerIn,
   listOf,
   name,
   notEmpty,
@@ -18,35 +26,34 @@ import {
   orNull,
   toNumber,
   uuid,
-  whole,
 } from '../model/readers.ts';
-import type { Change, Resource } from '../model/resource.ts';
+import type { Resource, WriteContext } from '../model/resource.ts';
 import { AnyBody, getInPath } from '../model/routes.ts';
 import { mayUse, sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { shareWith, unshare } from './rbac-grants.ts';
 
-const length = whole(0, 128);
+const length = integerIn(0, 128);
 const prefixes = listOf(cidr, 64);
 
 const poolAttributes = {
-  ...standard(notEmpty(255)),
+  ...standardFields(notEmpty(255)),
   name: required(notEmpty(255), { put: true }),
   prefixes: required(prefixes, { put: true, filter: false, sort: false }),
-  ip_version: shown(),
-  default_prefixlen: decided(length, { put: true }),
-  min_prefixlen: decided(length, { put: true }),
-  max_prefixlen: decided(length, { put: true }),
-  default_quota: decided(orNull(whole(0, 2_147_483_647)), { put: true }),
-  address_scope_id: open(orNull(uuid), null),
-  is_default: open(flag, false),
-  shared: { ...open(flag, false), put: false },
+  ip_version: readOnly(),
+  default_prefixlen: optionalField(length, { put: true }),
+  min_prefixlen: optionalField(length, { put: true }),
+  max_prefixlen: optionalField(length, { put: true }),
+  default_quota: optionalField(orNull(integerIn(0, 2_147_483_647)), { put: true }),
+  address_scope_id: mutable(orNull(uuid), null),
+  is_default: mutable(flag, false),
+  shared: { ...mutable(flag, false), put: false },
 };
 
 const scopeAttributes = {
-  ...standard(name),
+  ...standardFields(name),
   ip_version: required(oneOf([4, 6], toNumber)),
-  shared: open(flag, false),
+  shared: mutable(flag, false),
 };
 
 export function subnetPools(core: NetworkCore): Resource<'subnetpool'> {
@@ -90,10 +97,10 @@ async function createPool(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: Change,
+  { asker }: WriteContext,
 ): Promise<SubnetPool> {
   const { shared, ...input } = values as Partial<SubnetPool> & Input & { shared: boolean };
-  const list = compact(input.prefixes ?? []);
+  const list = mergePrefixes(input.prefixes ?? []);
   const [first] = list;
   if (first === undefined) throw badRequest('Bad subnetpool request: Subnet pool has no prefixes.');
   const version = versionOf(first);
@@ -117,7 +124,7 @@ async function createPool(
   return created;
 }
 
-export const compact = (prefixes: readonly string[]): string[] => {
+export const mergePrefixes = (prefixes: readonly string[]): string[] => {
   const cidrs = prefixes.map(cidrOf);
   return prefixes.filter((_, at) => {
     const one = cidrs[at];
@@ -136,7 +143,7 @@ export async function checkPool(
   core: NetworkCore,
   tx: Tx,
   pool: SubnetPool,
-  actor: Asker,
+  actor: Actor,
 ): Promise<void> {
   checkShape(pool);
   await checkScope(core, tx, pool, actor);
@@ -171,7 +178,7 @@ async function checkScope(
   core: NetworkCore,
   tx: Tx,
   pool: SubnetPool,
-  actor: Asker,
+  actor: Actor,
 ): Promise<void> {
   if (pool.address_scope_id === null) return;
   const scope = await core.find(tx, 'address_scope', pool.address_scope_id);
@@ -201,13 +208,13 @@ async function updatePool(
   tx: Tx,
   before: SubnetPool,
   values: Input,
-  actor: Asker,
+  actor: Actor,
 ): Promise<SubnetPool> {
   const input = values as Partial<SubnetPool>;
   const updated: SubnetPool = {
     ...before,
     ...input,
-    prefixes: compact(input.prefixes ?? before.prefixes),
+    prefixes: mergePrefixes(input.prefixes ?? before.prefixes),
   };
   const lost = before.prefixes.filter(
     (one) =>
@@ -280,7 +287,7 @@ export function subnetPoolActions(core: NetworkCore): Route<Caller>[] {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request: Request) => {
-        const actor = askerOf(request);
+        const actor = actorOf(request);
         const input = prefixes((request.body as Input).prefixes ?? null) as string[];
         const changed = await core.change(async (tx) => {
           const { document, target } = await getInPath(core, tx, resource, request);
@@ -305,7 +312,7 @@ export function subnetPoolActions(core: NetworkCore): Route<Caller>[] {
       },
     });
   return [
-    action('add_prefixes', (pool, input) => compact([...pool.prefixes, ...input])),
+    action('add_prefixes', (pool, input) => mergePrefixes([...pool.prefixes, ...input])),
     action('remove_prefixes', (pool, input) => pool.prefixes.filter((one) => !input.includes(one))),
   ];
 }

@@ -1,27 +1,28 @@
 /** Subnets: a network's address ranges and DHCP settings. */
 
-import { giveBack, givesItself } from '../addresses/allocation.ts';
+import { releaseIp, usesSlaac } from '../addresses/allocation.ts';
 import { cidrOf, contains, overlaps, parseIp, renderIp, versionOf } from '../addresses/ip.ts';
-import { checkPools, poolsFor } from '../addresses/pools.ts';
-import { takeFromPool } from '../addresses/subnet-pools.ts';
-import type { Asker } from '../caller.ts';
+import { checkPools, defaultPools } from '../addresses/pools.ts';
+import { allocatePrefix } from '../addresses/subnet-pools.ts';
+import type { Actor } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { fail, invalid } from '../failures.ts';
 import { functionOwner } from '../functions/declarations.ts';
 import {
-  atStart,
-  decided,
+  createOnly,
   type Input,
-  open,
+  mutable,
+  optionalField,
+  readOnly,
   required,
-  shown,
-  standard,
+  standardFields,
 } from '../model/attributes.ts';
 import type { Network, Subnet } from '../model/documents.ts';
 import { notFound } from '../model/not-found.ts';
 import {
   cidr,
   flag,
+  integerIn,
   ip,
   listOf,
   name,
@@ -31,9 +32,8 @@ import {
   text,
   toNumber,
   uuid,
-  whole,
 } from '../model/readers.ts';
-import type { Change, Resource, TargetOf, View } from '../model/resource.ts';
+import type { Resource, TargetOf, View, WriteContext } from '../model/resource.ts';
 import { mayUse, sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { removePort } from './ports/removing.ts';
@@ -50,25 +50,29 @@ const routeReader = record({
 });
 
 const attributes = {
-  ...standard(name),
+  ...standardFields(name),
   network_id: required(uuid),
   ip_version: required(oneOf([4, 6], toNumber)),
   // The prefix and its pool are immutable, because access to the pool is checked at creation.
-  cidr: decided(orNull(cidr), { put: false }),
-  subnetpool_id: decided(orNull(text(36)), { put: false }),
-  use_default_subnetpool: decided(flag, { put: false, hidden: true, filter: false }),
-  prefixlen: decided(whole(0, 128), { put: false, hidden: true, filter: false }),
-  gateway_ip: decided(orNull(ip), { put: true }),
-  allocation_pools: decided(listOf(poolReader, 64), { put: true, filter: false, sort: false }),
-  dns_nameservers: open(listOf(ip, 5), [], { filter: false, sort: false }),
-  host_routes: open(listOf(routeReader, 20), [], { filter: false, sort: false }),
-  enable_dhcp: open(flag, true),
-  ipv6_ra_mode: atStart(modes, null),
-  ipv6_address_mode: atStart(modes, null),
-  service_types: open(listOf(text(255), 16), [], { filter: false, sort: false }),
-  dns_publish_fixed_ip: open(flag, false),
-  segment_id: open(orNull(uuid), null),
-  shared: shown({ sort: false }),
+  cidr: optionalField(orNull(cidr), { put: false }),
+  subnetpool_id: optionalField(orNull(text(36)), { put: false }),
+  use_default_subnetpool: optionalField(flag, { put: false, hidden: true, filter: false }),
+  prefixlen: optionalField(integerIn(0, 128), { put: false, hidden: true, filter: false }),
+  gateway_ip: optionalField(orNull(ip), { put: true }),
+  allocation_pools: optionalField(listOf(poolReader, 64), {
+    put: true,
+    filter: false,
+    sort: false,
+  }),
+  dns_nameservers: mutable(listOf(ip, 5), [], { filter: false, sort: false }),
+  host_routes: mutable(listOf(routeReader, 20), [], { filter: false, sort: false }),
+  enable_dhcp: mutable(flag, true),
+  ipv6_ra_mode: createOnly(modes, null),
+  ipv6_address_mode: createOnly(modes, null),
+  service_types: mutable(listOf(text(255), 16), [], { filter: false, sort: false }),
+  dns_publish_fixed_ip: mutable(flag, false),
+  segment_id: mutable(orNull(uuid), null),
+  shared: readOnly({ sort: false }),
 };
 
 export function subnets(core: NetworkCore): Resource<'subnet'> {
@@ -108,7 +112,7 @@ async function subnetViews(
   core: NetworkCore,
   db: Db,
   documents: readonly Subnet[],
-  actor: Asker,
+  actor: Actor,
 ): Promise<View[]> {
   const shared = await sharedWith(core, db, 'network', actor.projectId);
   return documents.map((subnet) => ({
@@ -121,7 +125,7 @@ export async function networkTargets(
   core: NetworkCore,
   db: Db,
   documents: readonly TargetOf<'subnet' | 'port'>[],
-  actor: Asker,
+  actor: Actor,
 ): Promise<View[]> {
   const ids = [...new Set(documents.map((one) => String(one.network_id)))];
   const byId = new Map((await core.list(db, 'network', { ids })).map((one) => [one.id, one]));
@@ -136,7 +140,7 @@ export async function visibleNetwork(
   core: NetworkCore,
   db: Db,
   id: string,
-  actor: Asker,
+  actor: Actor,
 ): Promise<Network> {
   const network = await core.find(db, 'network', id);
   if (network === undefined || !(await mayUse(core, db, network, 'network', actor)))
@@ -148,7 +152,7 @@ async function createSubnet(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: Change,
+  { asker }: WriteContext,
 ): Promise<Subnet> {
   const {
     prefixlen,
@@ -161,7 +165,7 @@ async function createSubnet(
   const version = input.ip_version === 6 ? 6 : 4;
   const fromPool = input.cidr == null || input.subnetpool_id != null || byDefault === true;
   const taken = fromPool
-    ? await takeFromPool(core, tx, {
+    ? await allocatePrefix(core, tx, {
         id,
         version,
         asker,
@@ -186,7 +190,7 @@ async function createSubnet(
     cidr: taken.cidr,
     subnetpool_id: taken.poolId,
     gateway_ip: gateway,
-    allocation_pools: input.allocation_pools ?? poolsFor(taken.cidr, gateway),
+    allocation_pools: input.allocation_pools ?? defaultPools(taken.cidr, gateway),
     project_id: String(input.project_id),
   };
   checkShape(subnet);
@@ -331,7 +335,7 @@ async function removeSubnet(core: NetworkCore, tx: Tx, subnet: Subnet): Promise<
   const inUse = ports.filter(
     ({ device_owner: owner }) =>
       owner !== 'network:distributed' &&
-      (!givesItself(subnet) || owner.startsWith('network:router_') || owner === functionOwner),
+      (!usesSlaac(subnet) || owner.startsWith('network:router_') || owner === functionOwner),
   );
   if (inUse.length > 0)
     throw fail(
@@ -344,7 +348,7 @@ async function removeSubnet(core: NetworkCore, tx: Tx, subnet: Subnet): Promise<
       await removePort(core, tx, port);
     else {
       for (const fixed of port.fixed_ips)
-        if (fixed.subnet_id === subnet.id) await giveBack(tx, fixed, port.id);
+        if (fixed.subnet_id === subnet.id) await releaseIp(tx, fixed, port.id);
       await core.update(tx, 'port', port, { fixed_ips: left });
     }
   }

@@ -1,23 +1,23 @@
 /** Trunks: a guest's port that carries other networks as VLANs. */
 import type { Caller, Route } from '#cloud/api';
-import type { Asker } from '../caller.ts';
-import { askerOf, type Request, route } from '../caller.ts';
+import type { Actor } from '../caller.ts';
+import { actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import {
-  atStart,
+  createOnly,
   type Input,
-  open,
+  InvalidValue,
+  mutable,
   type Reader,
+  readOnly,
   required,
-  shown,
-  standard,
-  Wrong,
+  standardFields,
 } from '../model/attributes.ts';
 import type { Port, SubPort, Trunk } from '../model/documents.ts';
 import { notFound } from '../model/not-found.ts';
 import { enforce } from '../model/policing.ts';
-import { flag, listOf, name, oneOf, record, toNumber, uuid, whole } from '../model/readers.ts';
+import { flag, integerIn, listOf, name, oneOf, record, toNumber, uuid } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
 import { AnyBody, getInPath } from '../model/routes.ts';
 import { plainView } from '../model/views.ts';
@@ -26,7 +26,7 @@ import { statusOf } from './ports/views.ts';
 const subPort: Reader = record({
   port_id: { read: uuid, required: true },
   segmentation_type: { read: oneOf(['vlan']), required: true },
-  segmentation_id: { read: (value) => whole(1, 4_094)(toNumber(value)), required: true },
+  segmentation_id: { read: (value) => integerIn(1, 4_094)(toNumber(value)), required: true },
 });
 const subPorts = listOf(subPort, 128);
 /** Clients send back whole subport objects; only `port_id` is used. */
@@ -40,11 +40,11 @@ const removedPorts = listOf(
 );
 
 const attributes = {
-  ...standard(name),
-  admin_state_up: open(flag, true),
+  ...standardFields(name),
+  admin_state_up: mutable(flag, true),
   port_id: required(uuid),
-  sub_ports: atStart(subPorts, [], { filter: false, sort: false }),
-  status: shown({ filter: false }),
+  sub_ports: createOnly(subPorts, [], { filter: false, sort: false }),
+  status: readOnly({ filter: false }),
 };
 
 export function trunks(core: NetworkCore): Resource<'trunk'> {
@@ -94,7 +94,7 @@ export function trunks(core: NetworkCore): Resource<'trunk'> {
   };
 }
 
-async function usablePort(core: NetworkCore, tx: Tx, id: string, actor: Asker): Promise<void> {
+async function usablePort(core: NetworkCore, tx: Tx, id: string, actor: Actor): Promise<void> {
   const port = await core.find(tx, 'port', id);
   if (port === undefined || (!actor.isAdmin && port.project_id !== actor.projectId))
     throw notFound('port', id);
@@ -128,7 +128,7 @@ async function checkSubPorts(
   parentId: string,
   held: readonly SubPort[],
   input: readonly SubPort[],
-  actor: Asker,
+  actor: Actor,
 ): Promise<void> {
   const numbers = new Set(held.map((one) => one.segmentation_id));
   if (input.some((one) => numbers.has(one.segmentation_id)))
@@ -193,7 +193,7 @@ export function trunkActions(core: NetworkCore): Route<Caller>[] {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request) => {
-        const actor = askerOf(request);
+        const actor = actorOf(request);
         const after = await core.change(async (tx) => {
           const { document, target } = await getInPath(core, tx, resource, request);
           enforce(actor, verb, target);
@@ -217,7 +217,7 @@ export function trunkActions(core: NetworkCore): Route<Caller>[] {
       refuseDisabled(trunk);
       const input = readSubPorts(subPorts, request);
       checkUnique(input);
-      await checkSubPorts(core, tx, trunk.port_id, trunk.sub_ports, input, askerOf(request));
+      await checkSubPorts(core, tx, trunk.port_id, trunk.sub_ports, input, actorOf(request));
       await own(core, tx, trunk, input);
       return [...trunk.sub_ports, ...input];
     }),
@@ -245,7 +245,7 @@ function readSubPorts(read: Reader, request: Request): SubPort[] {
   try {
     return read((request.body as Input).sub_ports ?? null) as SubPort[];
   } catch (error) {
-    if (error instanceof Wrong)
+    if (error instanceof InvalidValue)
       throw badRequest(`Invalid input for sub_ports. Reason: ${error.message}.`);
     throw error;
   }

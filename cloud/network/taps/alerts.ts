@@ -6,11 +6,11 @@ import type { NetworkCore, Tx } from '../core.ts';
 import type { FunctionHooks } from '../functions/interface.ts';
 import { Detection } from '../host/functions/taps/shapes.ts';
 import type { NetworkTables } from '../migrations.ts';
-import { shown } from '../model/attributes.ts';
+import { readOnly } from '../model/attributes.ts';
 import type { Port } from '../model/documents.ts';
 import type { Resource } from '../model/resource.ts';
 import { plainView } from '../model/views.ts';
-import { declared, type TapService } from './documents.ts';
+import { type TapService, tapResource } from './documents.ts';
 import { flowsOf, signatureIdOf } from './mirroring.ts';
 
 const storedMax = 200;
@@ -19,11 +19,11 @@ const attributes = Object.fromEntries(
   `id project_id tenant_id tap_service_id server_id port_id detected_at signature signature_id severity
   protocol source_ip source_port destination_ip destination_port suppressed`
     .split(/\s+/)
-    .map((name) => [name, shown()]),
+    .map((name) => [name, readOnly()]),
 );
 
 export const tapAlerts: Resource<'tap_alert'> = {
-  ...declared('tap_alert'),
+  ...tapResource('tap_alert'),
   attributes,
   views: async (_db, alerts) => alerts.map((one) => plainView(attributes, one)),
 };

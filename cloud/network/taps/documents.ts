@@ -49,7 +49,7 @@ export const tapNotFound = {
   tap_alert: ['resource-not-found', (id: string) => `Alert ${id} does not exist`],
 } as const;
 
-export const declared = <K extends keyof TapKinds>(kind: K) => ({
+export const tapResource = <K extends keyof TapKinds>(kind: K) => ({
   kind,
   member: kind,
   rule: kind,

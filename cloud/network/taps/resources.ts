@@ -3,12 +3,13 @@ import { setUsage } from '#cloud/usage';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail, invalid, notImplemented } from '../failures.ts';
 import { directions, severities, signatureProtocols } from '../host/functions/taps/shapes.ts';
-import { atStart, open, required, shown, standard } from '../model/attributes.ts';
+import { createOnly, mutable, readOnly, required, standardFields } from '../model/attributes.ts';
 import { insertCounted } from '../model/counted.ts';
 import type { Document } from '../model/documents.ts';
 import { notFound } from '../model/not-found.ts';
 import {
   flag,
+  integerIn,
   listOf,
   name,
   notEmpty,
@@ -17,11 +18,10 @@ import {
   record,
   text,
   uuid,
-  whole,
 } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
 import { plainView } from '../model/views.ts';
-import { declared, detectors, type TapService } from './documents.ts';
+import { detectors, type TapService, tapResource } from './documents.ts';
 import {
   ensureMirroring,
   removeFlow,
@@ -36,20 +36,20 @@ const contentBytesMax = 255;
 const signature = record({
   name: { read: notEmpty(255), required: true },
   protocol: { read: oneOf(signatureProtocols), default: 'tcp' },
-  port: { read: orNull(whole(1, 65_535)), default: null },
+  port: { read: orNull(integerIn(1, 65_535)), default: null },
   content: { read: text(contentBytesMax), default: '' },
   severity: { read: oneOf(severities), default: 'medium' },
 });
 
-const { tags: _, ...untagged } = standard(name);
-const common = { ...untagged, status: shown(), status_reason: shown() };
+const { tags: _, ...untagged } = standardFields(name);
+const common = { ...untagged, status: readOnly(), status_reason: readOnly() };
 
 const serviceAttributes = {
   ...common,
-  port_id: atStart(orNull(uuid), null),
-  detector: atStart(orNull(oneOf(detectors)), null),
-  default_signatures: open(flag, true),
-  signatures: open(listOf(signature, signaturesMax), [], { filter: false, sort: false }),
+  port_id: createOnly(orNull(uuid), null),
+  detector: createOnly(orNull(oneOf(detectors)), null),
+  default_signatures: mutable(flag, true),
+  signatures: mutable(listOf(signature, signaturesMax), [], { filter: false, sort: false }),
 };
 
 const flowAttributes = {
@@ -57,12 +57,12 @@ const flowAttributes = {
   tap_service_id: required(uuid),
   source_port: required(uuid),
   direction: required(oneOf(directions)),
-  vlan_filter: atStart(orNull(name), null),
+  vlan_filter: createOnly(orNull(name), null),
 };
 
 export function tapServices(core: NetworkCore): Resource<'tap_service'> {
   return {
-    ...declared('tap_service'),
+    ...tapResource('tap_service'),
     attributes: serviceAttributes,
     views: (db, services) =>
       Promise.all(
@@ -90,7 +90,7 @@ export function tapServices(core: NetworkCore): Resource<'tap_service'> {
 
 export function tapFlows(core: NetworkCore): Resource<'tap_flow'> {
   return {
-    ...declared('tap_flow'),
+    ...tapResource('tap_flow'),
     attributes: flowAttributes,
     views: (db, flows) =>
       Promise.all(

@@ -25,18 +25,21 @@ function checksum(hex: string): string {
   return word(~sum & 0xffff);
 }
 
-export interface Ends {
+export interface FrameAddresses {
   readonly fromMac: string;
   readonly toMac: string;
   readonly from: string;
   readonly to: string;
 }
 
-export const ethernet = (ends: Pick<Ends, 'fromMac' | 'toMac'>, type: string, payload: string) =>
-  `${macHex(ends.toMac)}${macHex(ends.fromMac)}${type}${payload}`;
+export const ethernet = (
+  ends: Pick<FrameAddresses, 'fromMac' | 'toMac'>,
+  type: string,
+  payload: string,
+) => `${macHex(ends.toMac)}${macHex(ends.fromMac)}${type}${payload}`;
 
 /** An IPv4 or IPv6 packet. `sumAt` is the byte offset of the payload's checksum. */
-export function ip(ends: Ends, protocol: number, payload: string, sumAt: number): string {
+export function ip(ends: FrameAddresses, protocol: number, payload: string, sumAt: number): string {
   const [from, to] = [addressHex(ends.from), addressHex(ends.to)];
   const bytes = payload.length / 2;
   const pseudo = protocol === 1 ? '' : `${from}${to}${word(protocol, 4)}${word(bytes, 4)}`;
@@ -52,12 +55,12 @@ export function ip(ends: Ends, protocol: number, payload: string, sumAt: number)
   return ethernet(ends, '0800', header.slice(0, 20) + checksum(header) + header.slice(24) + body);
 }
 
-export const echo = (ends: Ends, payload = '') =>
+export const echo = (ends: FrameAddresses, payload = '') =>
   ends.from.includes(':')
     ? ip(ends, 58, `8000000000010001${payload}`, 2)
     : ip(ends, 1, `0800000000010001${payload}`, 2);
 
-export const udp = (ends: Ends, ports: readonly [number, number], payload: string) =>
+export const udp = (ends: FrameAddresses, ports: readonly [number, number], payload: string) =>
   ip(
     ends,
     17,
@@ -66,7 +69,7 @@ export const udp = (ends: Ends, ports: readonly [number, number], payload: strin
   );
 
 export const arp = (
-  ends: Pick<Ends, 'fromMac' | 'toMac'>,
+  ends: Pick<FrameAddresses, 'fromMac' | 'toMac'>,
   operation: 1 | 2,
   sender: { readonly mac: string; readonly ip: string },
   targetIp: string,
@@ -78,7 +81,7 @@ export const arp = (
   );
 
 /** A neighbour advertisement (136) or solicitation (135) about `target`, which is at `mac`. */
-export const neighbour = (ends: Ends, type: 135 | 136, target: string, mac: string) =>
+export const neighbour = (ends: FrameAddresses, type: 135 | 136, target: string, mac: string) =>
   ip(
     ends,
     58,
@@ -86,10 +89,10 @@ export const neighbour = (ends: Ends, type: 135 | 136, target: string, mac: stri
     2,
   );
 
-export const routerAdvertisement = (ends: Ends) =>
+export const routerAdvertisement = (ends: FrameAddresses) =>
   ip(ends, 58, `860000004000070800000000000000000101${macHex(ends.fromMac)}`, 2);
 
-export const redirect = (ends: Ends, target: string) =>
+export const redirect = (ends: FrameAddresses, target: string) =>
   ip(ends, 58, `8900000000000000${addressHex(ends.from)}${addressHex(target)}`, 2);
 
 export const tagged = (frame: string, type: '8100' | '88a8', id: number) =>

@@ -16,7 +16,9 @@ export function sh(command: string): string {
   });
 }
 
-export function attempt(command: string): Promise<{ readonly ok: boolean; readonly out: string }> {
+export function tryCommand(
+  command: string,
+): Promise<{ readonly ok: boolean; readonly out: string }> {
   return new Promise((resolve) => {
     execFile(
       'sh',
@@ -105,16 +107,16 @@ export class Guest {
   }
 
   run(command: string) {
-    return attempt(`ip netns exec ${this.namespace} sh -c '${command}'`);
+    return tryCommand(`ip netns exec ${this.namespace} sh -c '${command}'`);
   }
 
   python(text: string) {
-    return attempt(`ip netns exec ${this.namespace} /usr/bin/python3 -c '${text}'`);
+    return tryCommand(`ip netns exec ${this.namespace} /usr/bin/python3 -c '${text}'`);
   }
 
   async lease(): Promise<Readonly<Record<string, string>>> {
     const file = join(this.folder, `${this.namespace}.lease`);
-    const { out } = await attempt(
+    const { out } = await tryCommand(
       `PILEUS_LEASE=${file} ip netns exec ${this.namespace} busybox udhcpc -f -n -q -t 200 -T 1 -i eth0 -O mtu -O staticroutes -s ${join(this.folder, 'dhcp.sh')}`,
     );
     if (!fs.existsSync(file)) throw new Error(`no lease: ${out}`);
@@ -158,7 +160,7 @@ while True:
     const file = join(this.folder, `${this.namespace}.frames`);
     fs.writeFileSync(file, frames.join('\n'));
     const text = `import socket,binascii; s=socket.socket(socket.AF_PACKET, socket.SOCK_RAW); s.bind(("eth0",0)); [s.send(binascii.unhexlify(l.strip())) for l in open("${file}") for _ in range(3)]`;
-    const { ok, out } = await attempt(
+    const { ok, out } = await tryCommand(
       `ip netns exec ${this.namespace} /usr/bin/python3 -c '${text}'`,
     );
     if (!ok) throw new Error(out);
@@ -204,12 +206,12 @@ while True:
 }
 
 /** Reads one line over a new TCP connection. `prefix` selects the namespace. */
-export async function ask(
+export async function readOverTcp(
   prefix: string,
   address: string,
   port: number,
 ): Promise<string | undefined> {
   const text = `import socket; s=socket.create_connection(("${address}",${port}),2); s.sendall(b"x"); print(s.recv(100).decode().strip())`;
-  const { ok, out } = await attempt(`${prefix} /usr/bin/python3 -c '${text}'`);
+  const { ok, out } = await tryCommand(`${prefix} /usr/bin/python3 -c '${text}'`);
   return ok ? out.trim() : undefined;
 }

@@ -8,7 +8,7 @@ import { pluggedPorts, plugPort } from '../host/host-network.ts';
 import { HostSwitch } from '../host/switch.ts';
 import { tearDownNetworks } from '../host/teardown.ts';
 import { SwitchUpkeep } from '../host/upkeep.ts';
-import { attempt, sh } from './lab.ts';
+import { sh, tryCommand } from './lab.ts';
 
 const netOf = (pid: number) => fs.readlinkSync(`/proc/${pid}/ns/net`);
 assert.notEqual(netOf(process.pid), netOf(process.ppid), 'start this under unshare --mount --net');
@@ -56,7 +56,7 @@ async function bridgesUnderADropPolicy(): Promise<void> {
     ip -n peer address add 10.255.0.2/24 dev eth0; ip -n peer link set eth0 up
     nft 'table inet filter { chain forward { type filter hook forward priority 0; policy drop; }; }'`);
   const ping = async (seconds: number) =>
-    (await attempt(`ip netns exec peer ping -c 1 -w ${seconds} 10.255.0.1`)).ok;
+    (await tryCommand(`ip netns exec peer ping -c 1 -w ${seconds} 10.255.0.1`)).ok;
   if (filtersBridges()) assert.equal(await ping(1), false);
   await check();
   assert.equal(await ping(200), true);

@@ -4,9 +4,9 @@ import { systemNet } from '#common';
 import type { ConnectOptions, HostPlan, ServerPort } from '../index.ts';
 import type { NetworkSettings } from '../settings.ts';
 import { type Guest, Lab, sh } from './lab.ts';
-import { type Json, openWorld, type World } from './world.ts';
+import { type Json, openTestNetwork, type TestNetwork } from './world.ts';
 
-export interface Plugged {
+export interface PluggedGuest {
   readonly port: ServerPort;
   readonly guest: Guest;
 }
@@ -17,7 +17,7 @@ const physicalBridge = (lab: Lab) => `br-${lab.tag}`;
 
 export class TwoHosts {
   readonly lab: Lab;
-  readonly world: World;
+  readonly world: TestNetwork;
   readonly hosts: readonly [string, string];
   readonly made: Record<string, Json> = {};
   private readonly connection: ConnectOptions;
@@ -25,7 +25,7 @@ export class TwoHosts {
 
   private constructor(
     lab: Lab,
-    world: World,
+    world: TestNetwork,
     hosts: readonly [string, string],
     connection: ConnectOptions,
   ) {
@@ -42,7 +42,7 @@ export class TwoHosts {
     functions: Pick<HostPlan, 'install' | 'kinds'> = {},
   ): Promise<TwoHosts> {
     const lab = new Lab(tag);
-    const world = await openWorld('sqlite', { reconcileMs: 1_000, ...settings });
+    const world = await openTestNetwork('sqlite', { reconcileMs: 1_000, ...settings });
     const hosts = lab.twoHosts();
     const plan = (at: 0 | 1, address: string) => ({
       ...functions,
@@ -109,7 +109,7 @@ export class TwoHosts {
     network: string,
     host: string,
     values: object = {},
-  ): Promise<Plugged> {
+  ): Promise<PluggedGuest> {
     const { networks } = this.world;
     const created = await this.world.make(token, 'ports', 'port', {
       network_id: this.id(network),

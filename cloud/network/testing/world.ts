@@ -4,27 +4,27 @@ import { PayloadCipher } from '#cloud/secret';
 import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
 import { defaultsOf } from '#common';
-import { bearerOf, startServiceCloud } from '../../api/testing/service-cloud.ts';
+import { parseTestToken, startServiceCloud } from '../../api/testing/service-cloud.ts';
 import type { EngineName } from '../../state/testing/engines.ts';
 import { checkUsage } from '../../usage/testing/check-usage.ts';
 import type { NewEvent } from '../core.ts';
 import { type NetworkTables, networkMigrations } from '../migrations.ts';
 import { createNetworks, type Networks } from '../networks.ts';
 import { type NetworkSettings, networkSettings } from '../settings.ts';
-import { floatingNow } from '../usage.ts';
+import { currentFloatingUsage } from '../usage.ts';
 
 export interface Json {
   readonly [name: string]: Json | undefined;
   readonly [at: number]: Json | undefined;
 }
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly json: Json;
 }
 
-export interface World {
+export interface TestNetwork {
   readonly networks: Networks;
   readonly state: State;
   readonly events: readonly NewEvent[];
@@ -35,7 +35,7 @@ export interface World {
     path: string,
     body?: unknown,
     headers?: Record<string, string>,
-  ): Promise<Answer>;
+  ): Promise<TestResponse>;
   make(token: string, path: string, member: string, body: object): Promise<Json>;
   /** Stores values that the API would reject, as a bug in an earlier release could have. */
   rewrite(id: string, values: Readonly<Record<string, unknown>>): Promise<void>;
@@ -49,10 +49,10 @@ export const alice = 'aaaa/member,reader/alice';
 export const bob = 'bbbb/member,reader/bob';
 export const carol = 'aaaa/reader/carol';
 
-export async function openWorld(
+export async function openTestNetwork(
   engine: EngineName = 'sqlite',
   settings: Partial<NetworkSettings> = {},
-): Promise<World> {
+): Promise<TestNetwork> {
   const events: NewEvent[] = [];
   const cloud = await startServiceCloud({
     engine,
@@ -62,7 +62,7 @@ export async function openWorld(
         ...parts,
         settings: { ...defaultsOf(networkSettings), ...settings },
         emit: async (_tx, event) => void events.push(event),
-        authenticate: bearerOf,
+        authenticate: parseTestToken,
         cipher: new PayloadCipher(
           { makeKey: async () => ({ key, sealed: '' }), openKey: async () => key },
           parts.random,
@@ -73,13 +73,13 @@ export async function openWorld(
     },
     check: async (state, { networks }) => {
       await networks.close();
-      await checkUsage(state, 'floating-ip', floatingNow);
+      await checkUsage(state, 'floating-ip', currentFloatingUsage);
     },
   });
   const { state, server } = cloud;
   const { networks } = cloud.made;
   const url = `http://127.0.0.1:${server.port}/network`;
-  const call: World['call'] = async (token, method, path, body, headers) => {
+  const call: TestNetwork['call'] = async (token, method, path, body, headers) => {
     const answer = await cloud.call(token, method, `/network${path}`, body, headers);
     return { ...answer, json: (answer.body ?? {}) as Json };
   };

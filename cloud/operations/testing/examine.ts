@@ -5,26 +5,28 @@
 import { Failure } from '#common';
 import type { Operation, Operations } from '../index.ts';
 
-export interface ExamSubject {
+export interface CrashTestSubject {
   readonly operations: Operations;
   close(): Promise<void>;
 }
 
-export interface ExamWorld {
+export interface CrashTestFixture {
   /** Must always use the same owner, and pass `reached` to the operations. */
-  open(reached: (point: string) => void): Promise<ExamSubject>;
+  open(reached: (point: string) => void): Promise<CrashTestSubject>;
   start(operations: Operations): Promise<string>;
   /** Asserts the final state, wherever the crash happened. */
   check(operation: Operation, diedAt: string): Promise<void>;
   remove(): Promise<void>;
 }
 
-export interface Exam {
+export interface CrashTestResult {
   readonly points: readonly string[];
 }
 
 /** Runs once without a crash to collect the points, then once for each of them. */
-export async function examineWorkflow(world: () => Promise<ExamWorld>): Promise<Exam> {
+export async function crashTestWorkflow(
+  world: () => Promise<CrashTestFixture>,
+): Promise<CrashTestResult> {
   const points = await inWorld(world, async (fresh) => {
     const seen = new Set<string>();
     const subject = await fresh.open((point) => seen.add(point));
@@ -38,7 +40,7 @@ export async function examineWorkflow(world: () => Promise<ExamWorld>): Promise<
   return { points };
 }
 
-async function dieAt(world: ExamWorld, point: string): Promise<void> {
+async function dieAt(world: CrashTestFixture, point: string): Promise<void> {
   let died: () => void = () => {};
   const dead = new Promise<void>((resolve) => {
     died = resolve;
@@ -61,8 +63,8 @@ async function dieAt(world: ExamWorld, point: string): Promise<void> {
 }
 
 async function inWorld<T>(
-  world: () => Promise<ExamWorld>,
-  work: (fresh: ExamWorld) => Promise<T>,
+  world: () => Promise<CrashTestFixture>,
+  work: (fresh: CrashTestFixture) => Promise<T>,
 ): Promise<T> {
   const fresh = await world();
   try {

@@ -90,7 +90,7 @@ export const quick: OperationSettings = {
   leaseMs: 600_000,
 };
 
-export interface SampleRoom {
+export interface SampleFixture {
   readonly state: State;
   readonly operations: Operations;
   close(): Promise<void>;
@@ -107,7 +107,7 @@ export async function openSample(
     /** Defaults to SQLite in the folder. */
     readonly state?: State;
   } = {},
-): Promise<SampleRoom> {
+): Promise<SampleFixture> {
   const state =
     options.state ??
     (await openState({

@@ -4,7 +4,7 @@ import { configView } from '../stack-resources/configs.ts';
 import { openResource, type ResourceRecord } from '../stack-resources/state.ts';
 import { at, isMap, type ValueMap } from '../template/value.ts';
 import { collectConfig, metadataAddress } from './address.ts';
-import { answeredAt } from './inputs.ts';
+import { withSignalUrl } from './inputs.ts';
 import { configsOfServer } from './rows.ts';
 
 export interface Guest {
@@ -23,7 +23,7 @@ export async function configsFor(core: StackCore, { serverId, projectId }: Guest
 }
 
 /** The deployments as the API's metadata shows them. `addressOf` returns each signal URL. */
-export async function deploymentsShown(
+export async function deploymentViews(
   core: StackCore,
   guest: Guest,
   addressOf: (deployment: string) => Promise<string | undefined>,
@@ -32,20 +32,23 @@ export async function deploymentsShown(
   for (const { id, view } of await configsFor(core, guest)) {
     const address = await addressOf(id);
     shown.push(
-      address === undefined ? view : { ...view, inputs: answeredAt(view.inputs, address) },
+      address === undefined ? view : { ...view, inputs: withSignalUrl(view.inputs, address) },
     );
   }
   return shown;
 }
 
 /** Undefined for a server that has no deployments and does not use software configs. */
-export async function documentFor(core: StackCore, guest: Guest): Promise<string | undefined> {
+export async function guestDeploymentDocument(
+  core: StackCore,
+  guest: Guest,
+): Promise<string | undefined> {
   const configs = await configsFor(core, guest);
   const metadata = await metadataOf(core, guest);
   if (configs.length === 0 && metadata === undefined) return undefined;
   const deployments = configs.map(({ id, view }) => ({
     ...view,
-    inputs: answeredAt(view.inputs, `${metadataAddress}/signals/${deploymentPrefix}${id}`),
+    inputs: withSignalUrl(view.inputs, `${metadataAddress}/signals/${deploymentPrefix}${id}`),
   }));
   return JSON.stringify({ ...metadata, ...collectConfig, deployments });
 }
@@ -65,9 +68,9 @@ async function metadataOf(
     .executeTakeFirst();
   if (row === undefined) return undefined;
   const resource = openResource(core.sealer, row);
-  if (!isSetUp(resource)) return undefined;
+  if (!usesSoftwareConfig(resource)) return undefined;
   return isMap(resource.state.metadata) ? resource.state.metadata : {};
 }
 
-export const isSetUp = ({ state }: ResourceRecord): boolean =>
+export const usesSoftwareConfig = ({ state }: ResourceRecord): boolean =>
   at(state.applied ?? state.wanted, 'user_data_format') === 'SOFTWARE_CONFIG';

@@ -2,7 +2,7 @@
 import { at, isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../template/value.ts';
 import type { Config } from '../types/type.ts';
 
-export interface DeploymentPlace {
+export interface DeploymentContext {
   readonly id: string;
   readonly serverId: string;
   readonly action: string;
@@ -16,10 +16,10 @@ export const noSignal = 'NO_SIGNAL';
 const deployAction = 'deploy_action';
 const stringInput = (name: string, value: Value): ValueMap => ({ name, value, type: 'String' });
 
-export function withValues(
+export function deriveConfig(
   config: Config,
   inputValues: ValueMap,
-  context: DeploymentPlace,
+  context: DeploymentContext,
 ): Config {
   const declared = isList(config.inputs) ? config.inputs.filter(isMap) : [];
   const names = new Set(declared.map((input) => textOf(at(input, 'name') ?? '')));
@@ -45,7 +45,7 @@ export function withValues(
  * Points the signal inputs at `url`, whichever transport was requested. At the metadata address the
  * network identifies the server, so the deployment's id is enough.
  */
-export function answeredAt(inputs: Value, url: string): Value {
+export function withSignalUrl(inputs: Value, url: string): Value {
   const all = mapsIn(inputs);
   const transport = all.find((one) => at(one, 'name') === 'deploy_signal_transport');
   if (transport === undefined || at(transport, 'value') === noSignal) return all;
@@ -58,7 +58,7 @@ export function answeredAt(inputs: Value, url: string): Value {
 }
 
 /** Selects a component's config for this action, which any agent can run; undefined if none. */
-export function forAction(config: Config, action: string): Config | undefined {
+export function configForAction(config: Config, action: string): Config | undefined {
   if (config.group !== 'component') return config;
   const all = isMap(config.config) ? at(config.config, 'configs') : undefined;
   const part = mapsIn(all).find((one) => {

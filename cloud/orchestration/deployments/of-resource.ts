@@ -5,7 +5,7 @@ import type { StackCore } from '../core.ts';
 import { configRow } from '../stack-resources/configs.ts';
 import type { DeploymentRow } from '../tables.ts';
 import type { Deployments } from '../types/type.ts';
-import { noSignal, withValues } from './inputs.ts';
+import { deriveConfig, noSignal } from './inputs.ts';
 import { encryptDeployment, findDeployment, openDeployment } from './rows.ts';
 
 export interface DeploymentOwner {
@@ -51,7 +51,7 @@ export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deploym
         await insertRows(
           tx,
           'stack_config',
-          configRow(core, projectId, configId, withValues(config, inputs, context)),
+          configRow(core, projectId, configId, deriveConfig(config, inputs, context)),
         );
         await tx
           .insertInto('stack_deployment')

@@ -1,7 +1,7 @@
 /** One metered run of a job, on the main thread or in a worker. */
 import { Budget, type Facts, Failure, type FailureKind, isFailure } from '#common';
 import { limitExceeded, type Meter, metered } from '../template/meter.ts';
-import { bareOf, isLimit } from '../template/problem.ts';
+import { isLimit, originalMessageOf } from '../template/problem.ts';
 import type { Job } from './job.ts';
 
 /** A `Failure` in a form that can pass between threads. */
@@ -26,7 +26,7 @@ export function outputOf<Output>(attempt: Attempt<Output>): Output {
 /** The budget of a job on the main thread: about 10 ms. */
 export const inlineMax = { values: 20_000, bytes: 2 ** 20 };
 
-export interface Terms {
+export interface JobAllowance {
   readonly budget: Budget;
   readonly isStored: boolean;
 }
@@ -35,7 +35,7 @@ export interface Terms {
 export function attemptInline<Input, Output>(
   job: Job<Input, Output>,
   input: Input,
-  { budget, isStored }: Terms,
+  { budget, isStored }: JobAllowance,
 ): Attempt<Output> | undefined {
   const trial = new Budget(budget.limits);
   trial.add(budget.used);
@@ -54,7 +54,7 @@ export function attemptInline<Input, Output>(
 export const attemptInThread = <Input, Output>(
   job: Job<Input, Output>,
   input: Input,
-  terms: Terms,
+  terms: JobAllowance,
 ): Attempt<Output> => attempt(job, input, new JobMeter(terms, 'thread'));
 
 function attempt<Input, Output>(
@@ -74,7 +74,7 @@ function attempt<Input, Output>(
     const error = isLimit(thrown) ? thrown : (meter.stop ?? overflowOf(thrown, meter));
     if (!isFailure(error)) throw error;
     const { kind, code, message, facts } = error;
-    return { refusal: { kind, code, message, facts, bare: bareOf(error) } };
+    return { refusal: { kind, code, message, facts, bare: originalMessageOf(error) } };
   }
 }
 
@@ -113,7 +113,7 @@ class JobMeter implements Meter {
   private readonly budget: Budget;
   private readonly isInline: boolean;
 
-  constructor({ budget, isStored }: Terms, mode: 'inline' | 'thread') {
+  constructor({ budget, isStored }: JobAllowance, mode: 'inline' | 'thread') {
     this.budget = budget;
     this.isStored = isStored;
     this.isInline = mode === 'inline';

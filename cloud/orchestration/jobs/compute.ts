@@ -15,14 +15,14 @@ import {
   asRequestLimit,
   attemptInline,
   inlineMax,
+  type JobAllowance,
   outputOf,
-  type Terms,
 } from './attempt.ts';
 import type { Job } from './job.ts';
-import type { Order } from './thread.ts';
+import type { JobRequest } from './thread.ts';
 import { packed, unpacked } from './transfer.ts';
 
-export interface Owner {
+export interface JobOwner {
   readonly core: StackCore;
   /** Worker threads are shared fairly between projects. */
   readonly stack: { readonly project_id: string };
@@ -64,7 +64,7 @@ const storedFactor = 4;
 
 /** With `stored`, the job reads a stored stack and gets a larger budget of its own. */
 export function compute<Input, Output>(
-  owner: Owner,
+  owner: JobOwner,
   job: Job<Input, Output>,
   input: Input,
   origin?: 'stored',
@@ -90,16 +90,16 @@ async function letOthersRun(account: Account): Promise<void> {
   await setImmediate();
 }
 
-const task: Task<Order, Attempt<unknown>> = {
+const task: Task<JobRequest, Attempt<unknown>> = {
   module: new URL('./thread.ts', import.meta.url),
   name: 'runJob',
 };
 
 async function inThread<Input, Output>(
-  { core, stack }: Owner,
+  { core, stack }: JobOwner,
   job: Job<Input, Output>,
   input: Input,
-  { budget, isStored }: Terms,
+  { budget, isStored }: JobAllowance,
 ): Promise<Attempt<Output>> {
   const order = { name: job.name, input: packed(job.narrow?.(input) ?? input), isStored };
   try {
@@ -115,7 +115,7 @@ async function inThread<Input, Output>(
 }
 
 /** Charges for a part of a response that repeats for each stack or resource. */
-export function forAnswer<T extends object>(core: StackCore, part: T): T {
+export function chargeResponse<T extends object>(core: StackCore, part: T): T {
   const { budget } = accountOf(core);
   budget.add({ values: 0, bytes: JSON.stringify(part).length, processorMs: 0 });
   const { bytesMax } = budget.limits;

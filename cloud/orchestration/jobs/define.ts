@@ -10,12 +10,12 @@ import { lineIn } from '../template/template.ts';
 import type { NestedStack } from '../types/type.ts';
 import type { Job } from './job.ts';
 
-export interface Defined {
+export interface ParsedStack {
   readonly definition: StackDefinition;
   readonly interfaces: Interfaces;
 }
 
-export const definedOf = (definition: StackDefinition, { files }: Content): Defined => ({
+export const parsedStackOf = (definition: StackDefinition, { files }: Content): ParsedStack => ({
   definition,
   interfaces: interfacesOf(
     files,
@@ -25,10 +25,11 @@ export const definedOf = (definition: StackDefinition, { files }: Content): Defi
 
 export const defineJob: Job<
   { readonly region: string; readonly stack: StackIdentity; readonly content: Content },
-  Defined
+  ParsedStack
 > = {
   name: 'define',
-  run: ({ region, stack, content }) => definedOf(definitionOf({ region }, stack, content), content),
+  run: ({ region, stack, content }) =>
+    parsedStackOf(definitionOf({ region }, stack, content), content),
 };
 
 export const interfacesJob: Job<
@@ -42,7 +43,7 @@ export const lineJob: Job<
 > = { name: 'line', run: ({ source, edition, path }) => lineIn(source, edition, path) };
 
 /** Fails if a nested stack is too large to store. A group's template repeats its member. */
-export const weighJob: Job<NestedStack, void> = {
+export const sizeCheckJob: Job<NestedStack, void> = {
   name: 'weigh',
   run: ({ template, parameters }) => {
     spendOn([template, parameters]);

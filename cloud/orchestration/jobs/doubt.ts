@@ -4,9 +4,9 @@ import { checkTemplates } from '../stacks/check-content.ts';
 import { type Content, definitionOf } from '../stacks/content.ts';
 import type { StackRow } from '../tables.ts';
 import { checkEnvironment } from '../template/checks/check-environment.ts';
-import { evaluateIn, nothingYet, type StackDefinition } from '../template/definition.ts';
+import { evaluateIn, type StackDefinition, unknownResources } from '../template/definition.ts';
 import { editionOf, newestEdition } from '../template/edition.ts';
-import { Unknown } from '../template/language.ts';
+import { UnknownValue } from '../template/language.ts';
 import { isLimit, type Path, pathText } from '../template/problem.ts';
 import { at, isEqual, isMap, type Value } from '../template/value.ts';
 import type { Job } from './job.ts';
@@ -17,7 +17,10 @@ interface Stored {
   readonly content: Content;
 }
 
-export const doubtJob: Job<Stored, string | undefined> = { name: 'doubt', run: doubtAbout };
+export const storedStackCheckJob: Job<Stored, string | undefined> = {
+  name: 'doubt',
+  run: doubtAbout,
+};
 
 /** The result quotes no parameter values, because they may be secrets. */
 function doubtAbout({ stack, content, ...core }: Stored): string | undefined {
@@ -81,9 +84,9 @@ function firstDifference(before: StackDefinition, after: StackDefinition): Path 
 
 function outcomeOf(definition: StackDefinition, value: Value | undefined, path: Path): Value {
   try {
-    return { value: evaluateIn(definition.inputs, value ?? null, nothingYet, path) };
+    return { value: evaluateIn(definition.inputs, value ?? null, unknownResources, path) };
   } catch (error) {
-    if (error instanceof Unknown) return 'unknown';
+    if (error instanceof UnknownValue) return 'unknown';
     if (isFailure(error, 'invalid') && !isLimit(error)) return 'refused';
     throw error;
   }

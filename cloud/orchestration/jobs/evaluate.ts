@@ -7,7 +7,7 @@
  */
 import { isFailure } from '#common';
 import { lookupValues, namesIn } from '../stack-resources/lookups.ts';
-import { checked, foresee } from '../stack-resources/properties.ts';
+import { knownPropertiesOf, validateProperties } from '../stack-resources/properties.ts';
 import { typeOf } from '../stack-resources/types.ts';
 import {
   evaluateIn,
@@ -25,7 +25,7 @@ import { resourceTypes } from '../types/all.ts';
 import type { Schema } from '../types/schema.ts';
 import type { Job } from './job.ts';
 
-export interface Question {
+export interface ResourceLookup {
   readonly resource: string;
   /** The attribute path; null for the resource's reference. */
   readonly path: readonly Value[] | null;
@@ -39,13 +39,13 @@ export interface Evaluation {
   readonly answers: ReadonlyMap<string, Value | undefined>;
 }
 
-export type Evaluated =
+export type EvaluationResult =
   | { readonly value: Value }
-  | { readonly questions: ReadonlyMap<string, Question> }
+  | { readonly questions: ReadonlyMap<string, ResourceLookup> }
   /** The key of a failed lookup that the value depends on. */
   | { readonly failed: string };
 
-export const evaluateJob: Job<Evaluation, Evaluated> = {
+export const evaluateJob: Job<Evaluation, EvaluationResult> = {
   name: 'evaluate',
   run: evaluated,
   narrow: (input) => ({ ...input, inputs: usedBy(input.value, input.inputs) }),
@@ -60,9 +60,9 @@ class Unanswered extends Error {
   }
 }
 
-function evaluated({ inputs, value, path, answers }: Evaluation): Evaluated {
-  const questions = new Map<string, Question>();
-  const answer = (question: Question): Value => {
+function evaluated({ inputs, value, path, answers }: Evaluation): EvaluationResult {
+  const questions = new Map<string, ResourceLookup>();
+  const answer = (question: ResourceLookup): Value => {
     const key = JSON.stringify([question.resource, question.path]);
     const answer = answers.get(key);
     if (answer !== undefined) return answer;
@@ -141,7 +141,7 @@ function usedBy(root: Value, inputs: Inputs): Inputs {
   };
 }
 
-export interface Check {
+export interface PropertyCheck {
   /** The name of a built-in type, or the property schema of a template resource. */
   readonly type: string | Schema;
   readonly name: string;
@@ -149,11 +149,16 @@ export interface Check {
   readonly unknown: ReadonlySet<string>;
 }
 
-export const checkJob: Job<Check, ValueMap> = {
+export const checkJob: Job<PropertyCheck, ValueMap> = {
   name: 'check',
   run: ({ type, name, given, unknown }) => {
     const known = typeof type === 'string' ? resourceTypes.get(type) : { properties: type };
-    const properties = checked(known ?? { properties: {} }, { name }, spendOn(given), unknown);
+    const properties = validateProperties(
+      known ?? { properties: {} },
+      { name },
+      spendOn(given),
+      unknown,
+    );
     const names = new Set([...namesIn(known?.properties ?? {}, properties)].map(String));
     // The first few lookups are free, because every resource of a stack may have some.
     spend(lookupValues * Math.max(0, names.size - 20));
@@ -173,7 +178,7 @@ export const namedPropertiesJob: Job<
     return new Map(
       resources.map((one) => [
         one.name,
-        foresee(definition, typeOf(one, files), one, byName).properties,
+        knownPropertiesOf(definition, typeOf(one, files), one, byName).properties,
       ]),
     );
   },

@@ -1,20 +1,24 @@
 /** Validates a stack's types and known properties before anything is created. Pure. */
 
 import { lookupValues, namesIn } from '../stack-resources/lookups.ts';
-import { type Foreseen, foresee, propertiesPath } from '../stack-resources/properties.ts';
+import {
+  type KnownProperties,
+  knownPropertiesOf,
+  propertiesPath,
+} from '../stack-resources/properties.ts';
 import { typeOf } from '../stack-resources/types.ts';
 import type { Content } from '../stacks/content.ts';
 import { spendOnNamedResources } from '../stacks/named-resources.ts';
 import {
   evaluateIn,
-  linedIn,
-  nothingYet,
   type ResourceDefinition,
   type StackDefinition,
+  unknownResources,
+  withDefinitionLine,
 } from '../template/definition.ts';
-import { Unknown } from '../template/language.ts';
+import { UnknownValue } from '../template/language.ts';
 import { spend } from '../template/meter.ts';
-import { hinted, type Path, placed, problem } from '../template/problem.ts';
+import { type Path, problem, withErrorPath, withTypingHint } from '../template/problem.ts';
 import { at, isMap, textOf, type ValueMap } from '../template/value.ts';
 import { type Lookup, readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
@@ -27,11 +31,11 @@ export interface NamedProperty {
 }
 
 /** Fails with the template path of the first error. */
-export function examineStack(
+export function validateDefinition(
   definition: StackDefinition,
   content: Content,
   { region }: { readonly region: string },
-): { readonly properties: ReadonlyMap<string, Foreseen>; readonly named: NamedProperty[] } {
+): { readonly properties: ReadonlyMap<string, KnownProperties>; readonly named: NamedProperty[] } {
   const known = [...definition.resources.values()].map((resource) => {
     try {
       const type = typeOf(resource, content.files);
@@ -41,12 +45,15 @@ export function examineStack(
       // An external resource needs no properties.
       if (resource.externalId !== null)
         return { resource, type, properties: {}, unknown: new Set<string>() };
-      const foreseen = foresee(definition, type, resource);
+      const foreseen = knownPropertiesOf(definition, type, resource);
       type.examine?.(foreseen.properties, region);
       return { resource, type, ...foreseen };
     } catch (error) {
-      const wrong = linedIn(definition, placed(error, ['resources', resource.name]));
-      throw hinted(wrong, definition.template.source);
+      const wrong = withDefinitionLine(
+        definition,
+        withErrorPath(error, ['resources', resource.name]),
+      );
+      throw withTypingHint(wrong, definition.template.source);
     }
   });
   const byName = new Map(known.map((one) => [one.resource.name, one]));
@@ -73,10 +80,10 @@ function checkPolicy(
   if (policies === undefined) return;
   const path = ['resources', name, 'update_policy'];
   try {
-    const policy = evaluateIn(inputs, updatePolicy, nothingYet, path);
+    const policy = evaluateIn(inputs, updatePolicy, unknownResources, path);
     readProperties(policies, isMap(policy) ? policy : {}, path);
   } catch (error) {
-    if (!(error instanceof Unknown)) throw error;
+    if (!(error instanceof UnknownValue)) throw error;
   }
 }
 

@@ -1,12 +1,12 @@
 /** Expands nested stacks as far as they are known, to count and preview resources. Pure. */
 import { isFailure } from '#common';
-import { usersOf } from '../plan/order.ts';
-import { type Foreseen, foresee } from '../stack-resources/properties.ts';
+import { dependentsOf } from '../plan/order.ts';
+import { type KnownProperties, knownPropertiesOf } from '../stack-resources/properties.ts';
 import { typeOf } from '../stack-resources/types.ts';
 import {
   type Content,
-  contentWithin,
   definitionOf,
+  nestedContent,
   type StackIdentity,
 } from '../stacks/content.ts';
 import {
@@ -21,18 +21,18 @@ import { readInterface } from '../template/template.ts';
 import { at, type Value, type ValueMap } from '../template/value.ts';
 import type { NestedStack, ResourceType } from '../types/type.ts';
 
-export interface Bounds {
+export interface ExpansionLimits {
   readonly region: string;
   readonly depthMax: number;
   /** For the root stack and all its nested stacks; -1 means unlimited. */
   readonly resourcesMax: number;
 }
 
-export interface Level {
+export interface ExpansionLevel {
   readonly stack: StackIdentity;
   readonly definition: StackDefinition;
   readonly content: Content;
-  readonly known?: ReadonlyMap<string, Foreseen> | undefined;
+  readonly known?: ReadonlyMap<string, KnownProperties> | undefined;
   readonly parent?: string;
 }
 
@@ -47,23 +47,28 @@ const previewCopies = 2;
 /** A reference to a resource that does not exist yet resolves to its name. */
 const byName: ResourceScope = { reference: (name) => name, attribute: () => null };
 
-export function expand(root: Level, bounds: Bounds, isListed: boolean): Expansion {
+export function expand(
+  root: ExpansionLevel,
+  bounds: ExpansionLimits,
+  isListed: boolean,
+): Expansion {
   let count = 0;
 
-  const resourcesOf = (level: Level, depth: number): Value[] => {
+  const resourcesOf = (level: ExpansionLevel, depth: number): Value[] => {
     const { definition, content, known } = level;
     count += definition.resources.size;
     if (bounds.resourcesMax >= 0 && count > bounds.resourcesMax)
       throw tooManyResources(bounds.resourcesMax);
-    const users = isListed ? usersOf(definition.resources) : undefined;
+    const users = isListed ? dependentsOf(definition.resources) : undefined;
     return [...definition.resources.values()].map((resource) => {
       const isExternal = resource.externalId !== null;
       const type = typeOf(resource, content.files);
       const foreseen =
-        known?.get(resource.name) ?? (isExternal ? undefined : foresee(definition, type, resource));
+        known?.get(resource.name) ??
+        (isExternal ? undefined : knownPropertiesOf(definition, type, resource));
       const mayNest = foreseen !== undefined && !isExternal && depth + 1 < bounds.depthMax;
       const nested = mayNest
-        ? unlessWrong(() => {
+        ? unlessInvalid(() => {
             const within = levelWithin(level, resource, type, foreseen, bounds);
             return within && resourcesOf(within, depth + 1);
           })
@@ -74,12 +79,12 @@ export function expand(root: Level, bounds: Bounds, isListed: boolean): Expansio
     });
   };
 
-  const resources = unlessWrong(() => resourcesOf(root, 0));
+  const resources = unlessInvalid(() => resourcesOf(root, 0));
   return { resources: isListed ? (resources ?? []) : [] };
 }
 
 /** The error may be due to an unknown value. If it is not, the nested stack fails later. */
-export function unlessWrong<T>(work: () => T): T | undefined {
+export function unlessInvalid<T>(work: () => T): T | undefined {
   try {
     return work();
   } catch (error) {
@@ -89,16 +94,16 @@ export function unlessWrong<T>(work: () => T): T | undefined {
 }
 
 function levelWithin(
-  { stack, definition, content }: Level,
+  { stack, definition, content }: ExpansionLevel,
   resource: ResourceDefinition,
   type: ResourceType,
-  foreseen: Foreseen,
-  bounds: Bounds,
-): Level | undefined {
+  foreseen: KnownProperties,
+  bounds: ExpansionLimits,
+): ExpansionLevel | undefined {
   if (type.within === undefined) return undefined;
   const { properties } =
-    foreseen.unknown.size === 0 ? foreseen : foresee(definition, type, resource, byName);
-  const within = contentWithin(content, withSamples(type.within(properties)), resource.name);
+    foreseen.unknown.size === 0 ? foreseen : knownPropertiesOf(definition, type, resource, byName);
+  const within = nestedContent(content, withSamples(type.within(properties)), resource.name);
   const nested = { ...stack, id: 'None', name: `${stack.name}-${resource.name}` };
   return {
     stack: nested,
@@ -121,7 +126,7 @@ function withSamples(nested: NestedStack): NestedStack {
 }
 
 function previewOf(
-  { stack, parent }: Level,
+  { stack, parent }: ExpansionLevel,
   { name, type, description, metadata }: ResourceDefinition,
   { attributes }: ResourceType,
   { properties, users = [] }: { properties: ValueMap; users: readonly string[] | undefined },

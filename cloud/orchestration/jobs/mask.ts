@@ -5,7 +5,7 @@ import { spendOn, spendScan } from '../template/meter.ts';
 import { converted, type Parameter } from '../template/parameters.ts';
 import { readInterface } from '../template/template.ts';
 import { at, type Value } from '../template/value.ts';
-import { unlessWrong } from './expand.ts';
+import { unlessInvalid } from './expand.ts';
 import type { Job } from './job.ts';
 
 export const maskJob: Job<Masking & { readonly value: Value }, Value> = {
@@ -13,7 +13,7 @@ export const maskJob: Job<Masking & { readonly value: Value }, Value> = {
   run: ({ value, ...masking }) => maskerOf(masking)(value),
 };
 
-export interface Hidden {
+export interface HiddenParameters {
   /** The names of hidden parameters, in the template and in its files. */
   readonly names: readonly string[];
   /** The values and defaults of those parameters. */
@@ -26,9 +26,9 @@ export interface Hidden {
 
 type Source = Pick<Content, 'template' | 'environment' | 'files'>;
 
-export const hiddenJob: Job<Source, Hidden> = { name: 'hidden', run: hiddenIn };
+export const hiddenJob: Job<Source, HiddenParameters> = { name: 'hidden', run: hiddenIn };
 
-function hiddenIn({ template, environment, files }: Source): Hidden {
+function hiddenIn({ template, environment, files }: Source): HiddenParameters {
   const ownText = typeof template === 'string' ? template : JSON.stringify(spendOn(template));
   const sources = [ownText, ...Object.values(files)];
   const own = hiddenOf(template, ownText);
@@ -54,12 +54,12 @@ function mentions(text: string, pattern: RegExp): boolean {
 /** Skips parsing for most files, which declare no hidden parameter. */
 function hiddenOf(template: Value, text: string): Parameter[] {
   if (!mentions(text, /hidden|NoEcho/)) return [];
-  const declared = unlessWrong(() => [...readInterface(template).parameters.values()]) ?? [];
+  const declared = unlessInvalid(() => [...readInterface(template).parameters.values()]) ?? [];
   return declared.filter(({ hidden }) => hidden);
 }
 
 /** Covers the value as sent and as converted, since JSON and lists may be sent as strings. */
 function textsOf({ type }: Parameter, value: Value | undefined): string[] {
   if (value === undefined || value === null || type === 'boolean') return [];
-  return textsIn(spendOn([value, unlessWrong(() => converted(type, value)) ?? null]));
+  return textsIn(spendOn([value, unlessInvalid(() => converted(type, value)) ?? null]));
 }

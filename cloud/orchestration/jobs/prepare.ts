@@ -5,11 +5,11 @@ import type { StackRequest } from '../stacks/request.ts';
 import { parseJson } from '../template/json.ts';
 import { spendOn } from '../template/meter.ts';
 import { isMap, type Value } from '../template/value.ts';
-import { type Defined, definedOf } from './define.ts';
-import { examineStack, type NamedProperty } from './examine.ts';
-import { type Bounds, type Expansion, expand } from './expand.ts';
+import { type ParsedStack, parsedStackOf } from './define.ts';
+import { type NamedProperty, validateDefinition } from './examine.ts';
+import { type Expansion, type ExpansionLimits, expand } from './expand.ts';
 import type { Job } from './job.ts';
-import { asStored, contentFrom, patched } from './request-content.ts';
+import { contentFrom, patchedContent, withStoredFiles } from './request-content.ts';
 
 /** `patch` keeps whatever the request omits. `plan` is a patch from local files. */
 export type Intent =
@@ -20,28 +20,29 @@ export interface Preparation {
   readonly intent: Intent;
   readonly body: StackRequest;
   readonly stack: StackIdentity;
-  readonly bounds: Bounds;
+  readonly bounds: ExpansionLimits;
 }
 
-export interface Prepared extends Defined, Pick<Expansion, 'resources'> {
+export interface PreparedStack extends ParsedStack, Pick<Expansion, 'resources'> {
   readonly stack: StackIdentity;
   readonly content: Content;
   /** Names that must still be looked up in other services. */
   readonly named: readonly NamedProperty[];
 }
 
-export const prepareJob: Job<Preparation, Prepared> = {
+export const prepareJob: Job<Preparation, PreparedStack> = {
   name: 'prepare',
   run: ({ intent, body, stack, bounds }) => {
     const content = contentFor(intent, body);
     const definition = definitionOf(bounds, stack, content);
     // A plan reports an invalid resource among its changes instead of failing.
-    const known = intent.kind === 'plan' ? undefined : examineStack(definition, content, bounds);
+    const known =
+      intent.kind === 'plan' ? undefined : validateDefinition(definition, content, bounds);
     if (intent.kind === 'adopt') refuseUnadoptable(definition, content);
     const root = { stack, definition, content, known: known?.properties };
     const { resources } = expand(root, bounds, intent.kind === 'preview');
     return {
-      ...definedOf(definition, content),
+      ...parsedStackOf(definition, content),
       stack,
       content,
       resources,
@@ -57,16 +58,16 @@ function contentFor(intent: Intent, body: StackRequest): Content {
     case 'update':
       return contentFrom(body, intent.former);
     case 'patch':
-      return patched(body, intent.former);
+      return patchedContent(body, intent.former);
     case 'plan':
-      return patched(asStored(body, intent.former), intent.former);
+      return patchedContent(withStoredFiles(body, intent.former), intent.former);
     default:
       return contentFrom(body);
   }
 }
 
 /** Parses the maps of a request body again from its text, to preserve floats such as `2.0`. */
-export const exactJob: Job<string, StackRequest> = {
+export const exactNumbersJob: Job<string, StackRequest> = {
   name: 'exact',
   run: (source) => {
     const { template, environment, parameters, adopt_stack_data } = parseJson<StackRequest>(source);

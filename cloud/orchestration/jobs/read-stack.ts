@@ -1,16 +1,16 @@
 /** Runs the jobs that read stacks from requests and from the database. */
 import type { StackCore } from '../core.ts';
 import { resourcesAllowed } from '../stack-resources/tree-size.ts';
-import { learn, unlearnt } from '../stack-resources/types.ts';
+import { cacheInterfaces, uncachedTypes } from '../stack-resources/types.ts';
 import type { Content, StackIdentity } from '../stacks/content.ts';
 import type { StackRequest } from '../stacks/request.ts';
 import type { StackDefinition } from '../template/definition.ts';
-import { isLimit, lined, unlinedPlaceOf } from '../template/problem.ts';
-import { compute, type Owner } from './compute.ts';
-import { type Defined, defineJob, interfacesJob, lineJob } from './define.ts';
-import { type Intent, type Prepared, prepareJob } from './prepare.ts';
+import { isLimit, pathWithoutLine, withErrorLine } from '../template/problem.ts';
+import { compute, type JobOwner } from './compute.ts';
+import { defineJob, interfacesJob, lineJob, type ParsedStack } from './define.ts';
+import { type Intent, type PreparedStack, prepareJob } from './prepare.ts';
 
-interface Subject extends Owner {
+interface Subject extends JobOwner {
   readonly stack: StackIdentity;
 }
 
@@ -22,7 +22,7 @@ export async function prepareStack(
   stack: StackIdentity,
   body: StackRequest,
   intent: Intent,
-): Promise<Prepared> {
+): Promise<PreparedStack> {
   const { depthMax, resourcesPerStack } = core.settings;
   const resourcesMax =
     'former' in intent ? await resourcesAllowed(core, stack.id) : resourcesPerStack;
@@ -39,19 +39,22 @@ const inputOf = ({ core, stack }: Subject, content: Content) => ({
 });
 
 /** Uses the request's budget. */
-export const defined = async (subject: Subject, content: Content): Promise<StackDefinition> =>
+export const readDefinition = async (
+  subject: Subject,
+  content: Content,
+): Promise<StackDefinition> =>
   adopted(await compute(subject, defineJob, inputOf(subject, content)), content);
 
-export const definedAsStored = async (
+export const readStoredDefinition = async (
   subject: Subject,
   content: Content,
 ): Promise<StackDefinition> =>
   adopted(await compute(subject, defineJob, inputOf(subject, content), 'stored'), content);
 
 /** Replaces the strings that were copied from a worker by the content's own, to save memory. */
-function adopted({ definition, interfaces }: Defined, content: Content): StackDefinition {
+function adopted({ definition, interfaces }: ParsedStack, content: Content): StackDefinition {
   const { template, inputs } = definition;
-  learn(content.files, interfaces);
+  cacheInterfaces(content.files, interfaces);
   return {
     ...definition,
     template: { ...template, source: content.template },
@@ -60,26 +63,26 @@ function adopted({ definition, interfaces }: Defined, content: Content): StackDe
 }
 
 /** Loads these types for `typeOf`. Resources of earlier revisions may have them. */
-export async function learnTypes(
-  owner: Owner,
+export async function loadTemplateTypes(
+  owner: JobOwner,
   all: Content['files'],
   types: readonly string[],
 ): Promise<void> {
-  const names = unlearnt(all, types);
+  const names = uncachedTypes(all, types);
   if (names.length === 0) return;
   const files = Object.fromEntries(names.map((name) => [name, all[name] ?? '']));
-  learn(all, await compute(owner, interfacesJob, { files, names }, 'stored'));
+  cacheInterfaces(all, await compute(owner, interfacesJob, { files, names }, 'stored'));
 }
 
 export async function withLine(
-  owner: Owner,
+  owner: JobOwner,
   { template: { source, edition } }: StackDefinition,
   error: unknown,
 ): Promise<unknown> {
-  const path = unlinedPlaceOf(error);
+  const path = pathWithoutLine(error);
   if (path === undefined || typeof source !== 'string') return error;
   const line = await compute(owner, lineJob, { source, edition, path }).catch(noLineIfLimit);
-  return lined(error, () => line);
+  return withErrorLine(error, () => line);
 }
 
 /** The error is still useful without its line number. */

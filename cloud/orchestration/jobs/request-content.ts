@@ -34,7 +34,7 @@ export function contentFrom(body: StackRequest, former?: Content): Content {
 }
 
 /** Keeps whatever the request omits. */
-export function patched(body: StackRequest, former: Content): Content {
+export function patchedContent(body: StackRequest, former: Content): Content {
   const files = { ...former.files, ...body.files };
   const sent = withEdition(templateFrom(body) ?? former.template, files, former);
   const environment = environmentFrom(body, sent, former);
@@ -168,7 +168,7 @@ function fileOf(files: Files, name: string): string {
  * Restores the stored text of equivalent files. The `openstack` client converts templates and
  * environments to JSON and keeps a byte order mark, and neither counts as a change.
  */
-export function asStored(body: StackRequest, { files: stored }: Content): StackRequest {
+export function withStoredFiles(body: StackRequest, { files: stored }: Content): StackRequest {
   const files = Object.entries(body.files ?? {}).map(([name, text]) => {
     const own = Object.hasOwn(stored, name) ? stored[name] : undefined;
     const isDocument = isTemplateText(text) || body.environment_files?.includes(name);

@@ -3,29 +3,29 @@ import { Failure, type TaskContext } from '#common';
 import { cloudConfigJob } from '../types/heat/configs.ts';
 import { fillJob } from '../types/heat/deployments.ts';
 import { type Attempt, attemptInThread } from './attempt.ts';
-import { defineJob, interfacesJob, lineJob, weighJob } from './define.ts';
-import { doubtJob } from './doubt.ts';
+import { defineJob, interfacesJob, lineJob, sizeCheckJob } from './define.ts';
+import { storedStackCheckJob } from './doubt.ts';
 import { checkJob, evaluateJob, namedPropertiesJob } from './evaluate.ts';
 import type { Job } from './job.ts';
 import { hiddenJob, maskJob } from './mask.ts';
-import { exactJob, prepareJob } from './prepare.ts';
+import { exactNumbersJob, prepareJob } from './prepare.ts';
 import { packed, unpacked } from './transfer.ts';
 import { typeNamesJob, validateJob } from './validate.ts';
 
 const jobs: readonly Job<unknown, unknown>[] = [
-  ...[exactJob, prepareJob, validateJob, typeNamesJob, doubtJob],
-  ...[defineJob, interfacesJob, lineJob, weighJob, hiddenJob, maskJob],
+  ...[exactNumbersJob, prepareJob, validateJob, typeNamesJob, storedStackCheckJob],
+  ...[defineJob, interfacesJob, lineJob, sizeCheckJob, hiddenJob, maskJob],
   ...[evaluateJob, checkJob, namedPropertiesJob, cloudConfigJob, fillJob],
 ];
 
-export interface Order {
+export interface JobRequest {
   readonly name: string;
   readonly input: unknown;
   readonly isStored: boolean;
 }
 
 export function runJob(
-  { name, input, isStored }: Order,
+  { name, input, isStored }: JobRequest,
   { budget }: TaskContext,
 ): Attempt<unknown> {
   const job = jobs.find((one) => one.name === name);

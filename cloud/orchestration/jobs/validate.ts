@@ -4,7 +4,7 @@ import { typeOf } from '../stack-resources/types.ts';
 import type { Content } from '../stacks/content.ts';
 import type { StackRequest } from '../stacks/request.ts';
 import { type Environment, typeFor } from '../template/environment.ts';
-import { knownOf } from '../template/known.ts';
+import { knownValuesOf } from '../template/known.ts';
 import { spend, spendOn } from '../template/meter.ts';
 import type { Parameter } from '../template/parameters.ts';
 import { startingWith } from '../template/patterns.ts';
@@ -143,7 +143,9 @@ function nestedIn(around: Content, isShown: boolean, depth = 0): NestedView[] {
     const source = Object.hasOwn(files, type) ? files[type] : undefined;
     if (source === undefined) return [];
     const properties = isMap(snippet) ? at(snippet, 'properties') : undefined;
-    const parameters = isMap(properties) ? knownOf(properties, template, environment, files) : {};
+    const parameters = isMap(properties)
+      ? knownValuesOf(properties, template, environment, files)
+      : {};
     const content = { template: source, files, environment: { ...environment, parameters } };
     const within = nestedIn(content, isShown, depth + 1);
     const view = isShown && { ...templateView(content), ...nestedView(within) };

@@ -4,18 +4,18 @@ import type { ResourceDefinition } from '../template/definition.ts';
 import { spend } from '../template/meter.ts';
 import { at, isList, isMap, type Value } from '../template/value.ts';
 import { ValueSet } from '../template/value-set.ts';
-import { usersOf } from './order.ts';
+import { dependentsOf } from './order.ts';
 
 type Definitions = ReadonlyMap<string, ResourceDefinition>;
 
-export function withImplicit(resources: Definitions): Definitions {
+export function withImplicitDependencies(resources: Definitions): Definitions {
   const subnets = [...resources.values()].filter((one) => one.standsFor === 'OS::Neutron::Subnet');
   const ways = [...resources.values()].filter(
     (one) => one.standsFor === 'OS::Neutron::RouterInterface',
   );
   if (subnets.length === 0 && ways.length === 0) return resources;
   const all = new Map(resources);
-  const users = usersOf(resources);
+  const users = dependentsOf(resources);
   for (const one of resources.values()) {
     const implied = [...subnetsFor(one, subnets), ...(needsWay.has(one.standsFor) ? ways : [])];
     if (implied.length === 0) continue;

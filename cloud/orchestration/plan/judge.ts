@@ -6,7 +6,7 @@ import { resourceTypes } from '../types/all.ts';
 import type { Configs, ResourceType } from '../types/type.ts';
 import { type Comparison, compare, type PropertyChange } from './compare.ts';
 
-export interface Wanted {
+export interface DesiredResource {
   readonly type: ResourceType;
   /** The type after the resource registry is applied. */
   readonly standsFor: string;
@@ -19,7 +19,7 @@ export interface Wanted {
   readonly isUndoing?: boolean;
 }
 
-export interface Judgement extends Comparison {
+export interface UpdateDecision extends Comparison {
   /** Set when no property change explains the effect. */
   readonly reason: string | undefined;
   /** Why the change cannot be made. The resource then stays as it is. */
@@ -29,7 +29,7 @@ export interface Judgement extends Comparison {
 }
 
 /** In a nested stack's data: the hash of the files and environment that it was built with. */
-export const surroundingsKey = 'surroundings';
+export const inheritedHashKey = 'surroundings';
 
 /** In the progress of a check: the current values of drifted properties. */
 export const driftKey = 'drift';
@@ -38,14 +38,17 @@ export const driftKey = 'drift';
 export const checkedKey = 'isChecked';
 
 /** In the progress of an update: the properties to set again (`unsure`). */
-export const unsureKey = 'unsure';
+export const reapplyKey = 'unsure';
 
 export const driftOf = ({ status, action, state }: ResourceRecord): ValueMap => {
   const drift = status === 'FAILED' && action === 'CHECK' ? at(state.progress, driftKey) : {};
   return isMap(drift) ? drift : {};
 };
 
-export async function judge(current: ResourceRecord, target: Wanted): Promise<Judgement> {
+export async function decideUpdate(
+  current: ResourceRecord,
+  target: DesiredResource,
+): Promise<UpdateDecision> {
   const { type, properties, unknown, isUndoing = false } = target;
   const { row, state, status } = current;
   const isStack = type.visit !== undefined;
@@ -55,7 +58,7 @@ export async function judge(current: ResourceRecord, target: Wanted): Promise<Ju
   const compared = compare(rules, { ...before, ...drift }, properties, unknown);
   const unsure = unsureOf(current, type);
   const changes = [...compared.changes, ...reapplied(current, unsure, compared, properties)];
-  const as = (effect: Comparison['effect'], reason?: string, refusal?: string): Judgement => ({
+  const as = (effect: Comparison['effect'], reason?: string, refusal?: string): UpdateDecision => ({
     effect,
     changes,
     reason,
@@ -80,7 +83,7 @@ export async function judge(current: ResourceRecord, target: Wanted): Promise<Ju
   if (status === 'FAILED') return as('update', row.reason);
   const isElsewhere =
     isStack &&
-    (at(state.data, surroundingsKey) !== target.surroundings ||
+    (at(state.data, inheritedHashKey) !== target.surroundings ||
       row.stands_for !== target.standsFor);
   return isElsewhere ? as('update', 'Its files or its environment have changed') : as('none');
 }
@@ -114,8 +117,8 @@ function isBroken(resource: ResourceRecord, isStack: boolean): boolean {
   return ['CREATE', 'DELETE', 'CHECK'].includes(action) && !isOther;
 }
 
-export function unsureIn(progress: ValueMap): string[] {
-  const names = at(progress, unsureKey);
+export function propertiesToReapply(progress: ValueMap): string[] {
+  const names = at(progress, reapplyKey);
   return isList(names) ? names.map(textOf) : [];
 }
 
@@ -128,7 +131,9 @@ function unsureOf(resource: ResourceRecord, type: ResourceType): string[] {
     (name) =>
       !untouched.includes(name) && !isEqual(at(applied, name) ?? null, at(wanted, name) ?? null),
   );
-  return [...new Set([...unsureIn(progress), ...attempted, ...Object.keys(driftOf(resource))])];
+  return [
+    ...new Set([...propertiesToReapply(progress), ...attempted, ...Object.keys(driftOf(resource))]),
+  ];
 }
 
 function reapplied(

@@ -3,7 +3,7 @@
  * revision. Obsolete resources are deleted last, dependents before their dependencies.
  */
 
-export interface Standing {
+export interface ResourceNode {
   readonly id: string;
   readonly name: string;
   /** False once another resource of the same name has replaced it. */
@@ -21,13 +21,13 @@ interface Dependencies {
 
 export type Definitions = ReadonlyMap<string, Dependencies>;
 
-const isReady = (node: Standing | undefined, revision: number): boolean =>
+const isReady = (node: ResourceNode | undefined, revision: number): boolean =>
   node !== undefined && node.revision === revision && node.status === 'COMPLETE';
 
 /** Cached, because it is needed once for each resource of a stack. */
-const currents = new WeakMap<readonly Standing[], ReadonlyMap<string, Standing>>();
+const currents = new WeakMap<readonly ResourceNode[], ReadonlyMap<string, ResourceNode>>();
 
-export function currentOf<T extends Standing>(nodes: readonly T[]): ReadonlyMap<string, T> {
+export function currentOf<T extends ResourceNode>(nodes: readonly T[]): ReadonlyMap<string, T> {
   const known =
     currents.get(nodes) ??
     new Map(nodes.filter((one) => one.isCurrent).map((one) => [one.name, one]));
@@ -35,7 +35,7 @@ export function currentOf<T extends Standing>(nodes: readonly T[]): ReadonlyMap<
   return known as ReadonlyMap<string, T>;
 }
 
-export function usersOf(definitions: Definitions): Map<string, string[]> {
+export function dependentsOf(definitions: Definitions): Map<string, string[]> {
   const users = new Map([...definitions.keys()].map((name) => [name, [] as string[]]));
   for (const [name, { requires }] of definitions)
     for (const other of requires) users.get(other)?.push(name);
@@ -44,16 +44,18 @@ export function usersOf(definitions: Definitions): Map<string, string[]> {
 
 /** Reverses the dependencies, so that dependents are suspended first. */
 export const reversed = (definitions: Definitions): Definitions =>
-  new Map([...usersOf(definitions)].map(([name, users]) => [name, { requires: new Set(users) }]));
+  new Map(
+    [...dependentsOf(definitions)].map(([name, users]) => [name, { requires: new Set(users) }]),
+  );
 
 /** Drops all dependencies, so that one failed check does not prevent the others. */
-export const apart = (definitions: Definitions): Definitions =>
+export const withoutDependencies = (definitions: Definitions): Definitions =>
   new Map([...definitions.keys()].map((name) => [name, { requires: new Set<string>() }]));
 
 /** The names of the resources whose dependencies are complete, and that have not started. */
 export function startable(
   definitions: Definitions,
-  nodes: readonly Standing[],
+  nodes: readonly ResourceNode[],
   revision: number,
 ): string[] {
   const current = currentOf(nodes);
@@ -68,7 +70,7 @@ export function startable(
 
 export const isAllReady = (
   definitions: Definitions,
-  nodes: readonly Standing[],
+  nodes: readonly ResourceNode[],
   revision: number,
 ): boolean => {
   const current = currentOf(nodes);
@@ -76,11 +78,13 @@ export const isAllReady = (
 };
 
 /** Replaced resources, and those that the definition no longer has. */
-export const unwanted = <T extends Standing>(definitions: Definitions, nodes: readonly T[]): T[] =>
-  nodes.filter((one) => !one.isCurrent || !definitions.has(one.name));
+export const obsoleteResources = <T extends ResourceNode>(
+  definitions: Definitions,
+  nodes: readonly T[],
+): T[] => nodes.filter((one) => !one.isCurrent || !definitions.has(one.name));
 
 /** The obsolete resources that can be deleted now. Dependents go first. */
-export function removable<T extends Standing>(obsolete: readonly T[], revision: number): T[] {
+export function removable<T extends ResourceNode>(obsolete: readonly T[], revision: number): T[] {
   // Includes resources in creation, but not those whose deletion began in this revision.
   const waits = ({ action, revision: own }: T) => !(action === 'DELETE' && own === revision);
   const free = unused(obsolete);
@@ -88,13 +92,16 @@ export function removable<T extends Standing>(obsolete: readonly T[], revision: 
   return (free.length > 0 ? free : obsolete).filter(waits);
 }
 
-export function unused<T extends Standing>(all: readonly T[]): T[] {
+export function unused<T extends ResourceNode>(all: readonly T[]): T[] {
   const used = new Set(all.flatMap((one) => one.requires.filter((name) => name !== one.name)));
   return all.filter((one) => !used.has(one.name));
 }
 
 /** Omits the resources that were never started. */
-export function begun(definitions: Definitions, nodes: readonly Standing[]): Definitions {
+export function startedDefinitions(
+  definitions: Definitions,
+  nodes: readonly ResourceNode[],
+): Definitions {
   const current = currentOf(nodes);
   const exists = (name: string) => current.has(name);
   return new Map(

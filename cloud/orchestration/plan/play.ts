@@ -6,7 +6,12 @@
  */
 import { badRequest } from '../failures.ts';
 import { at, textOf, type ValueMap } from '../template/value.ts';
-import { adjusted, affordable, type Schedule, sizeWithin } from '../types/heat/scaling.ts';
+import {
+  adjustedSize,
+  affordableSize,
+  clampGroupSize,
+  type Schedule,
+} from '../types/heat/scaling.ts';
 
 export interface Load {
   /** The start of the period. */
@@ -16,30 +21,30 @@ export interface Load {
   readonly count: number;
 }
 
-export interface Watched {
+export interface SimulatedAlarm {
   /** The policy that the alarm signals. */
   readonly policy: string;
   readonly rule: ValueMap;
   readonly load: readonly Load[];
 }
 
-export interface PlayedPolicy {
+export interface SimulatedPolicy {
   readonly name: string;
   readonly properties: ValueMap;
   readonly schedule: Schedule | undefined;
 }
 
-export interface Played {
+export interface ScalingScenario {
   readonly group: ValueMap;
-  readonly policies: readonly PlayedPolicy[];
-  readonly watched: readonly Watched[];
+  readonly policies: readonly SimulatedPolicy[];
+  readonly watched: readonly SimulatedAlarm[];
   readonly count: number;
   readonly memberPrice: number | undefined;
   readonly fromUs: number;
   readonly toUs: number;
 }
 
-export interface Replayed {
+export interface ScalingOutcome {
   readonly changes: readonly {
     readonly atUs: number;
     readonly policy: string;
@@ -70,13 +75,13 @@ interface Moment {
   readonly isScheduled: boolean;
 }
 
-export function play(played: Played): Replayed {
+export function simulateScaling(played: ScalingScenario): ScalingOutcome {
   const { group, policies, watched, memberPrice, fromUs, toUs } = played;
   const moments = [
     ...watched.flatMap(momentsOf),
     ...policies.flatMap((policy) => timesOf(policy, fromUs, toUs)),
   ].sort((a, b) => a.atUs - b.atUs);
-  const changes: Replayed['changes'][number][] = [];
+  const changes: ScalingOutcome['changes'][number][] = [];
   const scaledUs = new Map<string, number>();
   let groupScaledUs = Number.NEGATIVE_INFINITY;
   let count = played.count;
@@ -89,8 +94,11 @@ export function play(played: Played): Replayed {
       atUs - lastUs < Number(at(properties, 'cooldown') ?? 0) * 1e6;
     const lastUs = scaledUs.get(name) ?? Number.NEGATIVE_INFINITY;
     if (!isScheduled && (rests(group, groupScaledUs) || rests(policy.properties, lastUs))) continue;
-    const desired = sizeWithin(adjusted(count, policy.properties), group);
-    const next = sizeWithin(Math.min(desired, affordable(count, memberPrice, group)), group);
+    const desired = clampGroupSize(adjustedSize(count, policy.properties), group);
+    const next = clampGroupSize(
+      Math.min(desired, affordableSize(count, memberPrice, group)),
+      group,
+    );
     if (next === count) continue;
     changes.push({ atUs, policy: name, from: count, to: next });
     memberUs += count * (atUs - sinceUs);
@@ -102,7 +110,7 @@ export function play(played: Played): Replayed {
 }
 
 /** An alarm is evaluated after each period, and fires whenever its condition holds. */
-function momentsOf({ policy, rule, load }: Watched): Moment[] {
+function momentsOf({ policy, rule, load }: SimulatedAlarm): Moment[] {
   const periodUs = Number(at(rule, 'granularity')) * 1e6;
   const periodsMin = Number(at(rule, 'evaluation_periods') ?? 1);
   const holds = compare[textOf(at(rule, 'comparison_operator') ?? 'eq')];
@@ -122,7 +130,7 @@ function momentsOf({ policy, rule, load }: Watched): Moment[] {
   }));
 }
 
-function timesOf({ name, schedule }: PlayedPolicy, fromUs: number, toUs: number): Moment[] {
+function timesOf({ name, schedule }: SimulatedPolicy, fromUs: number, toUs: number): Moment[] {
   const moments: Moment[] = [];
   let ms = schedule?.last(toUs / 1e3);
   while (ms !== undefined && ms * 1e3 >= fromUs) {
@@ -134,5 +142,5 @@ function timesOf({ name, schedule }: PlayedPolicy, fromUs: number, toUs: number)
   return moments;
 }
 
-export const hoursOf = ({ rule, load }: Watched): number =>
+export const memberHoursOf = ({ rule, load }: SimulatedAlarm): number =>
   (load.reduce((sum, { count }) => sum + count, 0) * Number(at(rule, 'granularity'))) / 3_600;

@@ -5,7 +5,7 @@ import { updateRows } from '#cloud/state';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest, stackFailure } from '../failures.ts';
-import { visitedContent } from '../stacks/authors.ts';
+import { unchangedContent } from '../stacks/authors.ts';
 import { canRollBack, rollbackOf } from '../stacks/change.ts';
 import { liveStackOf } from '../stacks/find.ts';
 import { statusOf } from '../stacks/status.ts';
@@ -35,7 +35,7 @@ export function actionRoutes(core: StackCore): Route<StackCaller>[] {
 
 async function visit(core: StackCore, request: Request, action: string): Promise<void> {
   const seen = await liveStackOf(core, request);
-  const contentFor = await visitedContent(core, callerOf(request), seen);
+  const contentFor = await unchangedContent(core, callerOf(request), seen);
   await reviseFor(core, request, seen.id, async (stack, tx) => {
     if (statusOf(stack) === 'IN_PROGRESS')
       throw stackFailure('action-in-progress', { name: stack.name, action: stack.action });

@@ -1,7 +1,7 @@
 /** Software config routes. */
 import Type from 'typebox';
 import { type Route, readPage } from '#cloud/api';
-import { countAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
+import { parameter, queryCount, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { checkQuota } from '../deployments/quota.ts';
 import { notFound } from '../failures.ts';
@@ -15,7 +15,7 @@ import {
 import { projectOf } from '../stacks/find.ts';
 import type { ConfigRow } from '../tables.ts';
 import type { Value } from '../template/value.ts';
-import { seesSecrets } from './screen.ts';
+import { canSeeSecrets } from './screen.ts';
 
 const Body = Type.Object({
   name: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
@@ -62,7 +62,7 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
       policy: 'software_configs:show',
       handle: async (request) => {
         const view = configView(core, await find(request));
-        return { body: { software_config: seesSecrets(request) ? view : configForReader(view) } };
+        return { body: { software_config: canSeeSecrets(request) ? view : configForReader(view) } };
       },
     }),
     route.delete('/software_configs/:config_id', {
@@ -87,7 +87,7 @@ async function listed(core: StackCore, request: Request) {
   const { rows } = await readPage(mine, {
     query: request.query,
     order: ['created_at_us', 'id'].map((column) => [column, 'asc']),
-    limit: countAsked(request, 'limit') ?? pageMax,
+    limit: queryCount(request, 'limit') ?? pageMax,
     unknownMarker: 'first-page',
   });
   return rows.map(configSummary);

@@ -3,15 +3,15 @@
 import { sql } from 'kysely';
 import { type Route, readPage } from '#cloud/api';
 import { findRow } from '#cloud/state';
-import { countAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
+import { parameter, queryCount, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import { stackOf } from '../stacks/find.ts';
-import { numbered } from '../stacks/view.ts';
+import { normalizedStackRow } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { eventView, linkTo, stackPath } from '../views.ts';
 import { directionOf, refuseMisspeltFilters } from './query.ts';
-import { Screen } from './screen.ts';
+import { SecretMasker } from './screen.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
 
@@ -56,7 +56,7 @@ export function eventRoutes(core: StackCore): Route<StackCaller>[] {
         if (event === undefined)
           throw stackFailure('page-missing', { why: `No event ${id} found` });
         const views = [eventView(request, stack, event, {})];
-        const [shown] = await new Screen(core, request, stack).rows(views, reason);
+        const [shown] = await new SecretMasker(core, request, stack).rows(views, reason);
         return { body: { event: shown } };
       },
     }),
@@ -72,7 +72,7 @@ async function family(core: StackCore, root: StackRow, depth: number): Promise<S
       .selectAll()
       .where('parent_id', 'in', level)
       .execute();
-    all.push(...rows.map(numbered));
+    all.push(...rows.map(normalizedStackRow));
     level = rows.map(({ id }) => id);
   }
   return all;
@@ -80,7 +80,7 @@ async function family(core: StackCore, root: StackRow, depth: number): Promise<S
 
 async function list(core: StackCore, request: Request, resource: string | undefined) {
   const root = await stackOf(core, request);
-  const depth = Math.min(countAsked(request, 'nested_depth') ?? 0, core.settings.depthMax);
+  const depth = Math.min(queryCount(request, 'nested_depth') ?? 0, core.settings.depthMax);
   const stacks = new Map((await family(core, root, depth)).map((stack) => [stack.id, stack]));
   const { query } = request;
   refuseMisspeltFilters(query, [...Object.keys(filters), ...parameters]);
@@ -94,7 +94,7 @@ async function list(core: StackCore, request: Request, resource: string | undefi
     query,
     where,
     order: ['at_us', 'number', 'id'].map((column) => [column, direction]),
-    limit: countAsked(request, 'limit') ?? stacks.size * core.settings.eventsPerStack,
+    limit: queryCount(request, 'limit') ?? stacks.size * core.settings.eventsPerStack,
     // A marker that was pruned is older than every remaining event of its stack.
     unknownMarker: 'first-page',
   });
@@ -104,5 +104,5 @@ async function list(core: StackCore, request: Request, resource: string | undefi
       ? view
       : { ...view, links: [...view.links, linkTo(request, stackPath(root), 'root_stack')] };
   });
-  return await new Screen(core, request, root).rows(views, reason);
+  return await new SecretMasker(core, request, root).rows(views, reason);
 }

@@ -5,13 +5,13 @@ import { deleteRows, findRow, findRows } from '#cloud/state';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
-import { forAnswer } from '../jobs/compute.ts';
+import { chargeResponse } from '../jobs/compute.ts';
 import { LiveResource } from '../stack-resources/live-resource.ts';
 import { ofStack, writeEvents } from '../stacks/events.ts';
 import { liveStackOf, projectOf, viewFor } from '../stacks/find.ts';
 import { statusOf } from '../stacks/status.ts';
-import { findStack, numbered, type StackView, viewOf } from '../stacks/view.ts';
-import { writeTemplate } from '../stacks/written.ts';
+import { findStack, normalizedStackRow, type StackView, viewOf } from '../stacks/view.ts';
+import { generateTemplate } from '../stacks/written.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
 
@@ -20,7 +20,7 @@ export function exportRoutes(core: StackCore): Route<StackCaller>[] {
     route.get('/template', {
       policy: 'stacks:export',
       handle: async (request) => ({
-        body: await writeTemplate(core, projectOf(request), callerOf(request).token),
+        body: await generateTemplate(core, projectOf(request), callerOf(request).token),
       }),
     }),
     route.get(`${own}/export`, {
@@ -74,7 +74,7 @@ async function resourcesOf({ core, stack, content, things }: StackView) {
       ...(within === undefined
         ? {}
         : {
-            template: forAnswer(core, within.definition.template.data),
+            template: chargeResponse(core, within.definition.template.data),
             resources: await resourcesOf(within),
           }),
     };
@@ -87,7 +87,7 @@ async function abandon(core: StackCore, request: Request) {
   const stack = await liveStackOf(core, request);
   const body = await exported(await viewFor(core, request));
   await core.change(async (tx) => {
-    const now = numbered(await findRow(tx, 'stack', { id: stack.id }));
+    const now = normalizedStackRow(await findRow(tx, 'stack', { id: stack.id }));
     // Checks the status, because the operation may outlive the stack's last change.
     if (now !== undefined && statusOf(now) === 'IN_PROGRESS')
       throw stackFailure('action-in-progress', { name: stack.name, action: stack.action });

@@ -2,13 +2,13 @@
 import type { Route } from '#cloud/api';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
-import type { Prepared } from '../jobs/prepare.ts';
+import type { PreparedStack } from '../jobs/prepare.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
 import { hiddenIn } from '../stack-resources/secrets.ts';
-import { fetched } from '../stacks/fetched.ts';
+import { withFetchedFiles } from '../stacks/fetched.ts';
 import { projectOf } from '../stacks/find.ts';
 import { masked, maskedFields } from '../stacks/masked.ts';
-import { nameFrom, StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
+import { nameFrom, StackBody, type StackRequest, stackOptionsFrom } from '../stacks/request.ts';
 import { validateStack } from '../stacks/validate.ts';
 import type { StackRow } from '../tables.ts';
 import { isList, isMap, type Value, type ValueMap } from '../template/value.ts';
@@ -25,8 +25,8 @@ export const previewRoute = (core: StackCore): Route<StackCaller> =>
 /** As in Heat, the previewed stack has the id `None`. */
 async function preview(core: StackCore, request: Request<StackRequest>) {
   const caller = callerOf(request);
-  const body = await fetched(core, request);
-  const { timeoutMins, rollback, tags } = termsFrom(request.body);
+  const body = await withFetchedFiles(core, request);
+  const { timeoutMins, rollback, tags } = stackOptionsFrom(request.body);
   const now = core.nowUs();
   const stack: StackRow = {
     id: 'None',
@@ -69,7 +69,11 @@ async function preview(core: StackCore, request: Request<StackRequest>) {
 }
 
 /** A nested stack is the list of its resources. */
-async function withoutHidden(core: StackCore, stack: StackRow, { content, resources }: Prepared) {
+async function withoutHidden(
+  core: StackCore,
+  stack: StackRow,
+  { content, resources }: PreparedStack,
+) {
   const { texts: secrets } = await hiddenIn(core, stack, content);
   const leavesOf = (one: Value): ValueMap[] =>
     isList(one) ? one.flatMap(leavesOf) : isMap(one) ? [one] : [];

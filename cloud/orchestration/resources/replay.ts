@@ -5,13 +5,13 @@ import { isoSeconds } from '#common';
 import { parameter, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
-import { fetched } from '../stacks/fetched.ts';
+import { withFetchedFiles } from '../stacks/fetched.ts';
 import { viewFor } from '../stacks/find.ts';
 import { type Replay, replay } from '../stacks/replay.ts';
 import { StackBody } from '../stacks/request.ts';
 
 /** The retention of one-minute measures. */
-export const replayDaysUsual = 7;
+export const replayDaysDefault = 7;
 const daysMax = 30;
 
 /** The other fields are those of a PATCH of the stack. */
@@ -27,12 +27,12 @@ export const replayRoute = (core: StackCore): Route<StackCaller> =>
     body: Body,
     handle: async (request) => {
       const view = await viewFor(core, request);
-      const body = await fetched(core, request);
+      const body = await withFetchedFiles(core, request);
       const intent = { kind: 'plan', former: view.content } as const;
       const { definition } = await prepareStack(core, view.stack, body, intent);
       const result = await replay(view, {
         group: parameter(request, 'resource_name'),
-        days: request.body.days ?? replayDaysUsual,
+        days: request.body.days ?? replayDaysDefault,
         definition,
       });
       return { body: { replay: viewOf(result) } };

@@ -13,19 +13,19 @@ import { readingToken } from '../stacks/authors.ts';
 import type { Content } from '../stacks/content.ts';
 import { projectOf } from '../stacks/find.ts';
 import { masked, maskedFields } from '../stacks/masked.ts';
-import type { StackView, WantedStack } from '../stacks/view.ts';
+import type { StackRevision, StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import type { Environment } from '../template/environment.ts';
-import { blanked, mask } from '../template/mask.ts';
+import { fullyMasked, mask } from '../template/mask.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 import { environmentView, stackDetail } from '../views.ts';
 
 /** An export contains every secret, so masking is pointless for callers who may export. */
-export const seesSecrets = (request: Request): boolean =>
+export const canSeeSecrets = (request: Request): boolean =>
   request.may('stacks:export', { project_id: projectOf(request) });
 
-export class Screen {
+export class SecretMasker {
   readonly core: StackCore;
   readonly stack: StackRow;
   private readonly request: Request;
@@ -38,7 +38,7 @@ export class Screen {
     this.stack = stack;
     this.request = request;
     this.snapshot = snapshot;
-    this.isReader = !seesSecrets(request);
+    this.isReader = !canSeeSecrets(request);
   }
 
   private secrets(): Promise<Secrets> {
@@ -74,7 +74,7 @@ export class Screen {
 
   /** Masks a value that the stack has computed and stored, such as a resource's metadata. */
   async stored(value: Value): Promise<Value> {
-    return await this.shown((await this.isOpaque()) ? blanked(value) : value);
+    return await this.shown((await this.isOpaque()) ? fullyMasked(value) : value);
   }
 
   /** Masks a template or parameters. Members get a root stack's intact, to send them back. */
@@ -90,7 +90,7 @@ export class Screen {
     return { ...summary, stack_status_reason: await this.shown(summary.stack_status_reason) };
   }
 
-  async detail(current: WantedStack) {
+  async detail(current: StackRevision) {
     const detail = await this.summary(stackDetail(this.request, current));
     return { ...detail, parameters: await this.parameters(detail.parameters) };
   }

@@ -6,25 +6,25 @@ import { findRow, findRows } from '#cloud/state';
 import { callerOf, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { notFound, stackFailure } from '../failures.ts';
-import { forAnswer } from '../jobs/compute.ts';
-import { definedAsStored } from '../jobs/read-stack.ts';
+import { chargeResponse } from '../jobs/compute.ts';
+import { readStoredDefinition } from '../jobs/read-stack.ts';
 import { authorOf } from '../stack-resources/rights.ts';
-import { jointAuthor, visitedContent } from '../stacks/authors.ts';
+import { jointAuthor, unchangedContent } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
 import { liveStackOf, stackOf } from '../stacks/find.ts';
 import {
   beginSnapshot,
   discardSnapshot,
-  keptTree,
   openSnapshot,
+  snapshotDataTree,
   snapshotIdOf,
   snapshotsOf,
 } from '../stacks/snapshots.ts';
 import { statusOf } from '../stacks/status.ts';
-import { numbered } from '../stacks/view.ts';
+import { normalizedStackRow } from '../stacks/view.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { accepted, timeOf } from '../views.ts';
-import { Screen } from './screen.ts';
+import { SecretMasker } from './screen.ts';
 import { reviseFor } from './stack.ts';
 
 const own = '/stacks/:stack_name/:stack_id/snapshots';
@@ -49,7 +49,7 @@ export function snapshotRoutes(core: StackCore): Route<StackCaller>[] {
         const rows = await snapshotsOf(core, stack.id);
         const snapshots = [];
         for (const row of rows)
-          snapshots.push(forAnswer(core, await viewOf(core, request, stack, row)));
+          snapshots.push(chargeResponse(core, await viewOf(core, request, stack, row)));
         return { body: { snapshots } };
       },
     }),
@@ -105,11 +105,11 @@ async function take(
   name: string | null,
 ): Promise<SnapshotRow> {
   const { id } = seen;
-  const contentFor = await visitedContent(core, callerOf(request), seen);
+  const contentFor = await unchangedContent(core, callerOf(request), seen);
   const delegation = await core.delegations.delegate(callerOf(request).token);
   return await core.change(async (tx) => {
     const stackRow = await findRow(tx, 'stack', { id });
-    const stack = numbered(stackRow);
+    const stack = normalizedStackRow(stackRow);
     if (stack === undefined || stack.deleted_at_us !== null) throw notFound('Stack', id);
     if (statusOf(stack) === 'IN_PROGRESS')
       throw stackFailure('action-in-progress', { name: stack.name, action: stack.action });
@@ -150,14 +150,14 @@ async function restore(core: StackCore, request: Request): Promise<void> {
   const author = await jointAuthor(core, callerOf(request), authorOf({ stack, content }));
   await reviseFor(core, request, stack.id, () => ({
     action: 'RESTORE',
-    content: { ...content, author, restore: keptTree(resources) },
+    content: { ...content, author, restore: snapshotDataTree(resources) },
   }));
 }
 
 async function viewOf(core: StackCore, request: Request, stack: StackRow, row: SnapshotRow) {
   const { content, resources } = openSnapshot(core, row);
-  const definition = await definedAsStored({ core, stack }, content);
-  const screen = new Screen(core, request, stack, content);
+  const definition = await readStoredDefinition({ core, stack }, content);
+  const screen = new SecretMasker(core, request, stack, content);
   const all = Object.entries(resources).map(([name, { type, physicalId, kept }]) => [
     name,
     { name, type, resource_id: physicalId, resource_data: kept },

@@ -4,19 +4,19 @@ import Type from 'typebox';
 import { type Route, routesFor } from '#cloud/api';
 import {
   callerOf,
-  countAsked,
-  isAsked,
   parameter,
+  queryCount,
+  queryFlag,
   type Request,
   route,
   type StackCaller,
 } from '../caller.ts';
 import type { StackCore } from '../core.ts';
-import { configsFor, deploymentsShown, isSetUp } from '../deployments/guests.ts';
+import { configsFor, deploymentViews, usesSoftwareConfig } from '../deployments/guests.ts';
 import { badRequest, notFound, stackFailure } from '../failures.ts';
-import { forAnswer } from '../jobs/compute.ts';
-import { currentOf, usersOf } from '../plan/order.ts';
-import { signalAddresses, signalledBy } from '../signals/caller.ts';
+import { chargeResponse } from '../jobs/compute.ts';
+import { currentOf, dependentsOf } from '../plan/order.ts';
+import { findSignalTarget, signalUrls } from '../signals/caller.ts';
 import { deliverSignal } from '../signals/deliver.ts';
 import { clearHook, hookToClear } from '../signals/hooks.ts';
 import { configForReader } from '../stack-resources/configs.ts';
@@ -26,16 +26,16 @@ import {
   type ResourceRecord,
   withChange,
 } from '../stack-resources/state.ts';
-import { allOf, type StackValues } from '../stack-resources/values.ts';
+import { allAttributesOf, type StackValues } from '../stack-resources/values.ts';
 import { writeEvents } from '../stacks/events.ts';
 import { viewFor } from '../stacks/find.ts';
 import { statusOf } from '../stacks/status.ts';
 import { findStack, type StackView, viewOf } from '../stacks/view.ts';
 import type { ResourceDefinition } from '../template/definition.ts';
 import { isMap, type Value, type ValueMap } from '../template/value.ts';
-import { awaitedView, resourceView } from '../views.ts';
+import { pendingResourceView, resourceView } from '../views.ts';
 import { refuseMisspeltFilters } from './query.ts';
-import { Screen, seesSecrets } from './screen.ts';
+import { canSeeSecrets, SecretMasker } from './screen.ts';
 
 const declare = routesFor<StackCaller>();
 const details = Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Null()]);
@@ -46,7 +46,7 @@ const withValues = ['attributes', 'resource_status_reason'] as const;
 
 interface Viewer {
   readonly request: Request;
-  readonly screen: Screen;
+  readonly screen: SecretMasker;
 }
 
 export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
@@ -55,8 +55,8 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
       policy: 'resource:index',
       handle: async (request) => {
         const view = await viewFor(core, request);
-        const depth = Math.min(countAsked(request, 'nested_depth') ?? 0, core.settings.depthMax);
-        const screen = new Screen(core, request, view.stack);
+        const depth = Math.min(queryCount(request, 'nested_depth') ?? 0, core.settings.depthMax);
+        const screen = new SecretMasker(core, request, view.stack);
         const matching = (await listed({ request, screen }, view, depth)).filter(
           filterOf(request.query),
         );
@@ -72,7 +72,7 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
         const resource =
           one === undefined
             ? await detailed(request, view, resourceIn(view, request))
-            : awaitedView(request, view.stack, one, usersIn(view, waiting)(one.name));
+            : pendingResourceView(request, view.stack, one, usersIn(view, waiting)(one.name));
         return { body: { resource } };
       },
     }),
@@ -97,7 +97,7 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
       policy: 'public',
       body: details,
       handle: async (request) => {
-        const signalled = await signalledBy(core, parameter(request, 'token'));
+        const signalled = await findSignalTarget(core, parameter(request, 'token'));
         if (signalled?.view.stack.project_id !== parameter(request, 'project_id'))
           throw stackFailure('unauthorized');
         await deliverSignal(core, signalled, (request.body ?? {}) as ValueMap);
@@ -111,11 +111,12 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
 async function metadataFor(core: StackCore, request: Request): Promise<Value> {
   const { view, resource } = await resourceOf(core, request);
   const { metadata } = resource.state;
-  const shown = await new Screen(core, request, view.stack).stored(metadata);
-  if (!isSetUp(resource) || resource.row.physical_id === null || !isMap(shown)) return shown;
+  const shown = await new SecretMasker(core, request, view.stack).stored(metadata);
+  if (!usesSoftwareConfig(resource) || resource.row.physical_id === null || !isMap(shown))
+    return shown;
   const guest = { serverId: resource.row.physical_id, projectId: view.stack.project_id };
-  const deployments = seesSecrets(request)
-    ? await deploymentsShown(core, guest, signalAddresses(core))
+  const deployments = canSeeSecrets(request)
+    ? await deploymentViews(core, guest, signalUrls(core))
     : (await configsFor(core, guest)).map((one) => configForReader(one.view));
   return { ...shown, deployments };
 }
@@ -146,7 +147,7 @@ function notBegun({ stack, definition, things }: StackView): readonly ResourceDe
 
 function usersIn({ things }: StackView, waiting: readonly ResourceDefinition[]) {
   const all = [...things.filter((one) => one.isCurrent), ...waiting];
-  const users = usersOf(
+  const users = dependentsOf(
     new Map(all.map(({ name, requires }) => [name, { requires: new Set(requires) }])),
   );
   return (name: string): readonly string[] => users.get(name) ?? [];
@@ -162,11 +163,11 @@ async function listed(
   const all = [];
   const waiting = notBegun(view);
   const requiredBy = usersIn(view, waiting);
-  const values = isAsked(request, 'with_detail') ? await viewer.screen.values(view) : undefined;
+  const values = queryFlag(request, 'with_detail') ? await viewer.screen.values(view) : undefined;
   for (const resource of currentOf(view.things).values()) {
     const nested = await findStack(core, resource.id);
     const detail =
-      values && forAnswer(core, await attributesOf(request, { view, values }, resource));
+      values && chargeResponse(core, await attributesOf(request, { view, values }, resource));
     all.push(
       resourceView(request, stack, resource, {
         nested,
@@ -177,7 +178,9 @@ async function listed(
     if (nested !== undefined && depth > 0)
       all.push(...(await listed(viewer, await viewOf(core, nested), depth - 1)));
   }
-  const later = waiting.map((one) => awaitedView(request, stack, one, requiredBy(one.name)));
+  const later = waiting.map((one) =>
+    pendingResourceView(request, stack, one, requiredBy(one.name)),
+  );
   return [...all, ...later];
 }
 
@@ -211,7 +214,7 @@ async function attributesOf(
   const more: Record<string, Value> = {};
   for (const name of request.query.getAll('with_attr'))
     more[name] = (await type.attribute?.(live, name, [])) ?? null;
-  const attributes = live.physicalId === undefined ? {} : await allOf(type, live);
+  const attributes = live.physicalId === undefined ? {} : await allAttributesOf(type, live);
   return {
     attributes: { ...attributes, ...more },
     description: view.definition.resources.get(resource.name)?.description ?? '',
@@ -220,7 +223,7 @@ async function attributesOf(
 
 async function detailed(request: Request, view: StackView, resource: ResourceRecord) {
   const nested = await findStack(view.core, resource.id);
-  const screen = new Screen(view.core, request, view.stack);
+  const screen = new SecretMasker(view.core, request, view.stack);
   const parts = {
     nested,
     requiredBy: usersIn(view, notBegun(view))(resource.name),

@@ -1,26 +1,33 @@
 /** Routes for one stack: show, update, preview an update, delete, template and outputs. */
 
 import type { Route } from '#cloud/api';
-import { callerOf, isAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
+import {
+  callerOf,
+  parameter,
+  queryFlag,
+  type Request,
+  route,
+  type StackCaller,
+} from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
 import { authorOf, tokenFor } from '../stack-resources/rights.ts';
 import { jointAuthor, keepsContent } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
-import { type Content, contentOf, emptied } from '../stacks/content.ts';
-import { fetched } from '../stacks/fetched.ts';
-import { liveStackOf, stackOf, viewFor, wantedFor } from '../stacks/find.ts';
-import { harmView } from '../stacks/losses.ts';
+import { type Content, contentOf, emptyContent } from '../stacks/content.ts';
+import { withFetchedFiles } from '../stacks/fetched.ts';
+import { liveStackOf, stackOf, stackRevisionFor, viewFor } from '../stacks/find.ts';
+import { dataLossView } from '../stacks/losses.ts';
 import { maskedChanges } from '../stacks/masked.ts';
 import { type PlannedChange, planChanges } from '../stacks/plan.ts';
-import { StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
+import { StackBody, type StackRequest, stackOptionsFrom } from '../stacks/request.ts';
 import { refuseImmutable, validateStack } from '../stacks/validate.ts';
-import { numbered, type StackView, viewOf, type WantedStack } from '../stacks/view.ts';
+import { normalizedStackRow, type StackRevision, type StackView, viewOf } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import type { OutputDefinition } from '../template/definition.ts';
 import { accepted, outputOf } from '../views.ts';
-import { Screen } from './screen.ts';
+import { SecretMasker } from './screen.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
 
@@ -70,12 +77,12 @@ export function stackRoutes(core: StackCore): Route<StackCaller>[] {
 }
 
 async function show(core: StackCore, request: Request) {
-  const current = await wantedFor(core, request);
-  const screen = new Screen(core, request, current.stack);
+  const current = await stackRevisionFor(core, request);
+  const screen = new SecretMasker(core, request, current.stack);
   const detail = await screen.detail(current);
   if (
     current.stack.deleted_at_us !== null ||
-    (request.query.has('resolve_outputs') && !isAsked(request, 'resolve_outputs'))
+    (request.query.has('resolve_outputs') && !queryFlag(request, 'resolve_outputs'))
   )
     return { body: { stack: detail } };
   const view = await viewOf(core, current.stack);
@@ -83,7 +90,11 @@ async function show(core: StackCore, request: Request) {
   return { body: { stack: { ...detail, outputs } } };
 }
 
-async function outputsOf(screen: Screen, view: StackView, outputs: readonly OutputDefinition[]) {
+async function outputsOf(
+  screen: SecretMasker,
+  view: StackView,
+  outputs: readonly OutputDefinition[],
+) {
   const values = await screen.values(view);
   const views = await Promise.all(outputs.map((one) => outputOf(values, one)));
   return await screen.rows(views, ['output_value', 'output_error']);
@@ -92,7 +103,7 @@ async function outputsOf(screen: Screen, view: StackView, outputs: readonly Outp
 async function prepareUpdate(core: StackCore, request: Request<StackRequest>, isPatch: boolean) {
   const stack = await liveStackOf(core, request);
   const view = await viewOf(core, stack);
-  const body = await fetched(core, request);
+  const body = await withFetchedFiles(core, request);
   if (body.adopt_stack_data) throw badRequest('adopt_stack_data is only supported in stack create');
   const caller = callerOf(request);
   const delegation = await core.delegations.delegate(caller.token);
@@ -116,7 +127,7 @@ async function prepareUpdate(core: StackCore, request: Request<StackRequest>, is
 
 async function update(core: StackCore, request: Request<StackRequest>, isPatch: boolean) {
   const { content, view } = await prepareUpdate(core, request, isPatch);
-  const { timeoutMins, rollback, tags } = termsFrom(request.body);
+  const { timeoutMins, rollback, tags } = stackOptionsFrom(request.body);
   await reviseFor(core, request, view.stack.id, () => ({
     action: 'UPDATE',
     content,
@@ -148,7 +159,7 @@ export async function reviseFor(
   const delegation = await core.delegations.delegate(callerOf(request).token);
   await core.change(async (tx) => {
     const row = await tx.selectFrom('stack').selectAll().where('id', '=', id).executeTakeFirst();
-    const stack = numbered(row);
+    const stack = normalizedStackRow(row);
     if (stack === undefined || stack.deleted_at_us !== null)
       throw notFound('Stack', stack?.name ?? id);
     await revise(core, tx, stack, { ...(await revision(stack, tx)), delegation });
@@ -162,7 +173,7 @@ async function remove(core: StackCore, request: Request) {
   if (stack.action === 'DELETE' && stack.failure === null) return { status: 204 };
   await reviseFor(core, request, stack.id, async ({ wanted }, tx) => ({
     action: 'DELETE',
-    content: emptied(await contentOf(core, stack.id, wanted, tx)),
+    content: emptyContent(await contentOf(core, stack.id, wanted, tx)),
   }));
   return { status: 204 };
 }
@@ -178,7 +189,7 @@ function byEffect(stack: StackRow, changes: readonly PlannedChange[]) {
         // An extension of Heat's API: the reason and the changed properties.
         reason: reason ?? null,
         property_changes: properties,
-        ...harmView(harm),
+        ...dataLossView(harm),
         stack_name: stack.name,
         stack_identity: {
           stack_id: stack.id,
@@ -197,12 +208,15 @@ function byEffect(stack: StackRow, changes: readonly PlannedChange[]) {
 }
 
 function partRoutes(core: StackCore): Route<StackCaller>[] {
-  const part = (name: string, read: (screen: Screen, current: WantedStack) => Promise<unknown>) =>
+  const part = (
+    name: string,
+    read: (screen: SecretMasker, current: StackRevision) => Promise<unknown>,
+  ) =>
     route.get(`${own}/${name}`, {
       policy: `stacks:${name}`,
       handle: async (request) => {
-        const current = await wantedFor(core, request);
-        return { body: await read(new Screen(core, request, current.stack), current) };
+        const current = await stackRevisionFor(core, request);
+        return { body: await read(new SecretMasker(core, request, current.stack), current) };
       },
     });
   return [
@@ -219,7 +233,7 @@ function outputRoutes(core: StackCore): Route<StackCaller>[] {
     route.get(`${own}/outputs`, {
       policy: 'stacks:list_outputs',
       handle: async (request) => {
-        const { definition } = await wantedFor(core, request);
+        const { definition } = await stackRevisionFor(core, request);
         const outputs = [...definition.outputs.values()].map(({ name, description }) => ({
           output_key: name,
           description,
@@ -234,7 +248,9 @@ function outputRoutes(core: StackCore): Route<StackCaller>[] {
         const key = parameter(request, 'output_key');
         const output = view.definition.outputs.get(key);
         if (output === undefined) throw notFound('Stack output', key);
-        const [shown] = await outputsOf(new Screen(core, request, view.stack), view, [output]);
+        const [shown] = await outputsOf(new SecretMasker(core, request, view.stack), view, [
+          output,
+        ]);
         return { body: { output: shown } };
       },
     }),

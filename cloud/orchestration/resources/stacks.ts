@@ -14,29 +14,29 @@ import {
 } from '#cloud/api';
 import {
   callerOf,
-  countAsked,
-  isAsked,
   parameter,
+  queryCount,
+  queryFlag,
   type Request,
   route,
   type StackCaller,
 } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { notFound } from '../failures.ts';
-import { forAnswer } from '../jobs/compute.ts';
+import { chargeResponse } from '../jobs/compute.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
 import { createStack } from '../stacks/change.ts';
-import { fetched } from '../stacks/fetched.ts';
+import { withFetchedFiles } from '../stacks/fetched.ts';
 import { expiredUs, lookUp, projectOf } from '../stacks/find.ts';
-import { nameFrom, StackBody, type StackRequest, termsFrom } from '../stacks/request.ts';
+import { nameFrom, StackBody, type StackRequest, stackOptionsFrom } from '../stacks/request.ts';
 import { reasonOf, statusOf } from '../stacks/status.ts';
 import { validateStack } from '../stacks/validate.ts';
-import { numbered, wantedOf } from '../stacks/view.ts';
+import { normalizedStackRow, stackRevisionOf } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { linkTo, stackPath, stackSummary } from '../views.ts';
 import { previewRoute } from './preview.ts';
 import { directionOf, refuseMisspeltFilters } from './query.ts';
-import { Screen } from './screen.ts';
+import { SecretMasker } from './screen.ts';
 
 const pageMax = 1_000;
 
@@ -53,7 +53,10 @@ export function stacksRoutes(core: StackCore): Route<StackCaller>[] {
         const stacks = [];
         for (const row of rows)
           stacks.push(
-            forAnswer(core, await new Screen(core, request, row).detail(await wantedOf(core, row))),
+            chargeResponse(
+              core,
+              await new SecretMasker(core, request, row).detail(await stackRevisionOf(core, row)),
+            ),
           );
         return { body: { stacks } };
       },
@@ -69,10 +72,10 @@ export function stacksRoutes(core: StackCore): Route<StackCaller>[] {
 }
 
 async function list(core: StackCore, request: Request) {
-  const everywhere = isAsked(request, 'global_tenant');
+  const everywhere = queryFlag(request, 'global_tenant');
   if (everywhere && !request.may('stacks:global_index')) throw notFound('Stack', 'global_tenant');
   const { isAdmin } = callerOf(request);
-  const requested = countAsked(request, 'limit');
+  const requested = queryCount(request, 'limit');
   const limit = Math.min(requested || pageMax, pageMax);
   const page = await select(
     core,
@@ -82,12 +85,14 @@ async function list(core: StackCore, request: Request) {
   );
   const stacks = [];
   for (const row of page.rows) {
-    stacks.push(await new Screen(core, request, row).summary(stackSummary(request, row, isAdmin)));
+    stacks.push(
+      await new SecretMasker(core, request, row).summary(stackSummary(request, row, isAdmin)),
+    );
     // Yield, because masking a reason may have parsed the stack's templates.
     if (row.failure !== null || row.cause !== null) await setImmediate();
   }
   // Heat counts all matches, also those before the marker.
-  const all = isAsked(request, 'with_count')
+  const all = queryFlag(request, 'with_count')
     ? await select(core, request, { limit: 0, marker: null, counted: true }, everywhere)
     : undefined;
   const links = page.next === undefined ? undefined : nextLinks(request, page.next);
@@ -105,8 +110,8 @@ function select(
   refuseMisspeltFilters(query, [...Object.keys(fields), ...otherParameters]);
   const all = core.db.selectFrom('stack').selectAll();
   const where = [sql<boolean>`(deleted_at_us is null or deleted_at_us > ${expiredUs(core)})`];
-  if (!isAsked(request, 'show_deleted')) where.push(sql<boolean>`deleted_at_us is null`);
-  if (!isAsked(request, 'show_nested')) where.push(sql<boolean>`parent_id is null`);
+  if (!queryFlag(request, 'show_deleted')) where.push(sql<boolean>`deleted_at_us is null`);
+  if (!queryFlag(request, 'show_nested')) where.push(sql<boolean>`parent_id is null`);
   const fits = filterOf(query);
   return readPage(everywhere ? all : all.where('project_id', '=', projectOf(request)), {
     ...page,
@@ -114,7 +119,7 @@ function select(
     where,
     order: orderOf(query),
     unknownMarker: 'first-page',
-    keep: (batch) => batch.map(numbered).filter(fits),
+    keep: (batch) => batch.map(normalizedStackRow).filter(fits),
   });
 }
 
@@ -166,7 +171,7 @@ function filterOf(query: URLSearchParams): (stack: StackRow) => boolean {
         whole.includes(`${stack.action}_${statusOf(stack)}`) || whole.includes(statusOf(stack)),
     );
   if (query.has('disable_rollback')) {
-    const isDisabled = isAsked({ query }, 'disable_rollback');
+    const isDisabled = queryFlag({ query }, 'disable_rollback');
     tests.push(({ rollback }) => isDisabled === (Number(rollback) === 0));
   }
   const hasTags = tagFilter((name) => listIn(query, name, underscored(name)));
@@ -204,9 +209,9 @@ function orderOf(query: URLSearchParams): Sort[] {
 async function create(core: StackCore, request: Request<StackRequest>) {
   const caller = callerOf(request);
   const name = nameFrom(request.body);
-  const body = await fetched(core, request);
+  const body = await withFetchedFiles(core, request);
   const isAdopted = Boolean(body.adopt_stack_data);
-  const { timeoutMins, rollback, tags } = termsFrom(request.body);
+  const { timeoutMins, rollback, tags } = stackOptionsFrom(request.body);
   const projectId = projectOf(request);
   const identity = { id: core.newId(), name, project_id: projectId };
   const prepared = await prepareStack(core, identity, body, {

@@ -1,11 +1,11 @@
 /** Routes for resource types, template versions and template validation. */
 import type { Route } from '#cloud/api';
-import { isAsked, parameter, type Request, route, type StackCaller } from '../caller.ts';
+import { parameter, queryFlag, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
 import { compute } from '../jobs/compute.ts';
 import { typeNamesJob, validateJob } from '../jobs/validate.ts';
-import { fetched } from '../stacks/fetched.ts';
+import { withFetchedFiles } from '../stacks/fetched.ts';
 import { projectOf } from '../stacks/find.ts';
 import { StackBody, type StackRequest } from '../stacks/request.ts';
 import { cfnFormats, cfnFunctions } from '../template/cloud-formation.ts';
@@ -75,7 +75,7 @@ async function listTypes(core: StackCore, request: Request) {
   const named = await compute({ core, stack }, typeNamesJob, query.get('name') ?? '');
   // Every type is supported, and none has a Heat version.
   const matching = status === 'SUPPORTED' && !query.get('version') ? named : [];
-  const types = isAsked(request, 'with_description')
+  const types = queryFlag(request, 'with_description')
     ? matching.map((one) => ({ resource_type: one, description: '' }))
     : matching;
   return { body: { resource_types: types } };
@@ -105,7 +105,7 @@ function functions(request: Request) {
   if (version === undefined) throw notFound('Template with version', named);
   const names = new Set([
     ...functionNames(version.functions),
-    ...(isAsked(request, 'with_condition_func') ? functionNames(version.conditions) : []),
+    ...(queryFlag(request, 'with_condition_func') ? functionNames(version.conditions) : []),
   ]);
   return {
     body: {
@@ -202,9 +202,9 @@ const templateOf = ({ name, properties, attributes }: ResourceType) => ({
 });
 
 async function validate(core: StackCore, request: Request<StackRequest>) {
-  const body = await fetched(core, request);
+  const body = await withFetchedFiles(core, request);
   const stack = { project_id: projectOf(request) };
-  const input = { body, showsNested: isAsked(request, 'show_nested') };
+  const input = { body, showsNested: queryFlag(request, 'show_nested') };
   const { view, environment } = await compute({ core, stack }, validateJob, input);
   return { body: { ...view, Environment: environmentView(environment) } };
 }

@@ -7,13 +7,16 @@ import { LiveResource, signalPrefix } from '../stack-resources/live-resource.ts'
 import type { ResourceRecord } from '../stack-resources/state.ts';
 import { findStack, type StackView, viewOf } from '../stacks/view.ts';
 
-export interface Signalled {
+export interface SignalTarget {
   readonly view: StackView;
   readonly thing: ResourceRecord;
 }
 
 /** Returns the token's resource; undefined if the token is invalid or the resource deleted. */
-export async function signalledBy(core: StackCore, token: string): Promise<Signalled | undefined> {
+export async function findSignalTarget(
+  core: StackCore,
+  token: string,
+): Promise<SignalTarget | undefined> {
   if (!token.startsWith(signalPrefix)) return undefined;
   const [stackId = '', resourceId = ''] = token.slice(signalPrefix.length).split('.');
   const stack = await findStack(core, stackId);
@@ -29,9 +32,7 @@ export async function signalledBy(core: StackCore, token: string): Promise<Signa
 }
 
 /** Returns a function that builds signal URLs, which need no other credential. It caches stacks. */
-export function signalAddresses(
-  core: StackCore,
-): (resourceId: string) => Promise<string | undefined> {
+export function signalUrls(core: StackCore): (resourceId: string) => Promise<string | undefined> {
   const views = new Map<string, Promise<StackView | undefined>>();
   const loadView = async (id: string) => {
     const stack = await findStack(core, id);
@@ -59,7 +60,7 @@ export async function signalCaller(
   core: StackCore,
   token: string,
 ): Promise<StackCaller | undefined> {
-  const signalled = await signalledBy(core, token);
+  const signalled = await findSignalTarget(core, token);
   if (signalled === undefined) return undefined;
   const { id: resourceId } = signalled.thing;
   const { id: stackId, project_id: projectId } = signalled.view.stack;

@@ -14,16 +14,16 @@ import {
 import { typeOf } from '../stack-resources/types.ts';
 import { limitExceeded } from '../template/meter.ts';
 import type { Value } from '../template/value.ts';
-import type { Signalled } from './caller.ts';
+import type { SignalTarget } from './caller.ts';
 import { scaleBy } from './scale.ts';
-import { tellOf } from './tell.ts';
+import { recordSignal } from './tell.ts';
 
 /** The total size of the signals that one resource stores. */
 const signalBytesMax = 4 * 2 ** 20;
 
 export async function deliverSignal(
   core: StackCore,
-  { view, thing: resource }: Signalled,
+  { view, thing: resource }: SignalTarget,
   details: Value,
 ): Promise<void> {
   refuseDeep(details);
@@ -49,7 +49,7 @@ export async function deliverSignal(
       );
     const { state } = encryptedRow(core.sealer, withChange(now, {}, { data }));
     await updateRows(tx, 'stack_resource', { id: resource.id }, { state });
-    await tellOf(core, tx, row, reason);
+    await recordSignal(core, tx, row, reason);
   });
 }
 
@@ -61,6 +61,6 @@ async function deliverDeployment(
   await core.change(async (tx) => {
     const row = await findRow(tx, 'stack_deployment', { id });
     const reason = row === undefined ? undefined : await signalDeployment(core, tx, row, details);
-    if (reason !== undefined) await tellOf(core, tx, resource, reason);
+    if (reason !== undefined) await recordSignal(core, tx, resource, reason);
   });
 }

@@ -8,9 +8,9 @@ import { signalDeployment } from '../deployments/signal.ts';
 import { badRequest, notFound, stackFailure } from '../failures.ts';
 import { signalPrefix } from '../stack-resources/live-resource.ts';
 import type { Value } from '../template/value.ts';
-import { signalledBy } from './caller.ts';
+import { findSignalTarget } from './caller.ts';
 import { deliverSignal } from './deliver.ts';
-import { tellOf } from './tell.ts';
+import { recordSignal } from './tell.ts';
 
 export interface GuestSignal extends Guest {
   /** A resource's signal token, or the name of a deployment on the signaling server. */
@@ -32,7 +32,7 @@ export async function takeGuestSignal(core: StackCore, signal: GuestSignal): Pro
     return true;
   }
   if (!ofResource.test(name)) return false;
-  const signalled = await signalledBy(core, name);
+  const signalled = await findSignalTarget(core, name);
   if (signalled === undefined) throw stackFailure('unauthorized');
   await deliverSignal(core, signalled, detailsIn(body));
   return true;
@@ -50,7 +50,8 @@ async function takeAnswer(
     const reason = await signalDeployment(core, tx, row, details);
     // A deployment that was created through its own API has no stack resource.
     const resource = await findRow(tx, 'stack_resource', { id });
-    if (reason !== undefined && resource !== undefined) await tellOf(core, tx, resource, reason);
+    if (reason !== undefined && resource !== undefined)
+      await recordSignal(core, tx, resource, reason);
   });
 }
 

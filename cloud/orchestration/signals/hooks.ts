@@ -12,7 +12,7 @@ import {
 import { writeEvents } from '../stacks/events.ts';
 import { hookNames } from '../template/environment.ts';
 import { at, textOf, type Value } from '../template/value.ts';
-import { hookKey, hookOf, shownOf } from '../workflows/hooks.ts';
+import { displayedStatus, hookKey, hookOf } from '../workflows/hooks.ts';
 import { wakeStack } from './tell.ts';
 
 export async function clearHook(
@@ -47,7 +47,7 @@ export async function clearHook(
         resource_name,
         physical_id,
         type,
-        ...shownOf(resource),
+        ...displayedStatus(resource),
         reason: `Hook ${hook} is cleared`,
       },
     ]);

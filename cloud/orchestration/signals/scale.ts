@@ -3,7 +3,7 @@
 import { findRow, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
-import { authorOf, authorOfApplied, weaker } from '../stack-resources/rights.ts';
+import { authorOf, authorOfApplied, commonAuthor } from '../stack-resources/rights.ts';
 import {
   encryptedRow,
   openResource,
@@ -13,28 +13,28 @@ import {
 import { rootOf, treeSizeOf } from '../stack-resources/tree-size.ts';
 import { rootAuthor } from '../stacks/authors.ts';
 import { revise } from '../stacks/change.ts';
-import { contentWithin } from '../stacks/content.ts';
+import { nestedContent } from '../stacks/content.ts';
 import { statusOf } from '../stacks/status.ts';
-import { findStack, numbered, type StackView } from '../stacks/view.ts';
+import { findStack, normalizedStackRow, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { at, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { resourceTypes } from '../types/all.ts';
 import {
-  adjusted,
-  affordable,
+  adjustedSize,
+  affordableSize,
+  type DrainingMembers,
+  drainingData,
+  drainingIn,
   isAlarm,
-  type Leaving,
-  leavingData,
-  leavingIn,
-  type Members,
   membersData,
   membersIn,
   resized,
+  type ScalingMembers,
   templateOf,
 } from '../types/heat/scaling.ts';
-import type { Signalled } from './caller.ts';
+import type { SignalTarget } from './caller.ts';
 import { memberPrice } from './member-price.ts';
-import { tellOf } from './tell.ts';
+import { recordSignal } from './tell.ts';
 
 /** In a resource's data: the time of the last scaling. */
 const scaledKey = 'scaled_at_ms';
@@ -43,13 +43,13 @@ const scheduledKey = 'scheduled_at_ms';
 
 export async function scaleBy(
   core: StackCore,
-  { view, thing: resource }: Signalled,
+  { view, thing: resource }: SignalTarget,
   details: Value,
 ): Promise<void> {
   // A restored group's member list may be stale, so scaling could delete or duplicate servers.
   if (await core.operations.restore.holdsDeletions()) {
     const reason = 'not scaled: the control plane was restored and its recovery is not finished';
-    return await core.change((tx) => tellOf(core, tx, resource.row, reason));
+    return await core.change((tx) => recordSignal(core, tx, resource.row, reason));
   }
   const priced = await memberPrice(view, groupOf(view, resource));
   await core.change(async (tx) => {
@@ -59,14 +59,14 @@ export async function scaleBy(
       ? await scale(view, tx, { policy, group, priced, isScheduled: false })
       : { said: 'not scaled: the alarm has cleared', data: {} };
     await write(core, tx, policy, data);
-    await tellOf(core, tx, policy.row, said);
+    await recordSignal(core, tx, policy.row, said);
   });
 }
 
 /** Runs once per scheduled time, across processes. False while the group is being changed. */
-export async function scaleOnTime(
+export async function scaleOnSchedule(
   core: StackCore,
-  { view, thing: resource }: Signalled,
+  { view, thing: resource }: SignalTarget,
   timeMs: number,
 ): Promise<boolean> {
   const priced = await memberPrice(view, groupOf(view, resource));
@@ -77,7 +77,7 @@ export async function scaleOnTime(
     if (await isBeingChanged(tx, view.stack, group)) return false;
     const { said, data } = await scale(view, tx, { policy, group, priced, isScheduled: true });
     await write(core, tx, policy, { ...data, [scheduledKey]: timeMs });
-    await tellOf(core, tx, policy.row, `scheduled scaling, ${said}`);
+    await recordSignal(core, tx, policy.row, `scheduled scaling, ${said}`);
     return true;
   });
 }
@@ -143,8 +143,8 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
   const leftS = isScheduled ? 0 : Math.ceil(Math.max(...restS));
   if (leftS > 0) return only(`${group.name} was not scaled: its cooldown ends in ${leftS} s`);
   const before = members.names.length;
-  const desired = resized(members, adjusted(before, propertiesOf(policy)), properties);
-  const paid = affordable(before, priced, properties);
+  const desired = resized(members, adjustedSize(before, propertiesOf(policy)), properties);
+  const paid = affordableSize(before, priced, properties);
   const capacity =
     desired.names.length > before ? await capacityOf(view, tx, group, before) : before;
   const most = Math.min(paid, capacity);
@@ -159,7 +159,7 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
   if (before === after) return only(`${group.name} stays at size ${after}${limit}`);
   const leaving = withLeaving(group, members, next, nowMs);
   await reviseGroup(view, tx, group, [...leaving.names, ...next.names]);
-  const data = { ...membersData(next), ...leavingData(leaving), [scaledKey]: nowMs };
+  const data = { ...membersData(next), ...drainingData(leaving), [scaledKey]: nowMs };
   await write(core, tx, group, data);
   return {
     said: `${group.name} scales from ${before} to ${after}${limit}`,
@@ -187,12 +187,12 @@ async function capacityOf(
 /** With `drain_seconds`, removed members keep running for that time. */
 function withLeaving(
   group: ResourceRecord,
-  before: Members,
-  after: Members,
+  before: ScalingMembers,
+  after: ScalingMembers,
   nowMs: number,
-): Leaving {
+): DrainingMembers {
   const drainMs = Number(at(propertiesOf(group), 'drain_seconds') ?? 0) * 1_000;
-  const former = leavingIn(group.state.data);
+  const former = drainingIn(group.state.data);
   const dropped = before.names.filter((name) => !after.names.includes(name));
   if (drainMs === 0 || dropped.length === 0) return former;
   return { names: [...former.names, ...dropped], untilMs: nowMs + drainMs };
@@ -210,31 +210,31 @@ async function reviseGroup(
     .selectAll()
     .where('id', '=', group.id)
     .executeTakeFirstOrThrow();
-  await revise(core, tx, numbered(row), {
+  await revise(core, tx, normalizedStackRow(row), {
     action: 'UPDATE',
     content: {
-      ...contentWithin(content, { template, parameters: {} }, group.name),
+      ...nestedContent(content, { template, parameters: {} }, group.name),
       // After a failed update, the group's properties and the environment have different authors.
-      author: weaker(core, authorOf({ stack, content }), authorOfApplied(group)),
+      author: commonAuthor(core, authorOf({ stack, content }), authorOfApplied(group)),
     },
     delegation: await rootAuthor(core, tx, stack),
   });
 }
 
-export async function dismiss(
+export async function removeDrainedMembers(
   core: StackCore,
-  { view, thing: resource }: Signalled,
+  { view, thing: resource }: SignalTarget,
   nowMs: number,
 ): Promise<void> {
   await core.change(async (tx) => {
     const group = await read(core, tx, resource);
-    const { names, untilMs } = leavingIn(group.state.data);
+    const { names, untilMs } = drainingIn(group.state.data);
     const members = membersIn(group.state.data);
     const isDue = names.length > 0 && untilMs <= nowMs;
     if (!isDue || members === undefined || (await isBeingChanged(tx, view.stack, group))) return;
     await reviseGroup(view, tx, group, members.names);
-    await write(core, tx, group, leavingData({ names: [], untilMs: 0 }));
-    await tellOf(core, tx, group.row, `deleting ${names.length} drained members`);
+    await write(core, tx, group, drainingData({ names: [], untilMs: 0 }));
+    await recordSignal(core, tx, group.row, `deleting ${names.length} drained members`);
   });
 }
 

@@ -12,13 +12,13 @@ import { openResource } from '../stack-resources/state.ts';
 import { findStack, viewOf } from '../stacks/view.ts';
 import {
   autoScalingGroup,
-  leavingIn,
+  drainingIn,
   type Schedule,
   scalingPolicy,
   scheduleOf,
 } from '../types/heat/scaling.ts';
-import type { Signalled } from './caller.ts';
-import { dismiss, propertiesOf, scaleOnTime } from './scale.ts';
+import type { SignalTarget } from './caller.ts';
+import { propertiesOf, removeDrainedMembers, scaleOnSchedule } from './scale.ts';
 
 const knownMax = 10_000;
 
@@ -81,9 +81,11 @@ const policies = (core: StackCore) =>
 async function dismissAll(core: StackCore): Promise<void> {
   const nowMs = core.nowUs() / 1_000;
   for (const row of await settled(core, autoScalingGroup.name).selectAll().execute()) {
-    const { names, untilMs } = leavingIn(openResource(core.sealer, row).state.data);
+    const { names, untilMs } = drainingIn(openResource(core.sealer, row).state.data);
     if (names.length === 0 || untilMs > nowMs) continue;
-    await withResource(core, row.stack_id, row.id, (target) => dismiss(core, target, nowMs));
+    await withResource(core, row.stack_id, row.id, (target) =>
+      removeDrainedMembers(core, target, nowMs),
+    );
   }
 }
 
@@ -91,7 +93,7 @@ async function withResource<T>(
   core: StackCore,
   stackId: string,
   id: string,
-  work: (target: Signalled) => Promise<T>,
+  work: (target: SignalTarget) => Promise<T>,
 ): Promise<T | undefined> {
   const stack = await findStack(core, stackId);
   const view = stack && (await viewOf(core, stack));
@@ -110,7 +112,7 @@ async function scheduleIn(core: StackCore, id: string): Promise<Schedule | undef
 async function act(core: StackCore, { id, stackId, timeMs }: Due): Promise<boolean> {
   try {
     const isDone = await withResource(core, stackId, id, (target) =>
-      scaleOnTime(core, target, timeMs),
+      scaleOnSchedule(core, target, timeMs),
     );
     return isDone ?? true;
   } catch (error) {

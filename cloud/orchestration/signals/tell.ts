@@ -5,7 +5,7 @@ import type { StackCore, Tx } from '../core.ts';
 import { writeEvents } from '../stacks/events.ts';
 import type { ResourceRow } from '../tables.ts';
 
-export async function tellOf(
+export async function recordSignal(
   core: StackCore,
   tx: Tx,
   { stack_id, name: resource_name, physical_id, type }: ResourceRow,

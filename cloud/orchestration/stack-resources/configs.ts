@@ -4,7 +4,7 @@ import { deleteRows, findRow } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';
 import type { ConfigRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
-import { blanked, mask } from '../template/mask.ts';
+import { fullyMasked, mask } from '../template/mask.ts';
 import { isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { Config, Configs } from '../types/type.ts';
 import { timeOf } from '../views.ts';
@@ -72,12 +72,12 @@ export function configForReader(view: ReturnType<typeof configView>) {
   const { config, inputs, options } = view;
   const withoutValue = (input: Value) =>
     isMap(input)
-      ? { ...(blanked(input) as ValueMap), name: input.name ?? null, type: input.type ?? null }
+      ? { ...(fullyMasked(input) as ValueMap), name: input.name ?? null, type: input.type ?? null }
       : mask;
   return {
     ...view,
-    config: blanked(config),
-    options: blanked(options),
+    config: fullyMasked(config),
+    options: fullyMasked(options),
     inputs: isList(inputs) ? inputs.map(withoutValue) : [],
   };
 }

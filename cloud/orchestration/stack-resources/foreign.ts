@@ -24,7 +24,7 @@ const uuid = /^[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$/i;
 /** These services bind requests to the project by path or policy, or have no projects. */
 const unchecked: ReadonlySet<string> = new Set(['object_store', 'key_manager', 'identity']);
 
-export interface Adopted {
+export interface AdoptedResource {
   readonly projectId: string;
   readonly physicalId: string | undefined;
 }
@@ -34,10 +34,10 @@ export interface Adopted {
  * so is any other foreign resource that the request would change. Reading other resources, such as
  * a shared network, is allowed.
  */
-export async function askAsAdopted(
+export async function callAsAdopted(
   send: SendRequest,
   request: ServiceRequest,
-  { projectId, physicalId }: Adopted,
+  { projectId, physicalId }: AdoptedResource,
 ): Promise<ValueMap | undefined> {
   const { service, method, version } = request;
   const segments = (request.path.split('?', 1)[0] ?? '').split('/');

@@ -22,13 +22,13 @@ import type {
   Signalling,
 } from '../types/type.ts';
 import { configsOf } from './configs.ts';
-import { askAsAdopted } from './foreign.ts';
-import { askService } from './requests.ts';
-import { limited, tokenFor } from './rights.ts';
+import { callAsAdopted } from './foreign.ts';
+import { sendServiceRequest } from './requests.ts';
+import { limitedDelegation, tokenFor } from './rights.ts';
 import { type ResourceRecord, undoOf } from './state.ts';
 import type { StackValues } from './values.ts';
 
-export interface Surroundings {
+export interface StackContext {
   readonly core: StackCore;
   readonly stack: StackRow;
   readonly content: Content;
@@ -56,13 +56,13 @@ export class LiveResource implements Resource {
   readonly nowMs: number;
   createdId: string | undefined;
   private readonly record: ResourceRecord;
-  private readonly around: Surroundings;
+  private readonly around: StackContext;
   private within: NestedStacks | undefined;
 
   /** In `properties`, names have been resolved to ids. */
   constructor(
     record: ResourceRecord,
-    around: Surroundings,
+    around: StackContext,
     properties: ValueMap,
     before: ValueMap = {},
   ) {
@@ -108,9 +108,9 @@ export class LiveResource implements Resource {
   async ask(request: ServiceRequest): Promise<ValueMap | undefined> {
     const { row } = this.record;
     const caller = { key: `${this.id}.${row.action}.${row.revision}`, token: () => this.token() };
-    const send = (one: ServiceRequest) => askService(this.around.core, caller, one);
+    const send = (one: ServiceRequest) => sendServiceRequest(this.around.core, caller, one);
     const adopted = { projectId: this.stack.projectId, physicalId: this.physicalId };
-    return await (row.adopted_by === null ? send(request) : askAsAdopted(send, request, adopted));
+    return await (row.adopted_by === null ? send(request) : callAsAdopted(send, request, adopted));
   }
 
   get(service: Service, path: string) {
@@ -129,7 +129,7 @@ export class LiveResource implements Resource {
     const { core, stack, evaluation } = this.around;
     if (evaluation !== undefined) return await evaluation.token();
     const { delegation, adopted_by: adopter } = this.record.row;
-    return await tokenFor(core, limited(core, delegation, adopter ?? delegation), stack);
+    return await tokenFor(core, limitedDelegation(core, delegation, adopter ?? delegation), stack);
   }
 
   async templateAt(url: string): Promise<string> {

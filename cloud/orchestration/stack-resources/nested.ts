@@ -1,24 +1,30 @@
 /** The nested stack of a resource. It has the resource's id, which makes creation idempotent. */
 
 import { Failure } from '#common';
-import { isPassing } from '../failures.ts';
+import { isTransientFailure } from '../failures.ts';
 import { compute } from '../jobs/compute.ts';
-import { weighJob } from '../jobs/define.ts';
+import { sizeCheckJob } from '../jobs/define.ts';
 import { createStack, type Revision, revise } from '../stacks/change.ts';
-import { type Content, contentOf, contentWithin, emptied, lasting } from '../stacks/content.ts';
+import {
+  type Content,
+  contentOf,
+  emptyContent,
+  nestedContent,
+  persistentContent,
+} from '../stacks/content.ts';
 import { withFacade } from '../stacks/facade.ts';
 import { snapshotIdOf } from '../stacks/snapshots.ts';
-import { findStack, numbered, viewOf, wantedOf } from '../stacks/view.ts';
+import { findStack, normalizedStackRow, stackRevisionOf, viewOf } from '../stacks/view.ts';
 import { isLimit } from '../template/problem.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { NestedStack, NestedStacks } from '../types/type.ts';
-import { removalKey, type Surroundings } from './live-resource.ts';
-import { authorOf, weaker } from './rights.ts';
+import { removalKey, type StackContext } from './live-resource.ts';
+import { authorOf, commonAuthor } from './rights.ts';
 import type { ResourceRecord } from './state.ts';
 import { StackValues } from './values.ts';
 
 export function nestedStacks(
-  around: Surroundings,
+  around: StackContext,
   record: ResourceRecord,
   name: string,
 ): NestedStacks {
@@ -44,7 +50,7 @@ export function nestedStacks(
         .selectAll()
         .where('id', '=', id)
         .executeTakeFirstOrThrow();
-      await revise(core, tx, numbered(row), revision);
+      await revise(core, tx, normalizedStackRow(row), revision);
     });
   };
   const { delegation } = stack;
@@ -53,13 +59,13 @@ export function nestedStacks(
   return {
     ensure: async (spec) => {
       const { action } = stack;
-      await compute(around, weighJob, spec);
-      const inherited = contentWithin(around.content, spec, record.name, action);
+      await compute(around, sizeCheckJob, spec);
+      const inherited = nestedContent(around.content, spec, record.name, action);
       const nested = await findStack(core, id);
-      const own = weaker(core, record.row.delegation, authorOf(around));
+      const own = commonAuthor(core, record.row.delegation, authorOf(around));
       const author =
         spec.keepsDefinitions === true && nested !== undefined
-          ? weaker(core, own, authorOf(await wantedOf(core, nested)))
+          ? commonAuthor(core, own, authorOf(await stackRevisionOf(core, nested)))
           : own;
       const within = { ...(await withFacade(around, record, inherited)), author };
       // A restore and a converging update run again even if their content is unchanged.
@@ -69,7 +75,11 @@ export function nestedStacks(
       const is = await contentOf(core, id, nested.wanted);
       const isThere = nested.failure === null && nested.action !== 'DELETE';
       const { rollback: _, defers: _defers, ...requested } = is;
-      if (isThere && isEqual(plain(isRepeatable ? requested : lasting(is)), plain(content))) return;
+      if (
+        isThere &&
+        isEqual(plain(isRepeatable ? requested : persistentContent(is)), plain(content))
+      )
+        return;
       await change({
         action: content.restore === undefined ? 'UPDATE' : 'RESTORE',
         delegation,
@@ -79,7 +89,7 @@ export function nestedStacks(
     makeRoom: async () => {
       const nested = await findStack(core, id);
       if (defers === 'always' || nested?.has_leftovers !== 1) return false;
-      const content = lasting(await contentOf(core, id, nested.settled));
+      const content = persistentContent(await contentOf(core, id, nested.settled));
       await change({ action: 'UPDATE', content: { ...content, isCleanup: true }, delegation });
       return true;
     },
@@ -87,7 +97,7 @@ export function nestedStacks(
       const nested = await findStack(core, id);
       if (nested === undefined || nested.deleted_at_us !== null) return;
       if (nested.action === 'DELETE' && nested.failure === null) return;
-      const empty = emptied(await contentOf(core, id, nested.wanted));
+      const empty = emptyContent(await contentOf(core, id, nested.wanted));
       const isRequested = (at(record.state.progress, removalKey) ?? 'requested') === 'requested';
       const content: Content = isRequested ? empty : { ...empty, ...undoing, isAutomatic: true };
       await change({ action: 'DELETE', content, delegation });
@@ -103,7 +113,7 @@ export function nestedStacks(
       };
       const snapshot = { id: outer.id, path: `${outer.path}${record.name}/` };
       const content = {
-        ...lasting(is),
+        ...persistentContent(is),
         visit: record.revision,
         ...(action === 'SNAPSHOT' ? { snapshot } : {}),
       };
@@ -162,14 +172,14 @@ const missing = () =>
 
 /** As in Heat, an output that cannot be computed is null. */
 function nullUnlessPassing(error: unknown): null {
-  if (isPassing(error) || isLimit(error)) throw error;
+  if (isTransientFailure(error) || isLimit(error)) throw error;
   return null;
 }
 
 const plain = (content: Content): Value => JSON.parse(JSON.stringify(content)) as ValueMap;
 
 async function begin(
-  { core, stack }: Surroundings,
+  { core, stack }: StackContext,
   { id, name: resource }: ResourceRecord,
   name: string,
   { timeoutMins }: NestedStack,

@@ -2,13 +2,19 @@
 import { isFailure } from '#common';
 import {
   evaluateIn,
-  linedIn,
-  nothingYet,
   type ResourceDefinition,
   type StackDefinition,
+  unknownResources,
+  withDefinitionLine,
 } from '../template/definition.ts';
-import { Unknown } from '../template/language.ts';
-import { bareOf, type Path, pathText, placed, problem } from '../template/problem.ts';
+import { UnknownValue } from '../template/language.ts';
+import {
+  originalMessageOf,
+  type Path,
+  pathText,
+  problem,
+  withErrorPath,
+} from '../template/problem.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 import { readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
@@ -16,7 +22,7 @@ import type { ResourceType } from '../types/type.ts';
 export const propertiesPath = (name: string): Path => ['resources', name, 'properties'];
 
 /** Fails with the template path of the error. Call it, like `foresee`, only within a job. */
-export function checked(
+export function validateProperties(
   type: Pick<ResourceType, 'properties' | 'anyProperty' | 'refuses' | 'afford'>,
   { name }: Pick<ResourceDefinition, 'name'>,
   input: ValueMap,
@@ -26,16 +32,16 @@ export function checked(
   const path = propertiesPath(name);
   const properties = readProperties(type.properties, input, path, unknown);
   const why = unknown.size === 0 ? type.refuses?.(properties) : undefined;
-  if (why !== undefined) throw placed(problem(why), ['resources', name]);
+  if (why !== undefined) throw withErrorPath(problem(why), ['resources', name]);
   try {
     type.afford?.(properties);
   } catch (error) {
-    throw placed(error, ['resources', name]);
+    throw withErrorPath(error, ['resources', name]);
   }
   return properties;
 }
 
-export interface Foreseen {
+export interface KnownProperties {
   readonly properties: ValueMap;
   /** Properties that depend on resources that do not exist yet. */
   readonly unknown: ReadonlySet<string>;
@@ -43,15 +49,19 @@ export interface Foreseen {
 
 /** Clients match on Heat's message here. */
 const missingParameter = (error: unknown, path: Path): unknown =>
-  problem(`Property error: : ${pathText(path)}: : ${bareOf(error)}`, 'parameter-missing', path);
+  problem(
+    `Property error: : ${pathText(path)}: : ${originalMessageOf(error)}`,
+    'parameter-missing',
+    path,
+  );
 
 /** For an update, `resources` resolves the resources that already exist. */
-export function foresee(
+export function knownPropertiesOf(
   definition: StackDefinition,
   type: ResourceType,
   resource: ResourceDefinition,
-  resources = nothingYet,
-): Foreseen {
+  resources = unknownResources,
+): KnownProperties {
   const unknown = new Set<string>();
   const known: Record<string, Value> = {};
   for (const [name, value] of Object.entries(resource.properties)) {
@@ -61,13 +71,13 @@ export function foresee(
     } catch (error) {
       if (isFailure(error) && error.code === 'parameter-missing')
         throw missingParameter(error, [...propertiesPath(resource.name), name]);
-      if (!(error instanceof Unknown)) throw linedIn(definition, error);
+      if (!(error instanceof UnknownValue)) throw withDefinitionLine(definition, error);
       unknown.add(name);
     }
   }
   try {
-    return { properties: checked(type, resource, known, unknown), unknown };
+    return { properties: validateProperties(type, resource, known, unknown), unknown };
   } catch (error) {
-    throw linedIn(definition, error);
+    throw withDefinitionLine(definition, error);
   }
 }

@@ -1,8 +1,8 @@
 /** A stack's values for a reader. Secrets are masked before any function can split them. */
 import type { StackView } from '../stacks/view.ts';
-import { blanked, mask } from '../template/mask.ts';
+import { fullyMasked, mask } from '../template/mask.ts';
 import type { ResourceType } from '../types/type.ts';
-import { type Live, StackValues } from './values.ts';
+import { StackValues, type TypedResource } from './values.ts';
 
 export class ReaderValues extends StackValues {
   private readonly isOpaque: boolean;
@@ -12,7 +12,7 @@ export class ReaderValues extends StackValues {
     this.isOpaque = isOpaque;
   }
 
-  protected override newLive(name: string): Live {
+  protected override newLive(name: string): TypedResource {
     const { thing: resource, type } = super.newLive(name);
     return { thing: resource, type: withoutSecrets(type, this.isOpaque) };
   }
@@ -29,7 +29,7 @@ function withoutHidden(view: StackView, isOpaque: boolean): StackView {
   const parameters = [...inputs.parameters].map(([name, value]) => {
     const declared = template.parameters.get(name);
     const isSecret = declared !== undefined && (declared.hidden || areCopies);
-    return [name, isSecret ? blanked(value) : value] as const;
+    return [name, isSecret ? fullyMasked(value) : value] as const;
   });
   const facade = areCopies ? { ...inputs.facade, metadata: mask } : inputs.facade;
   const shown = { ...inputs, parameters: new Map(parameters), facade };
@@ -45,7 +45,7 @@ function withoutSecrets(type: ResourceType, isOpaque: boolean): ResourceType {
     ...('reference' in secret && { reference: () => mask }),
     attribute: async (resource, name, path) => {
       const value = (await type.attribute?.(resource, name, path)) ?? null;
-      return secret.attribute?.(name) === true ? blanked(value) : value;
+      return secret.attribute?.(name) === true ? fullyMasked(value) : value;
     },
   };
 }

@@ -4,7 +4,7 @@ import type { ServiceReply, StackCore } from '../core.ts';
 import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { ServiceRequest } from '../types/type.ts';
 
-export interface Asker {
+export interface ServiceCaller {
   /** Called for each request, because tokens expire. */
   token(): Promise<string>;
   /** The idempotency key of POSTs, which is the same for every retry. */
@@ -20,9 +20,9 @@ const names: Readonly<Record<number, string>> = {
   413: 'OverLimit',
 };
 
-export async function askService(
+export async function sendServiceRequest(
   core: StackCore,
-  caller: Asker,
+  caller: ServiceCaller,
   request: ServiceRequest,
 ): Promise<ValueMap | undefined> {
   const { service, method, path, body, version, step = '', contentType, accept } = request;

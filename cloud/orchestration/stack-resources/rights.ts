@@ -22,18 +22,22 @@ const opened = (delegations: Delegations, stored: string): string =>
     : stored;
 
 /** The user of `delegation`, with only the roles that `bound` has too. */
-export const limited = ({ delegations }: Core, delegation: string, bound: string): string =>
+export const limitedDelegation = (
+  { delegations }: Core,
+  delegation: string,
+  bound: string,
+): string =>
   delegation === bound
     ? opened(delegations, delegation)
     : delegations.limitDelegation(opened(delegations, delegation), opened(delegations, bound));
 
 /** Whether `delegation` has a role that `other` lacks. */
-export const exceeds = (core: Core, delegation: string, other: string): boolean =>
-  limited(core, delegation, other) !== opened(core.delegations, delegation);
+export const hasMoreRoles = (core: Core, delegation: string, other: string): boolean =>
+  limitedDelegation(core, delegation, other) !== opened(core.delegations, delegation);
 
 /** The author of content that two users wrote together. */
-export const weaker = (core: Core, one: string, other: string): string =>
-  exceeds(core, one, other) ? limited(core, other, one) : one;
+export const commonAuthor = (core: Core, one: string, other: string): string =>
+  hasMoreRoles(core, one, other) ? limitedDelegation(core, other, one) : one;
 
 export const userOf = ({ delegations }: Core, delegation: string): string =>
   delegations.userOfDelegation(opened(delegations, delegation));
@@ -54,8 +58,8 @@ export async function tokenFor(
   { delegation: requester }: Pick<StackRow, 'delegation'>,
 ): Promise<string> {
   const token =
-    (await core.delegations.tokenOf(limited(core, author, requester))) ??
-    (await core.delegations.tokenOf(limited(core, requester, author)));
+    (await core.delegations.tokenOf(limitedDelegation(core, author, requester))) ??
+    (await core.delegations.tokenOf(limitedDelegation(core, requester, author)));
   if (token !== undefined) return token;
   throw new Failure(
     'denied',

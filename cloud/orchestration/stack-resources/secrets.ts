@@ -3,7 +3,7 @@
 import { findRow } from '#cloud/state';
 import type { StackCore } from '../core.ts';
 import { compute } from '../jobs/compute.ts';
-import { type Hidden, hiddenJob } from '../jobs/mask.ts';
+import { type HiddenParameters, hiddenJob } from '../jobs/mask.ts';
 import { type Content, openContent } from '../stacks/content.ts';
 import { findStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
@@ -18,7 +18,7 @@ export interface Secrets extends Masking {
   readonly isOpaque: boolean;
 }
 
-export interface SecretsWanted {
+export interface SecretsQuery {
   /** `hidden` selects hidden parameters only; `all` adds the secrets that resources generate. */
   readonly which: 'hidden' | 'all';
   /** Further content that is not a revision: a snapshot's or a plan's. */
@@ -28,7 +28,7 @@ export interface SecretsWanted {
 export async function secretsOf(
   core: StackCore,
   stack: StackRow,
-  { which, also }: SecretsWanted,
+  { which, also }: SecretsQuery,
 ): Promise<Secrets> {
   const line = await withAncestors(core, stack);
   const hidden = also === undefined ? [] : [await hiddenIn(core, stack, also)];
@@ -52,11 +52,11 @@ async function withAncestors(core: StackCore, stack: StackRow): Promise<StackRow
 /** How many unfinished revisions are read, since resources may still hold their values. */
 const revisionsMax = 8;
 
-async function hiddenOfRevisions(core: StackCore, stack: StackRow): Promise<Hidden[]> {
+async function hiddenOfRevisions(core: StackCore, stack: StackRow): Promise<HiddenParameters[]> {
   const { id, wanted, settled, committed } = stack;
   const recent = Array.from({ length: revisionsMax }, (_, back) => wanted - back);
   const numbers = new Set([...recent.filter((one) => one > settled), settled, committed]);
-  const all: Hidden[] = [];
+  const all: HiddenParameters[] = [];
   for (const number of numbers) {
     const known = core.hidden.get(`${id}/${number}`) ?? (await readHidden(core, stack, number));
     if (known !== undefined) all.push(known);
@@ -80,7 +80,7 @@ export const hiddenIn = (
   core: StackCore,
   stack: StackRow,
   { template, environment, files }: Content,
-): Promise<Hidden> =>
+): Promise<HiddenParameters> =>
   compute({ core, stack }, hiddenJob, { template, environment, files }, 'stored');
 
 /** The stored secrets of each resource in the tree whose type has any. */

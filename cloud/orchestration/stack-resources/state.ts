@@ -1,7 +1,7 @@
 /** A resource's row with its decrypted state. */
 import { createHash } from 'node:crypto';
 import type { Cipher } from '../core.ts';
-import type { Standing } from '../plan/order.ts';
+import type { ResourceNode } from '../plan/order.ts';
 import type { ResourceRow, StackRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
 import type { Value, ValueMap } from '../template/value.ts';
@@ -19,7 +19,7 @@ export interface ResourceState {
   readonly undo?: { readonly revision: number; readonly values: ValueMap } | undefined;
 }
 
-export interface ResourceRecord extends Standing {
+export interface ResourceRecord extends ResourceNode {
   readonly row: ResourceRow;
   readonly state: ResourceState;
   readonly hasNewState: boolean;

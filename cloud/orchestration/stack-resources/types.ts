@@ -25,7 +25,7 @@ function interfacesIn(files: Files) {
   return known;
 }
 
-export function learn(files: Files, interfaces: Interfaces): void {
+export function cacheInterfaces(files: Files, interfaces: Interfaces): void {
   for (const [name, one] of interfaces) interfacesIn(files).set(name, one);
 }
 
@@ -33,7 +33,7 @@ const isFile = (files: Files, name: string) =>
   !resourceTypes.has(name) && Object.hasOwn(files, name);
 
 /** The types among `names` that are files and are not cached yet. */
-export const unlearnt = (files: Files, names: readonly string[]): string[] =>
+export const uncachedTypes = (files: Files, names: readonly string[]): string[] =>
   [...new Set(names)].filter((name) => isFile(files, name) && !interfacesIn(files).has(name));
 
 export const interfacesOf = (files: Files, names: readonly string[]): Interfaces =>

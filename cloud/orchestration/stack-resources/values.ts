@@ -1,12 +1,12 @@
 /** Resolves the references and attributes that `jobs/evaluate.ts` needs, each of them once. */
 import { compute } from '../jobs/compute.ts';
-import { checkJob, evaluateJob, type Question } from '../jobs/evaluate.ts';
+import { checkJob, evaluateJob, type ResourceLookup } from '../jobs/evaluate.ts';
 import { withLine } from '../jobs/read-stack.ts';
 import { currentOf } from '../plan/order.ts';
 import type { StackView } from '../stacks/view.ts';
 import type { ResourceDefinition } from '../template/definition.ts';
 import { select } from '../template/functions/lookup.ts';
-import { Unknown } from '../template/language.ts';
+import { UnknownValue } from '../template/language.ts';
 import { isLimit, type Path, problem } from '../template/problem.ts';
 import { isList, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { resourceTypes } from '../types/all.ts';
@@ -16,7 +16,7 @@ import { authorOf, tokenFor } from './rights.ts';
 import type { ResourceRecord } from './state.ts';
 import { typeOf } from './types.ts';
 
-export interface Live {
+export interface TypedResource {
   readonly thing: LiveResource;
   readonly type: ResourceType;
 }
@@ -26,7 +26,7 @@ export class StackValues {
   protected readonly token: () => Promise<string>;
   private readonly current: ReadonlyMap<string, ResourceRecord>;
   private readonly attributes = new Map<string, Promise<Value>>();
-  private readonly lives = new Map<string, Live>();
+  private readonly lives = new Map<string, TypedResource>();
 
   private readonly willChange: (name: string, what: 'reference' | 'attribute') => boolean;
 
@@ -80,24 +80,24 @@ export class StackValues {
     return await compute(this.view, checkJob, { type: known, name, given: input, unknown });
   }
 
-  private async answer({ resource, path }: Question): Promise<Value> {
+  private async answer({ resource, path }: ResourceLookup): Promise<Value> {
     if (
       this.willChange(resource, path === null ? 'reference' : 'attribute') ||
       (this.willChange(resource, 'attribute') && this.liveOf(resource).type.isReferenceMutable)
     )
-      throw new Unknown(`The resource ${resource}`);
+      throw new UnknownValue(`The resource ${resource}`);
     return path === null ? this.reference(resource) : await this.attribute(resource, path);
   }
 
-  liveOf(name: string): Live {
+  liveOf(name: string): TypedResource {
     const known = this.lives.get(name) ?? this.newLive(name);
     this.lives.set(name, known);
     return known;
   }
 
-  protected newLive(name: string): Live {
+  protected newLive(name: string): TypedResource {
     const record = this.current.get(name);
-    if (record === undefined) throw new Unknown(`The resource ${name}`);
+    if (record === undefined) throw new UnknownValue(`The resource ${name}`);
     const around = {
       core: this.view.core,
       stack: this.view.stack,
@@ -129,7 +129,9 @@ export class StackValues {
     const key = JSON.stringify([name, type.anyAttribute === true ? path : path.slice(0, 1)]);
     const whole =
       this.attributes.get(key) ??
-      (first === undefined ? allOf(type, resource) : one(type, resource, textOf(first), rest));
+      (first === undefined
+        ? allAttributesOf(type, resource)
+        : one(type, resource, textOf(first), rest));
     this.attributes.set(key, whole);
     return select(await whole, rest, null);
   }
@@ -151,7 +153,10 @@ async function one(
 }
 
 /** An attribute that cannot be read is null, and does not affect the others. */
-export async function allOf(type: ResourceType, resource: LiveResource): Promise<ValueMap> {
+export async function allAttributesOf(
+  type: ResourceType,
+  resource: LiveResource,
+): Promise<ValueMap> {
   const shown = await type.show?.(resource);
   if (isMap(shown)) return shown;
   const entries = Object.keys(type.attributes).map(async (name): Promise<[string, Value]> => {

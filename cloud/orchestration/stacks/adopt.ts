@@ -5,7 +5,7 @@ import { typeOf } from '../stack-resources/types.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { mergeEnvironments, readEnvironment } from '../template/environment.ts';
 import { spendOn } from '../template/meter.ts';
-import { badRequest, placed, problem } from '../template/problem.ts';
+import { badRequest, problem, withErrorPath } from '../template/problem.ts';
 import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
 import { parseYaml } from '../template/yaml.ts';
 import type { ResourceType } from '../types/type.ts';
@@ -52,7 +52,7 @@ export function adoptedFrom({ adopt_stack_data: adoptData, ...body }: StackReque
 export function refuseUnadoptable({ resources }: StackDefinition, { adopt, files }: Content): void {
   for (const { name, ...definition } of resources.values()) {
     const why = unadoptable(typeOf(definition, files), at(adopt ?? {}, name));
-    if (why !== undefined) throw placed(problem(why), ['resources', name]);
+    if (why !== undefined) throw withErrorPath(problem(why), ['resources', name]);
   }
 }
 

@@ -3,16 +3,16 @@ import type { StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import {
   authorOf,
-  exceeds,
   hasEnded,
-  limited,
+  hasMoreRoles,
+  limitedDelegation,
   tokenFor,
   userOf,
 } from '../stack-resources/rights.ts';
 import type { StackRow } from '../tables.ts';
-import { type Content, contentOf, lasting } from './content.ts';
+import { type Content, contentOf, persistentContent } from './content.ts';
 import type { StackRequest } from './request.ts';
-import { findStack, type WantedStack, wantedOf } from './view.ts';
+import { findStack, type StackRevision, stackRevisionOf } from './view.ts';
 
 /** The author of a PATCH or a restore. It never has a role that `former` lacks. */
 export async function jointAuthor(
@@ -22,8 +22,9 @@ export async function jointAuthor(
 ): Promise<string> {
   const own = await core.delegations.delegate(caller.token);
   // An administrator's user also owns key pairs and private secrets, which roles do not limit.
-  const helps = caller.isAdmin && exceeds(core, own, former) && !(await hasEnded(core, former));
-  return helps ? former : limited(core, own, former);
+  const helps =
+    caller.isAdmin && hasMoreRoles(core, own, former) && !(await hasEnded(core, former));
+  return helps ? former : limitedDelegation(core, own, former);
 }
 
 /** Whether a PATCH leaves any of the former template, files or environment in force. */
@@ -42,16 +43,17 @@ export function keepsContent(body: StackRequest, { files, environment }: Content
  * The content for a check, snapshot, suspension or resumption: unchanged, with its author. Such an
  * action renews an author's expired credential, without adding a role.
  */
-export async function visitedContent(
+export async function unchangedContent(
   core: StackCore,
   caller: StackCaller,
   seen: StackRow,
 ): Promise<(stack: StackRow, tx: Tx) => Promise<Content>> {
-  const former = authorOf(await wantedOf(core, seen));
+  const former = authorOf(await stackRevisionOf(core, seen));
   const renews = userOf(core, former) === caller.userId && (await hasEnded(core, former));
-  const renewed = renews && limited(core, await core.delegations.delegate(caller.token), former);
+  const renewed =
+    renews && limitedDelegation(core, await core.delegations.delegate(caller.token), former);
   return async (stack, tx) => {
-    const content = lasting(await contentOf(core, stack.id, stack.wanted, tx));
+    const content = persistentContent(await contentOf(core, stack.id, stack.wanted, tx));
     const author = authorOf({ stack, content });
     return { ...content, author: author === former && renewed ? renewed : author };
   };
@@ -69,12 +71,12 @@ export async function rootAuthor(core: StackCore, tx: Tx, stack: StackRow): Prom
 export async function readingToken(
   core: StackCore,
   caller: StackCaller,
-  current: WantedStack,
+  current: StackRevision,
 ): Promise<string> {
   if (!caller.isAdmin) return caller.token;
   const own = await core.delegations.delegate(caller.token);
   const author = authorOf(current);
-  return exceeds(core, own, author)
+  return hasMoreRoles(core, own, author)
     ? await tokenFor(core, own, { delegation: author })
     : caller.token;
 }

@@ -4,7 +4,13 @@ import { insertRows, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import type { StackRow } from '../tables.ts';
-import { type Content, contentOf, emptied, encryptContent, lasting } from './content.ts';
+import {
+  type Content,
+  contentOf,
+  emptyContent,
+  encryptContent,
+  persistentContent,
+} from './content.ts';
 import { ofStack, writeEvents } from './events.ts';
 import { endSnapshot } from './snapshots.ts';
 import { reasonOf } from './status.ts';
@@ -150,7 +156,7 @@ export async function rollbackOf(
 ): Promise<Revision> {
   const { id, committed, wanted } = stack;
   const known = await contentOf(core, id, committed === 0 ? wanted : committed, tx);
-  const content = committed === 0 ? emptied(known) : lasting(known);
+  const content = committed === 0 ? emptyContent(known) : persistentContent(known);
   const rollback = { sinceUs: Number(stack.begun_at_us) };
   return { action: 'ROLLBACK', content: { ...content, rollback }, set: { cause } };
 }

@@ -4,7 +4,7 @@ import { isFailure } from '#common';
 import { checkTemplate } from '../template/checks/check-template.ts';
 import { resourcesMax } from '../template/definition.ts';
 import { typeFor } from '../template/environment.ts';
-import { isLimit, lined, placed, problem } from '../template/problem.ts';
+import { isLimit, problem, withErrorLine, withErrorPath } from '../template/problem.ts';
 import type { Template } from '../template/template.ts';
 import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { parseYaml } from '../template/yaml.ts';
@@ -20,7 +20,7 @@ export function checkTemplates(content: Content): void {
       refuseUnknownConstraints(template);
       refuseUnusedPolicies(template, content.environment.resource_registry);
     } catch (error) {
-      throw lined(error, template.lineOf);
+      throw withErrorLine(error, template.lineOf);
     }
   });
 }
@@ -33,7 +33,7 @@ function refuseUnusedPolicies({ resources }: Template, registry: ValueMap): void
     const [first] = Object.keys(isMap(policy) ? policy : {});
     const type = resourceTypes.get(typeFor(registry, textOf(at(snippet, 'type') ?? ''), name));
     if (first === undefined || type === undefined || type.policies || type.anyProperty) continue;
-    throw placed(problem(`Unknown Property ${first}: ${type.name} has no update policy`), [
+    throw withErrorPath(problem(`Unknown Property ${first}: ${type.name} has no update policy`), [
       ...['resources', name, 'update_policy'],
     ]);
   }

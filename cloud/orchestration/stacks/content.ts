@@ -2,11 +2,11 @@
 
 import { createHash } from 'node:crypto';
 import type { Cipher, Db, StackCore, Tx } from '../core.ts';
-import { withImplicit } from '../plan/implicit.ts';
+import { withImplicitDependencies } from '../plan/implicit.ts';
 import type { StackRow } from '../tables.ts';
 import { defineStack, type StackDefinition } from '../template/definition.ts';
 import { editionOf } from '../template/edition.ts';
-import { type Environment, registryWithin } from '../template/environment.ts';
+import { type Environment, nestedRegistry } from '../template/environment.ts';
 import { parseJson } from '../template/json.ts';
 import { readTemplate } from '../template/template.ts';
 import { at, isMap, jsonOf, type Value, type ValueMap } from '../template/value.ts';
@@ -45,7 +45,13 @@ export interface Content {
 }
 
 /** Drops the fields that apply to a single revision. */
-export function lasting({ template, environment, files, facade, author }: Content): Content {
+export function persistentContent({
+  template,
+  environment,
+  files,
+  facade,
+  author,
+}: Content): Content {
   return { template, environment, files, ...(facade && { facade }), ...(author && { author }) };
 }
 
@@ -53,13 +59,13 @@ export function lasting({ template, environment, files, facade, author }: Conten
  * A nested stack inherits its parent's registry, defaults and files, and has its own parameters. It
  * also gets its part of the parent's adoption or restore data.
  */
-export function contentWithin(
+export function nestedContent(
   { environment, files, ...around }: Content,
   { template, parameters }: NestedStack,
   resource: string,
   action?: string,
 ): Content {
-  const registry = registryWithin(environment.resource_registry, resource, editionOf(environment));
+  const registry = nestedRegistry(environment.resource_registry, resource, editionOf(environment));
   const known = at(around.adopt ?? {}, resource);
   const adopt = action === 'ADOPT' && isMap(known) ? at(known, 'resources') : undefined;
   const restore = action === 'RESTORE' ? at(around.restore ?? {}, resource) : undefined;
@@ -74,7 +80,7 @@ export function contentWithin(
 }
 
 /** A hash of the files and environment that nested stacks inherit. */
-export function surroundingsOf({ environment, files }: Content): string {
+export function inheritedHashOf({ environment, files }: Content): string {
   const { parameters: _, ...around } = environment;
   const hash = createHash('sha256').update(jsonOf(around as unknown as ValueMap));
   for (const name of Object.keys(files).sort()) hash.update(JSON.stringify([name, files[name]]));
@@ -113,7 +119,7 @@ export async function contentOf(
 }
 
 /** The content of a stack without resources, for a deletion or the rollback of a creation. */
-export const emptied = (content: Content): Content => ({
+export const emptyContent = (content: Content): Content => ({
   template: { heat_template_version: '2021-04-16' },
   environment: { ...content.environment, parameters: {}, parameter_defaults: {} },
   files: {},
@@ -135,5 +141,5 @@ export function definitionOf(
     ...(facade && { facade }),
     place: { id: stack.id, name: stack.name, projectId: stack.project_id, region: core.region },
   });
-  return { ...definition, resources: withImplicit(definition.resources) };
+  return { ...definition, resources: withImplicitDependencies(definition.resources) };
 }

@@ -1,17 +1,17 @@
 /** Lists stored stacks that today's rules would refuse or evaluate to other values. */
-import { type DoubtfulDocument, type DoubtfulSource, messageOf } from '#common';
+import { messageOf, type SuspectDocument, type SuspectDocumentSource } from '#common';
 import type { StackCore } from '../core.ts';
 import { compute } from '../jobs/compute.ts';
-import { doubtJob } from '../jobs/doubt.ts';
+import { storedStackCheckJob } from '../jobs/doubt.ts';
 import type { StackRow } from '../tables.ts';
 import { isLimit } from '../template/problem.ts';
 import { contentOf } from './content.ts';
-import { numbered } from './view.ts';
+import { normalizedStackRow } from './view.ts';
 
 const pageMax = 50;
 
-export const doubtfulStacks = (core: StackCore): DoubtfulSource =>
-  async function* (signal): AsyncGenerator<DoubtfulDocument> {
+export const invalidStoredStacks = (core: StackCore): SuspectDocumentSource =>
+  async function* (signal): AsyncGenerator<SuspectDocument> {
     for (let after = ''; !signal.aborted; ) {
       const rows = await core.db
         .selectFrom('stack')
@@ -21,7 +21,7 @@ export const doubtfulStacks = (core: StackCore): DoubtfulSource =>
         .orderBy('id')
         .limit(pageMax)
         .execute();
-      for (const stack of rows.map(numbered)) {
+      for (const stack of rows.map(normalizedStackRow)) {
         const cause = await doubtAbout(core, stack);
         if (cause !== undefined)
           yield {
@@ -40,7 +40,11 @@ export const doubtfulStacks = (core: StackCore): DoubtfulSource =>
 async function doubtAbout(core: StackCore, stack: StackRow): Promise<string | undefined> {
   const content = await contentOf(core, stack.id, stack.wanted);
   try {
-    return await compute({ core, stack }, doubtJob, { region: core.region, stack, content });
+    return await compute({ core, stack }, storedStackCheckJob, {
+      region: core.region,
+      stack,
+      content,
+    });
   } catch (error) {
     if (isLimit(error)) return `Its template would now be refused: ${messageOf(error)}`;
     throw error;

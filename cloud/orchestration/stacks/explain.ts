@@ -1,12 +1,12 @@
 /** Explains what a stack waits for: each resource that has not converged, and why. */
 
 import type { StackCore } from '../core.ts';
-import { currentOf, unwanted } from '../plan/order.ts';
+import { currentOf, obsoleteResources } from '../plan/order.ts';
 import type { ResourceRecord } from '../stack-resources/state.ts';
 import { reasonOf, statusOf } from './status.ts';
 import { findStack, type StackView, viewOf } from './view.ts';
 
-export interface Explained {
+export interface PendingResource {
   readonly resource: string;
   readonly type: string;
   /** `waits` is blocked by dependencies; `goes` is deleted when all others are complete. */
@@ -20,7 +20,7 @@ export interface Explanation {
   readonly stack: string;
   readonly status: string;
   readonly reason: string;
-  readonly resources: readonly Explained[];
+  readonly resources: readonly PendingResource[];
 }
 
 export async function explainStack(view: StackView): Promise<Explanation> {
@@ -33,14 +33,14 @@ export async function explainStack(view: StackView): Promise<Explanation> {
   };
 }
 
-async function within(view: StackView, prefix: string): Promise<Explained[]> {
+async function within(view: StackView, prefix: string): Promise<PendingResource[]> {
   const { core, stack, definition, things } = view;
   const current = currentOf(things);
   const isReady = (name: string) => {
     const resource = current.get(name);
     return resource?.status === 'COMPLETE' && resource.revision === stack.wanted;
   };
-  const all: Explained[] = [];
+  const all: PendingResource[] = [];
   const begun = [...current.values(), ...things.filter((one) => !one.isCurrent)].filter(
     (one) => one.status !== 'COMPLETE',
   );
@@ -62,7 +62,9 @@ async function within(view: StackView, prefix: string): Promise<Explained[]> {
       reason: undefined,
     });
   }
-  const obsolete = unwanted(definition.resources, things).filter((one) => !begun.includes(one));
+  const obsolete = obsoleteResources(definition.resources, things).filter(
+    (one) => !begun.includes(one),
+  );
   const goes = { state: 'goes', waitsFor: [], forSeconds: undefined, reason: undefined } as const;
   return [
     ...all,
@@ -75,10 +77,10 @@ async function explained(
   core: StackCore,
   resource: ResourceRecord,
   prefix: string,
-): Promise<Explained[]> {
+): Promise<PendingResource[]> {
   const { row, name } = resource;
   const isFailed = resource.status === 'FAILED';
-  const own: Explained = {
+  const own: PendingResource = {
     resource: prefix + name,
     type: row.type,
     state: isFailed ? 'failed' : 'under way',

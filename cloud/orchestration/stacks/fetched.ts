@@ -5,7 +5,7 @@ import { callerOf, type Request } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest } from '../failures.ts';
 import { compute } from '../jobs/compute.ts';
-import { exactJob } from '../jobs/prepare.ts';
+import { exactNumbersJob } from '../jobs/prepare.ts';
 import { mayHaveNumeral } from '../template/json.ts';
 import { templateCharactersMax } from '../template/template.ts';
 import { projectOf } from './find.ts';
@@ -30,7 +30,7 @@ export interface TemplateStore {
 }
 
 /** Adds the fetched template and files to the request. Those that it sends take precedence. */
-export async function fetched(
+export async function withFetchedFiles(
   core: StackCore,
   request: Request<StackRequest>,
 ): Promise<StackRequest> {
@@ -53,7 +53,7 @@ async function exactly(core: StackCore, request: Request<StackRequest>): Promise
   const source = sourceOfBody(body);
   if (source === undefined || !mayHaveNumeral(source)) return body;
   const stack = { project_id: projectOf(request) };
-  return { ...body, ...(await compute({ core, stack }, exactJob, source)) };
+  return { ...body, ...(await compute({ core, stack }, exactNumbersJob, source)) };
 }
 
 export async function templateAt(

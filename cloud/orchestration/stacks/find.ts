@@ -3,7 +3,14 @@ import { callerOf, parameter, type Request } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { notFound } from '../failures.ts';
 import type { StackRow } from '../tables.ts';
-import { findStack, numbered, type StackView, viewOf, type WantedStack, wantedOf } from './view.ts';
+import {
+  findStack,
+  normalizedStackRow,
+  type StackRevision,
+  type StackView,
+  stackRevisionOf,
+  viewOf,
+} from './view.ts';
 
 /** Stacks deleted up to this time are no longer shown. */
 export const expiredUs = (core: StackCore): number =>
@@ -34,8 +41,8 @@ export const viewFor = async (core: StackCore, request: Request): Promise<StackV
   viewOf(core, await stackOf(core, request));
 
 /** Skips the resources, which clients that poll a stack's status do not need. */
-export const wantedFor = async (core: StackCore, request: Request): Promise<WantedStack> =>
-  wantedOf(core, await stackOf(core, request));
+export const stackRevisionFor = async (core: StackCore, request: Request): Promise<StackRevision> =>
+  stackRevisionOf(core, await stackOf(core, request));
 
 /** The project in the path. Policy has already refused callers from other projects. */
 export const projectOf = (request: Request): string =>
@@ -56,5 +63,5 @@ export async function lookUp(core: StackCore, request: Request, named: string): 
     .execute();
   const stack = rows.find(({ id }) => id === named) ?? rows[0];
   if (stack === undefined) throw notFound('Stack', named);
-  return numbered(stack);
+  return normalizedStackRow(stack);
 }

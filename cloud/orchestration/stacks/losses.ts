@@ -1,8 +1,8 @@
 /** The data that a plan would destroy, in a stack and in the stacks nested in it. */
-import { unwanted } from '../plan/order.ts';
+import { obsoleteResources } from '../plan/order.ts';
 import type { ResourceRecord } from '../stack-resources/state.ts';
 import { resourceTypes } from '../types/all.ts';
-import type { HeldData } from '../types/type.ts';
+import type { UserDataInfo } from '../types/type.ts';
 import { findStack, type StackView, viewOf } from './view.ts';
 
 export interface DataLoss {
@@ -19,7 +19,7 @@ export interface DataLoss {
 export const lossOf = (
   { core }: StackView,
   { name, row }: ResourceRecord,
-  { isRestorable }: HeldData,
+  { isRestorable }: UserDataInfo,
   what: string | undefined,
 ): DataLoss[] => {
   if (what === undefined) return [];
@@ -28,10 +28,10 @@ export const lossOf = (
   return [{ resource: name, physicalId, what, isCertain: true, restorableSeconds }];
 };
 
-export const below = (name: string, losses: readonly DataLoss[]): DataLoss[] =>
+export const prefixedLosses = (name: string, losses: readonly DataLoss[]): DataLoss[] =>
   losses.map((one) => ({ ...one, resource: `${name}/${one.resource}` }));
 
-export const uncertain = (losses: readonly DataLoss[]): DataLoss[] =>
+export const uncertainLosses = (losses: readonly DataLoss[]): DataLoss[] =>
   losses.map((one) => ({ ...one, isCertain: false }));
 
 /** Undefined unless the resource is a nested stack that exists. */
@@ -41,11 +41,14 @@ export async function nestedView(view: StackView, resource: ResourceRecord) {
   return nested?.deleted_at_us === null ? await viewOf(view.core, nested) : undefined;
 }
 
-export async function lostWith(view: StackView, resource: ResourceRecord): Promise<DataLoss[]> {
+export async function lossesOfDeletion(
+  view: StackView,
+  resource: ResourceRecord,
+): Promise<DataLoss[]> {
   const { row, state } = resource;
   if (row.deletion_policy === 'Retain' || row.physical_id === null) return [];
   const holds = resourceTypes.get(row.stands_for)?.holds;
-  if (holds === undefined) return await lostWithin(view, resource);
+  if (holds === undefined) return await nestedLosses(view, resource);
   const isUnfinished = state.applied === null && row.action === 'CREATE';
   return isUnfinished
     ? []
@@ -53,30 +56,30 @@ export async function lostWith(view: StackView, resource: ResourceRecord): Promi
 }
 
 /** The losses if every resource of a nested stack is deleted. */
-export async function lostWithin(view: StackView, resource: ResourceRecord): Promise<DataLoss[]> {
+export async function nestedLosses(view: StackView, resource: ResourceRecord): Promise<DataLoss[]> {
   const nested = await nestedView(view, resource);
   if (nested === undefined) return [];
   const losses: DataLoss[] = [];
-  for (const one of nested.things) losses.push(...(await lostWith(nested, one)));
-  return below(resource.name, losses);
+  for (const one of nested.things) losses.push(...(await lossesOfDeletion(nested, one)));
+  return prefixedLosses(resource.name, losses);
 }
 
 /** The losses if an unchanged nested stack deletes what a failed update had replaced. */
-export async function lostInCleanup(
+export async function cleanupLosses(
   view: StackView,
   resource: ResourceRecord,
 ): Promise<DataLoss[]> {
   const nested = await nestedView(view, resource);
   if (nested?.stack.has_leftovers !== 1) return [];
-  const obsolete = new Set(unwanted(nested.definition.resources, nested.things));
+  const obsolete = new Set(obsoleteResources(nested.definition.resources, nested.things));
   const losses: DataLoss[] = [];
   for (const one of nested.things)
-    losses.push(...(await (obsolete.has(one) ? lostWith : lostInCleanup)(nested, one)));
-  return below(resource.name, losses);
+    losses.push(...(await (obsolete.has(one) ? lossesOfDeletion : cleanupLosses)(nested, one)));
+  return prefixedLosses(resource.name, losses);
 }
 
 /** The fields of a planned change in the API and in `stack plan --json`. */
-export const harmView = (harm: {
+export const dataLossView = (harm: {
   readonly losses: readonly DataLoss[];
   readonly refusal: string | undefined;
 }) => ({

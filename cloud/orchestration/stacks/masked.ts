@@ -1,5 +1,5 @@
 /** Masks a stack's secrets in responses and plans. */
-import { compute, type Owner } from '../jobs/compute.ts';
+import { compute, type JobOwner } from '../jobs/compute.ts';
 import { maskJob } from '../jobs/mask.ts';
 import { secretsOf } from '../stack-resources/secrets.ts';
 import type { Masking } from '../template/mask.ts';
@@ -10,7 +10,7 @@ import type { StackView } from './view.ts';
 
 /** The result has the shape of `value`, except that a number may have become the mask. */
 export async function masked<T extends Value>(
-  owner: Owner,
+  owner: JobOwner,
   { secrets, masksCredentials }: Masking,
   value: T,
 ): Promise<T> {

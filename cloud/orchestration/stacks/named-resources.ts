@@ -4,7 +4,7 @@ import { isLookup, type Lookups, lookupValues } from '../stack-resources/lookups
 import { isFormat } from '../template/custom-constraints.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { spend } from '../template/meter.ts';
-import { placed, problem } from '../template/problem.ts';
+import { problem, withErrorPath } from '../template/problem.ts';
 import type { Template } from '../template/template.ts';
 import { at, isList, isMap, textOf } from '../template/value.ts';
 import type { SendRequest, Service } from '../types/type.ts';
@@ -36,7 +36,7 @@ export function refuseUnknownConstraints({ parameters }: Template): void {
   for (const { name, constraints } of parameters.values())
     for (const { custom_constraint: named } of constraints)
       if (named !== undefined && !isKnown(named))
-        throw placed(
+        throw withErrorPath(
           problem(
             `The custom constraint "${named}" is not supported (constraint not found). Correct its name, or remove it`,
           ),

@@ -1,6 +1,6 @@
 /** Plans an update: the effect on each resource and its reason, without changing anything. */
 import { isFailure } from '#common';
-import { defined, withLine } from '../jobs/read-stack.ts';
+import { readDefinition, withLine } from '../jobs/read-stack.ts';
 import { compare, type PropertyChange } from '../plan/compare.ts';
 import { currentOf } from '../plan/order.ts';
 import { LiveResource } from '../stack-resources/live-resource.ts';
@@ -9,21 +9,21 @@ import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import { typeOf } from '../stack-resources/types.ts';
 import { StackValues } from '../stack-resources/values.ts';
 import type { ResourceDefinition, StackDefinition } from '../template/definition.ts';
-import { Unknown } from '../template/language.ts';
+import { UnknownValue } from '../template/language.ts';
 import { isLimit } from '../template/problem.ts';
 import type { Value, ValueMap } from '../template/value.ts';
 import type { ResourceType } from '../types/type.ts';
 import { type Choice, choose } from '../workflows/choose.ts';
-import { type Content, contentWithin, lasting, surroundingsOf } from './content.ts';
+import { type Content, inheritedHashOf, nestedContent, persistentContent } from './content.ts';
 import {
-  below,
+  cleanupLosses,
   type DataLoss,
+  lossesOfDeletion,
   lossOf,
-  lostInCleanup,
-  lostWith,
-  lostWithin,
+  nestedLosses,
   nestedView,
-  uncertain,
+  prefixedLosses,
+  uncertainLosses,
 } from './losses.ts';
 import type { StackView } from './view.ts';
 
@@ -63,8 +63,8 @@ export async function planChanges(
   token: string,
 ): Promise<PlannedChange[]> {
   // The plan is for an ordinary update, even if the last revision was a rollback.
-  const view = { ...known, content: lasting(known.content) };
-  const planning = { view, definition, content, token, surroundings: surroundingsOf(content) };
+  const view = { ...known, content: persistentContent(known.content) };
+  const planning = { view, definition, content, token, surroundings: inheritedHashOf(content) };
   const planned = new Map<string, PlannedChange>();
   const returning = new Map<string, ResourceRecord>();
   const valuesNow = () => {
@@ -91,7 +91,7 @@ export async function planChanges(
       ? planned.has(resource.name)
       : returning.get(resource.name)?.id === resource.id;
     if (stays) continue;
-    const losses = await lostWith(view, resource);
+    const losses = await lossesOfDeletion(view, resource);
     if (resource.isCurrent || losses.length > 0) all.push(deletionOf(resource, losses));
   }
   return all;
@@ -162,7 +162,7 @@ async function plan(
     };
     if (record.isCurrent || judged.refusal !== undefined) return { change };
     const back = `It returns to ${record.row.physical_id}, which an earlier update replaced`;
-    const losses = [...(await lostWith(view, current)), ...change.losses];
+    const losses = [...(await lossesOfDeletion(view, current)), ...change.losses];
     return { change: { ...change, effect: 'replace', reason: back, losses }, chosen: record };
   } catch (error) {
     throw await withLine(view, definition, error);
@@ -182,7 +182,7 @@ async function foresee(
       const path = [...propertiesPath(resource.name), property];
       resolved[property] = await values.resolve(value, path, definition);
     } catch (error) {
-      if (!(error instanceof Unknown)) throw error;
+      if (!(error instanceof UnknownValue)) throw error;
       unknown.add(property);
     }
   return { type, after: await values.checked(type, resource, resolved, unknown), unknown };
@@ -197,14 +197,14 @@ async function harmOf(planning: Planning, choice: Choice, foreseen: Foreseen): P
   const { type, after } = foreseen;
   const known = changes.filter((one) => one.after !== undefined);
   if (refusal !== undefined) return { refusal, losses: [] };
-  if (effect === 'none') return { refusal, losses: await lostInCleanup(view, resource) };
+  if (effect === 'none') return { refusal, losses: await cleanupLosses(view, resource) };
   if (effect === 'replace') {
     const isSameType = resource.row.stands_for === type.name;
     const isPreserved =
       isSameType && type.holds?.isTakenOver?.(resource.state.applied ?? {}, after);
-    const losses = isPreserved === true ? [] : await lostWith(view, resource);
+    const losses = isPreserved === true ? [] : await lossesOfDeletion(view, resource);
     const isCertain = reason !== undefined || known.some(({ replaces }) => replaces);
-    return { refusal, losses: isCertain ? losses : uncertain(losses) };
+    return { refusal, losses: isCertain ? losses : uncertainLosses(losses) };
   }
   if (type.visit !== undefined) return await harmWithin(planning, resource, foreseen);
   const { holds } = type;
@@ -216,7 +216,7 @@ async function harmOf(planning: Planning, choice: Choice, foreseen: Foreseen): P
       some.map(({ property }) => property),
     );
   const losses = lossOf(view, resource, holds, overwritten(changes));
-  return { refusal, losses: overwritten(known) === undefined ? uncertain(losses) : losses };
+  return { refusal, losses: overwritten(known) === undefined ? uncertainLosses(losses) : losses };
 }
 
 /** Plans the nested stack. If its inputs are not known yet, any of its data may be lost. */
@@ -233,16 +233,16 @@ async function harmWithin(
   const spec =
     unknown.size > 0 ? undefined : ((await type.withinAfter?.(live)) ?? type.within?.(after));
   if (spec === undefined)
-    return { refusal: undefined, losses: uncertain(await lostWithin(view, resource)) };
+    return { refusal: undefined, losses: uncertainLosses(await nestedLosses(view, resource)) };
   try {
-    const within = contentWithin(content, spec, resource.name, 'UPDATE');
-    const definition = await defined(nested, within);
+    const within = nestedContent(content, spec, resource.name, 'UPDATE');
+    const definition = await readDefinition(nested, within);
     const changes = await planChanges(nested, definition, within, token);
     const refused = changes.find((one) => one.refusal !== undefined);
     const losses = changes.flatMap((one) => one.losses);
     return {
       refusal: refused && `resources.${refused.name}: ${refused.refusal}`,
-      losses: below(resource.name, losses),
+      losses: prefixedLosses(resource.name, losses),
     };
   } catch (error) {
     if (!isFailure(error, 'invalid') || isLimit(error)) throw error;

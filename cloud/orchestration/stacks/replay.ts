@@ -2,20 +2,26 @@
 import { badRequest, notFound } from '../failures.ts';
 import { compute } from '../jobs/compute.ts';
 import { namedPropertiesJob } from '../jobs/evaluate.ts';
-import { hoursOf, type PlayedPolicy, play, type Replayed, type Watched } from '../plan/play.ts';
+import {
+  memberHoursOf,
+  type ScalingOutcome,
+  type SimulatedAlarm,
+  type SimulatedPolicy,
+  simulateScaling,
+} from '../plan/play.ts';
 import { priceOf } from '../signals/member-price.ts';
 import type { ResourceDefinition, StackDefinition } from '../template/definition.ts';
 import { at, isList, textOf, type ValueMap } from '../template/value.ts';
 import {
   autoScalingGroup,
+  clampGroupSize,
   membersIn,
   scalingPolicy,
   scheduleOf,
-  sizeWithin,
 } from '../types/heat/scaling.ts';
 import type { StackView } from './view.ts';
 
-export interface Replay extends Replayed {
+export interface Replay extends ScalingOutcome {
   readonly group: string;
   readonly fromUs: number;
   readonly toUs: number;
@@ -54,7 +60,7 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
   const toUs = core.nowUs();
   const fromUs = toUs - days * dayUs;
   const policies = ofType(scalingPolicy.name)
-    .map((one): PlayedPolicy => {
+    .map((one): SimulatedPolicy => {
       const properties = propertiesOf(one);
       return { name: one.name, properties, schedule: scheduleOf(properties) };
     })
@@ -72,7 +78,7 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
     throw badRequest(
       `A replay supports at most ${playedMax} policies and alarms per group. Remove some`,
     );
-  const watched: Watched[] = [];
+  const watched: SimulatedAlarm[] = [];
   let values = 0;
   for (const one of alarms) {
     const load = await loadOf(view, one.rule, { fromUs, toUs });
@@ -87,15 +93,15 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
   const members = current && membersIn(current.state.data)?.names.length;
   const group = propertiesOf(groupDefinition);
   const first = watched.find(({ load }) => load.length > 0);
-  const count = first?.load[0]?.count ?? members ?? sizeWithin(0, group);
+  const count = first?.load[0]?.count ?? members ?? clampGroupSize(0, group);
   const played = { group, policies, watched, count, memberPrice: price?.amount, fromUs, toUs };
   return {
     group: name,
     fromUs,
     toUs,
     price,
-    wasMemberHours: first && hoursOf(first),
-    ...play(played),
+    wasMemberHours: first && memberHoursOf(first),
+    ...simulateScaling(played),
   };
 }
 
@@ -104,7 +110,7 @@ async function loadOf(
   { core, stack }: StackView,
   rule: ValueMap,
   { fromUs, toUs }: { readonly fromUs: number; readonly toUs: number },
-): Promise<Watched['load']> {
+): Promise<SimulatedAlarm['load']> {
   const query = {
     metric: textOf(at(rule, 'metric') ?? ''),
     resourceType: textOf(at(rule, 'resource_type') ?? ''),

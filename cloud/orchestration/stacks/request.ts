@@ -47,17 +47,17 @@ export function refuseMistypedFields(body: StackRequest): void {
   }
 }
 
-export interface Terms {
+export interface StackOptions {
   readonly timeoutMins: number | undefined;
   readonly rollback: boolean | undefined;
   readonly tags: readonly string[] | undefined;
 }
 
-export function termsFrom({
+export function stackOptionsFrom({
   timeout_mins: timeout,
   disable_rollback: disable,
   tags,
-}: StackRequest): Terms {
+}: StackRequest): StackOptions {
   return {
     timeoutMins: minutesOf(timeout),
     rollback: disable === undefined || disable === null ? undefined : !isTrue(disable),

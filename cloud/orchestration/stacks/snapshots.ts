@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto';
 import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
-import { askService } from '../stack-resources/requests.ts';
+import { sendServiceRequest } from '../stack-resources/requests.ts';
 import type { ResourceRecord } from '../stack-resources/state.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
@@ -18,17 +18,17 @@ import type { Content } from './content.ts';
 export interface SnapshotContent {
   readonly content: Content;
   /** Each resource and its saved data, keyed by its path through nested stacks. */
-  readonly resources: Readonly<Record<string, KeptResource>>;
+  readonly resources: Readonly<Record<string, SnapshotResource>>;
 }
 
-export interface KeptResource {
+export interface SnapshotResource {
   readonly type: string;
   readonly physicalId: string | null;
   readonly kept: ValueMap;
 }
 
 /** In a resource's data: the ids of its latest image or backup. */
-export const keptKey = 'kept';
+export const snapshotDataKey = 'kept';
 
 /** In the progress of a nested stack's resource: the root stack's snapshot. */
 export const snapshotKey = 'snapshot';
@@ -84,13 +84,14 @@ export async function endSnapshot(
     .execute();
 }
 
-export async function writeKept(
+export async function recordSnapshotData(
   core: StackCore,
   tx: Tx,
   records: readonly ResourceRecord[],
 ): Promise<void> {
   const saved = records.flatMap((resource) => {
-    const kept = resource.action === 'SNAPSHOT' ? at(resource.state.data, keptKey) : undefined;
+    const kept =
+      resource.action === 'SNAPSHOT' ? at(resource.state.data, snapshotDataKey) : undefined;
     return isMap(kept) ? [{ resource, kept }] : [];
   });
   for (const { resource, kept } of saved) {
@@ -112,7 +113,7 @@ export async function writeKept(
 }
 
 /** Converts the saved data from paths to a tree of nested stacks, for a restore. */
-export function keptTree(resources: SnapshotContent['resources']): ValueMap {
+export function snapshotDataTree(resources: SnapshotContent['resources']): ValueMap {
   const tree: Record<string, Value> = {};
   for (const [path, { kept }] of Object.entries(resources)) {
     const names = path.split('/');
@@ -143,7 +144,7 @@ export async function discardSnapshot(
     for (const [name, { path, ...endpoint }] of Object.entries(endpoints)) {
       const id: Value | undefined = at(kept, name);
       if (id !== undefined)
-        await askService(
+        await sendServiceRequest(
           core,
           { key: row.id, token },
           { ...endpoint, method: 'DELETE', path: `${path}/${textOf(id)}` },

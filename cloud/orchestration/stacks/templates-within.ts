@@ -3,7 +3,7 @@
 import { isFailure } from '#common';
 import { resourcesMax } from '../template/definition.ts';
 import { type Edition, editionOf } from '../template/edition.ts';
-import { registryWithin, typeFor } from '../template/environment.ts';
+import { nestedRegistry, typeFor } from '../template/environment.ts';
 import { spend } from '../template/meter.ts';
 import { inFile, isLimit } from '../template/problem.ts';
 import { readTemplate, type Template } from '../template/template.ts';
@@ -32,7 +32,7 @@ export function visitTemplates(content: Content, visit: (template: Template) => 
           if (text === undefined || seen.has(text)) continue;
           seen.add(text);
           if (used.isExamined && !isReadable(text, edition)) continue;
-          waiting.push([name, text, registryWithin(registry, resource, edition)]);
+          waiting.push([name, text, nestedRegistry(registry, resource, edition)]);
         }
       }
     } catch (error) {

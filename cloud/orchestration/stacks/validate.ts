@@ -1,11 +1,11 @@
 /** The last checks of a prepared stack: names in other services, and immutable parameters. */
 import type { StackCore } from '../core.ts';
-import type { Prepared } from '../jobs/prepare.ts';
+import type { PreparedStack } from '../jobs/prepare.ts';
 import { withLine } from '../jobs/read-stack.ts';
 import { Lookups } from '../stack-resources/lookups.ts';
-import { askService } from '../stack-resources/requests.ts';
+import { sendServiceRequest } from '../stack-resources/requests.ts';
 import type { StackDefinition } from '../template/definition.ts';
-import { placed, problem } from '../template/problem.ts';
+import { problem, withErrorPath } from '../template/problem.ts';
 import { textOf } from '../template/value.ts';
 import type { ServiceRequest } from '../types/type.ts';
 import { checkNamedResources } from './named-resources.ts';
@@ -14,17 +14,17 @@ import { checkNamedResources } from './named-resources.ts';
 export async function validateStack(
   core: StackCore,
   token: string,
-  { stack, definition, named }: Pick<Prepared, 'stack' | 'definition' | 'named'>,
+  { stack, definition, named }: Pick<PreparedStack, 'stack' | 'definition' | 'named'>,
 ): Promise<void> {
   const caller = { key: '', token: async () => token };
-  const send = (request: ServiceRequest) => askService(core, caller, request);
+  const send = (request: ServiceRequest) => sendServiceRequest(core, caller, request);
   const lookups = new Lookups(send);
   await checkNamedResources(definition, lookups, send);
   for (const { lookup, name, path } of named)
     try {
       await lookups.find(lookup, name);
     } catch (error) {
-      throw await withLine({ core, stack }, definition, placed(error, path));
+      throw await withLine({ core, stack }, definition, withErrorPath(error, path));
     }
 }
 

@@ -2,11 +2,11 @@
 
 import { findRow, sortedRows } from '#cloud/state';
 import type { Db, StackCore, Tx } from '../core.ts';
-import { definedAsStored, learnTypes } from '../jobs/read-stack.ts';
+import { loadTemplateTypes, readStoredDefinition } from '../jobs/read-stack.ts';
 import { openResource, type ResourceRecord } from '../stack-resources/state.ts';
 import type { StackRow } from '../tables.ts';
 import type { StackDefinition } from '../template/definition.ts';
-import { type Content, contentOf, surroundingsOf } from './content.ts';
+import { type Content, contentOf, inheritedHashOf } from './content.ts';
 
 export interface StackView {
   readonly core: StackCore;
@@ -21,10 +21,10 @@ export interface StackView {
 export const findStack = (
   { db }: { readonly db: Db | Tx },
   id: string,
-): Promise<StackRow | undefined> => findRow(db, 'stack', { id }).then(numbered);
+): Promise<StackRow | undefined> => findRow(db, 'stack', { id }).then(normalizedStackRow);
 
 /** PostgreSQL returns large integers as strings. */
-export const numbered = <T extends StackRow | undefined>(row: T): T =>
+export const normalizedStackRow = <T extends StackRow | undefined>(row: T): T =>
   row && {
     ...row,
     wanted: Number(row.wanted),
@@ -35,28 +35,28 @@ export const numbered = <T extends StackRow | undefined>(row: T): T =>
   };
 
 /** A stack and its newest revision, without its resources. */
-export type WantedStack = Pick<StackView, 'stack' | 'content' | 'definition' | 'surroundings'>;
+export type StackRevision = Pick<StackView, 'stack' | 'content' | 'definition' | 'surroundings'>;
 
-export async function wantedOf(core: StackCore, stack: StackRow): Promise<WantedStack> {
+export async function stackRevisionOf(core: StackCore, stack: StackRow): Promise<StackRevision> {
   const key = `${stack.id}/${stack.wanted}`;
   let known = core.defined.get(key);
   if (known === undefined) {
     const content = await contentOf(core, stack.id, stack.wanted);
-    const definition = await definedAsStored({ core, stack }, content);
+    const definition = await readStoredDefinition({ core, stack }, content);
     const size = JSON.stringify(content).length;
-    known = { content, definition, surroundings: surroundingsOf(content), size };
+    known = { content, definition, surroundings: inheritedHashOf(content), size };
     core.defined.set(key, known);
   }
   return { stack, ...known };
 }
 
 export async function viewOf(core: StackCore, stack: StackRow): Promise<StackView> {
-  const current = await wantedOf(core, stack);
+  const current = await stackRevisionOf(core, stack);
   const rows = await sortedRows(core.db, 'stack_resource', { stack_id: stack.id }, [
     'created_at_us',
     'id',
   ]);
   const types = rows.map((row) => row.stands_for);
-  await learnTypes({ core, stack }, current.content.files, types);
+  await loadTemplateTypes({ core, stack }, current.content.files, types);
   return { core, ...current, things: rows.map((row) => openResource(core.sealer, row)) };
 }

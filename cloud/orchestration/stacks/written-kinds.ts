@@ -3,9 +3,9 @@ import { at, isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '..
 import type { ServiceRequest } from '../types/type.ts';
 
 /** Maps an id to a `get_resource`, to a portable name, or to itself. */
-export type Refers = (id: Value | undefined) => Value;
+export type ReferenceResolver = (id: Value | undefined) => Value;
 
-export interface WrittenKind {
+export interface GeneratedKind {
   readonly type: string;
   readonly from: Pick<ServiceRequest, 'service' | 'path' | 'version'>;
   readonly many: string;
@@ -13,7 +13,7 @@ export interface WrittenKind {
   idOf?(shown: ValueMap): string;
   /** False for resources of other projects, and for those that another resource creates. */
   isOwn?(shown: ValueMap): boolean;
-  properties(shown: ValueMap, refers: Refers): ValueMap;
+  properties(shown: ValueMap, refers: ReferenceResolver): ValueMap;
 }
 
 function withoutEmpty(values: Readonly<Record<string, Value | undefined>>): ValueMap {
@@ -32,7 +32,7 @@ const network = (path: string) => ({ service: 'network', path: `/v2.0/${path}` }
 const ownerOf = (port: ValueMap) => textOf(port.device_owner ?? '');
 
 /** Omits the two default egress rules, which a group keeps unless it declares egress rules. */
-function rulesOf({ security_group_rules: rules }: ValueMap, refers: Refers): ValueMap[] {
+function rulesOf({ security_group_rules: rules }: ValueMap, refers: ReferenceResolver): ValueMap[] {
   const isPlain = (rule: ValueMap) =>
     Object.keys(withoutEmpty({ ...ruleFields(rule), direction: null, ethertype: null })).length ===
     0;
@@ -77,7 +77,7 @@ export const attachmentOf = (volume: ValueMap): ValueMap | undefined =>
   mapsIn(volume.attachments)[0];
 
 /** In the usual order of a handwritten template. */
-export const writtenKinds: readonly WrittenKind[] = [
+export const generatedKinds: readonly GeneratedKind[] = [
   {
     type: 'OS::Neutron::Net',
     from: network('networks'),

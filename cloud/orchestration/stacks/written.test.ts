@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ValueMap } from '../template/value.ts';
 import { templateOf } from './written.ts';
-import { writtenKinds } from './written-kinds.ts';
+import { generatedKinds } from './written-kinds.ts';
 
 test('the template of the project that owns the external network omits it and its subnets', () => {
   const listed: Record<string, ValueMap[]> = {
@@ -14,6 +14,6 @@ test('the template of the project that owns the external network omits it and it
       { id: 's2', name: 'subnet', network_id: 'n2' },
     ],
   };
-  const lists = new Map(writtenKinds.map((kind) => [kind, listed[kind.many] ?? []]));
+  const lists = new Map(generatedKinds.map((kind) => [kind, listed[kind.many] ?? []]));
   expect(Object.keys(templateOf(lists, new Set()).resources)).toEqual(['net', 'subnet']);
 });

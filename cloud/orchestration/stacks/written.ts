@@ -1,12 +1,17 @@
 /** Generates a template from a project's unmanaged resources, to copy or to adopt them. */
 import type { StackCore } from '../core.ts';
 import { stackFailure } from '../failures.ts';
-import { askService } from '../stack-resources/requests.ts';
+import { sendServiceRequest } from '../stack-resources/requests.ts';
 import { resourcesMax } from '../template/definition.ts';
 import { at, isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../template/value.ts';
-import { attachmentOf, type Refers, type WrittenKind, writtenKinds } from './written-kinds.ts';
+import {
+  attachmentOf,
+  type GeneratedKind,
+  generatedKinds,
+  type ReferenceResolver,
+} from './written-kinds.ts';
 
-export interface Written {
+export interface GeneratedStack {
   readonly template: ValueMap;
   readonly environment: ValueMap;
   readonly files: ValueMap;
@@ -14,24 +19,24 @@ export interface Written {
 }
 
 interface Discovered {
-  readonly kind: WrittenKind;
+  readonly kind: GeneratedKind;
   readonly shown: ValueMap;
   readonly id: string;
   readonly name: string;
 }
 
-export async function writeTemplate(
+export async function generateTemplate(
   core: StackCore,
   projectId: string,
   token: string,
-): Promise<Written> {
+): Promise<GeneratedStack> {
   return templateOf(await listAll(core, projectId, token), await inStacks(core, projectId));
 }
 
-export function templateOf(listed: Lists, taken: ReadonlySet<string | null>): Written {
+export function templateOf(listed: Lists, taken: ReadonlySet<string | null>): GeneratedStack {
   const lists = joined(listed);
   const names = new Set<string>();
-  const discovered = writtenKinds.flatMap((kind): Discovered[] =>
+  const discovered = generatedKinds.flatMap((kind): Discovered[] =>
     (lists.get(kind) ?? [])
       .filter((shown) => kind.isOwn?.(shown) !== false)
       .map((shown) => ({ shown, id: kind.idOf?.(shown) ?? textOf(shown.id ?? '') }))
@@ -61,12 +66,12 @@ export function templateOf(listed: Lists, taken: ReadonlySet<string | null>): Wr
   };
 }
 
-type Lists = ReadonlyMap<WrittenKind, readonly ValueMap[]>;
+type Lists = ReadonlyMap<GeneratedKind, readonly ValueMap[]>;
 
 async function listAll(core: StackCore, projectId: string, token: string): Promise<Lists> {
   const caller = { key: '', token: async () => token };
   const answers = new Map<string, Promise<ValueMap[]>>();
-  const listed = async ({ from, many }: WrittenKind): Promise<ValueMap[]> => {
+  const listed = async ({ from, many }: GeneratedKind): Promise<ValueMap[]> => {
     // Without the filter, administrators would get all projects' resources, and shared ones.
     const mine = from.service === 'network' ? `?project_id=${projectId}` : '';
     // External networks belong to other projects.
@@ -74,7 +79,7 @@ async function listAll(core: StackCore, projectId: string, token: string): Promi
     const byId = new Map<string, ValueMap>();
     for (const query of queries) {
       const path = `${from.path}${query}`;
-      const answer = await askService(core, caller, { ...from, method: 'GET', path });
+      const answer = await sendServiceRequest(core, caller, { ...from, method: 'GET', path });
       const all = answer && at(answer, many);
       for (const { keypair, ...one } of mapsIn(all)) {
         const shown = isMap(keypair) ? keypair : one;
@@ -83,8 +88,8 @@ async function listAll(core: StackCore, projectId: string, token: string): Promi
     }
     return [...byId.values()];
   };
-  const lists = new Map<WrittenKind, ValueMap[]>();
-  for (const kind of writtenKinds) {
+  const lists = new Map<GeneratedKind, ValueMap[]>();
+  for (const kind of generatedKinds) {
     const { path } = kind.from;
     const answer = answers.get(path) ?? listed(kind);
     answers.set(path, answer);
@@ -131,7 +136,7 @@ async function inStacks(core: StackCore, projectId: string): Promise<ReadonlySet
   return new Set(rows.map((row) => row.physical_id));
 }
 
-function nameFor({ type }: WrittenKind, { name }: ValueMap, names: Set<string>): string {
+function nameFor({ type }: GeneratedKind, { name }: ValueMap, names: Set<string>): string {
   const kind = type.slice(type.lastIndexOf(':') + 1).toLowerCase();
   const sanitized = textOf(name ?? '').replace(/[^\p{L}\p{N}_-]+/gu, '_');
   const first = sanitized === '' ? kind : sanitized.slice(0, 200);
@@ -144,7 +149,7 @@ function nameFor({ type }: WrittenKind, { name }: ValueMap, names: Set<string>):
   return unique;
 }
 
-function referrer(discovered: readonly Discovered[], lists: Lists): Refers {
+function referrer(discovered: readonly Discovered[], lists: Lists): ReferenceResolver {
   const own = new Map(
     discovered.map(({ id, name }): [string, Value] => [id, { get_resource: name }]),
   );

@@ -6,10 +6,17 @@
 import type { Failure } from '#common';
 import type { Edition } from './edition.ts';
 import { type Environment, typeFor } from './environment.ts';
-import { evaluate, functionIn, holds, type Language, type Scope, Unknown } from './language.ts';
+import {
+  evaluate,
+  evaluateCondition,
+  functionIn,
+  type Language,
+  type Scope,
+  UnknownValue,
+} from './language.ts';
 import { limitExceeded, spend } from './meter.ts';
 import { resolveParameters } from './parameters.ts';
-import { hinted, lined, type Path, placed, problem } from './problem.ts';
+import { type Path, problem, withErrorLine, withErrorPath, withTypingHint } from './problem.ts';
 import { lineIn, type Template } from './template.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from './value.ts';
 import { languageNamed, languageNameOf } from './versions.ts';
@@ -92,12 +99,12 @@ export const resourceKeys = (date: string): readonly string[] => [
 ];
 
 /** A scope in which every resource is unknown, for conditions and for validation. */
-export const nothingYet: ResourceScope = {
+export const unknownResources: ResourceScope = {
   reference: (name) => {
-    throw new Unknown(`The resource ${name}`);
+    throw new UnknownValue(`The resource ${name}`);
   },
   attribute: (name) => {
-    throw new Unknown(`The resource ${name}`);
+    throw new UnknownValue(`The resource ${name}`);
   },
 };
 
@@ -106,7 +113,7 @@ export function defineStack(parts: DefinitionParts): StackDefinition {
   try {
     return new Definer(parts).whole();
   } catch (error) {
-    throw hinted(lined(error, template.lineOf), template.source);
+    throw withTypingHint(withErrorLine(error, template.lineOf), template.source);
   }
 }
 
@@ -118,8 +125,13 @@ export const evaluateIn = (
 ): Value => evaluate(value, scopeOf(inputs, resources), languageNamed(inputs.language), path);
 
 /** Adds the line number to an error. It may parse the template, so call it only within a job. */
-export const linedIn = ({ template: { source, edition } }: StackDefinition, error: unknown) =>
-  lined(error, (path) => (typeof source === 'string' ? lineIn(source, edition, path) : undefined));
+export const withDefinitionLine = (
+  { template: { source, edition } }: StackDefinition,
+  error: unknown,
+) =>
+  withErrorLine(error, (path) =>
+    typeof source === 'string' ? lineIn(source, edition, path) : undefined,
+  );
 
 function scopeOf(inputs: Inputs, resources: ResourceScope): Scope {
   const { edition, parameters, files, conditions, facade } = inputs;
@@ -177,7 +189,10 @@ class Definer {
       facade: parts.facade ?? {},
       conditions: new Map(),
     };
-    this.scope = { ...scopeOf(this.inputs, nothingYet), condition: (name) => this.condition(name) };
+    this.scope = {
+      ...scopeOf(this.inputs, unknownResources),
+      condition: (name) => this.condition(name),
+    };
   }
 
   whole(): StackDefinition {
@@ -215,7 +230,7 @@ class Definer {
   }
 
   private holds(value: Value, path: Path): boolean {
-    return holds(value, this.scope, this.language, path);
+    return evaluateCondition(value, this.scope, this.language, path);
   }
 
   private resources(): ReadonlyMap<string, ResourceDefinition> {
@@ -237,7 +252,7 @@ class Definer {
         if (condition !== undefined && !this.holds(condition, [...path, 'condition'])) continue;
         all.set(name, this.resource(name, one));
       } catch (error) {
-        throw placed(error, path);
+        throw withErrorPath(error, path);
       }
     }
     for (const { name, requires } of all.values())
@@ -352,7 +367,7 @@ class Definer {
     try {
       return textOf(evaluate(value, this.scope, this.language, []));
     } catch (error) {
-      if (error instanceof Unknown) return undefined;
+      if (error instanceof UnknownValue) return undefined;
       throw error;
     }
   }

@@ -4,7 +4,7 @@ import { suggest, withLineFeeds } from '#common';
 import { type Edition, newestEdition } from './edition.ts';
 import { fitsGlob } from './glob.ts';
 import { spend, spendOn } from './meter.ts';
-import { hinted, problem } from './problem.ts';
+import { problem, withTypingHint } from './problem.ts';
 import { at, isEqual, isList, isMap, jsonOf, textOf, type Value, type ValueMap } from './value.ts';
 import { parseYaml } from './yaml.ts';
 
@@ -51,7 +51,7 @@ export function readEnvironmentFile(
     parsed?.check(1);
     return sectionsOf((parsed === undefined ? spendOn(source ?? null) : parsed.value) ?? {});
   } catch (error) {
-    throw hinted(error, source);
+    throw withTypingHint(error, source);
   }
 }
 
@@ -218,7 +218,7 @@ export const hookNames: readonly string[] = ['create', 'update', 'delete'].flatM
 ]);
 
 /** The registry for a nested stack: its `resources` are the entries below the resource's name. */
-export function registryWithin(
+export function nestedRegistry(
   registry: ValueMap,
   resource: string,
   edition: Edition = newestEdition,
@@ -234,7 +234,7 @@ export function registryWithin(
 }
 
 /** Collects a resource's `restricted_actions` or `hooks` from every matching entry. */
-export function wordsFor(
+export function registryOptionsFor(
   registry: ValueMap,
   resource: string,
   what: 'restricted_actions' | 'hooks',

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { isFailure } from '#common';
-import { defineStack, evaluateIn, nothingYet } from './definition.ts';
+import { defineStack, evaluateIn, unknownResources } from './definition.ts';
 import { noEnvironment } from './environment.ts';
 import { readTemplate } from './template.ts';
 import type { Value } from './value.ts';
@@ -61,7 +61,7 @@ test.each(versions.map(({ date }) => date))(
       )
         continue;
       expected.push([given, answer.refused === true ? 'refused' : answer.result]);
-      answers.push([given, answerOf(() => evaluateIn(stack.inputs, given, nothingYet, []))]);
+      answers.push([given, answerOf(() => evaluateIn(stack.inputs, given, unknownResources, []))]);
     }
     expect(answers).toEqual(expected);
   },

@@ -1,22 +1,22 @@
 /** Evaluates template values from parameters and files alone, before a stack exists. */
-import { nothingYet } from './definition.ts';
+import { unknownResources } from './definition.ts';
 import type { Environment } from './environment.ts';
-import { evaluate, type Scope, Unknown } from './language.ts';
+import { evaluate, type Scope, UnknownValue } from './language.ts';
 import type { Template } from './template.ts';
 import { at, type ValueMap } from './value.ts';
 
 /** Omits the values that are not known yet. */
-export function knownOf(
+export function knownValuesOf(
   values: ValueMap,
   template: Template,
   { parameters, parameter_defaults: defaults }: Environment,
   files: Readonly<Record<string, string>>,
 ): ValueMap {
   const unknown = (what: string): never => {
-    throw new Unknown(what);
+    throw new UnknownValue(what);
   };
   const scope: Scope = {
-    ...nothingYet,
+    ...unknownResources,
     edition: template.edition,
     parameter: (name) =>
       at(parameters, name) ??
@@ -33,7 +33,7 @@ export function knownOf(
       try {
         return [[name, evaluate(value, scope, template.version, ['properties', name])]];
       } catch (error) {
-        if (error instanceof Unknown) return [];
+        if (error instanceof UnknownValue) return [];
         throw error;
       }
     }),

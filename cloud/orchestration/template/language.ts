@@ -2,7 +2,7 @@
 
 import type { Edition } from './edition.ts';
 import { spend, spendOn } from './meter.ts';
-import { type Path, placed, problem } from './problem.ts';
+import { type Path, problem, withErrorPath } from './problem.ts';
 import { isList, isMap, type Value, type ValueMap } from './value.ts';
 
 /** What functions can read from their stack. A value that is not known yet throws `Unknown`. */
@@ -19,7 +19,7 @@ export interface Scope {
   facade(what: string): Value;
 }
 
-export class Unknown extends Error {
+export class UnknownValue extends Error {
   constructor(what: string) {
     super(`${what} is not known yet`);
     this.name = 'Unknown';
@@ -62,7 +62,8 @@ function walk(
   path: Path,
   depth: number,
 ): Value | typeof absent {
-  if (depth > depthMax) throw placed(problem('The value is nested too deeply. Flatten it'), path);
+  if (depth > depthMax)
+    throw withErrorPath(problem('The value is nested too deeply. Flatten it'), path);
   if (!isList(value) && !isMap(value)) return spendOn(value);
   spend(2);
   const inner = (one: Value, ...within: Path) =>
@@ -86,7 +87,7 @@ function walk(
     // Invariant: results are charged here, so functions charge only for extra work.
     return result === absent || call.name === 'if' ? result : spendOn(result);
   } catch (error) {
-    throw placed(error, [...path, call.name]);
+    throw withErrorPath(error, [...path, call.name]);
   }
 }
 
@@ -104,10 +105,15 @@ export function functionIn(
 }
 
 /** Evaluates a condition: a name, a boolean or a condition function. */
-export function holds(value: Value, scope: Scope, language: Language, path: Path): boolean {
+export function evaluateCondition(
+  value: Value,
+  scope: Scope,
+  language: Language,
+  path: Path,
+): boolean {
   const within: Language = { functions: language.conditions, conditions: language.conditions };
   const result = evaluate(value, scope, within, path);
   if (typeof result === 'boolean') return result;
   if (typeof result === 'string') return scope.condition(result);
-  throw placed(problem(`Invalid condition "${JSON.stringify(result)}"`), path);
+  throw withErrorPath(problem(`Invalid condition "${JSON.stringify(result)}"`), path);
 }

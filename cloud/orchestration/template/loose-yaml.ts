@@ -13,7 +13,7 @@ interface Open {
 }
 
 /** Returns equivalent valid YAML with the same line numbers. */
-export function tightened(text: string): string {
+export function toStrictYaml(text: string): string {
   const open: Open = { quote: '', depth: 0 };
   let margin = 0;
   /** Lines indented further than this are the text of a `|` or `>`. */

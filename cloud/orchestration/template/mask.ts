@@ -42,10 +42,10 @@ export function maskerOf({ secrets, masksCredentials }: Masking): (value: Value)
 }
 
 /** Keeps the structure of lists and maps, and masks every value that is not empty. */
-export function blanked(value: Value): Value {
-  if (isList(value)) return value.map(blanked);
+export function fullyMasked(value: Value): Value {
+  if (isList(value)) return value.map(fullyMasked);
   if (!isMap(value)) return value === null || value === '' ? value : mask;
-  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, blanked(one)]));
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, fullyMasked(one)]));
 }
 
 export function textsIn(value: Value): string[] {

@@ -7,7 +7,7 @@ import { partsOf } from './functions/text.ts';
 import { parseJson, withPlainNumbers } from './json.ts';
 import { mask } from './mask.ts';
 import { spend, spendOn } from './meter.ts';
-import { isLimit, placed, problem } from './problem.ts';
+import { isLimit, problem, withErrorPath } from './problem.ts';
 import {
   at,
   isList,
@@ -60,7 +60,7 @@ export function readParameters(
       try {
         return [name, readParameter(name, declaration, edition)];
       } catch (error) {
-        throw placed(error, ['parameters', name]);
+        throw withErrorPath(error, ['parameters', name]);
       }
     }),
   );
@@ -106,14 +106,14 @@ function readParameter(name: string, declaration: Value, edition: Edition): Para
 export const isTrue = (value: Value | undefined): boolean =>
   /^(?:true|yes|on|1|y|t)$/i.test(textOf(value ?? false));
 
-export interface Given {
+export interface ParameterInputs {
   readonly parameters: ValueMap;
   readonly defaults: ValueMap;
 }
 
 export function resolveParameters(
   declared: ReadonlyMap<string, Parameter>,
-  inputs: Given,
+  inputs: ParameterInputs,
   edition: Edition,
 ): ReadonlyMap<string, Value> {
   const unknown = Object.keys(inputs.parameters).find((name) => !declared.has(name));
@@ -132,7 +132,7 @@ export function resolveParameters(
       try {
         return [name, typed(parameter, value, edition)];
       } catch (error) {
-        if (isLimit(error)) throw placed(error, ['parameters', name]);
+        if (isLimit(error)) throw withErrorPath(error, ['parameters', name]);
         const why = error instanceof Error ? error.message : '';
         // The message must not quote a hidden value, because it is logged and shown.
         const shown = parameter.hidden ? 'its value is not allowed' : why;
@@ -220,7 +220,7 @@ export function asBoolean(value: Value): boolean {
 }
 
 /** The API representation: a string, masked if the parameter is hidden. */
-export function shownParameter(parameter: Parameter, value: Value): string {
+export function parameterText(parameter: Parameter, value: Value): string {
   if (parameter.hidden) return mask;
   if (parameter.type === 'comma_delimited_list' && isList(value))
     return value.map(textOf).join(',');

@@ -47,7 +47,7 @@ export const isLimit = (error: unknown): boolean =>
 
 export const pathText = (path: Path): string => path.join('.');
 
-export function placed(error: unknown, path: Path): unknown {
+export function withErrorPath(error: unknown, path: Path): unknown {
   if (!(error instanceof Failure) || error.kind !== 'invalid' || error.facts.path !== undefined)
     return error;
   const where = path.length === 0 ? '' : `${pathText(path)}: `;
@@ -60,7 +60,7 @@ export function placed(error: unknown, path: Path): unknown {
 }
 
 /** Undefined for an exceeded limit too, because no budget is left to find the line. */
-export function unlinedPlaceOf(error: unknown): Path | undefined {
+export function pathWithoutLine(error: unknown): Path | undefined {
   if (!isFailure(error, 'invalid') || isLimit(error)) return undefined;
   const { path, line } = error.facts;
   return typeof path === 'string' && path !== '' && line === undefined
@@ -68,8 +68,8 @@ export function unlinedPlaceOf(error: unknown): Path | undefined {
     : undefined;
 }
 
-export function lined(error: unknown, lineOf: (path: Path) => number | undefined): unknown {
-  const location = unlinedPlaceOf(error);
+export function withErrorLine(error: unknown, lineOf: (path: Path) => number | undefined): unknown {
+  const location = pathWithoutLine(error);
   const line = location && lineOf(location);
   if (line === undefined || !isFailure(error)) return error;
   const text = `${error.facts.why} (line ${line})`;
@@ -81,7 +81,7 @@ export const inFile = (error: Failure, file: string): Failure =>
   reworded(error, `${file}: ${error.facts.why ?? error.message}`);
 
 /** Adds a hint about copy-and-paste artifacts in the text, which are the likely cause. */
-export function hinted(error: unknown, text: Value | undefined): unknown {
+export function withTypingHint(error: unknown, text: Value | undefined): unknown {
   const hint = typeof text === 'string' && !isLimit(error) ? typingHint(text) : '';
   if (hint === '' || !isFailure(error, 'invalid') || error.message.endsWith(hint)) return error;
   return reworded(error, `${error.facts.why ?? error.message}${hint}`);
@@ -91,7 +91,7 @@ const reworded = ({ code, facts }: Failure, why: string): Failure =>
   new Failure('invalid', code, why, { facts: { path: '', ...facts, why }, worded: true });
 
 /** The original message, without the paths that were added to it. */
-export function bareOf(error: unknown): string {
+export function originalMessageOf(error: unknown): string {
   let first = error;
   while (first instanceof Failure && first.cause instanceof Failure) first = first.cause;
   return messageOf(first);

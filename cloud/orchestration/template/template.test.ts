@@ -4,11 +4,11 @@ import { Script } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { messageOf } from '#common';
-import { foresee } from '../stack-resources/properties.ts';
+import { knownPropertiesOf } from '../stack-resources/properties.ts';
 import { value as valueType } from '../types/heat/values.ts';
 import { defineStack, evaluateIn, type ResourceScope } from './definition.ts';
 import { mergeEnvironments, readEnvironment, typeFor } from './environment.ts';
-import { shownParameter } from './parameters.ts';
+import { parameterText } from './parameters.ts';
 import { readTemplate } from './template.ts';
 import { Numeral, type Value } from './value.ts';
 import { parseYaml } from './yaml.ts';
@@ -138,7 +138,7 @@ describe('a template', () => {
     const resources = `${head}resources:\n  one:\n    type: OS::Heat::Value\n    properties:\n      value: {list_join: 1}\n`;
     const stack = define(resources);
     const one = stack.resources.get('one');
-    const value = () => one && foresee(stack, valueType, one, noResources);
+    const value = () => one && knownPropertiesOf(stack, valueType, one, noResources);
     expect(why(value)).toMatch(
       /^resources\.one\.properties\.value\.list_join: Incorrect .* \(line 6\)$/,
     );
@@ -208,7 +208,7 @@ parameters:
     const { parameters, template } = defineWith({ count: '3', word: 'abc' })();
     expect([parameters.get('names'), parameters.get('count')]).toEqual([['a', '1'], 3]);
     const word = template.parameters.get('word');
-    expect(word && shownParameter(word, 'abc')).toBe('******');
+    expect(word && parameterText(word, 'abc')).toBe('******');
     expect(why(defineWith({ count: 4, word: 'abc' }))).toContain('4 is not a multiple of 2');
     expect(why(defineWith({ count: 11, word: 'abc' }))).toContain('out of range (min: 1, max: 9)');
     expect(why(defineWith({ count: 3, word: 'secret7' }))).not.toContain('secret7');

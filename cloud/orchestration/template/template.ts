@@ -4,7 +4,7 @@ import { cfnPath, fromCloudFormation, isCloudFormation } from './cloud-formation
 import { type Edition, newestEdition } from './edition.ts';
 import { perJob, spendOn } from './meter.ts';
 import { type Parameter, readParameters } from './parameters.ts';
-import { hinted, isLimit, lined, type Path, problem } from './problem.ts';
+import { isLimit, type Path, problem, withErrorLine, withTypingHint } from './problem.ts';
 import { at, isMap, textOf, type Value, type ValueMap } from './value.ts';
 import { cfnVersion, findVersion, type LanguageVersion, versions } from './versions.ts';
 import { parseYaml } from './yaml.ts';
@@ -66,7 +66,7 @@ function read(source: Value, edition: Edition): Template {
       checkText: () => parsed?.check(2),
     };
   } catch (error) {
-    throw hinted(lined(error, lineOf), source);
+    throw withTypingHint(withErrorLine(error, lineOf), source);
   }
 }
 

@@ -84,8 +84,8 @@ const conditionFunctions = (since: string): Functions => ({
   get_param: lookup.getParam,
   equals: collections.equals,
   not: collections.not,
-  and: collections.several('every'),
-  or: collections.several('some'),
+  and: collections.booleanOperator('every'),
+  or: collections.booleanOperator('some'),
   ...(since < '2017-09-01' ? {} : { yaql, contains: collections.contains }),
 });
 

@@ -19,9 +19,9 @@ import {
 import { withLineFeeds } from '#common';
 import { type Edition, newestEdition } from './edition.ts';
 import { jsonMapIn, repeatsKey } from './json.ts';
-import { tightened } from './loose-yaml.ts';
+import { toStrictYaml } from './loose-yaml.ts';
 import { perJob, spendOn, spendScan, tooDeep } from './meter.ts';
-import { hinted, type Path, problem } from './problem.ts';
+import { type Path, problem, withTypingHint } from './problem.ts';
 import { floatOf, integerOf, Numeral, type Value } from './value.ts';
 import { bindAliases, spendOnTokens } from './yaml-cost.ts';
 
@@ -33,7 +33,7 @@ export interface ParsedText {
   check(depth: number): void;
 }
 
-export interface Reading {
+export interface YamlOptions {
   readonly what?: string;
   readonly edition?: Edition;
 }
@@ -96,7 +96,7 @@ const aliasCountMax = 1_000;
 
 const parsers = perJob<string, Map<string, ParsedText>>();
 
-export function parseYaml(source: string, reading: Reading = {}): ParsedText {
+export function parseYaml(source: string, reading: YamlOptions = {}): ParsedText {
   const { what = 'template', edition = newestEdition } = reading;
   const known = parsers(source, () => new Map());
   const key = `${what} ${edition}`;
@@ -123,7 +123,7 @@ function parsedText(source: string, what: string, edition: Edition): ParsedText 
       },
     };
   } catch (error) {
-    throw hinted(error, source);
+    throw withTypingHint(error, source);
   }
 }
 
@@ -155,7 +155,7 @@ type Read = ReturnType<typeof read>;
 function readLoosely(text: string): Read {
   const strict = read(text);
   if (strict.wrong === undefined) return strict;
-  const tight = tightened(text);
+  const tight = toStrictYaml(text);
   const loose = tight === text ? strict : read(tight);
   return loose.wrong === undefined ? loose : strict;
 }

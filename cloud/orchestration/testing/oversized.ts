@@ -33,7 +33,7 @@ export const templateOf = (resources: ValueMap, more: ValueMap = {}): ValueMap =
   ...more,
 });
 
-export const valued = (value: Value): ValueMap => ({
+export const valueResource = (value: Value): ValueMap => ({
   type: 'OS::Heat::Value',
   properties: { value },
 });
@@ -69,7 +69,7 @@ const body = (make: () => ValueMap, refusal?: RegExp) => posted('/stacks/preview
 const template = (make: () => Value, refusal?: RegExp) =>
   body(() => ({ template: make() }), refusal);
 const value = (make: () => Value, refusal?: RegExp) =>
-  template(() => templateOf({ v: valued(make()) }), refusal);
+  template(() => templateOf({ v: valueResource(make()) }), refusal);
 const parameter = (make: () => ValueMap, refusal?: RegExp) =>
   template(() => templateOf({}, { parameters: { p: make() } }), refusal);
 
@@ -77,7 +77,10 @@ const parameter = (make: () => ValueMap, refusal?: RegExp) =>
 const withParameter = (preset: () => Value, use: () => Value, refusal: RegExp) =>
   template(
     () =>
-      templateOf({ v: valued(use()) }, { parameters: { p: { type: 'json', default: preset() } } }),
+      templateOf(
+        { v: valueResource(use()) },
+        { parameters: { p: { type: 'json', default: preset() } } },
+      ),
     refusal,
   );
 const p = { get_param: 'p' };
@@ -162,7 +165,7 @@ const functions: Readonly<Record<string, Oversized>> = {
   ),
   'file-copies': body(
     () => ({
-      template: templateOf({ v: valued(times(20_000, () => ({ get_file: 'f' }))) }),
+      template: templateOf({ v: valueResource(times(20_000, () => ({ get_file: 'f' }))) }),
       files: { f: 'x'.repeat(1_000_000) },
     }),
     bytes,
@@ -238,7 +241,10 @@ const structures: Readonly<Record<string, Oversized>> = {
     () => templateOf(mapOf(3, 'g', () => groupOf(500, none))),
     resources,
   ),
-  'group-copies': template(() => templateOf({ g: groupOf(900, valued(numbers(100_000))) }), values),
+  'group-copies': template(
+    () => templateOf({ g: groupOf(900, valueResource(numbers(100_000))) }),
+    values,
+  ),
   'chain-length': template(
     () =>
       templateOf({

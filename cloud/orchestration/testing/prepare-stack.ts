@@ -2,7 +2,7 @@
 import type { Operations } from '#cloud/operations';
 import { type State, tablesOf } from '#cloud/state';
 import { createStack, revise } from '../stacks/change.ts';
-import { numbered } from '../stacks/view.ts';
+import { normalizedStackRow } from '../stacks/view.ts';
 import type { StackTables } from '../tables.ts';
 import { readEnvironment } from '../template/environment.ts';
 import { coreFor } from './cloud.ts';
@@ -43,7 +43,7 @@ export async function prepareStack(
       .selectAll()
       .where('id', '=', id)
       .executeTakeFirstOrThrow();
-    return await revise(core, tx, numbered(row), { action, content });
+    return await revise(core, tx, normalizedStackRow(row), { action, content });
   });
   return stack.operation_id ?? '';
 }

@@ -7,7 +7,7 @@ import {
   type OversizedRequest,
   templateOf,
   times,
-  valued,
+  valueResource,
   yaql,
 } from './oversized.ts';
 
@@ -59,7 +59,7 @@ export function randomTemplate(seed: number): OversizedRequest {
   };
   const resource = (depth: number): Value =>
     depth === 0
-      ? valued(pick(text, list)(1 + random.below(5)))
+      ? valueResource(pick(text, list)(1 + random.below(5)))
       : groupOf(pick(2, 10, 30, 1_000), resource(depth - 1));
   const parameters = {
     text: { type: 'string', default: 'K'.repeat(size() * 10) },
@@ -70,7 +70,7 @@ export function randomTemplate(seed: number): OversizedRequest {
 }
 
 /** A YAQL expression forces evaluation in the pool, where a test can see the budget. */
-const expression = { sum: valued(yaql('1 + 1')) };
+const expression = { sum: valueResource(yaql('1 + 1')) };
 
 /** A factor of 1 gives a typical size. */
 export const ordinaryTemplates: Readonly<Record<string, (factor: number) => OversizedRequest>> = {
@@ -79,20 +79,22 @@ export const ordinaryTemplates: Readonly<Record<string, (factor: number) => Over
       templateOf({
         ...expression,
         ...mapOf(50 * factor, 'r', (at) => ({
-          ...valued({ str_replace: { template: 'host-N', params: { N: at } } }),
+          ...valueResource({ str_replace: { template: 'host-N', params: { N: at } } }),
           depends_on: at === 0 ? [] : [`r${at - 1}`],
         })),
       }),
     ),
   members: (factor) =>
-    previewOf(templateOf({ ...expression, g: groupOf(50 * factor, valued('node-%index%')) })),
+    previewOf(
+      templateOf({ ...expression, g: groupOf(50 * factor, valueResource('node-%index%')) }),
+    ),
   items: (factor) => {
     const items = times(500 * factor, (at) => `10.0.${at}.0/24`);
     const rules = {
       repeat: { for_each: { NET: { list_concat_unique: [items] } }, template: { from: 'NET' } },
     };
     return previewOf(
-      templateOf({ v: valued(yaql('$.data.select($.from).distinct().len()', rules)) }),
+      templateOf({ v: valueResource(yaql('$.data.select($.from).distinct().len()', rules)) }),
     );
   },
 };

@@ -25,7 +25,7 @@ export function driftBetween(
   return drift;
 }
 
-export const givenOf = (properties: ValueMap, names: readonly string[]): ValueMap =>
+export const pickProperties = (properties: ValueMap, names: readonly string[]): ValueMap =>
   Object.fromEntries(Object.entries(properties).filter(([name]) => names.includes(name)));
 
 const isAddress = /^(?=.*:)[0-9a-f:.]+(\/\d+)?$/i;

@@ -80,7 +80,7 @@ export function entityType(declared: Entity): ResourceType {
       : { update: (resource: Resource) => update(declared, resource) }),
     remove: (resource) => removeEntity(resource, declared),
     check: async (resource) => {
-      if ((await show(resource)) === undefined) throw gone(entity);
+      if ((await show(resource)) === undefined) throw resourceNotFoundFailure(entity);
       return done();
     },
     drift: async (resource) => {
@@ -106,7 +106,7 @@ export const retirementQuery = ({ removal, restorableSeconds: seconds }: Resourc
   removal === 'retired' && seconds > 0 ? `?retire_for=${seconds}` : '';
 
 /** The resource exists and has its data, but is not in the state that a check expects. */
-export const unready = (what: string, status: string): Failure =>
+export const resourceNotReady = (what: string, status: string): Failure =>
   new Failure(
     'invalid',
     'resource-unready',
@@ -120,7 +120,7 @@ export const refused = (why: string): Failure =>
 export const inError = (why: string): Failure =>
   new Failure('invalid', 'resource-in-error', why, { worded: true });
 
-export const gone = (what: string): Failure =>
+export const resourceNotFoundFailure = (what: string): Failure =>
   new Failure(
     'missing',
     'resource-gone',

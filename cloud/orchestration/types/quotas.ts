@@ -5,9 +5,9 @@
  */
 import { at, isList, mapIn, textOf, type ValueMap } from '../template/value.ts';
 import { driftBetween } from './drift.ts';
-import { gone } from './entity.ts';
+import { resourceNotFoundFailure } from './entity.ts';
 import { idOf } from './identity/accounts.ts';
-import { inPlace, integer, needed, text } from './schema.ts';
+import { inPlace, integer, mandatory, text } from './schema.ts';
 import {
   done,
   type Progress,
@@ -34,7 +34,7 @@ const managedIn = ({ managed }: ValueMap): string[] => (isList(managed) ? manage
 async function read(api: QuotaApi, resource: Resource, below: string): Promise<ValueMap> {
   const path = `${api.path}/${below}`;
   const answer = await resource.get(api.service, path);
-  if (answer === undefined) throw gone('project');
+  if (answer === undefined) throw resourceNotFoundFailure('project');
   return mapIn(at(answer, api.entity));
 }
 
@@ -126,7 +126,7 @@ async function apply(api: QuotaApi, resource: Resource): Promise<Progress> {
 function quotaType(api: QuotaApi): ResourceType {
   const limit = integer({ ...inPlace, constraints: [{ range: { min: -1 } }] });
   const properties = {
-    project: text(needed),
+    project: text(mandatory),
     ...Object.fromEntries(api.limits.map((name) => [name, limit])),
   };
   const show = (resource: Resource) => read(api, resource, resource.physicalId ?? '');

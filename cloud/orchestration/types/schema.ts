@@ -2,7 +2,7 @@
 import { type Constraint, constrain } from '../template/constraints.ts';
 import { spend, spendOn } from '../template/meter.ts';
 import { asBoolean, asNumber } from '../template/parameters.ts';
-import { type Path, placed, problem } from '../template/problem.ts';
+import { type Path, problem, withErrorPath } from '../template/problem.ts';
 import {
   at,
   isList,
@@ -69,7 +69,8 @@ export const list = (item?: Property, more: More = {}): Property =>
   kind('list')({ ...(item === undefined ? {} : { item }), ...more });
 export const oneOf = (values: readonly Value[], more: More = {}): Property =>
   text({ constraints: [{ allowed_values: values }], ...more });
-export const found = (finds: Lookup, more: More = {}): Property => text({ finds, ...more });
+export const lookupProperty = (finds: Lookup, more: More = {}): Property =>
+  text({ finds, ...more });
 
 /** A property of Heat that is not supported: any value but an empty one is refused. */
 export const unsupported = (why: string): More => ({
@@ -79,7 +80,7 @@ export const unsupported = (why: string): More => ({
 /** Updated in place, including nested values. */
 export const inPlace = { updates: true } as const;
 export const fixed = { immutable: true } as const;
-export const needed = { required: true } as const;
+export const mandatory = { required: true } as const;
 export const atLeast = (min: number) => ({ constraints: [{ range: { min } }] });
 
 /** Converts properties and applies defaults. `unknown` names those that are not known yet. */
@@ -91,7 +92,7 @@ export function readProperties(
 ): ValueMap {
   const values = renamed(schema, input);
   const odd = Object.keys(values).find((name) => !Object.hasOwn(schema, name));
-  if (odd !== undefined) throw placed(problem(`Unknown Property ${odd}`), path);
+  if (odd !== undefined) throw withErrorPath(problem(`Unknown Property ${odd}`), path);
   const read: Record<string, Value> = {};
   spend(2 * Object.keys(schema).length);
   for (const [name, property] of Object.entries(schema)) {
@@ -101,9 +102,10 @@ export function readProperties(
     try {
       if (value !== null) read[name] = readValue(property, value, [...path, name]);
       else if (property.default !== undefined) read[name] = property.default;
-      else if (property.required) throw placed(problem(`Property ${name} not assigned`), path);
+      else if (property.required)
+        throw withErrorPath(problem(`Property ${name} not assigned`), path);
     } catch (error) {
-      throw placed(error, [...path, name]);
+      throw withErrorPath(error, [...path, name]);
     }
   }
   return read;
@@ -159,7 +161,7 @@ function readList({ item }: Property, value: Value, path: Path): Value {
       // As in Heat, null in a list of maps is an empty map.
       return readValue(item, one ?? (item.type === 'map' ? {} : ''), within);
     } catch (error) {
-      throw placed(error, within);
+      throw withErrorPath(error, within);
     }
   });
 }

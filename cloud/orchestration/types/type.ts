@@ -210,10 +210,10 @@ export interface Expiry extends Pick<ServiceRequest, 'service' | 'path'> {
 export const done = (more: Omit<Progress, 'done'> = {}): Progress => ({ done: true, ...more });
 export const waiting = (more: Omit<Progress, 'done'> = {}): Progress => ({ done: false, ...more });
 
-export type Act = (resource: Resource) => Promise<Progress>;
+export type ResourceAction = (resource: Resource) => Promise<Progress>;
 
 /** User data that is destroyed with a resource. Plans warn of changes that would lose it. */
-export interface HeldData {
+export interface UserDataInfo {
   /** A noun phrase such as "the contents of the volume"; undefined if there is no data. */
   what(properties: ValueMap): string | undefined;
   /** Its `remove` keeps the resource restorable when an update removes it. */
@@ -236,19 +236,19 @@ export interface ResourceType {
   readonly name: string;
   readonly properties: Schema;
   /** Required of every type whose deletion destroys user data. */
-  readonly holds?: HeldData;
+  readonly holds?: UserDataInfo;
   /** Attribute names and their descriptions. */
   readonly attributes: Readonly<Record<string, string>>;
   /** Required if the type returns a secret without a service checking the caller's token. */
   readonly secret?: SecretParts;
   /** Its attributes repeat its properties, into which a template may have put a secret. */
   readonly showsProperties?: true;
-  readonly create: Act;
+  readonly create: ResourceAction;
   /** Applies the differences between `before` and `properties` in place. */
-  readonly update?: Act;
-  readonly remove: Act;
+  readonly update?: ResourceAction;
+  readonly remove: ResourceAction;
   /** Runs before `update` when a replaced resource returns, to undo its replacement's takeovers. */
-  readonly reclaim?: Act;
+  readonly reclaim?: ResourceAction;
   /**
    * The resource only connects others, and `create` restores it. An `exclusive` link keeps its
    * target from being linked elsewhere.
@@ -258,13 +258,13 @@ export interface ResourceType {
   untouched?(progress: ValueMap): readonly string[];
   /** Why this change in place is refused, if it is. */
   forbids?(before: ValueMap, after: ValueMap): string | undefined;
-  readonly suspend?: Act;
-  readonly resume?: Act;
+  readonly suspend?: ResourceAction;
+  readonly resume?: ResourceAction;
   /**
    * Fails if the resource is unhealthy. Only a failure of kind `missing` or with the code
    * `resource-in-error` justifies replacing it.
    */
-  readonly check?: Act;
+  readonly check?: ResourceAction;
   /** The actual values of drifted properties that `update` can repair. */
   drift?(resource: Resource): Promise<ValueMap>;
   /** Saves the data, and records its ids under `kept`. `isLast` is set before a deletion. */
@@ -288,7 +288,7 @@ export interface ResourceType {
   /** Charges the running job for what actions will build, such as a group's members. */
   afford?(properties: ValueMap): void;
   /** Takes over an existing physical resource. The default is `check`. */
-  readonly adopt?: Act;
+  readonly adopt?: ResourceAction;
   /** The schema of its `update_policy`, which actions read as `policy`. */
   readonly policies?: Schema;
   /** False if the type cannot be adopted. */

@@ -1,31 +1,43 @@
 /** Advances a stack's resource actions in progress, eight at a time, and returns the results. */
 
 import { Gate, isFailure, messageOf } from '#common';
-import { isPassing } from '../failures.ts';
+import { isTransientFailure } from '../failures.ts';
 import { withBudget } from '../jobs/compute.ts';
-import { driftKey, unsureIn } from '../plan/judge.ts';
+import { driftKey, propertiesToReapply } from '../plan/judge.ts';
 import { isForeign } from '../stack-resources/foreign.ts';
 import { LiveResource } from '../stack-resources/live-resource.ts';
 import { Lookups, withIds } from '../stack-resources/lookups.ts';
-import { askService } from '../stack-resources/requests.ts';
+import { sendServiceRequest } from '../stack-resources/requests.ts';
 import { authorOf, tokenFor } from '../stack-resources/rights.ts';
 import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import { typeOf } from '../stack-resources/types.ts';
 import type { StackView } from '../stacks/view.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
 import { stack as stackType } from '../types/heat/stacks.ts';
-import type { Act, Expiry, Progress, ResourceType } from '../types/type.ts';
-import { heldBack, hookOf, isIdle, isPast, pausedReason, rested } from './hooks.ts';
+import type { Expiry, Progress, ResourceAction, ResourceType } from '../types/type.ts';
+import {
+  hookOf,
+  isIdle,
+  isPausedAfterAction,
+  pauseAfterAction,
+  pausedReason,
+  withFormerStatus,
+} from './hooks.ts';
 
 const atOnceMax = 8;
 
 /** Actions that apply to existing resources, and change no definition. */
-export const visits: ReadonlySet<string> = new Set(['SUSPEND', 'RESUME', 'CHECK', 'SNAPSHOT']);
+export const passiveActions: ReadonlySet<string> = new Set([
+  'SUSPEND',
+  'RESUME',
+  'CHECK',
+  'SNAPSHOT',
+]);
 
 /** In the progress of an update: a replaced resource has returned, and `reclaim` has not run. */
 export const returningKey = 'isReturning';
 
-export interface Acted {
+export interface ResourceActionResult {
   readonly thing: ResourceRecord;
   /** Whether the action has ended, or has new state to store. */
   readonly changed: boolean;
@@ -33,7 +45,7 @@ export interface Acted {
   readonly expiry?: Expiry | undefined;
 }
 
-export async function actAll(view: StackView): Promise<Acted[]> {
+export async function advanceActions(view: StackView): Promise<ResourceActionResult[]> {
   const gate = new Gate({
     name: 'stack',
     inFlightMax: atOnceMax,
@@ -62,7 +74,7 @@ export function lookupsFor(view: StackView): Lookups {
     isId.test(row.physical_id ?? '') ? [row.physical_id] : [],
   );
   return new Lookups(
-    (request) => askService(core, caller, request),
+    (request) => sendServiceRequest(core, caller, request),
     new Set(own.filter((id) => id !== null)),
   );
 }
@@ -70,19 +82,26 @@ export function lookupsFor(view: StackView): Lookups {
 /** Other physical ids are names that users choose, which may be ambiguous. */
 const isId = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
-async function act(view: StackView, resource: ResourceRecord, lookups: Lookups): Promise<Acted> {
+async function act(
+  view: StackView,
+  resource: ResourceRecord,
+  lookups: Lookups,
+): Promise<ResourceActionResult> {
   let live: LiveResource | undefined;
   try {
     if (hookOf(resource) !== undefined) return { thing: resource, changed: false, gone: false };
-    if (isIdle(resource)) return { thing: rested(resource), changed: true, gone: false };
-    if (isPast(resource)) return ended(resource, { done: true });
+    if (isIdle(resource)) return { thing: withFormerStatus(resource), changed: true, gone: false };
+    if (isPausedAfterAction(resource)) return applyProgress(resource, { done: true });
     live = await liveOf(view, resource, lookups);
-    return ended(resource, heldBack(view, resource, await run(view, resource, live)));
+    return applyProgress(
+      resource,
+      pauseAfterAction(view, resource, await runAction(view, resource, live)),
+    );
   } catch (error) {
     const id = live?.createdId;
     const known = id === undefined ? resource : withChange(resource, { physical_id: id });
     // A service is busy or unreachable: retry until the stack's timeout.
-    if (isPassing(error))
+    if (isTransientFailure(error))
       return {
         thing: known,
         changed: known.row.physical_id !== resource.row.physical_id,
@@ -96,11 +115,11 @@ async function act(view: StackView, resource: ResourceRecord, lookups: Lookups):
     // The stack does not keep an id that it could not adopt.
     const left =
       resource.action === 'ADOPT' && resource.row.adopted_by !== null ? { physical_id: null } : {};
-    return { thing: failed(withChange(known, left), error), changed: true, gone: false };
+    return { thing: failedRecord(withChange(known, left), error), changed: true, gone: false };
   }
 }
 
-export const failed = (resource: ResourceRecord, error: unknown): ResourceRecord =>
+export const failedRecord = (resource: ResourceRecord, error: unknown): ResourceRecord =>
   withChange(resource, {
     status: 'FAILED',
     reason: `resources.${resource.name}: ${messageOf(error)}`.slice(0, 2_000),
@@ -135,13 +154,13 @@ export async function liveOf(
     try {
       return Object.entries(await withIds(lookups, type.properties, { [name]: value }));
     } catch (error) {
-      if (!isOld || isPassing(error)) throw error;
+      if (!isOld || isTransientFailure(error)) throw error;
       return [[name, value] as const];
     }
   };
   const allNamed = async (entries: readonly (readonly [string, Value])[]): Promise<ValueMap> =>
     Object.fromEntries((await Promise.all(entries.map((one) => named(...one)))).flat());
-  const unsure = unsureIn(state.progress);
+  const unsure = propertiesToReapply(state.progress);
   const applied = Object.entries((row.action === 'UPDATE' ? state.applied : null) ?? {});
   const before = await allNamed(applied.filter(([name]) => !unsure.includes(name)));
   const { core, stack, things: siblings, content } = view;
@@ -149,7 +168,7 @@ export async function liveOf(
   return new LiveResource(record, { core, stack, siblings, content }, properties, before);
 }
 
-export async function run(
+export async function runAction(
   view: StackView,
   record: ResourceRecord,
   resource: LiveResource,
@@ -204,10 +223,11 @@ async function keepLast(type: ResourceType, resource: LiveResource): Promise<Pro
   }
 }
 
-function actionOf(type: ResourceType, action: string): Act | undefined {
+function actionOf(type: ResourceType, action: string): ResourceAction | undefined {
   const { create, update, remove, suspend, resume, check, snapshot, visit, adopt = check } = type;
-  if (visit !== undefined && visits.has(action)) return (resource) => visit(resource, action);
-  const acts: Readonly<Record<string, Act | undefined>> = {
+  if (visit !== undefined && passiveActions.has(action))
+    return (resource) => visit(resource, action);
+  const acts: Readonly<Record<string, ResourceAction | undefined>> = {
     CREATE: create,
     UPDATE: update,
     DELETE: remove,
@@ -220,14 +240,14 @@ function actionOf(type: ResourceType, action: string): Act | undefined {
   return acts[action];
 }
 
-export function ended(resource: ResourceRecord, progress: Progress): Acted {
+export function applyProgress(resource: ResourceRecord, progress: Progress): ResourceActionResult {
   const { undo: values, expiry } = progress;
   if (values === undefined && expiry === undefined) return advanced(resource, progress);
   const undo = values === undefined ? {} : { undo: { revision: resource.revision, values } };
   return { ...advanced(withChange(resource, {}, undo), progress), changed: true, expiry };
 }
 
-function advanced(resource: ResourceRecord, progress: Progress): Acted {
+function advanced(resource: ResourceRecord, progress: Progress): ResourceActionResult {
   const { state, row } = resource;
   const physical = progress.physicalId === undefined ? {} : { physical_id: progress.physicalId };
   const data = { ...state.data, ...progress.data };

@@ -11,11 +11,15 @@ import type { StackView } from '../stacks/view.ts';
 import { tooManyResources } from '../template/definition.ts';
 import { limitExceeded } from '../template/meter.ts';
 import { isList, isMap, type Value } from '../template/value.ts';
-import { failed } from './act.ts';
-import { type Decision, nothing } from './decision.ts';
+import { failedRecord } from './act.ts';
+import { type Decision, emptyDecision } from './decision.ts';
 
 /** If a resource exceeds a limit, returns a decision in which it fails and no other starts. */
-export async function admitted(view: StackView, decision: Decision, tx: Tx): Promise<Decision> {
+export async function enforceStackLimits(
+  view: StackView,
+  decision: Decision,
+  tx: Tx,
+): Promise<Decision> {
   // A rollback returns to a state that was within the limits.
   if (view.content.rollback !== undefined || decision.failure !== undefined) return decision;
   const current = currentOf(view.things);
@@ -36,7 +40,7 @@ export async function admitted(view: StackView, decision: Decision, tx: Tx): Pro
     former === undefined
       ? withChange(record, { action: 'CREATE', physical_id: null }, noState)
       : withChange(former, { ...action, revision: record.revision });
-  return { ...nothing, things: [failed(refused, refusal)] };
+  return { ...emptyDecision, things: [failedRecord(refused, refusal)] };
 }
 
 async function countRefusal({ core, stack }: StackView, added: number, tx: Tx) {

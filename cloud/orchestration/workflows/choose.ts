@@ -3,29 +3,35 @@
  * resource still exists, and is preferred to its replacement because it has the data. A new
  * resource is created only if no existing one can match the revision.
  */
-import { checkedKey, driftOf, type Judgement, judge, type Wanted } from '../plan/judge.ts';
+import {
+  checkedKey,
+  type DesiredResource,
+  decideUpdate,
+  driftOf,
+  type UpdateDecision,
+} from '../plan/judge.ts';
 import { configsOf } from '../stack-resources/configs.ts';
 import { isCommitted, type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import type { StackView } from '../stacks/view.ts';
 import { at } from '../template/value.ts';
-import { inspected } from './inspect.ts';
+import { inspectResource } from './inspect.ts';
 
 export interface Choice {
   /** The current resource, or a replaced one that returns. */
   readonly thing: ResourceRecord;
-  readonly judged: Judgement;
+  readonly judged: UpdateDecision;
 }
 
 export async function choose(
   view: StackView,
   current: ResourceRecord,
-  target: Omit<Wanted, 'find' | 'isUndoing'> & { readonly converges: boolean },
+  target: Omit<DesiredResource, 'find' | 'isUndoing'> & { readonly converges: boolean },
 ): Promise<Choice> {
   const { core, stack, content } = view;
   const isRollback = content.rollback !== undefined;
   const judged = async (resource: ResourceRecord): Promise<Choice> => ({
     thing: resource,
-    judged: await judge(resource, {
+    judged: await decideUpdate(resource, {
       ...target,
       find: configsOf(core, stack.project_id, resource.id).find,
       isUndoing: isRollback && isCommitted(stack, resource),
@@ -60,7 +66,11 @@ function candidates({ stack, things }: StackView, current: ResourceRecord): Reso
 async function asItIs(
   view: StackView,
   resource: ResourceRecord,
-  { type, standsFor, converges }: Pick<Wanted, 'type' | 'standsFor'> & { converges: boolean },
+  {
+    type,
+    standsFor,
+    converges,
+  }: Pick<DesiredResource, 'type' | 'standsFor'> & { converges: boolean },
 ): Promise<ResourceRecord> {
   const { row, state, status, action } = resource;
   if (type.visit !== undefined)
@@ -74,12 +84,12 @@ async function asItIs(
   if (row.stands_for !== standsFor || state.applied === null) return resource;
   if (status === 'COMPLETE')
     return converges || !resource.isCurrent
-      ? ((await inspected(view, resource)) ?? resource)
+      ? ((await inspectResource(view, resource)) ?? resource)
       : resource;
   const isChecked = action === 'CHECK' && at(state.progress, checkedKey) === true;
   const isDoubted = isChecked
     ? Object.keys(driftOf(resource)).length === 0
     : action === 'DELETE' && type.check !== undefined;
   if (!isDoubted) return resource;
-  return (await inspected(view, resource)) ?? withChange(resource, { action: 'UPDATE' });
+  return (await inspectResource(view, resource)) ?? withChange(resource, { action: 'UPDATE' });
 }

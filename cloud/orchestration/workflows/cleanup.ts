@@ -9,22 +9,22 @@
  * part of the update can still fail.
  */
 
-import { removable, unused, unwanted } from '../plan/order.ts';
+import { obsoleteResources, removable, unused } from '../plan/order.ts';
 import { removalKey } from '../stack-resources/live-resource.ts';
 import { authorOfApplied } from '../stack-resources/rights.ts';
 import { type ResourceRecord, undoOf, withChange } from '../stack-resources/state.ts';
-import { numbered, type StackView } from '../stacks/view.ts';
+import { normalizedStackRow, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
 import { isEqual } from '../template/value.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Removal } from '../types/type.ts';
-import { type Decision, nothing } from './decision.ts';
-import { hookOf, stopped } from './hooks.ts';
+import { type Decision, emptyDecision } from './decision.ts';
+import { hookOf, pauseBeforeAction } from './hooks.ts';
 
 export async function cleanUp(view: StackView): Promise<Decision> {
   const { stack, things, content } = view;
   const { resources } = view.definition;
-  const leftovers = unwanted(resources, things);
+  const leftovers = obsoleteResources(resources, things);
   const nested = await nestedWithLeftovers(view);
   const holders = things.filter((one) => nested.has(one.id) && !leftovers.includes(one));
   const all = [...leftovers, ...holders];
@@ -40,7 +40,7 @@ export async function cleanUp(view: StackView): Promise<Decision> {
   const waiting = next.flatMap((one) => (holders.includes(one) ? (nested.get(one.id) ?? []) : []));
   const refused = waiting.find((one) => hasFailedSince(one, stack));
   if (refused !== undefined && !things.some(({ status }) => status === 'IN_PROGRESS'))
-    return { ...nothing, failure: failureOf(refused) };
+    return { ...emptyDecision, failure: failureOf(refused) };
   return {
     ...removals(
       view,
@@ -62,7 +62,7 @@ function deferred(view: StackView, all: readonly ResourceRecord[]): Decision {
   const links = unused(all).filter(({ row }) => typeOf(row)?.link === 'exclusive');
   if (links.length > 0) return removals(view, removable(links, stack.wanted));
   const hasLeftovers = all.length > 0 || things.some((one) => undoOf(stack, one) !== undefined);
-  return { ...nothing, settled: true, commits: !hasLeftovers, hasLeftovers };
+  return { ...emptyDecision, settled: true, commits: !hasLeftovers, hasLeftovers };
 }
 
 async function nestedWithLeftovers({ core, stack }: StackView): Promise<Map<string, StackRow>> {
@@ -73,7 +73,7 @@ async function nestedWithLeftovers({ core, stack }: StackView): Promise<Map<stri
     .where('has_leftovers', '=', 1)
     .where('deleted_at_us', 'is', null)
     .execute();
-  return new Map(rows.map((row) => [row.id, numbered(row)]));
+  return new Map(rows.map((row) => [row.id, normalizedStackRow(row)]));
 }
 
 const isAtRest = ({ failure, wanted, settled }: StackRow) => failure !== null || wanted === settled;
@@ -97,7 +97,11 @@ function removals(view: StackView, next: readonly ResourceRecord[]): Decision {
       staying.some((other) => isTwin(one, other)),
   );
   const removed = deletable.filter((one) => !dropped.includes(one));
-  return { ...nothing, dropped, things: removed.map((one) => stopped(view, removing(view, one))) };
+  return {
+    ...emptyDecision,
+    dropped,
+    things: removed.map((one) => pauseBeforeAction(view, removing(view, one))),
+  };
 }
 
 /** Its adoption never succeeded, so the stack must not delete the physical resource. */

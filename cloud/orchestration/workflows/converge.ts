@@ -11,8 +11,8 @@
 
 import Type from 'typebox';
 import {
-  askAgain,
   declareWorkflow,
+  rerunLater,
   type StepContext,
   type StepResult,
   type Workflow,
@@ -24,9 +24,9 @@ import { withBudget } from '../jobs/compute.ts';
 import { tokenFor } from '../stack-resources/rights.ts';
 import { startConverging } from '../stacks/change.ts';
 import { discardSnapshot, snapshotsOf } from '../stacks/snapshots.ts';
-import { findStack, numbered, viewOf } from '../stacks/view.ts';
+import { findStack, normalizedStackRow, viewOf } from '../stacks/view.ts';
 import type { StackRow, StackTables } from '../tables.ts';
-import { actAll } from './act.ts';
+import { advanceActions } from './act.ts';
 import { decide } from './decide.ts';
 import { maskedDecision, withMaskedFailures } from './reasons.ts';
 import { fail, record } from './record.ts';
@@ -67,7 +67,7 @@ export function convergeWorkflow(core: StackCore): Workflow {
     pointOfNoReturn: 'advance',
     ended: async (untyped, operation, { stackId }) => {
       const tx = tablesOf<StackTables>(untyped);
-      const row = numbered(
+      const row = normalizedStackRow(
         await tx.selectFrom('stack').selectAll().where('id', '=', stackId).executeTakeFirst(),
       );
       if (row === undefined || row.operation_id !== operation.id) return;
@@ -90,7 +90,7 @@ async function advance(
   const stack = await findStack(core, stackId);
   if (stack === undefined || isAtRest(stack)) return undefined;
   const view = await viewOf(core, stack);
-  const acted = await withMaskedFailures(view, await actAll(view));
+  const acted = await withMaskedFailures(view, await advanceActions(view));
   const records = acted.filter(({ gone }) => !gone).map(({ thing: resource }) => resource);
   const decision = await maskedDecision(
     view,
@@ -107,7 +107,10 @@ async function advance(
   const isBusy =
     decision.things.length + decision.dropped.length > 0 || decision.failure !== undefined;
   const isNews = acted.some(({ changed }) => changed);
-  return { commit, ...(isBusy || isNews ? { againAfterMs: 0 } : askAgain(operation, core.clock)) };
+  return {
+    commit,
+    ...(isBusy || isNews ? { againAfterMs: 0 } : rerunLater(operation, core.clock)),
+  };
 }
 
 async function giveUp(
@@ -117,7 +120,7 @@ async function giveUp(
   error: unknown,
 ): Promise<void> {
   const row = await tx.selectFrom('stack').selectAll().where('id', '=', stackId).executeTakeFirst();
-  const stack = numbered(row);
+  const stack = normalizedStackRow(row);
   if (stack !== undefined && !isAtRest(stack))
     await fail(core, tx, { ...stack, rollback: 0 }, messageOf(error));
 }

@@ -1,12 +1,19 @@
 /** Decides which resource actions start next. It changes and writes nothing. */
 
 import { Failure, messageOf } from '#common';
-import { isPassing } from '../failures.ts';
-import { checkedKey, surroundingsKey, unsureKey } from '../plan/judge.ts';
-import { apart, begun, currentOf, isAllReady, reversed, startable } from '../plan/order.ts';
+import { isTransientFailure } from '../failures.ts';
+import { checkedKey, inheritedHashKey, reapplyKey } from '../plan/judge.ts';
+import {
+  currentOf,
+  isAllReady,
+  reversed,
+  startable,
+  startedDefinitions,
+  withoutDependencies,
+} from '../plan/order.ts';
 import { nameKey, policyKey } from '../stack-resources/live-resource.ts';
 import { propertiesPath } from '../stack-resources/properties.ts';
-import { authorOf, authorOfApplied, exceeds } from '../stack-resources/rights.ts';
+import { authorOf, authorOfApplied, hasMoreRoles } from '../stack-resources/rights.ts';
 import {
   noState,
   type ResourceRecord,
@@ -18,20 +25,20 @@ import {
 import { typeOf } from '../stack-resources/types.ts';
 import { StackValues } from '../stack-resources/values.ts';
 import { unadoptable } from '../stacks/adopt.ts';
-import { keptKey, snapshotKey } from '../stacks/snapshots.ts';
+import { snapshotDataKey, snapshotKey } from '../stacks/snapshots.ts';
 import type { StackView } from '../stacks/view.ts';
 import type { ResourceDefinition } from '../template/definition.ts';
-import { wordsFor } from '../template/environment.ts';
-import { Unknown } from '../template/language.ts';
+import { registryOptionsFor } from '../template/environment.ts';
+import { UnknownValue } from '../template/language.ts';
 import { problem } from '../template/problem.ts';
 import { at, isEqual, isMap, textOf, type ValueMap } from '../template/value.ts';
 import { readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
-import { returningKey, visits } from './act.ts';
+import { passiveActions, returningKey } from './act.ts';
 import { choose } from './choose.ts';
 import { cleanUp } from './cleanup.ts';
-import { type Decision, nothing } from './decision.ts';
-import { hookOf, idleKey, stopped, stopsBefore } from './hooks.ts';
+import { type Decision, emptyDecision } from './decision.ts';
+import { hookOf, idleKey, pauseBeforeAction, pausesBeforeUpdate } from './hooks.ts';
 
 export async function decide(view: StackView): Promise<Decision> {
   const { stack, things, core } = view;
@@ -40,13 +47,14 @@ export async function decide(view: StackView): Promise<Decision> {
   const busy = things.filter((one) => one.status === 'IN_PROGRESS');
   const endUs =
     Number(stack.begun_at_us) + (stack.timeout_mins ?? core.settings.timeoutMins) * 60e6;
-  if (core.nowUs() > endUs) return { ...nothing, failure: 'Timed out', things: busy.map(aborted) };
+  if (core.nowUs() > endUs)
+    return { ...emptyDecision, failure: 'Timed out', things: busy.map(aborted) };
   const [first] = failed;
   if (first !== undefined) {
     // Actions in progress end first, so that the state of every resource is known.
-    if (busy.some((one) => one.action !== 'DELETE' && !isPatient(one))) return nothing;
+    if (busy.some((one) => one.action !== 'DELETE' && !isPatient(one))) return emptyDecision;
     return {
-      ...nothing,
+      ...emptyDecision,
       failure: `Resource ${first.action} failed: ${first.row.reason}`,
       things: busy.map(aborted),
     };
@@ -54,12 +62,16 @@ export async function decide(view: StackView): Promise<Decision> {
   // A rollback does not wait for a signal or a hook of the update that it undoes.
   const stalled = busy.filter((one) => one.revision < stack.wanted && isPatient(one));
   if (view.content.rollback !== undefined && stalled.length > 0)
-    return { ...nothing, things: stalled.map(aborted) };
+    return { ...emptyDecision, things: stalled.map(aborted) };
   if (view.content.isCleanup === true) return await cleanUp(view);
-  const isVisit = visits.has(stack.action);
-  const all = isVisit ? begun(resources, things) : resources;
+  const isVisit = passiveActions.has(stack.action);
+  const all = isVisit ? startedDefinitions(resources, things) : resources;
   const order =
-    stack.action === 'SUSPEND' ? reversed(all) : stack.action === 'CHECK' ? apart(all) : all;
+    stack.action === 'SUSPEND'
+      ? reversed(all)
+      : stack.action === 'CHECK'
+        ? withoutDependencies(all)
+        : all;
   const next = startable(order, things, stack.wanted);
   if (next.length > 0) {
     const values = new StackValues(view);
@@ -69,11 +81,11 @@ export async function decide(view: StackView): Promise<Decision> {
         return definition === undefined ? [] : [begin(view, values, definition)];
       }),
     );
-    return { ...nothing, things: started.flat().map((one) => stopped(view, one)) };
+    return { ...emptyDecision, things: started.flat().map((one) => pauseBeforeAction(view, one)) };
   }
-  if (!isAllReady(all, things, stack.wanted)) return nothing;
+  if (!isAllReady(all, things, stack.wanted)) return emptyDecision;
   // A check or snapshot after a failed update must not delete that update's originals.
-  return isVisit ? { ...nothing, settled: true } : await cleanUp(view);
+  return isVisit ? { ...emptyDecision, settled: true } : await cleanUp(view);
 }
 
 /** Whether it waits for a signal or a hook, which may never come. */
@@ -91,7 +103,8 @@ async function begin(
   const { name } = definition;
   const current = currentOf(view.things).get(name);
   try {
-    if (visits.has(view.stack.action)) return current === undefined ? [] : [visited(view, current)];
+    if (passiveActions.has(view.stack.action))
+      return current === undefined ? [] : [visited(view, current)];
     const type = typeOf(definition, view.content.files);
     const path = ['resources', name];
     const external = await values.resolve(definition.externalId, [...path, 'external_id']);
@@ -104,7 +117,7 @@ async function begin(
     const restore = savedOf(view, type, name);
     const policy = await policyOf(values, type, definition);
     const progress = { ...(restore === undefined ? {} : { restore }), ...policy };
-    const data = type.visit === undefined ? {} : { [surroundingsKey]: view.surroundings };
+    const data = type.visit === undefined ? {} : { [inheritedHashKey]: view.surroundings };
     const fresh = { ...newRecord(view, definition, properties, { progress, data }), metadata };
     const formerly = current?.state.data.external ?? null;
     if (current !== undefined && formerly !== external) throw otherExternal(definition);
@@ -114,8 +127,8 @@ async function begin(
     return await changed(view, type, definition, current, withMetadata(fresh));
   } catch (error) {
     // A busy service does not fail the resource.
-    if (isPassing(error)) throw error;
-    const why = error instanceof Unknown ? error.message : messageOf(error);
+    if (isTransientFailure(error)) throw error;
+    const why = error instanceof UnknownValue ? error.message : messageOf(error);
     const reason = `resources.${name}: ${why}`.slice(0, 2_000);
     const failed = { status: 'FAILED', reason, revision: view.stack.wanted } as const;
     if (current === undefined) return [withChange(newRecord(view, definition, {}).record, failed)];
@@ -194,7 +207,7 @@ async function changed(
   const isIdle = effect === 'none' && resource.isCurrent;
   const author = authorOf(view);
   // Both users wrote the same properties, and the original author can delete the resource.
-  const stays = isIdle && exceeds(view.core, resource.row.delegation, author);
+  const stays = isIdle && hasMoreRoles(view.core, resource.row.delegation, author);
   const delegation = stays ? resource.row.delegation : author;
   const same = {
     revision: view.stack.wanted,
@@ -206,7 +219,7 @@ async function changed(
     is_current: 1,
   };
   const isSameMetadata = isEqual(metadata, resource.state.metadata);
-  if (isIdle && !stopsBefore(view, resource.name))
+  if (isIdle && !pausesBeforeUpdate(view, resource.name))
     return [withChange(resource, same, isSameMetadata ? undefined : { metadata })];
   const under = { action: 'UPDATE', status: 'IN_PROGRESS', reason: 'state changed' } as const;
   const isReturning = !resource.isCurrent || at(resource.state.progress, returningKey) === true;
@@ -216,7 +229,7 @@ async function changed(
     applied: resource.state.applied ?? resource.state.wanted,
     appliedBy: authorOfApplied(resource),
     data: { ...resource.state.data, ...fresh.state.data },
-    progress: { ...progress, [unsureKey]: unsure, [returningKey]: isReturning },
+    progress: { ...progress, [reapplyKey]: unsure, [returningKey]: isReturning },
   };
   const updating = withChange(
     resource,
@@ -278,13 +291,13 @@ function savedOf(
 /** Fails the change if the environment's `restricted_actions` forbid it. */
 function refuseRestricted({ content }: StackView, { name }: ResourceRecord, effect: string): void {
   const registry = content.environment.resource_registry;
-  if (!wordsFor(registry, name, 'restricted_actions').includes(effect)) return;
+  if (!registryOptionsFor(registry, name, 'restricted_actions').includes(effect)) return;
   const why = `${effect} is restricted for resource.`;
   throw new Failure('denied', 'action-restricted', why, { worded: true });
 }
 
 const visited = ({ stack, core, content }: StackView, resource: ResourceRecord): ResourceRecord => {
-  const { [keptKey]: _, ...data } = resource.state.data;
+  const { [snapshotDataKey]: _, ...data } = resource.state.data;
   const progress = {
     ...(content.snapshot === undefined ? {} : { [snapshotKey]: content.snapshot }),
     ...(stack.action === 'CHECK' ? { [checkedKey]: true } : {}),

@@ -17,7 +17,7 @@ export interface Decision {
   readonly failure: string | undefined;
 }
 
-export const nothing: Decision = {
+export const emptyDecision: Decision = {
   things: [],
   dropped: [],
   cleanups: [],

@@ -3,8 +3,8 @@ import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { isFailure } from '#common';
 import type { StackCore, Tx } from '../core.ts';
-import { isPassing } from '../failures.ts';
-import { askService } from '../stack-resources/requests.ts';
+import { isTransientFailure } from '../failures.ts';
+import { sendServiceRequest } from '../stack-resources/requests.ts';
 import { tokenFor } from '../stack-resources/rights.ts';
 import { findStack } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
@@ -80,10 +80,13 @@ async function expire(
   const caller = { key, token: () => tokenFor(core, delegation, stack) };
   try {
     const shown =
-      name === undefined ? {} : await askService(core, caller, { ...endpoint, method: 'GET' });
-    if (shown?.name === name) await askService(core, caller, { ...endpoint, method: 'DELETE' });
+      name === undefined
+        ? {}
+        : await sendServiceRequest(core, caller, { ...endpoint, method: 'GET' });
+    if (shown?.name === name)
+      await sendServiceRequest(core, caller, { ...endpoint, method: 'DELETE' });
   } catch (error) {
-    if (isPassing(error) || !isFailure(error)) throw error;
+    if (isTransientFailure(error) || !isFailure(error)) throw error;
     // It is protected, or used by a restored resource, so its owner still needs it.
     core.log.warn(
       { err: error, stack: stackId, path: endpoint.path },

@@ -2,7 +2,7 @@
 
 import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import type { StackView } from '../stacks/view.ts';
-import { wordsFor } from '../template/environment.ts';
+import { registryOptionsFor } from '../template/environment.ts';
 import { at, isMap, textOf } from '../template/value.ts';
 import type { Progress } from '../types/type.ts';
 
@@ -17,9 +17,12 @@ export function hookOf({ state }: ResourceRecord): string | undefined {
   return typeof hook === 'string' ? hook : undefined;
 }
 
-export const isPast = ({ state }: ResourceRecord): boolean => at(state.progress, pastKey) === true;
+export const isPausedAfterAction = ({ state }: ResourceRecord): boolean =>
+  at(state.progress, pastKey) === true;
 
-export function shownOf(resource: ResourceRecord): Pick<ResourceRecord, 'action' | 'status'> {
+export function displayedStatus(
+  resource: ResourceRecord,
+): Pick<ResourceRecord, 'action' | 'status'> {
   const { action, status, state } = resource;
   const former = hookOf(resource) === undefined ? undefined : at(state.progress, formerKey);
   if (!isMap(former)) return { action, status };
@@ -31,7 +34,7 @@ export const idleKey = 'isIdle';
 
 export const isIdle = ({ state }: ResourceRecord): boolean => at(state.progress, idleKey) === true;
 
-export function rested(resource: ResourceRecord): ResourceRecord {
+export function withFormerStatus(resource: ResourceRecord): ResourceRecord {
   const former = at(resource.state.progress, formerKey);
   const action = isMap(former) ? textOf(former.action ?? '') : resource.action;
   return withChange(
@@ -42,7 +45,7 @@ export function rested(resource: ResourceRecord): ResourceRecord {
 }
 
 /** A `pre-update` hook pauses a resource even if it is unchanged. */
-export const stopsBefore = (view: StackView, name: string): boolean =>
+export const pausesBeforeUpdate = (view: StackView, name: string): boolean =>
   hooksFor(view, name).includes('pre-update');
 
 /** Clients match on this message. */
@@ -50,10 +53,10 @@ export const pausedReason = (action: string, hook: string): string =>
   `${action} paused until Hook ${hook} is cleared`;
 
 const hooksFor = ({ content }: StackView, name: string): string[] =>
-  wordsFor(content.environment.resource_registry, name, 'hooks');
+  registryOptionsFor(content.environment.resource_registry, name, 'hooks');
 
 /** Pauses an action that is about to start, if it has a `pre-` hook. */
-export function stopped(view: StackView, resource: ResourceRecord): ResourceRecord {
+export function pauseBeforeAction(view: StackView, resource: ResourceRecord): ResourceRecord {
   const { action, name } = resource;
   if (resource.status !== 'IN_PROGRESS') return resource;
   const hooks = hooksFor(view, name);
@@ -73,7 +76,7 @@ export function stopped(view: StackView, resource: ResourceRecord): ResourceReco
 }
 
 /** Pauses a completed action, if it has a `post-` hook. */
-export function heldBack(
+export function pauseAfterAction(
   view: StackView,
   { name, action }: ResourceRecord,
   news: Progress,

@@ -4,10 +4,10 @@ import { isFailure } from '#common';
 import { authorOfApplied } from '../stack-resources/rights.ts';
 import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import type { StackView } from '../stacks/view.ts';
-import { ended, failed, liveOf, lookupsFor, run } from './act.ts';
+import { applyProgress, failedRecord, liveOf, lookupsFor, runAction } from './act.ts';
 
 /** Returns the resource as CHECK_FAILED if it is missing, in error or drifted; else undefined. */
-export async function inspected(
+export async function inspectResource(
   view: StackView,
   resource: ResourceRecord,
 ): Promise<ResourceRecord | undefined> {
@@ -22,13 +22,13 @@ export async function inspected(
     { progress: {}, wanted: resource.state.applied ?? resource.state.wanted },
   );
   try {
-    const news = await run(view, checking, await liveOf(view, checking, lookupsFor(view)));
-    const { thing: checked } = ended(checking, news);
+    const news = await runAction(view, checking, await liveOf(view, checking, lookupsFor(view)));
+    const { thing: checked } = applyProgress(checking, news);
     return checked.status === 'FAILED' ? checked : undefined;
   } catch (error) {
     if (!isFailure(error)) throw error;
     if (error.kind === 'missing' || error.code === 'resource-in-error')
-      return failed(checking, error);
+      return failedRecord(checking, error);
     // A stopped or deactivated resource fails a check, but still has its data.
     if (error.code === 'resource-unready') return undefined;
     throw error;

@@ -5,10 +5,10 @@ import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
 import { masked } from '../stacks/masked.ts';
 import type { StackView } from '../stacks/view.ts';
 import { isLimit } from '../template/problem.ts';
-import type { Acted } from './act.ts';
+import type { ResourceActionResult } from './act.ts';
 import type { Decision } from './decision.ts';
 
-export async function withMaskedFailures(view: StackView, acted: readonly Acted[]) {
+export async function withMaskedFailures(view: StackView, acted: readonly ResourceActionResult[]) {
   const news = acted.filter(({ changed }) => changed).map(({ thing: resource }) => resource);
   const shown = await maskedReasons(view, failuresOf(news));
   return acted.map((one) => (one.changed ? { ...one, thing: reworded(one.thing, shown) } : one));

@@ -4,31 +4,31 @@ import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/st
 import type { StackCore, Tx } from '../core.ts';
 import { encryptedRow, type ResourceRecord } from '../stack-resources/state.ts';
 import { canRollBack, revise, rollbackOf } from '../stacks/change.ts';
-import { contentOf, lasting } from '../stacks/content.ts';
+import { contentOf, persistentContent } from '../stacks/content.ts';
 import { type NewStackEvent, ofStack, writeEvents } from '../stacks/events.ts';
-import { endSnapshot, writeKept } from '../stacks/snapshots.ts';
+import { endSnapshot, recordSnapshotData } from '../stacks/snapshots.ts';
 import { reasonOf, statusOf } from '../stacks/status.ts';
-import { findStack, numbered, type StackView } from '../stacks/view.ts';
+import { findStack, normalizedStackRow, type StackView } from '../stacks/view.ts';
 import type { StackRow } from '../tables.ts';
-import type { Acted } from './act.ts';
-import { admitted } from './admit.ts';
+import type { ResourceActionResult } from './act.ts';
+import { enforceStackLimits } from './admit.ts';
 import type { Decision } from './decision.ts';
 import { startExpiry } from './expire.ts';
-import { hookOf, shownOf } from './hooks.ts';
+import { displayedStatus, hookOf } from './hooks.ts';
 
 const eventOf = (resource: ResourceRecord, more: Partial<NewStackEvent> = {}): NewStackEvent => ({
   stack_id: resource.row.stack_id,
   resource_name: resource.row.name,
   physical_id: resource.row.physical_id,
   type: resource.row.type,
-  ...shownOf(resource),
+  ...displayedStatus(resource),
   reason: resource.row.reason,
   ...more,
 });
 
 export async function record(
   view: StackView,
-  acted: readonly Acted[],
+  acted: readonly ResourceActionResult[],
   decided: Decision,
   tx: Tx,
 ): Promise<void> {
@@ -47,18 +47,18 @@ export async function record(
       const { delegation, adopted_by: adopter } = resource.row;
       await startExpiry(core, tx, view.stack, { ...expiry, author: adopter ?? delegation });
     }
-  await writeKept(
+  await recordSnapshotData(
     core,
     tx,
     news.map(({ thing: resource }) => resource),
   );
   const stackRow = await findRow(tx, 'stack', { id: view.stack.id });
-  const stack = numbered(stackRow);
+  const stack = normalizedStackRow(stackRow);
   // The decision is stale: the stack has been revised, has failed or is gone.
   if (stack === undefined || stack.wanted !== view.stack.wanted || stack.failure !== null)
     return await writeEvents(core, tx, events);
   const records = acted.filter(({ gone }) => !gone).map(({ thing: resource }) => resource);
-  const decision = await admitted({ ...view, things: records }, decided, tx);
+  const decision = await enforceStackLimits({ ...view, things: records }, decided, tx);
   const known = new Set(view.things.map(({ id }) => id));
   const before = new Map(acted.map(({ thing: resource }) => [resource.id, resource]));
   const fresh = decision.things.filter(({ id }) => !known.has(id));
@@ -92,7 +92,7 @@ async function beginCleanup({ core, stack, content }: StackView, tx: Tx, seen: S
   const nested = await findStack({ db: tx }, seen.id);
   // A signal has revised the nested stack meanwhile.
   if (nested?.wanted !== seen.wanted) return;
-  const own = lasting(await contentOf(core, nested.id, nested.wanted, tx));
+  const own = persistentContent(await contentOf(core, nested.id, nested.wanted, tx));
   const { rollback } = content;
   await revise(core, tx, nested, {
     action: 'UPDATE',
@@ -153,7 +153,7 @@ async function giveUpWithin(
     .where('status', '=', 'IN_PROGRESS')
     .execute();
   const stackRow = await findRow(tx, 'stack', { id });
-  const nested = numbered(stackRow);
+  const nested = normalizedStackRow(stackRow);
   if (nested === undefined || statusOf(nested) !== 'IN_PROGRESS') return;
   const reason = `${action} aborted`;
   const under = await findRows(tx, 'stack_resource', { stack_id: id, status: 'IN_PROGRESS' }, [

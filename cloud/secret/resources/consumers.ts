@@ -15,7 +15,7 @@ import {
 import type { SecretCore } from '../core.ts';
 import { missing, secretFailure } from '../failures.ts';
 import { pageReply, pagingOf } from '../paging.ts';
-import { hold } from '../quotas.ts';
+import { reserveSecretQuota } from '../quotas.ts';
 import {
   consumersOf,
   containerOf,
@@ -178,7 +178,7 @@ export async function registerConsumer(
     const present = (await consumersOf(tx, owner.id)).find((row) => isSame(row, fields));
     if (present !== undefined) return;
     const id = core.newId();
-    await hold(core, tx, owner.projectId, 'consumers', id);
+    await reserveSecretQuota(core, tx, owner.projectId, 'consumers', id);
     await insertRows(tx, 'secret_consumer', {
       id,
       owner_id: owner.id,

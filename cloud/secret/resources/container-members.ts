@@ -8,7 +8,7 @@ import { conflict, invalid, missing } from '../failures.ts';
 import { containerOf, containerTarget, findSecret, idOfRef, membersOf } from '../rows.ts';
 import { refOf } from '../views.ts';
 
-export interface Member {
+export interface ContainerMember {
   /** Empty if it has no name. */
   readonly name: string;
   readonly secretId: string;
@@ -34,7 +34,7 @@ export function checkedMembers(
   type: string,
   input: readonly { readonly name?: string | null; readonly secret_ref: string }[],
   most: number,
-): Member[] {
+): ContainerMember[] {
   if (input.length === 0) return [];
   if (input.length > most) throw refuse(`at most ${most} secrets`);
   const members = input.map(({ name, secret_ref }) => {

@@ -6,12 +6,12 @@ import { callerOf, json, projectOf, type Request, route, type SecretCaller } fro
 import type { SecretCore } from '../core.ts';
 import { missing } from '../failures.ts';
 import { listReply } from '../paging.ts';
-import { hold } from '../quotas.ts';
+import { reserveSecretQuota } from '../quotas.ts';
 import { consumersOf, containerOf, containerTarget, findSecret, membersOf } from '../rows.ts';
-import { forgetOwned } from '../store.ts';
+import { deleteAclAndConsumers } from '../store.ts';
 import type { ContainerRow } from '../tables.ts';
 import { containerView, refOf } from '../views.ts';
-import { checkedMembers, type Member } from './container-members.ts';
+import { type ContainerMember, checkedMembers } from './container-members.ts';
 
 const body = Type.Object({
   name: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
@@ -56,7 +56,7 @@ export function containerRoutes(core: SecretCore): Route<SecretCaller>[] {
       handle: async (request) => {
         await core.change(async (tx) => {
           const { id } = await containerOf(core, request, tx);
-          await forgetOwned(core, tx, id);
+          await deleteAclAndConsumers(core, tx, id);
           await deleteRows(tx, 'secret_container', { id });
           await core.quotas.release(tx, id);
         });
@@ -95,10 +95,10 @@ async function createContainer(
 export async function insertContainer(
   core: SecretCore,
   row: ContainerRow,
-  members: readonly Member[],
+  members: readonly ContainerMember[],
 ): Promise<void> {
   await core.changeOf(row.project_id, async (tx) => {
-    await hold(core, tx, row.project_id, 'containers', row.id);
+    await reserveSecretQuota(core, tx, row.project_id, 'containers', row.id);
     await insertRows(tx, 'secret_container', row);
     for (const { name, secretId } of members) {
       const secret = await findSecret(core, tx, secretId);

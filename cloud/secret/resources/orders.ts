@@ -6,7 +6,7 @@ import type { SecretCore } from '../core.ts';
 import { invalid, secretFailure } from '../failures.ts';
 import { listReply } from '../paging.ts';
 import { normalizedType } from '../payloads.ts';
-import { hold } from '../quotas.ts';
+import { reserveSecretQuota } from '../quotas.ts';
 import { orderOf, orderTarget } from '../rows.ts';
 import type { OrderRow } from '../tables.ts';
 import { orderView, refOf } from '../views.ts';
@@ -121,7 +121,7 @@ async function createOrder(
     updated_at_us: now,
   };
   const operation = await core.changeOf(projectId, async (tx) => {
-    await hold(core, tx, projectId, 'orders', row.id);
+    await reserveSecretQuota(core, tx, projectId, 'orders', row.id);
     await tx.insertInto('secret_order').values(row).execute();
     return await core.operations.start(
       {

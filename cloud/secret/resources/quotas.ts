@@ -5,10 +5,10 @@ import { json, parameter, projectOf, type Request, route, type SecretCaller } fr
 import type { SecretCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
 import { pageReply, pagingOf } from '../paging.ts';
-import { counted, quotaService, resourceOf } from '../quotas.ts';
+import { quotaService, resourceOf, secretQuotaNames } from '../quotas.ts';
 
 // Barbican also has a quota for CAs. It can be set here, but limits nothing.
-const names = [...counted] as const;
+const names = [...secretQuotaNames] as const;
 const amount = Type.Optional(
   Type.Integer({ minimum: Number.MIN_SAFE_INTEGER, maximum: Number.MAX_SAFE_INTEGER }),
 );

@@ -6,7 +6,7 @@ import type { SecretCore } from '../core.ts';
 import { conflict, invalid, missing } from '../failures.ts';
 import { tryUpdateCopy } from '../key-copies.ts';
 import { listReply } from '../paging.ts';
-import { answerType, payloadOfBody, payloadOfBytes } from '../payloads.ts';
+import { negotiatePayloadType, payloadOfBody, payloadOfBytes } from '../payloads.ts';
 import { consumersOf, secretOf, secretTarget } from '../rows.ts';
 import { payloadBytesLimit } from '../settings.ts';
 import { deleteSecret, insertSecret, storePayload } from '../store.ts';
@@ -66,7 +66,7 @@ export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
         if (accept !== undefined && accept !== 'application/json' && accept !== '*/*')
           return await payloadReply(core, request, row);
         const consumers = await consumersOf(core.db, row.id);
-        return { body: secretView(request, row, versioned(request, consumers)) };
+        return { body: secretView(request, row, ifConsumersSupported(request, consumers)) };
       },
     }),
     route.get('/v1/secrets/:secret_id/payload', {
@@ -99,7 +99,7 @@ export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
 }
 
 /** Consumers of secrets exist since microversion 1.1. */
-export const versioned = <T>(request: Request, value: T): T | undefined =>
+export const ifConsumersSupported = <T>(request: Request, value: T): T | undefined =>
   request.within({ from: '1.1' }) ? value : undefined;
 
 interface NewSecret {
@@ -166,7 +166,10 @@ async function payloadReply(core: SecretCore, request: Request, row: SecretRow):
     throw missing('Not Found. Sorry but your secret has no payload.');
   const encrypted = { payload: row.payload, sealed_key: row.sealed_key };
   const bytes = await core.sealing.open(row.id, encrypted);
-  const type = answerType(request.headers.accept, { contentType: row.content_type, bytes });
+  const type = negotiatePayloadType(request.headers.accept, {
+    contentType: row.content_type,
+    bytes,
+  });
   return {
     headers: { 'Content-Type': type, 'Content-Length': String(bytes.length) },
     stream: async function* () {
@@ -178,6 +181,6 @@ async function payloadReply(core: SecretCore, request: Request, row: SecretRow):
 async function listSecrets(core: SecretCore, request: Request): Promise<ApiReply> {
   const { rows, order } = await selectSecrets(core, request);
   const view = async (row: SecretRow) =>
-    secretView(request, row, versioned(request, await consumersOf(core.db, row.id)));
+    secretView(request, row, ifConsumersSupported(request, await consumersOf(core.db, row.id)));
   return await listReply(core, request, rows, { name: 'secrets', order, view });
 }

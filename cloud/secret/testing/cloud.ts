@@ -1,7 +1,7 @@
 /** The key manager on a scratch database, with master keys in memory. */
 import type { AnyTransaction } from '#cloud/state';
 import { type BackgroundWork, defaultsOf, systemRandom } from '#common';
-import { type Call, personOf, startServiceCloud } from '../../api/testing/service-cloud.ts';
+import { type Call, startServiceCloud, testUserOf } from '../../api/testing/service-cloud.ts';
 import type { EngineName } from '../../state/testing/engines.ts';
 import type { SecretCaller } from '../caller.ts';
 import type { MasterKeys } from '../encryption.ts';
@@ -12,7 +12,7 @@ import { createSecrets } from '../secrets.ts';
 import { secretSettings } from '../settings.ts';
 import type { SecretTables } from '../tables.ts';
 
-export { type Answer, projects } from '../../api/testing/service-cloud.ts';
+export { projects, type ServiceResponse } from '../../api/testing/service-cloud.ts';
 
 export interface SecretCloud {
   readonly forVolumes: KeysForVolumes;
@@ -82,7 +82,7 @@ export function memoryKeys(): MasterKeys {
 }
 
 function callerOf(token: string): SecretCaller | undefined {
-  if (token !== 'system') return personOf(token);
+  if (token !== 'system') return testUserOf(token);
   const credentials = {
     roles: ['admin', 'reader'],
     user_id: 'user-system',

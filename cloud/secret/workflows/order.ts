@@ -3,7 +3,7 @@ import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { findRow, insertRows, tablesOf, updateRows } from '#cloud/state';
 import type { SecretCore, Tx } from '../core.ts';
-import { hold } from '../quotas.ts';
+import { reserveSecretQuota } from '../quotas.ts';
 import { expirationOf } from '../resources/times.ts';
 import { encryptedRow, insertRow } from '../store.ts';
 import type { OrderRow, SecretRow, SecretTables } from '../tables.ts';
@@ -119,7 +119,7 @@ async function insertPair(
 ): Promise<string> {
   const id = core.newId();
   const now = core.nowUs();
-  await hold(core, tx, order.project_id, 'containers', id);
+  await reserveSecretQuota(core, tx, order.project_id, 'containers', id);
   await insertRows(tx, 'secret_container', {
     id,
     project_id: order.project_id,

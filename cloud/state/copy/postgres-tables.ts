@@ -1,6 +1,6 @@
 /** PostgreSQL as one end of a copy. A target needs a superuser, who can disable triggers. */
 import pg from 'pg';
-import { types } from '../postgres/pool.ts';
+import { postgresTypeParsers } from '../postgres/pool.ts';
 import {
   batchRowsMax,
   type Direction,
@@ -19,7 +19,7 @@ interface Column {
 }
 
 export async function postgresTables(url: string, direction: Direction): Promise<TableStore> {
-  const client = new pg.Client({ connectionString: url, types });
+  const client = new pg.Client({ connectionString: url, types: postgresTypeParsers });
   // The current or the next statement reports the error.
   client.on('error', () => {});
   await client.connect();

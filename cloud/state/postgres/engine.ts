@@ -11,7 +11,7 @@ import { Kysely, PostgresDialect, sql, type Transaction } from 'kysely';
 import { type Clock, Failure, Gate, isFailure, type Logger, type Random, retry } from '#common';
 import type { Engine } from '../engine.ts';
 import type { StateSettings } from '../settings.ts';
-import { witnessPlugin } from '../witness.ts';
+import { insertObserverPlugin } from '../witness.ts';
 import { enterInTime } from './deadlines.ts';
 import { connectionFailure, contendedCode } from './failures.ts';
 import { ConnectionPool } from './pool.ts';
@@ -50,7 +50,7 @@ class PostgresEngine implements Engine {
     });
     this.db = new Kysely<unknown>({
       dialect: new PostgresDialect({ pool }),
-      plugins: [witnessPlugin],
+      plugins: [insertObserverPlugin],
     });
   }
 

@@ -32,7 +32,7 @@ const versionMin = 13;
 const int8 = 20;
 const numeric = 1700;
 
-export const types = {
+export const postgresTypeParsers = {
   getTypeParser(id: number, format?: 'text' | 'binary') {
     // A sum of integers is `numeric`. Times after the year 2255 lose precision as numbers.
     if (id === int8 || id === numeric) return Number;
@@ -66,7 +66,7 @@ export class ConnectionPool implements PostgresPool {
       application_name: 'pileus',
       keepAlive: true,
       keepAliveInitialDelayMillis: 10_000,
-      types,
+      types: postgresTypeParsers,
     });
     this.pool.on('error', (error) =>
       log.warn({ reason: error.message }, 'lost an idle PostgreSQL connection'),

@@ -15,12 +15,12 @@ import {
 import { type Clock, Failure, type Timer } from '#common';
 import type { Executor } from './commit-log.ts';
 import type { ConnectionName, SqlValue, StatementResult } from './protocol.ts';
-import type { WriteTurns } from './turns.ts';
+import type { SqliteWriteLock } from './turns.ts';
 
 export interface ThreadDriverOptions {
   readonly client: Executor;
   /** The lock on the write connection. */
-  readonly turns: WriteTurns;
+  readonly turns: SqliteWriteLock;
   readonly clock: Clock;
   readonly transactionTimeoutMs: number;
 }

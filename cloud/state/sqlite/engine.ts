@@ -4,11 +4,11 @@ import { Kysely } from 'kysely';
 import { type Clock, type Disk, isFailure } from '#common';
 import type { Engine } from '../engine.ts';
 import type { StateSettings } from '../settings.ts';
-import { witnessPlugin } from '../witness.ts';
+import { insertObserverPlugin } from '../witness.ts';
 import { SqliteClient } from './client.ts';
 import { type CommitLog, LoggingExecutor } from './commit-log.ts';
 import { sqliteThreadDialect } from './dialect.ts';
-import { WriteTurns } from './turns.ts';
+import { SqliteWriteLock } from './turns.ts';
 
 // Enough for all fixed statements. Any beyond that are prepared again.
 const statementsMax = 500;
@@ -38,9 +38,9 @@ export async function sqliteEngine({
       client: commitLog === undefined ? client : new LoggingExecutor(client, commitLog),
       clock,
       transactionTimeoutMs: settings.transactionTimeoutMs,
-      turns: new WriteTurns(settings.waitingMax),
+      turns: new SqliteWriteLock(settings.waitingMax),
     }),
-    plugins: [witnessPlugin],
+    plugins: [insertObserverPlugin],
   });
   return {
     db,

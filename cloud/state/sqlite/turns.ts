@@ -5,22 +5,22 @@
  */
 import { Failure } from '#common';
 
-export type Turn = 'statement' | 'transaction';
+export type WriterKind = 'statement' | 'transaction';
 
-export class WriteTurns {
+export class SqliteWriteLock {
   private readonly waitingMax: number;
-  private readonly queues: Readonly<Record<Turn, (() => void)[]>> = {
+  private readonly queues: Readonly<Record<WriterKind, (() => void)[]>> = {
     statement: [],
     transaction: [],
   };
-  private holder: Turn | undefined;
+  private holder: WriterKind | undefined;
 
   constructor(waitingMax: number) {
     this.waitingMax = waitingMax;
   }
 
   /** Every `enter` needs one `leave`. */
-  enter(turn: Turn): Promise<void> {
+  enter(turn: WriterKind): Promise<void> {
     if (this.holder === undefined) {
       this.holder = turn;
       return Promise.resolve();
@@ -51,7 +51,7 @@ export class WriteTurns {
     admit?.();
   }
 
-  async within<T>(turn: Turn, work: () => Promise<T>): Promise<T> {
+  async within<T>(turn: WriterKind, work: () => Promise<T>): Promise<T> {
     await this.enter(turn);
     try {
       return await work();

@@ -1,8 +1,12 @@
 /** Checks that the open spans of a kind match its resources, at the end of a service's test. */
 import type { State } from '#cloud/state';
-import { listUsage, type PageOfUsed, type UsageKind } from '../index.ts';
+import { type ListExistingResources, listUsage, type UsageKind } from '../index.ts';
 
-export async function checkUsage(state: State, kind: UsageKind, page: PageOfUsed): Promise<void> {
+export async function checkUsage(
+  state: State,
+  kind: UsageKind,
+  page: ListExistingResources,
+): Promise<void> {
   const spans = await listUsage(state.db, {
     kind,
     fromUs: Number.MAX_SAFE_INTEGER - 1,

@@ -9,7 +9,7 @@ const tables = [
   'volume_group_snapshot',
 ];
 
-export async function addSaidStatuses(db: MigrationDb): Promise<void> {
+export async function addStatusOverrides(db: MigrationDb): Promise<void> {
   for (const table of tables) await addColumns(db, table).text('said_status?').execute();
   await addColumns(db, 'volume_snapshot').text('said_progress?').execute();
 }

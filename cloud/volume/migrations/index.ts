@@ -3,8 +3,8 @@ import type { ModuleMigrations } from '#cloud/state';
 import { createVolumeTables } from './0001-volume.ts';
 import { addBackupKeys } from './0002-backup-keys.ts';
 import { addBackupVolumes } from './0003-backup-volumes.ts';
-import { addSaidStatuses } from './0004-said-statuses.ts';
-import { addBackupPlaces } from './0005-backup-places.ts';
+import { addStatusOverrides } from './0004-said-statuses.ts';
+import { addBackupProjects } from './0005-backup-places.ts';
 import { createMirrors } from './0006-mirrors.ts';
 
 export const volumeMigrations: ModuleMigrations = {
@@ -13,8 +13,8 @@ export const volumeMigrations: ModuleMigrations = {
     { number: 1, name: 'volume', apply: createVolumeTables },
     { number: 2, name: 'backup-keys', apply: addBackupKeys },
     { number: 3, name: 'backup-volumes', apply: addBackupVolumes },
-    { number: 4, name: 'said-statuses', apply: addSaidStatuses },
-    { number: 5, name: 'backup-places', apply: addBackupPlaces },
+    { number: 4, name: 'said-statuses', apply: addStatusOverrides },
+    { number: 5, name: 'backup-places', apply: addBackupProjects },
     { number: 6, name: 'mirrors', apply: createMirrors },
   ],
 };

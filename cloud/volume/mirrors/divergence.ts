@@ -4,9 +4,9 @@ import { findRow, insertRows } from '#cloud/state';
 import { isoSeconds } from '#common';
 import type { VolumeCore } from '../core.ts';
 import { countExisting, snapshotAmounts } from '../quotas.ts';
-import { adopted } from '../resources/manage/manageable-routes.ts';
-import { tell } from '../status/messages.ts';
-import { follow } from '../status/usage.ts';
+import { managedResourceColumns } from '../resources/manage/manageable-routes.ts';
+import { addUserMessage } from '../status/messages.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 
@@ -24,7 +24,7 @@ export async function keepDivergence(
   await core.changeOf(project_id, async (transaction) => {
     if ((await findRow(transaction, 'volume_snapshot', { id })) !== undefined) return;
     await insertRows(transaction, 'volume_snapshot', {
-      ...adopted(core),
+      ...managedResourceColumns(core),
       id,
       name,
       description: `Includes writes that had not reached region ${from} at the failover`,
@@ -37,8 +37,8 @@ export async function keepDivergence(
     });
     const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), size_gib);
     await countExisting(core, transaction, project_id, id, amounts);
-    await follow(core, transaction, 'snapshot', id);
-    await tell(core, transaction, {
+    await recordVolumeUsage(core, transaction, 'snapshot', id);
+    await addUserMessage(core, transaction, {
       projectId: project_id,
       resource: { type: 'VOLUME', id: volume.id },
       event: 'VOLUME_VOLUME_MIRROR_DIVERGED',

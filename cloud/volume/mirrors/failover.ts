@@ -6,9 +6,9 @@
 import { findRow, updateRows } from '#cloud/state';
 import { type Failure, isFailure, isoSeconds, retry } from '#common';
 import { volumeFailure } from '../failures.ts';
-import { tell } from '../status/messages.ts';
+import { addUserMessage } from '../status/messages.ts';
 import type { MirrorRow } from '../tables.ts';
-import { theRow } from '../workflows/create-volume.ts';
+import { requireVolumeRow } from '../workflows/create-volume.ts';
 import type { Failover } from './mirror-link.ts';
 import { type ListedMirror, listMirrors } from './mirror-list.ts';
 import { isSending, type MirrorStore } from './mirror-store.ts';
@@ -151,8 +151,8 @@ async function force(store: MirrorStore, rows: readonly MirrorRow[]): Promise<vo
     for (const { id, peer, pin, pin_at_us } of secondaries) {
       if (pin === null)
         await updateRows(db, 'volume', { id }, { replication_status: 'failover-error' });
-      await tell(core, db, {
-        projectId: (await theRow({ db }, id)).project_id,
+      await addUserMessage(core, db, {
+        projectId: (await requireVolumeRow({ db }, id)).project_id,
         resource: { type: 'VOLUME', id },
         event: 'VOLUME_VOLUME_MIRROR_FORCED_FAILOVER',
         text:

@@ -55,7 +55,7 @@ export interface OfferedVolume {
 }
 
 /** Where the transfer of a pin must start. `since` is that pin itself if it is complete. */
-export interface Wanted {
+export interface MirrorResumePoint {
   readonly since: string | undefined;
   readonly fromOffset: number;
 }
@@ -69,7 +69,7 @@ export interface Commit {
 }
 
 export interface MirrorPeer {
-  begin(pin: string, volume: OfferedVolume): Promise<Wanted>;
+  begin(pin: string, volume: OfferedVolume): Promise<MirrorResumePoint>;
   /** Everything before `doneOffset` has been acknowledged. */
   write(batch: ChangeBatch & { id: string; pin: string; doneOffset: number }): Promise<void>;
   commit(commit: Commit): Promise<void>;

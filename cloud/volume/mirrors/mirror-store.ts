@@ -5,7 +5,7 @@ import { KeyedLocks } from '#common';
 import { disconnect } from '../attachments.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import type { MirrorRow } from '../tables.ts';
-import { missingIsDone } from '../workflows/missing.ts';
+import { ignoreMissingResource } from '../workflows/missing.ts';
 import type { MirrorLink } from './mirror-link.ts';
 import { storedPins } from './mirror-rules.ts';
 
@@ -93,7 +93,7 @@ export class MirrorStore {
   async dropPins(id: string, retained: readonly (string | null)[]): Promise<void> {
     for (const pin of await storedPins(this.core, id))
       if (!retained.includes(pin))
-        await missingIsDone(() => this.core.engine.deleteSnapshot(id, pin));
+        await ignoreMissingResource(() => this.core.engine.deleteSnapshot(id, pin));
   }
 
   /** The gateway enforces it for all new connections, even those without an attachment here. */
@@ -111,7 +111,7 @@ export class MirrorStore {
     await this.setAccess(id, 'read-only');
     await link.engine.reconnect(id);
     for (const attachment of await link.engine.listAttachments(id))
-      await missingIsDone(() => core.engine.detach(id, attachment.id));
+      await ignoreMissingResource(() => core.engine.detach(id, attachment.id));
     for (const attachment of await findRows(core.db, 'volume_attachment', { volume_id: id }))
       if (attachment.server_id === null) await disconnect(core, attachment);
   }

@@ -4,9 +4,9 @@ import type { Tx, VolumeCore } from '../core.ts';
 import { parseList, parseMap } from '../fields.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
 import { regionSpec } from '../specs.ts';
-import { follow } from '../status/usage.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
-import { theRow } from '../workflows/create-volume.ts';
+import { requireVolumeRow } from '../workflows/create-volume.ts';
 import type { OfferedVolume } from './mirror-link.ts';
 
 const idle = {
@@ -21,7 +21,7 @@ export async function describeVolume(
   { db }: VolumeCore,
   id: string,
 ): Promise<Pick<OfferedVolume, 'row' | 'type' | 'qos' | 'group'>> {
-  const row = await theRow({ db }, id);
+  const row = await requireVolumeRow({ db }, id);
   const type = await db
     .selectFrom('volume_type')
     .selectAll()
@@ -73,7 +73,7 @@ export async function saveOffered(
     id,
     volumeAmounts(offered.type.name, row.size_gib),
   );
-  await follow(core, transaction, 'volume', id);
+  await recordVolumeUsage(core, transaction, 'volume', id);
   return row;
 }
 

@@ -14,10 +14,10 @@ import { deleteRows, findRow } from '#cloud/state';
 import { Failure } from '#common';
 import { ensureVolumeKey } from '../key-holders.ts';
 import type { MirrorRow, VolumeRow } from '../tables.ts';
-import { contentFor, termsOf } from '../workflows/create-volume.ts';
+import { contentFor, typeSettingsOf } from '../workflows/create-volume.ts';
 import { removeData, removeRows } from '../workflows/delete-volume.ts';
 import { keepDivergence } from './divergence.ts';
-import type { Commit, MirrorPeer, OfferedVolume, Wanted } from './mirror-link.ts';
+import type { Commit, MirrorPeer, MirrorResumePoint, OfferedVolume } from './mirror-link.ts';
 import { pinPrefix, storedPins } from './mirror-rules.ts';
 import { isSending, type MirrorStore, noTransfer } from './mirror-store.ts';
 import { saveOffered } from './mirror-volume.ts';
@@ -41,7 +41,7 @@ export class Receiver {
     this.from = from;
   }
 
-  begin(pin: string, offered: OfferedVolume): Promise<Wanted> {
+  begin(pin: string, offered: OfferedVolume): Promise<MirrorResumePoint> {
     const { store } = this;
     const { id } = offered.row;
     return store.locked([id], async ([existing]) => {
@@ -164,7 +164,7 @@ export class Receiver {
       if ((await unlessMissing(core.engine.get(id)))?.state !== 'ready')
         await core.engine.create({
           ...contentFor(volume),
-          ...(await termsOf(core, volume.type_id)),
+          ...(await typeSettingsOf(core, volume.type_id)),
           sizeBytes: offered.sizeBytes,
         });
     }
@@ -172,7 +172,7 @@ export class Receiver {
       before !== undefined &&
       (before.type_id !== volume.type_id || before.project_id !== project)
     )
-      await core.engine.change(id, { ...(await termsOf(core, volume.type_id)), project });
+      await core.engine.change(id, { ...(await typeSettingsOf(core, volume.type_id)), project });
     await store.setAccess(id, 'read-only');
     return mirror;
   }

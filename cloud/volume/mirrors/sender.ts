@@ -11,7 +11,7 @@
 import { findRow, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { MirrorRow } from '../tables.ts';
-import type { Commit, Wanted } from './mirror-link.ts';
+import type { Commit, MirrorResumePoint } from './mirror-link.ts';
 import { pinPrefix, storedPins } from './mirror-rules.ts';
 import { isSending, type MirrorStore, noTransfer } from './mirror-store.ts';
 import { describeVolume } from './mirror-volume.ts';
@@ -131,7 +131,7 @@ export class Sender {
   private async transfer(
     { id, peer: region }: MirrorRow,
     pin: string,
-    resumePoint: Wanted,
+    resumePoint: MirrorResumePoint,
   ): Promise<void> {
     const { link } = this.store;
     const peer = link.peer(region, false);

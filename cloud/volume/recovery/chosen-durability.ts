@@ -4,12 +4,12 @@
  */
 import { isFailure } from '#common';
 import type { VolumeCore } from '../core.ts';
-import { engineTerms } from '../specs.ts';
+import { engineTypeSettings } from '../specs.ts';
 
 export async function findLocalVolumes({ db }: VolumeCore): Promise<string[]> {
   const ids: string[] = [];
   for (const type of await db.selectFrom('volume_type').select(['id', 'specs_json']).execute()) {
-    if (engineTerms(type.specs_json).durability !== 'local') continue;
+    if (engineTypeSettings(type.specs_json).durability !== 'local') continue;
     const rows = await db
       .selectFrom('volume')
       .select('id')

@@ -6,7 +6,7 @@ import type { AttachmentRow, VolumeRow } from '../tables.ts';
 import type { Comparison, StoredAttachment } from './comparison.ts';
 
 /** Marks an attachment that was found in the store, until its server connects it again. */
-export const foundConnector = JSON.stringify({ 'pileus:recovered': true });
+export const recoveredConnector = JSON.stringify({ 'pileus:recovered': true });
 
 const uuid = new RegExp(uuidPattern);
 
@@ -63,7 +63,7 @@ function rowOf(volume: VolumeRow, { id, mode, note, createdUs }: StoredAttachmen
     host: (serverId === null ? note : second) || null,
     mountpoint: null,
     stage: 'attached',
-    connector_json: foundConnector,
+    connector_json: recoveredConnector,
     connected: 1,
     created_at_us: createdUs,
     attached_at_us: createdUs,

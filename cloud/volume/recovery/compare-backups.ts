@@ -11,11 +11,11 @@ import type { VolumeCore } from '../core.ts';
 import { holdKey } from '../key-holders.ts';
 import { backupAmounts, countExisting } from '../quotas.ts';
 import { findRow } from '../rows.ts';
-import { follow } from '../status/usage.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { BackupRow } from '../tables.ts';
 import { parseRecord, storeOf } from '../workflows/backup-records.ts';
 import type { CataloguedBackup } from './backup-catalog.ts';
-import { type Comparison, missingData, named, requireProject } from './comparison.ts';
+import { type Comparison, missingData, quotedNamePrefix, requireProject } from './comparison.ts';
 
 export async function* compareBackups(comparison: Comparison): Differences {
   const { core, inUse } = comparison;
@@ -61,7 +61,7 @@ function unknownBackup(
     id,
     projectId,
     kind: 'unknown',
-    detail: `${named(entry.name)}of volume ${entry.volume_id} is in container ${JSON.stringify(entry.container)} but not in the database`,
+    detail: `${quotedNamePrefix(entry.name)}of volume ${entry.volume_id} is in container ${JSON.stringify(entry.container)} but not in the database`,
     repair: () => adoptBackup(comparison, entry, projectId),
     adopt: (adoption) => adoptBackup(comparison, entry, adoption.projectId ?? projectId),
     delete: () => deleteBackup(comparison, entry, all),
@@ -107,7 +107,7 @@ async function adoptBackup(
       .values(row)
       .onConflict((conflict) => conflict.column('id').doUpdateSet(row))
       .execute();
-    await follow(core, transaction, 'backup', id);
+    await recordVolumeUsage(core, transaction, 'backup', id);
   });
   return `added to project ${projectId}`;
 }

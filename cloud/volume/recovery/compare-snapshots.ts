@@ -5,12 +5,18 @@ import type { VolumeCore } from '../core.ts';
 import { uuidPattern } from '../fields.ts';
 import { isMirrorPin } from '../mirrors/mirror-rules.ts';
 import { countExisting, snapshotAmounts } from '../quotas.ts';
-import { adopted } from '../resources/manage/manageable-routes.ts';
+import { managedResourceColumns } from '../resources/manage/manageable-routes.ts';
 import { findRow } from '../rows.ts';
-import { follow } from '../status/usage.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { SnapshotRow, VolumeRow } from '../tables.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
-import { type Comparison, gibOf, missingData, named, type VolumeStore } from './comparison.ts';
+import {
+  type Comparison,
+  gibOf,
+  missingData,
+  quotedNamePrefix,
+  type VolumeStore,
+} from './comparison.ts';
 
 type StoredSnapshot = Awaited<ReturnType<VolumeStore['listSnapshots']>>[number];
 
@@ -94,7 +100,7 @@ function unknownSnapshot(
     id,
     projectId: volume.project_id,
     kind: 'unknown',
-    detail: `${named(snapshot.name)}of volume ${volume.id} is not in the database`,
+    detail: `${quotedNamePrefix(snapshot.name)}of volume ${volume.id} is not in the database`,
     repair: adopt,
     adopt,
     delete: async () => {
@@ -119,7 +125,7 @@ async function adoptSnapshot(
     size_gib: gibOf(snapshot.sizeBytes),
     metadata_json: '{}',
     group_snapshot_id: null,
-    ...adopted(core),
+    ...managedResourceColumns(core),
     created_at_us: snapshot.createdUs,
   };
   await core.changeOf(row.project_id, async (transaction) => {
@@ -130,7 +136,7 @@ async function adoptSnapshot(
       .values(row)
       .onConflict((conflict) => conflict.column('id').doUpdateSet({ made: 1, failure: null }))
       .execute();
-    await follow(core, transaction, 'snapshot', row.id);
+    await recordVolumeUsage(core, transaction, 'snapshot', row.id);
   });
   return `added to project ${row.project_id}`;
 }

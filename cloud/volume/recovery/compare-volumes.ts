@@ -11,21 +11,21 @@ import type { Tx, VolumeCore } from '../core.ts';
 import { countExisting, snapshotAmounts, volumeAmounts } from '../quotas.ts';
 import { findRow } from '../rows.ts';
 import { volumeStatus } from '../status/status.ts';
-import { follow } from '../status/usage.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
-import { theRow } from '../workflows/create-volume.ts';
+import { requireVolumeRow } from '../workflows/create-volume.ts';
 import { compareAttachments } from './compare-attachments.ts';
 import { compareSnapshots } from './compare-snapshots.ts';
 import {
   type Comparison,
   gibOf,
   missingData,
-  named,
+  quotedNamePrefix,
   requireProject,
   type StoredVolume,
 } from './comparison.ts';
-import { takeKey, typeFor } from './volume-keys.ts';
+import { recoverVolumeKey, typeFor } from './volume-keys.ts';
 
 export async function* compareVolumes(comparison: Comparison): Differences {
   const { db } = comparison.core;
@@ -58,7 +58,7 @@ async function* compareVolume(comparison: Comparison, id: string): Differences {
   yield* compareAttachments(comparison, row);
   if (!isSettled) return;
   yield* compareFields(comparison, row, stored);
-  yield* compareSnapshots(comparison, await theRow(core, id));
+  yield* compareSnapshots(comparison, await requireVolumeRow(core, id));
 }
 
 function* compareFields(
@@ -73,7 +73,7 @@ function* compareFields(
       id: row.id,
       projectId: row.project_id,
       kind: 'changed',
-      detail: `${named(row.name)}${detail}`,
+      detail: `${quotedNamePrefix(row.name)}${detail}`,
     }) as const;
   const keyId = stored.encryption?.keyId ?? null;
   if (keyId !== row.encryption_key_id)
@@ -94,7 +94,8 @@ function* compareFields(
     yield {
       ...changed('is complete in the store, but a cancelled operation left it in error'),
       repair: async () => {
-        if (keyId !== null) await takeKey(comparison, { ...row, encryption_key_id: keyId });
+        if (keyId !== null)
+          await recoverVolumeKey(comparison, { ...row, encryption_key_id: keyId });
         await amend(core, row, { made: 1, failure: null });
         return 'it can be used again';
       },
@@ -120,7 +121,7 @@ async function repairKey(
   const oldKeyId = row.encryption_key_id;
   const isRetyped = (keyId === null) !== (oldKeyId === null);
   const typeId = isRetyped ? (await typeFor(core, row.project_id, keyId)).id : row.type_id;
-  await takeKey(comparison, { ...row, encryption_key_id: keyId });
+  await recoverVolumeKey(comparison, { ...row, encryption_key_id: keyId });
   await amend(core, row, { encryption_key_id: keyId, type_id: typeId });
   const holder = { kind: 'volumes', id: row.id } as const;
   // While the store has the old key, a backup or image missing from the database may need it.
@@ -150,7 +151,7 @@ async function transfer(
       .execute();
     for (const { id, size_gib } of snapshots) {
       await countExisting(core, transaction, to.projectId, id, snapshotAmounts(typeName, size_gib));
-      await follow(core, transaction, 'snapshot', id);
+      await recordVolumeUsage(core, transaction, 'snapshot', id);
     }
     await transaction
       .updateTable('volume_attachment')
@@ -190,6 +191,6 @@ async function amendIn(
     );
   const amounts = volumeAmounts(await typeNameOf(transaction, row.type_id), row.size_gib);
   await countExisting(core, transaction, row.project_id, id, amounts);
-  await follow(core, transaction, 'volume', id);
+  await recordVolumeUsage(core, transaction, 'volume', id);
   return row;
 }

@@ -3,8 +3,8 @@ import type { Difference } from '#cloud/operations';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import type { EngineSnapshot, EngineVolume } from '../engine.ts';
-import { resourceTypes, take } from '../status/operations.ts';
-import type { Worked } from '../tables.ts';
+import { lockRowForOperation, resourceTypes } from '../status/operations.ts';
+import type { OperationColumns } from '../tables.ts';
 
 export interface StoredVolume extends EngineVolume {
   readonly project: string;
@@ -59,7 +59,7 @@ type Table = 'volume' | 'volume_snapshot' | 'volume_backup';
 export function missingData(
   core: VolumeCore,
   table: Table,
-  row: Worked & { readonly project_id: string; readonly name: string | null },
+  row: OperationColumns & { readonly project_id: string; readonly name: string | null },
   input: object,
 ): Difference {
   const resource = resourceTypes[table];
@@ -77,7 +77,7 @@ export function missingData(
     const workflow = `${resource}.delete`;
     const start = { workflow, input, projectId, resource: { type: resource, id } };
     const operation = await core.operations.start(start, transaction);
-    await take(transaction, table, id, operation.id, workflow);
+    await lockRowForOperation(transaction, table, id, operation.id, workflow);
     return 'its record is being deleted';
   };
   return {
@@ -85,13 +85,14 @@ export function missingData(
     id,
     projectId,
     kind: 'missing',
-    detail: `${named(row.name)}has no data in the store`,
+    detail: `${quotedNamePrefix(row.name)}has no data in the store`,
     repair: row.said_status === 'error' ? undefined : markError,
     delete: () => core.change(remove),
   };
 }
 
-export const named = (name: string | null): string => (name ? `${JSON.stringify(name)} ` : '');
+export const quotedNamePrefix = (name: string | null): string =>
+  name ? `${JSON.stringify(name)} ` : '';
 
 export async function requireProject(core: VolumeCore, projectId: string): Promise<void> {
   if (await core.projects.exists(projectId)) return;

@@ -5,13 +5,19 @@
 import type { Adoption, Difference } from '#cloud/operations';
 import { Failure } from '#common';
 import { countExisting, volumeAmounts } from '../quotas.ts';
-import { adopted } from '../resources/manage/manageable-routes.ts';
+import { managedResourceColumns } from '../resources/manage/manageable-routes.ts';
 import { findRow } from '../rows.ts';
 import { typeAllowsMultiattach } from '../specs.ts';
-import { follow } from '../status/usage.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
-import { type Comparison, gibOf, named, requireProject, type StoredVolume } from './comparison.ts';
-import { takeKey, typeFor } from './volume-keys.ts';
+import {
+  type Comparison,
+  gibOf,
+  quotedNamePrefix,
+  requireProject,
+  type StoredVolume,
+} from './comparison.ts';
+import { recoverVolumeKey, typeFor } from './volume-keys.ts';
 
 /** Undefined when the volume service has a row for it. */
 export async function findUnknownVolume(
@@ -28,7 +34,7 @@ export async function findUnknownVolume(
     id,
     projectId,
     kind: 'unknown',
-    detail: `${named(name === id ? null : name)}(${gibOf(sizeBytes)} GiB) is in the store but not in the database${attached}`,
+    detail: `${quotedNamePrefix(name === id ? null : name)}(${gibOf(sizeBytes)} GiB) is in the store but not in the database${attached}`,
     adopt: isUsable ? (adoption) => adoptVolume(comparison, stored, adoption) : undefined,
     delete: () => deleteVolume(comparison, stored),
   };
@@ -62,14 +68,14 @@ async function adoptVolume(
     snapshot_id: null,
     source_volid: null,
     group_id: null,
-    ...adopted(core),
+    ...managedResourceColumns(core),
     created_at_us: stored.createdUs,
   };
-  await takeKey(comparison, row);
+  await recoverVolumeKey(comparison, row);
   await core.changeOf(projectId, async (transaction) => {
     await countExisting(core, transaction, projectId, id, volumeAmounts(type.name, row.size_gib));
     await transaction.insertInto('volume').values(row).execute();
-    await follow(core, transaction, 'volume', id);
+    await recordVolumeUsage(core, transaction, 'volume', id);
   });
   if (projectId !== stored.project) await core.engine.change(id, { project: projectId });
   return `added to project ${projectId} with type ${JSON.stringify(type.name)}`;

@@ -6,7 +6,7 @@ import type { TypeRow, VolumeRow } from '../tables.ts';
 import type { Comparison } from './comparison.ts';
 
 /** Makes the key a secret of the volume's project again, with the volume as its consumer. */
-export async function takeKey({ core, keys }: Comparison, row: VolumeRow): Promise<void> {
+export async function recoverVolumeKey({ core, keys }: Comparison, row: VolumeRow): Promise<void> {
   const { id, encryption_key_id: keyId, project_id: projectId, user_id: userId } = row;
   if (keyId === null) return;
   if (!(await keys.recover({ id: keyId, name: `volume-${id}`, projectId, userId })))

@@ -2,7 +2,7 @@
 import type { Difference, Differences } from '#cloud/operations';
 import type { VolumeCore } from '../core.ts';
 import { findRow } from '../rows.ts';
-import { foundConnector } from './compare-attachments.ts';
+import { recoveredConnector } from './compare-attachments.ts';
 import { compareBackups } from './compare-backups.ts';
 import { compareVolumes } from './compare-volumes.ts';
 import type { ComparisonParts, StoredVolume } from './comparison.ts';
@@ -37,7 +37,7 @@ export function volumeRecovery(core: VolumeCore): VolumeRecovery {
         .select(['attachment.id', 'attachment.volume_id', 'volume.size_gib'])
         .where('attachment.server_id', '=', server.id)
         .where('volume.project_id', '=', server.project_id)
-        .where('attachment.connector_json', '=', foundConnector)
+        .where('attachment.connector_json', '=', recoveredConnector)
         .execute(),
     hasAttachment: async (id) => (await findRow(core.db, 'volume_attachment', id)) !== undefined,
   };

@@ -8,7 +8,7 @@ import * as fields from '../fields.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 
 /** Each entry has a path, its methods and a description of the feature. */
-export const absent: readonly (readonly [
+export const unimplementedVolumePaths: readonly (readonly [
   what: string,
   path: string,
   methods: readonly Method[],
@@ -18,7 +18,7 @@ export const absent: readonly (readonly [
 ];
 
 export function absentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
-  const refused = absent.flatMap(([what, path, methods]) =>
+  const refused = unimplementedVolumePaths.flatMap(([what, path, methods]) =>
     methods.flatMap((method) =>
       scoped({
         method,

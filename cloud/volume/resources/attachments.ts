@@ -17,7 +17,7 @@ import { listRows } from '../listing.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import type { AttachmentRow } from '../tables.ts';
 import { pageReply, type View } from '../views.ts';
-import { factsOf } from '../volume-facts.ts';
+import { volumeDetailsOf } from '../volume-facts.ts';
 
 const versions = { from: '3.27' };
 /** A connector identifies the client and its host. Its other fields are stored unchanged. */
@@ -135,7 +135,7 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         const row = await theAttachment(request);
         await disconnect(core, row);
         const volume = await visibleRow(db, request, 'volume', row.volume_id);
-        const { attachments } = await factsOf(db, volume);
+        const { attachments } = await volumeDetailsOf(db, volume);
         return { body: { attachments: attachments.map(attachmentSummary) } };
       },
     }),

@@ -7,16 +7,16 @@ import { callerOf, flagOf, projectOf, type Request, scoped, type VolumeCaller } 
 import type { Tx, VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { asOfName, keptInstant } from '../instants.ts';
+import { asOfName, retainedInstant } from '../instants.ts';
 import { findObject, fromObjectName } from '../object-sources.ts';
-import { hold, refuseTooLarge, volumeAmounts } from '../quotas.ts';
+import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../quotas.ts';
 import { imageMetadata } from '../reimage.ts';
 import { visibleRow } from '../rows.ts';
 import { typeAllowsMultiattach } from '../specs.ts';
-import { begin } from '../status/operations.ts';
-import { follow } from '../status/usage.ts';
+import { beginRowOperation } from '../status/operations.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { TypeRow, VolumeRow } from '../tables.ts';
-import { factsOf } from '../volume-facts.ts';
+import { volumeDetailsOf } from '../volume-facts.ts';
 import type { CreateInput } from '../workflows/create-volume.ts';
 import { groupFor } from './groups/group-changes.ts';
 import { refuseDisabled } from './services.ts';
@@ -90,10 +90,16 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       await refuseTooLarge(core, projectId, row.size_gib);
       await core.changeOf(projectId, async (transaction) => {
         await refuseLeaving(transaction, request, { source: source.input, copy: row });
-        await hold(core, transaction, projectId, row.id, volumeAmounts(type.name, row.size_gib));
+        await reserveVolumeQuota(
+          core,
+          transaction,
+          projectId,
+          row.id,
+          volumeAmounts(type.name, row.size_gib),
+        );
         await transaction.insertInto('volume').values(row).execute();
-        await follow(core, transaction, 'volume', row.id);
-        await begin(core, transaction, request, {
+        await recordVolumeUsage(core, transaction, 'volume', row.id);
+        await beginRowOperation(core, transaction, request, {
           table: 'volume',
           id: row.id,
           kind: source.kind,
@@ -105,7 +111,7 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       const created = await visibleRow(core.db, request, 'volume', row.id);
       return {
         status: 202,
-        body: { volume: volumeView(request, await factsOf(core.db, created)) },
+        body: { volume: volumeView(request, await volumeDetailsOf(core.db, created)) },
       };
     },
   });
@@ -196,12 +202,12 @@ async function fromVolume(
   asOf: string | undefined,
 ): Promise<Source> {
   const volume = await visibleRow(core.db, request, 'volume', id);
-  const { status } = await factsOf(core.db, volume);
+  const { status } = await volumeDetailsOf(core.db, volume);
   if (status !== 'available' && status !== 'in-use')
     throw volumeFailure('invalid-volume', {
       why: "Originating volume status must be one of 'available, in-use' values",
     });
-  const when = asOf === undefined ? {} : { atMs: await keptInstant(core, id, asOf) };
+  const when = asOf === undefined ? {} : { atMs: await retainedInstant(core, id, asOf) };
   return {
     input: { kind: 'volume', volumeId: id, ...when },
     kind: 'volume.create',

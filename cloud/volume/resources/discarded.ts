@@ -5,8 +5,8 @@
 import { isFailure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
-import { holdAgain } from '../quotas.ts';
-import { findRow, setWorked } from '../rows.ts';
+import { reinstateVolumeQuota } from '../quotas.ts';
+import { findRow, setOperationColumns } from '../rows.ts';
 import type { VolumeRow } from '../tables.ts';
 
 const keeperOf = ({ operation_id, operation_kind }: VolumeRow): string | undefined =>
@@ -16,30 +16,30 @@ export async function restoreVolume(core: VolumeCore, { id }: VolumeRow): Promis
   const keeper = await core.change(async (transaction) => {
     const row = await findRow(transaction, 'volume', id);
     if (row === undefined) throw notFound('Volume', id);
-    const { operationId } = await releaseKept(transaction, row);
+    const { operationId } = await releaseDiscarded(transaction, row);
     if (operationId === undefined)
       throw volumeFailure('invalid-volume', {
         why: `Volume ${id} is not restorable. List the restorable volumes with the filter status=deleted.`,
       });
-    await holdAgain(core, transaction, id);
+    await reinstateVolumeQuota(core, transaction, id);
     return operationId;
   });
-  await endKeeping(core, keeper);
+  await cancelDeferredDeletion(core, keeper);
 }
 
 /** Takes the volume's row from the operation that would delete it. */
-export async function releaseKept(
+export async function releaseDiscarded(
   transaction: Tx,
   row: VolumeRow,
 ): Promise<{ readonly row: VolumeRow; readonly operationId?: string }> {
   const operationId = keeperOf(row);
   if (operationId === undefined) return { row };
   const free = { operation_id: null, operation_kind: null };
-  await setWorked(transaction, 'volume', row.id, free, operationId);
+  await setOperationColumns(transaction, 'volume', row.id, free, operationId);
   return { row: { ...row, ...free }, operationId };
 }
 
-export async function endKeeping(core: VolumeCore, operationId: string): Promise<void> {
+export async function cancelDeferredDeletion(core: VolumeCore, operationId: string): Promise<void> {
   try {
     await core.operations.cancel(operationId);
   } catch (error) {

@@ -7,7 +7,7 @@ import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import { relabel } from '../status/usage.ts';
-import { factsOf } from '../volume-facts.ts';
+import { volumeDetailsOf } from '../volume-facts.ts';
 
 interface Kind {
   readonly table: 'volume' | 'volume_snapshot';
@@ -93,7 +93,7 @@ async function changeMetadata(
   return await core.change(async (transaction) => {
     const row = await visibleRow(transaction, request, table, parameter(request, name));
     if ('bootable' in row) {
-      const { status } = await factsOf(transaction, row);
+      const { status } = await volumeDetailsOf(transaction, row);
       if (status === 'deleting')
         throw volumeFailure('refused', { why: 'Invalid volume: volume is being deleted.' });
     }

@@ -7,7 +7,7 @@ import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import { targetOf, visibleRow } from '../rows.ts';
-import { sayStatus } from '../status/said-status.ts';
+import { overrideStatus } from '../status/said-status.ts';
 import { snapshotStatus } from '../status/status.ts';
 import type { SnapshotRow } from '../tables.ts';
 import { unmanageSnapshot } from './manage/manage-snapshots.ts';
@@ -54,7 +54,7 @@ async function run(core: VolumeCore, request: Request<object>, name: string): Pr
     const input: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
     const isUpdate = name === 'os-update_snapshot_status';
     if (isUpdate) checkTransition(row, input);
-    await sayStatus(transaction, 'volume_snapshot', id, input);
+    await overrideStatus(transaction, 'volume_snapshot', id, input);
     if (isUpdate) await setProgress(transaction, id, Reflect.get(request.body, name));
   });
 }

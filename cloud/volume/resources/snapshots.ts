@@ -6,21 +6,21 @@ import { callerOf, flagOf, parameter, type Request, scoped, type VolumeCaller } 
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { asOfName, keptInstant } from '../instants.ts';
+import { asOfName, retainedInstant } from '../instants.ts';
 import { listRows, type Page } from '../listing.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
-import { hold, snapshotAmounts } from '../quotas.ts';
+import { reserveVolumeQuota, snapshotAmounts } from '../quotas.ts';
 import { targetOf, visibleRow } from '../rows.ts';
-import { begin } from '../status/operations.ts';
+import { beginRowOperation } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';
-import { follow } from '../status/usage.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { SnapshotRow, VolumeRow } from '../tables.ts';
 import { atLeast } from '../versions.ts';
 import { pageReply, type View } from '../views.ts';
-import { factsOf } from '../volume-facts.ts';
+import { volumeDetailsOf } from '../volume-facts.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { refuseFrozen } from './frozen.ts';
-import { refuseCopied } from './volumes.ts';
+import { refuseWhileCloning } from './volumes.ts';
 
 const described = {
   name: fields.optional(fields.text),
@@ -72,7 +72,8 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           const volume = await visibleRow(transaction, request, 'volume', spec.volume_id ?? 'None');
           await refuseBusy(transaction, request, volume, spec.force);
           const asOf = spec.metadata?.[asOfName];
-          const atMs = asOf === undefined ? undefined : await keptInstant(core, volume.id, asOf);
+          const atMs =
+            asOf === undefined ? undefined : await retainedInstant(core, volume.id, asOf);
           const names = {
             ...namesOf(spec),
             metadata_json: JSON.stringify(spec.metadata ?? {}),
@@ -139,7 +140,7 @@ async function refuseBusy(
     throw volumeFailure('refused', {
       why: "Since microversion 3.66 the 'force' flag is invalid for this request. For backward compatibility, however, when the 'force' flag is passed with a value evaluating to True, it is silently ignored.",
     });
-  const { status } = await factsOf(transaction, volume);
+  const { status } = await volumeDetailsOf(transaction, volume);
   if (status === 'available' || (status === 'in-use' && (newer || forced === true))) return;
   throw volumeFailure('invalid-volume', {
     why: `Volume ${volume.id} status must be available${newer ? ' or in-use' : ''}, but current status is: ${status}.`,
@@ -162,7 +163,7 @@ async function beginSnapshot(
 ): Promise<SnapshotRow> {
   const row = await writeSnapshot(core, transaction, request, volume, more);
   const kind = 'snapshot.create';
-  const operationId = await begin(core, transaction, request, {
+  const operationId = await beginRowOperation(core, transaction, request, {
     table: 'volume_snapshot',
     id: row.id,
     kind,
@@ -199,9 +200,9 @@ export async function writeSnapshot(
     failure: null,
   };
   const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), volume.size_gib);
-  await hold(core, transaction, volume.project_id, row.id, amounts);
+  await reserveVolumeQuota(core, transaction, volume.project_id, row.id, amounts);
   await transaction.insertInto('volume_snapshot').values(row).execute();
-  await follow(core, transaction, 'snapshot', row.id);
+  await recordVolumeUsage(core, transaction, 'snapshot', row.id);
   return row;
 }
 
@@ -218,12 +219,12 @@ export async function beginSnapshotDelete(
     throw volumeFailure('invalid-snapshot', {
       why: 'Snapshot status must be available or error.',
     });
-  await refuseCopied(transaction, 'snapshot_id', row.id);
+  await refuseWhileCloning(transaction, 'snapshot_id', row.id);
   if (row.group_snapshot_id !== null)
     throw volumeFailure('invalid-snapshot', {
       why: `Snapshot is part of group snapshot ${row.group_snapshot_id}. Delete the group snapshot instead.`,
     });
-  await begin(core, transaction, request, {
+  await beginRowOperation(core, transaction, request, {
     table: 'volume_snapshot',
     id: row.id,
     kind: 'snapshot.delete',

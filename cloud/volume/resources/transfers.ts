@@ -19,16 +19,16 @@ import {
 import type { Db, Tx, VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { hold, snapshotAmounts, volumeAmounts } from '../quotas.ts';
+import { reserveVolumeQuota, snapshotAmounts, volumeAmounts } from '../quotas.ts';
 import { findRow, visibleRow } from '../rows.ts';
 import { snapshotStatus } from '../status/status.ts';
-import { follow } from '../status/usage.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { TransferRow, VolumeRow } from '../tables.ts';
 import { atLeast } from '../versions.ts';
 import { linksOf, type View } from '../views.ts';
-import { factsOf } from '../volume-facts.ts';
+import { volumeDetailsOf } from '../volume-facts.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
-import { refuseCopied } from './volumes.ts';
+import { refuseWhileCloning } from './volumes.ts';
 
 const saltBytes = 4;
 const keyBytes = 8;
@@ -161,7 +161,7 @@ async function offer(
   const salt = randomHex(core.random, saltBytes);
   const row = await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
-    const { status } = await factsOf(transaction, volume);
+    const { status } = await volumeDetailsOf(transaction, volume);
     if (status !== 'available')
       throw volumeFailure('invalid-volume', { why: 'status must be available' });
     if (volume.group_id !== null)
@@ -222,10 +222,10 @@ async function accept(
  * and no resource that stays behind may need its key.
  */
 async function refuseUnfit(core: VolumeCore, transaction: Tx, volume: VolumeRow): Promise<void> {
-  await refuseCopied(transaction, 'source_volid', volume.id);
+  await refuseWhileCloning(transaction, 'source_volid', volume.id);
   const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: volume.id });
   for (const snapshot of snapshots) {
-    await refuseCopied(transaction, 'snapshot_id', snapshot.id);
+    await refuseWhileCloning(transaction, 'snapshot_id', snapshot.id);
     if (snapshotStatus(snapshot) !== 'available')
       throw volumeFailure('invalid-snapshot', { why: 'status must be available' });
   }
@@ -255,14 +255,20 @@ async function move(
   const typeName = await typeNameOf(transaction, volume.type_id);
   const change = { project_id: projectId, user_id: callerOf(request).userId };
   await core.quotas.release(transaction, volume.id);
-  await hold(core, transaction, projectId, volume.id, volumeAmounts(typeName, volume.size_gib));
+  await reserveVolumeQuota(
+    core,
+    transaction,
+    projectId,
+    volume.id,
+    volumeAmounts(typeName, volume.size_gib),
+  );
   await updateRows(transaction, 'volume', { id: volume.id }, change);
-  await follow(core, transaction, 'volume', volume.id);
+  await recordVolumeUsage(core, transaction, 'volume', volume.id);
   for (const { id, size_gib: gib } of snapshots) {
     await core.quotas.release(transaction, id);
-    await hold(core, transaction, projectId, id, snapshotAmounts(typeName, gib));
+    await reserveVolumeQuota(core, transaction, projectId, id, snapshotAmounts(typeName, gib));
     await updateRows(transaction, 'volume_snapshot', { id }, change);
-    await follow(core, transaction, 'snapshot', id);
+    await recordVolumeUsage(core, transaction, 'snapshot', id);
   }
 }
 

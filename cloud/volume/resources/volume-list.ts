@@ -8,19 +8,19 @@ import * as fields from '../fields.ts';
 import { listRows, type Page } from '../listing.ts';
 import { withConnections } from '../status/connected.ts';
 import { atLeast } from '../versions.ts';
-import { type VolumeFacts, volumeFacts } from '../volume-facts.ts';
+import { readVolumeDetails, type VolumeDetails } from '../volume-facts.ts';
 
 const attributes = ['name', 'display_name', 'size', 'availability_zone', 'user_id'];
 const filters = [...attributes, 'id', 'snapshot_id', 'source_volid'];
 
-export function listVolumes(core: VolumeCore, request: Request): Promise<Page<VolumeFacts>> {
+export function listVolumes(core: VolumeCore, request: Request): Promise<Page<VolumeDetails>> {
   const matches = computedFilter(request);
   return listRows(core, request, 'volume', {
     filters: atLeast(request, 'groupFilter') ? [...filters, 'group_id'] : filters,
     sortKeys: [...attributes, 'updated_at', 'bootable'],
     where: columnFilters(request),
     keep: async (batch) =>
-      (await withConnections(core, await volumeFacts(core.db, batch)))
+      (await withConnections(core, await readVolumeDetails(core.db, batch)))
         .filter(matches)
         .map((one) => ({ ...one, id: one.row.id })),
   });
@@ -79,9 +79,9 @@ export function timeFilters(
 }
 
 /** The filters on computed values: status, type, metadata and host. */
-function computedFilter(request: Request): (details: VolumeFacts) => boolean {
+function computedFilter(request: Request): (details: VolumeDetails) => boolean {
   const { query } = request;
-  const tests: ((details: VolumeFacts) => boolean)[] = [];
+  const tests: ((details: VolumeDetails) => boolean)[] = [];
   const status = query.get('status');
   if (status !== null) tests.push((details) => details.status === status);
   // Restorable volumes are listed only on request.

@@ -6,14 +6,14 @@ import { isReplicated } from '../mirrors/mirror-rules.ts';
 import type { AttachmentRow } from '../tables.ts';
 import { atLeast } from '../versions.ts';
 import { linksOf, type View } from '../views.ts';
-import type { VolumeFacts } from '../volume-facts.ts';
+import type { VolumeDetails } from '../volume-facts.ts';
 
-export function volumeSummary(request: Request, { row }: VolumeFacts): View {
+export function volumeSummary(request: Request, { row }: VolumeDetails): View {
   return { id: row.id, name: row.name, links: linksOf(request, 'volumes', row.id) };
 }
 
 /** The response to a create or an update. `volumeDetail` adds the fields of a GET. */
-export function volumeView(request: Request, details: VolumeFacts): View {
+export function volumeView(request: Request, details: VolumeDetails): View {
   const { row, type } = details;
   const used = details.attachments.filter(
     ({ stage }) => stage === 'attached' || stage === 'detaching',
@@ -61,7 +61,7 @@ export function volumeView(request: Request, details: VolumeFacts): View {
   };
 }
 
-export function volumeDetail(core: VolumeCore, request: Request, details: VolumeFacts): View {
+export function volumeDetail(core: VolumeCore, request: Request, details: VolumeDetails): View {
   const { row } = details;
   const imageMetadata = fields.parseMap(row.image_metadata_json);
   return {

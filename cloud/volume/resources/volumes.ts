@@ -1,4 +1,4 @@
-import { type ApiReply, closedObject, type Route, retirementMs } from '#cloud/api';
+import { type ApiReply, closedObject, type Route, requestedSoftDeleteMs } from '#cloud/api';
 import { findRows, updateRows } from '#cloud/state';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -7,12 +7,12 @@ import * as fields from '../fields.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import { refuseConnected, withConnections } from '../status/connected.ts';
-import { begin } from '../status/operations.ts';
+import { beginRowOperation } from '../status/operations.ts';
 import { relabel } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
 import { pageReply } from '../views.ts';
-import { factsOf, type VolumeFacts } from '../volume-facts.ts';
-import { endKeeping, releaseKept } from './discarded.ts';
+import { type VolumeDetails, volumeDetailsOf } from '../volume-facts.ts';
+import { cancelDeferredDeletion, releaseDiscarded } from './discarded.ts';
 import { refuseFrozen } from './frozen.ts';
 import { listVolumes } from './volume-list.ts';
 import { volumeDetail, volumeSummary, volumeView } from './volume-views.ts';
@@ -30,8 +30,8 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const target = targetOf(db, 'volume', 'volume_id');
   const theVolume = (request: Request, from: typeof db | Tx = db) =>
     visibleRow(from, request, 'volume', parameter(request, 'volume_id'));
-  const shown = async (row: VolumeRow): Promise<VolumeFacts> => {
-    const details = await factsOf(db, row);
+  const shown = async (row: VolumeRow): Promise<VolumeDetails> => {
+    const details = await volumeDetailsOf(db, row);
     return (await withConnections(core, [details]))[0] ?? details;
   };
   const detail = async (request: Request, row: VolumeRow): Promise<ApiReply> => ({
@@ -98,13 +98,15 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         if (force && !request.may('volume:force_delete', await target(request)))
           throw volumeFailure('forbidden-action', { action: 'volume:force_delete' });
         const requested = flagOf(request.query.get('restorable'), 'restorable');
-        const retiredMs = retirementMs(request.query, (why) => volumeFailure('refused', { why }));
+        const retiredMs = requestedSoftDeleteMs(request.query, (why) =>
+          volumeFailure('refused', { why }),
+        );
         const isRestorable =
           retiredMs !== undefined || (requested && core.settings.restorableMs > 0);
         if (!force) await refuseConnected(core, [(await theVolume(request)).id]);
         const retained = await core.change(async (transaction) => {
           const row = await theVolume(request, transaction);
-          const retainedVolume = await releaseKept(transaction, row);
+          const retainedVolume = await releaseDiscarded(transaction, row);
           await beginDelete(core, transaction, request, retainedVolume.row, {
             cascade,
             force,
@@ -113,7 +115,7 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           });
           return retainedVolume.operationId;
         });
-        if (retained !== undefined) await endKeeping(core, retained);
+        if (retained !== undefined) await cancelDeferredDeletion(core, retained);
         return { status: 202 };
       },
     }),
@@ -146,9 +148,9 @@ export async function beginDelete(
 ): Promise<void> {
   await refuseFrozen(core, transaction);
   refuseMirror(row);
-  const details = await factsOf(transaction, row);
+  const details = await volumeDetailsOf(transaction, row);
   refuseUnlessDeletable(details, how);
-  await refuseCopied(transaction, 'source_volid', row.id);
+  await refuseWhileCloning(transaction, 'source_volid', row.id);
   const snapshots = await findRows(transaction, 'volume_snapshot', { volume_id: row.id }, [
     'id',
     'operation_id',
@@ -158,7 +160,7 @@ export async function beginDelete(
     throw volumeFailure('invalid-volume', {
       why: `Volume still has ${snapshots.length} dependent snapshots.`,
     });
-  for (const { id } of snapshots) await refuseCopied(transaction, 'snapshot_id', id);
+  for (const { id } of snapshots) await refuseWhileCloning(transaction, 'snapshot_id', id);
   if (snapshots.some((snapshot) => snapshot.operation_id !== null))
     throw volumeFailure('invalid-volume', {
       why: 'Volume status must be available or error or error_restoring or error_extending or error_managing and must not have snapshots that an operation works on.',
@@ -167,7 +169,7 @@ export async function beginDelete(
   if (retiredMs !== undefined)
     await core.quotas.setAside(transaction, row.id, core.settings.retiredQuotaMultiple);
   const kind = how.isRestorable === true ? 'volume.discard' : 'volume.delete';
-  await begin(core, transaction, request, {
+  await beginRowOperation(core, transaction, request, {
     table: 'volume',
     id: row.id,
     kind,
@@ -183,7 +185,7 @@ export async function beginDelete(
 }
 
 /** Refuses while a volume is being created from this source. */
-export async function refuseCopied(
+export async function refuseWhileCloning(
   transaction: Pick<Tx, 'selectFrom'>,
   column: 'source_volid' | 'snapshot_id',
   id: string,
@@ -202,7 +204,7 @@ export async function refuseCopied(
 }
 
 function refuseUnlessDeletable(
-  details: VolumeFacts,
+  details: VolumeDetails,
   how: { readonly force: boolean; readonly withGroup?: boolean },
 ): void {
   const { row, status } = details;
@@ -221,8 +223,8 @@ function refuseUnlessDeletable(
 }
 
 /** Reads all pages. */
-async function allVolumes(core: VolumeCore, request: Request): Promise<readonly VolumeFacts[]> {
-  const all: VolumeFacts[] = [];
+async function allVolumes(core: VolumeCore, request: Request): Promise<readonly VolumeDetails[]> {
+  const all: VolumeDetails[] = [];
   const query = new URLSearchParams(request.query);
   query.delete('limit');
   for (;;) {
@@ -234,7 +236,7 @@ async function allVolumes(core: VolumeCore, request: Request): Promise<readonly 
   }
 }
 
-function summaryReply(request: Request, all: readonly VolumeFacts[]): ApiReply {
+function summaryReply(request: Request, all: readonly VolumeDetails[]): ApiReply {
   const metadata = new Map<string, Set<string>>();
   for (const { row } of all) {
     for (const [key, value] of Object.entries(fields.parseMap(row.metadata_json)))

@@ -4,7 +4,7 @@ import { insertRows } from '#cloud/state';
 import { randomUuid } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 
-export interface Told {
+export interface UserMessageSpec {
   readonly projectId: string;
   readonly resource: { readonly type: string; readonly id: string };
   /** Cinder's `SERVICE_RESOURCE_ACTION_DETAIL` code. */
@@ -15,7 +15,11 @@ export interface Told {
 
 const dayUs = 86_400_000_000;
 
-export async function tell(core: VolumeCore, transaction: Tx, message: Told): Promise<void> {
+export async function addUserMessage(
+  core: VolumeCore,
+  transaction: Tx,
+  message: UserMessageSpec,
+): Promise<void> {
   const now = core.clock.nowUs();
   await transaction.deleteFrom('volume_message').where('forget_at_us', '<', now).execute();
   await insertRows(transaction, 'volume_message', {

@@ -4,12 +4,12 @@ import { callerOf, type Request } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import { refuseMirrorById } from '../mirrors/mirror-rules.ts';
-import { setWorked, type WorkedTable } from '../rows.ts';
-import { tell } from './messages.ts';
+import { type OperatedTable, setOperationColumns } from '../rows.ts';
+import { addUserMessage } from './messages.ts';
 import { failureMessage, type Operation } from './operation-failure.ts';
 
-export interface Beginning {
-  readonly table: WorkedTable;
+export interface RowOperationSpec {
+  readonly table: OperatedTable;
   readonly id: string;
   /** Determines the row's status while the operation runs (`status.ts`). */
   readonly kind: string;
@@ -19,7 +19,7 @@ export interface Beginning {
 }
 
 /** Resource types, as operations and messages name them. */
-export const resourceTypes: Readonly<Record<WorkedTable, string>> = {
+export const resourceTypes: Readonly<Record<OperatedTable, string>> = {
   volume: 'volume',
   volume_snapshot: 'snapshot',
   volume_backup: 'backup',
@@ -28,11 +28,11 @@ export const resourceTypes: Readonly<Record<WorkedTable, string>> = {
 };
 
 /** Fails if another operation holds the row. */
-export async function begin(
+export async function beginRowOperation(
   core: VolumeCore,
   transaction: Tx,
   request: Request,
-  beginning: Beginning,
+  beginning: RowOperationSpec,
 ): Promise<string> {
   const { table, id, kind } = beginning;
   const operation = await core.operations.start(
@@ -46,14 +46,14 @@ export async function begin(
     },
     transaction,
   );
-  await take(transaction, table, id, operation.id, kind);
+  await lockRowForOperation(transaction, table, id, operation.id, kind);
   return operation.id;
 }
 
 /** Locks a further row for an operation. */
-export async function take(
+export async function lockRowForOperation(
   transaction: Tx,
-  table: WorkedTable,
+  table: OperatedTable,
   id: string,
   operationId: string,
   kind: string,
@@ -78,18 +78,18 @@ export async function take(
 }
 
 /** Unlocks the row. A failure is stored in it, and its project gets a user message. */
-export async function finish(
+export async function finishRowOperation(
   core: VolumeCore,
   transaction: Tx,
-  table: WorkedTable,
+  table: OperatedTable,
   id: string,
   operation: Operation,
 ): Promise<void> {
   const failure = operation.state === 'succeeded' ? null : failureMessage(operation);
-  await setWorked(transaction, table, id, { operation_id: null, failure }, operation.id);
+  await setOperationColumns(transaction, table, id, { operation_id: null, failure }, operation.id);
   if (failure === null || operation.projectId === undefined) return;
   const type = resourceTypes[table].toUpperCase();
-  await tell(core, transaction, {
+  await addUserMessage(core, transaction, {
     projectId: operation.projectId,
     resource: { type, id },
     event: `VOLUME_${type}_${operation.workflow.toUpperCase().replace('.', '_')}`,

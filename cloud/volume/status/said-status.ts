@@ -4,11 +4,11 @@
  */
 import type { Tx } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
-import { setWorked, type WorkedTable } from '../rows.ts';
+import { type OperatedTable, setOperationColumns } from '../rows.ts';
 
 const forAll = ['error', 'available', 'creating', 'deleting', 'error_deleting'];
 
-const statuses: Readonly<Record<WorkedTable, readonly string[]>> = {
+const statuses: Readonly<Record<OperatedTable, readonly string[]>> = {
   volume: [
     ...forAll,
     ...[
@@ -29,7 +29,7 @@ const statuses: Readonly<Record<WorkedTable, readonly string[]>> = {
   volume_group_snapshot: [...forAll, 'deleted', 'updating'],
 };
 
-const labels: Readonly<Record<WorkedTable, string>> = {
+const labels: Readonly<Record<OperatedTable, string>> = {
   volume: 'Volume',
   volume_snapshot: 'Snapshot',
   volume_backup: 'Backup',
@@ -38,7 +38,7 @@ const labels: Readonly<Record<WorkedTable, string>> = {
 };
 
 /** Normalizes the status, and rejects an unknown one. */
-export function statusSaid(table: WorkedTable, input: unknown): string {
+export function parseStatusOverride(table: OperatedTable, input: unknown): string {
   const status = typeof input === 'string' ? input.trim().toLowerCase() : '';
   if (statuses[table].includes(status)) return status;
   throw volumeFailure('invalid-input', {
@@ -46,14 +46,14 @@ export function statusSaid(table: WorkedTable, input: unknown): string {
   });
 }
 
-export async function sayStatus(
+export async function overrideStatus(
   transaction: Tx,
-  table: WorkedTable,
+  table: OperatedTable,
   id: string,
   input: unknown,
 ): Promise<void> {
-  const status = statusSaid(table, input);
+  const status = parseStatusOverride(table, input);
   const override =
     status === 'available' ? { failure: null, said_status: null } : { said_status: status };
-  await setWorked(transaction, table, id, override);
+  await setOperationColumns(transaction, table, id, override);
 }

@@ -2,7 +2,7 @@
  * Computes a row's status from whether it was created, its running operation, its last failure, its
  * attachments and any override. No other status is stored, so none can get stuck.
  */
-import type { AttachmentStage, BackupRow, VolumeRow, Worked } from '../tables.ts';
+import type { AttachmentStage, BackupRow, OperationColumns, VolumeRow } from '../tables.ts';
 
 /** A volume's status while each kind of operation runs. */
 export const volumeKinds = {
@@ -27,13 +27,13 @@ const volumeFailed: Readonly<Record<string, string>> = {
   'volume.delete': 'error_deleting',
 };
 
-export interface AttachmentFacts {
+export interface AttachmentState {
   readonly stage: string;
 }
 
 export function volumeStatus(
-  volume: Worked & Pick<VolumeRow, 'mirror_of'>,
-  attachments: readonly AttachmentFacts[],
+  volume: OperationColumns & Pick<VolumeRow, 'mirror_of'>,
+  attachments: readonly AttachmentState[],
   transferring: boolean,
 ): string {
   const working = kindOf(volumeKinds, volume.operation_kind);
@@ -56,14 +56,14 @@ export function volumeStatus(
   return at('reserved') ? 'reserved' : 'available';
 }
 
-export function snapshotStatus(snapshot: Worked): string {
+export function snapshotStatus(snapshot: OperationColumns): string {
   return simpleStatus(snapshot, 'available', {
     'snapshot.delete': ['deleting', 'error_deleting'],
     'volume.unmanage': ['unmanaging', 'error'],
   });
 }
 
-export function groupStatus(group: Worked): string {
+export function groupStatus(group: OperationColumns): string {
   return simpleStatus(group, 'available', {
     'group.delete': ['deleting', 'error_deleting'],
     'group.update': ['updating', 'error'],
@@ -78,7 +78,7 @@ export function backupStatus(backup: BackupRow): string {
 }
 
 function simpleStatus(
-  row: Worked,
+  row: OperationColumns,
   ready: string,
   kinds: Readonly<Record<string, readonly [working: string, failed: string]>>,
 ): string {
@@ -94,7 +94,10 @@ function kindOf(kinds: Readonly<Record<string, string>>, kind: string | null): s
 }
 
 /** A group snapshot's status derives from those of its snapshots. */
-export function groupSnapshotStatus(row: Worked, snapshots: readonly Worked[]): string {
+export function groupSnapshotStatus(
+  row: OperationColumns,
+  snapshots: readonly OperationColumns[],
+): string {
   const making = row.operation_kind === 'group_snapshot.create';
   if (row.operation_id !== null) return making ? 'creating' : 'deleting';
   if (row.said_status) return row.said_status;

@@ -1,25 +1,25 @@
 /** Usage records of volumes, snapshots and backups, updated in each changing transaction. */
 import {
+  type ExistingResource,
   endUsage,
   type Labels,
+  type ListExistingResources,
   labelUsage,
-  type PageOfUsed,
   relabelUsage,
   setUsage,
   type UsageFacts,
-  type UsedNow,
 } from '#cloud/usage';
 import type { Tx, VolumeCore } from '../core.ts';
 import type { Reader } from '../rows.ts';
 import type { VolumeTables } from '../tables.ts';
 
-export type Followed = 'volume' | 'snapshot' | 'backup';
+export type VolumeUsageKind = 'volume' | 'snapshot' | 'backup';
 
 /** Call this after the row was inserted, updated or deleted. */
-export async function follow(
+export async function recordVolumeUsage(
   core: Pick<VolumeCore, 'clock'>,
   transaction: Tx,
-  kind: Followed,
+  kind: VolumeUsageKind,
   id: string,
 ): Promise<void> {
   const atUs = core.clock.nowUs();
@@ -30,20 +30,20 @@ export async function follow(
 }
 
 /** Call this after a change of the metadata, by which costs are attributed. */
-export async function relabel(transaction: Tx, kind: Followed, id: string): Promise<void> {
+export async function relabel(transaction: Tx, kind: VolumeUsageKind, id: string): Promise<void> {
   const [row] = await usedRows(transaction, kind, { id });
   if (row !== undefined) await relabelUsage(transaction, { kind, ...row }, row.labels);
 }
 
 /** Lists the existing resources when usage recording first starts. */
-export const volumesNow =
-  (kind: Followed): PageOfUsed =>
+export const currentVolumeUsage =
+  (kind: VolumeUsageKind): ListExistingResources =>
   (db, afterId) =>
     usedRows(db.$extendTables<VolumeTables>(), kind, { afterId });
 
 async function usedRows(
   db: Reader,
-  kind: Followed,
+  kind: VolumeUsageKind,
   which: { readonly id: string } | { readonly afterId: string },
 ): Promise<Used[]> {
   const [operator, id] =
@@ -80,7 +80,7 @@ async function usedRows(
   return rows.map(({ parent_id, ...row }) => used(row, { incremental: parent_id !== null }));
 }
 
-type Used = UsedNow & { readonly labels: Labels };
+type Used = ExistingResource & { readonly labels: Labels };
 
 interface Row {
   readonly id: string;

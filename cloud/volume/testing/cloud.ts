@@ -5,10 +5,10 @@ import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
 import { defaultsOf, Failure } from '#common';
 import {
-  type Answer,
-  personOf,
   projects,
+  type ServiceResponse,
   startServiceCloud,
+  testUserOf,
 } from '../../api/testing/service-cloud.ts';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
 import { checkUsage } from '../../usage/testing/check-usage.ts';
@@ -16,11 +16,11 @@ import type { VolumeEngine } from '../engine.ts';
 import { volumeMigrations } from '../migrations/index.ts';
 import type { MirrorLink, VolumeMirrors } from '../mirrors/mirror-link.ts';
 import { volumeSettings } from '../settings.ts';
-import { volumesNow } from '../status/usage.ts';
+import { currentVolumeUsage } from '../status/usage.ts';
 import { createBlockStorage } from '../volume-service.ts';
 import { type MemoryEngine, memoryEngine } from './memory-engine.ts';
 
-export { type Answer, projects };
+export { projects, type ServiceResponse };
 
 export interface VolumeCloud {
   readonly engine: MemoryEngine;
@@ -43,14 +43,14 @@ export interface VolumeCloud {
     path: string,
     body?: unknown,
     version?: string,
-  ): Promise<Answer>;
+  ): Promise<ServiceResponse>;
   /** Resolves when no operation is running. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }
 
 /** The state that survives a restart of the service. */
-export interface Remains {
+export interface VolumeTestStorage {
   readonly database: TestDatabase;
   readonly engine: MemoryEngine;
   readonly keys: Set<string>;
@@ -59,7 +59,7 @@ export interface Remains {
   readonly objects: Map<string, Buffer>;
 }
 
-export const newRemains = (engineName: EngineName = 'sqlite'): Remains => ({
+export const newVolumeTestStorage = (engineName: EngineName = 'sqlite'): VolumeTestStorage => ({
   database: new TestDatabase(engineName),
   engine: memoryEngine(),
   keys: new Set(),
@@ -73,7 +73,7 @@ export async function startVolumeCloud(
   settings: Partial<Record<keyof typeof volumeSettings, unknown>> = {},
   engineName: EngineName = 'sqlite',
   life: {
-    readonly remains?: Remains;
+    readonly remains?: VolumeTestStorage;
     readonly reached?: (point: string) => void;
     /** A real engine instead of the in-memory one. */
     readonly gateway?: VolumeEngine;
@@ -81,7 +81,7 @@ export async function startVolumeCloud(
   } = {},
 ): Promise<VolumeCloud> {
   const { database, engine, keys, images, imageVolumes, objects } =
-    life.remains ?? newRemains(engineName);
+    life.remains ?? newVolumeTestStorage(engineName);
   const filled = new Map<string, { volume: string; snapshot: string }>();
   const { state, operations, made, call, settled, close } = await startServiceCloud({
     database,
@@ -144,13 +144,13 @@ export async function startVolumeCloud(
         host: 'here',
         nbd: { host: '127.0.0.1', port: 10_809, socketPath: '/run/nbd.sock' },
         space: async () => ({ totalBytes: 2 ** 40, freeBytes: 2 ** 39 }),
-        authenticate: async (token) => personOf(token),
+        authenticate: async (token) => testUserOf(token),
       });
       return { ...storage, services: { '': service } };
     },
     check: async (state) => {
       for (const kind of ['volume', 'snapshot', 'backup'] as const)
-        await checkUsage(state, kind, volumesNow(kind));
+        await checkUsage(state, kind, currentVolumeUsage(kind));
     },
   });
   return {

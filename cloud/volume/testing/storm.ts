@@ -1,7 +1,7 @@
 /** Random concurrent calls of the volume API, after which no status may be transient. */
 import { expect } from 'vitest';
 import { seededRandom } from '#common';
-import type { Answer, VolumeCloud } from './cloud.ts';
+import type { ServiceResponse, VolumeCloud } from './cloud.ts';
 
 export interface Storm {
   readonly seed: number;
@@ -27,7 +27,7 @@ export async function storm(cloud: VolumeCloud, how: Storm): Promise<Map<number,
   const pick = <T>(from: readonly T[]): T | undefined =>
     from.slice(-recent)[random.below(Math.min(from.length, recent) || 1)];
   const ids: Record<Kind, string[]> = { volume: [], snapshot: [], attachment: [] };
-  const make = async (kind: Kind, body: object): Promise<Answer> => {
+  const make = async (kind: Kind, body: object): Promise<ServiceResponse> => {
     const answer = await call('POST', `/${kind}s`, { [kind]: body });
     if (answer.status < 300) ids[kind].push(answer.body[kind].id);
     return answer;
@@ -65,7 +65,7 @@ export async function storm(cloud: VolumeCloud, how: Storm): Promise<Map<number,
   return statuses;
 }
 
-export interface Listed {
+export interface ListedResource {
   readonly id: string;
   readonly status: string;
   readonly size: number;
@@ -74,9 +74,9 @@ export interface Listed {
 /** Lists all resources, and fails if any has a transient status. */
 export async function settledRows(cloud: VolumeCloud) {
   const call = callOf(cloud);
-  const volumes: Listed[] = (await call('GET', '/volumes/detail')).body.volumes;
-  const snapshots: Listed[] = (await call('GET', '/snapshots/detail')).body.snapshots;
-  const attachments: Listed[] = (await call('GET', '/attachments')).body.attachments;
+  const volumes: ListedResource[] = (await call('GET', '/volumes/detail')).body.volumes;
+  const snapshots: ListedResource[] = (await call('GET', '/snapshots/detail')).body.snapshots;
+  const attachments: ListedResource[] = (await call('GET', '/attachments')).body.attachments;
   const settled = new Set(['available', 'in-use', 'reserved', 'attaching']);
   expect(volumes.filter(({ status }) => !settled.has(status))).toEqual([]);
   expect(snapshots.filter(({ status }) => status !== 'available')).toEqual([]);

@@ -31,7 +31,10 @@ export function storeOf(core: VolumeCore, row: BackupRow): EngineBackupStore {
 const storingProjectOf = (row: BackupRow) => row.place_project_id ?? row.project_id;
 
 /** The other backups in the container. Repeated imports and chains share objects. */
-export async function sharersOf(db: Db | Tx, row: BackupRow): Promise<EngineBackupRecord[]> {
+export async function backupsSharingContainer(
+  db: Db | Tx,
+  row: BackupRow,
+): Promise<EngineBackupRecord[]> {
   const rows = await db
     .selectFrom('volume_backup')
     .select('record_json')

@@ -11,14 +11,14 @@ import { restoredColumns } from '../backed-up-volume.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { holdKey, releaseKey } from '../key-holders.ts';
 import { catalogued } from '../recovery/backup-catalog.ts';
-import { findRow, setWorked } from '../rows.ts';
-import { tell } from '../status/messages.ts';
-import { finish } from '../status/operations.ts';
-import { follow } from '../status/usage.ts';
+import { findRow, setOperationColumns } from '../rows.ts';
+import { addUserMessage } from '../status/messages.ts';
+import { finishRowOperation } from '../status/operations.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { BackupRow, VolumeTables } from '../tables.ts';
-import { parseRecord, recordOf, sharersOf, storeOf } from './backup-records.ts';
-import { makeVolume, shipTimeoutMs } from './create-volume.ts';
-import { missingIsDone } from './missing.ts';
+import { backupsSharingContainer, parseRecord, recordOf, storeOf } from './backup-records.ts';
+import { makeVolume, transferTimeoutMs } from './create-volume.ts';
+import { ignoreMissingResource } from './missing.ts';
 import { replacementSteps } from './replace-content.ts';
 
 const input = Type.Object({ backupId: Type.String(), volumeId: Type.String() });
@@ -58,13 +58,13 @@ function createWorkflow(core: VolumeCore): Workflow {
         },
         undo: async ({ input: { backupId, volumeId } }) => {
           const row = await theBackup(core, backupId);
-          await missingIsDone(() => core.engine.deleteSnapshot(volumeId, row.pin_id));
+          await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, row.pin_id));
           return undefined;
         },
       },
       {
         name: 'ship',
-        timeoutMs: shipTimeoutMs,
+        timeoutMs: transferTimeoutMs,
         retriesMax: 5,
         run: async ({ input: { backupId, volumeId }, operation, progress, signal }) => {
           const row = await theBackup(core, backupId);
@@ -88,7 +88,13 @@ function createWorkflow(core: VolumeCore): Workflow {
           return {
             commit: async (untyped) => {
               const transaction = tablesOf<VolumeTables>(untyped);
-              await setWorked(transaction, 'volume_backup', backupId, { made: 1 }, operation.id);
+              await setOperationColumns(
+                transaction,
+                'volume_backup',
+                backupId,
+                { made: 1 },
+                operation.id,
+              );
               await transaction
                 .updateTable('volume_backup')
                 .set({ record_json: JSON.stringify(record), updated_at_us: core.clock.nowUs() })
@@ -103,8 +109,14 @@ function createWorkflow(core: VolumeCore): Workflow {
     ],
     ended: async (untyped, operation, { backupId, volumeId }) => {
       const transaction = tablesOf<VolumeTables>(untyped);
-      await finish(core, transaction, 'volume_backup', backupId, operation);
-      await setWorked(transaction, 'volume', volumeId, { operation_id: null }, operation.id);
+      await finishRowOperation(core, transaction, 'volume_backup', backupId, operation);
+      await setOperationColumns(
+        transaction,
+        'volume',
+        volumeId,
+        { operation_id: null },
+        operation.id,
+      );
     },
   });
 }
@@ -117,7 +129,7 @@ async function recordFull(
 ): Promise<void> {
   const { row, operation, reason } = full;
   await updateRows(transaction, 'volume_backup', { id: row.id }, { parent_id: null });
-  await follow(core, transaction, 'backup', row.id);
+  await recordVolumeUsage(core, transaction, 'backup', row.id);
   const text = `Backup ${row.id} is a full backup, because it could not build on backup ${row.parent_id}: ${reason}`;
   await addBackupMessage(core, transaction, { row, operation, text });
 }
@@ -128,7 +140,7 @@ async function addBackupMessage(
   details: { readonly row: BackupRow; readonly operation: Operation; readonly text: string },
 ): Promise<void> {
   const { row, operation, text } = details;
-  await tell(core, transaction, {
+  await addUserMessage(core, transaction, {
     projectId: row.project_id,
     resource: { type: 'BACKUP', id: row.id },
     event: `VOLUME_BACKUP_${operation.workflow.toUpperCase().replace('.', '_')}`,
@@ -176,7 +188,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
           // Earlier releases did all of this in the first step.
           if (row === undefined) return undefined;
           if (row.pin_id !== '')
-            await missingIsDone(() => core.engine.deleteSnapshot(volumeId, row.pin_id));
+            await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, row.pin_id));
           await core.backupCatalog?.delete(backupId);
           await releaseKey(core, row.encryption_key_id, { kind: 'backups', id: backupId });
           return {
@@ -184,14 +196,20 @@ function deleteWorkflow(core: VolumeCore): Workflow {
               const transaction = tablesOf<VolumeTables>(untyped);
               await deleteRows(transaction, 'volume_backup', { id: backupId });
               await core.quotas.release(transaction, backupId);
-              await follow(core, transaction, 'backup', backupId);
+              await recordVolumeUsage(core, transaction, 'backup', backupId);
             },
           };
         },
       },
     ],
     ended: (transaction, operation, { backupId }) =>
-      finish(core, tablesOf<VolumeTables>(transaction), 'volume_backup', backupId, operation),
+      finishRowOperation(
+        core,
+        tablesOf<VolumeTables>(transaction),
+        'volume_backup',
+        backupId,
+        operation,
+      ),
   });
 }
 
@@ -199,8 +217,11 @@ async function deleteObjects(core: VolumeCore, row: BackupRow): Promise<void> {
   if (row.record_json === null) return;
   const record = parseRecord(row.record_json);
   // A backup that was imported twice has two IDs. Only the last deletion removes the objects.
-  if ((await sharersOf(core.db, row)).some(({ prefix }) => prefix === record.prefix)) return;
-  await missingIsDone(() => core.engine.deleteBackup({ record, store: storeOf(core, row) }));
+  if ((await backupsSharingContainer(core.db, row)).some(({ prefix }) => prefix === record.prefix))
+    return;
+  await ignoreMissingResource(() =>
+    core.engine.deleteBackup({ record, store: storeOf(core, row) }),
+  );
 }
 
 /** Restores into an existing volume. */
@@ -211,7 +232,7 @@ function restoreWorkflow(core: VolumeCore): Workflow {
     ...replacementSteps<Static<typeof input>>(
       core,
       {
-        timeoutMs: shipTimeoutMs,
+        timeoutMs: transferTimeoutMs,
         retriesMax: 3,
         run: async ({ input: { backupId }, signal }) => {
           await core.engine.checkBackup({ ...(await recordOf(core, backupId)), signal });
@@ -229,8 +250,14 @@ function restoreWorkflow(core: VolumeCore): Workflow {
     ),
     ended: async (untyped, operation, { backupId, volumeId }) => {
       const transaction = tablesOf<VolumeTables>(untyped);
-      await finish(core, transaction, 'volume', volumeId, operation);
-      await setWorked(transaction, 'volume_backup', backupId, { operation_id: null }, operation.id);
+      await finishRowOperation(core, transaction, 'volume', volumeId, operation);
+      await setOperationColumns(
+        transaction,
+        'volume_backup',
+        backupId,
+        { operation_id: null },
+        operation.id,
+      );
     },
   });
 }

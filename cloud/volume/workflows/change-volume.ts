@@ -3,12 +3,12 @@ import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
-import { hold, volumeAmounts } from '../quotas.ts';
+import { reserveVolumeQuota, volumeAmounts } from '../quotas.ts';
 import type { Reader } from '../rows.ts';
-import { finish } from '../status/operations.ts';
-import { follow } from '../status/usage.ts';
+import { finishRowOperation } from '../status/operations.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
-import { theRow } from './create-volume.ts';
+import { requireVolumeRow } from './create-volume.ts';
 
 const oneVolume = { volumeId: Type.String() };
 const minuteMs = 60_000;
@@ -37,7 +37,7 @@ function extendWorkflow(core: VolumeCore): Workflow {
                 .set({ size_gib: toGib, updated_at_us: core.clock.nowUs() })
                 .where('id', '=', volumeId)
                 .execute();
-              await follow(core, transaction, 'volume', volumeId);
+              await recordVolumeUsage(core, transaction, 'volume', volumeId);
             },
           };
         },
@@ -45,11 +45,11 @@ function extendWorkflow(core: VolumeCore): Workflow {
     ],
     ended: async (untyped, operation, { volumeId, fromGib }) => {
       const transaction = tablesOf<VolumeTables>(untyped);
-      await finish(core, transaction, 'volume', volumeId, operation);
+      await finishRowOperation(core, transaction, 'volume', volumeId, operation);
       if (operation.state === 'succeeded') return;
-      const row = await theRow({ db: transaction }, volumeId);
+      const row = await requireVolumeRow({ db: transaction }, volumeId);
       const amounts = volumeAmounts(await typeNameOf(transaction, row.type_id), fromGib);
-      await hold(core, transaction, row.project_id, volumeId, amounts);
+      await reserveVolumeQuota(core, transaction, row.project_id, volumeId, amounts);
     },
   });
 }
@@ -70,7 +70,7 @@ function revertWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }
 

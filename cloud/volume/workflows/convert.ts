@@ -7,13 +7,18 @@ import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import type { VolumeCore } from '../core.ts';
 import { ensureVolumeKey, releaseKey } from '../key-holders.ts';
-import { contentFor, shipTimeoutMs, termsOf, theRow } from './create-volume.ts';
-import { missingIsDone } from './missing.ts';
+import {
+  contentFor,
+  requireVolumeRow,
+  transferTimeoutMs,
+  typeSettingsOf,
+} from './create-volume.ts';
+import { ignoreMissingResource } from './missing.ts';
 import { fillStep, releaseStep } from './replace-content.ts';
-import { migratedColumns, migration, settleType } from './retype.ts';
+import { commitNewType, migratedColumns, retypeMigrationFields } from './retype.ts';
 
 const input = Type.Object({
-  ...migration,
+  ...retypeMigrationFields,
   copyId: Type.String(),
   fromKeyId: Type.Union([Type.String(), Type.Null()]),
 });
@@ -27,10 +32,10 @@ export function convertWorkflow(core: VolumeCore): Workflow {
     steps: [
       {
         name: 'copy',
-        timeoutMs: shipTimeoutMs,
+        timeoutMs: transferTimeoutMs,
         retriesMax: 5,
         run: async ({ input: { volumeId, copyId, toKeyId }, operation }) => {
-          const row = { ...(await theRow(core, volumeId)), encryption_key_id: toKeyId };
+          const row = { ...(await requireVolumeRow(core, volumeId)), encryption_key_id: toKeyId };
           await ensureVolumeKey(core, row);
           await core.engine.snapshot(volumeId, { id: operation.id });
           const from = { bytes: await core.engine.contents(volumeId, operation.id) };
@@ -38,8 +43,8 @@ export function convertWorkflow(core: VolumeCore): Workflow {
           return undefined;
         },
         undo: async ({ input: { volumeId, copyId, toKeyId }, operation }) => {
-          await missingIsDone(() => core.engine.delete(copyId, { force: true }));
-          await missingIsDone(() => core.engine.deleteSnapshot(volumeId, operation.id));
+          await ignoreMissingResource(() => core.engine.delete(copyId, { force: true }));
+          await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, operation.id));
           await releaseKey(core, toKeyId, { kind: 'volumes', id: volumeId });
           return undefined;
         },
@@ -49,14 +54,14 @@ export function convertWorkflow(core: VolumeCore): Workflow {
         timeoutMs: 60_000,
         retriesMax: 10,
         run: async ({ input: { volumeId }, operation }) => {
-          await missingIsDone(() => core.engine.deleteSnapshot(volumeId, operation.id));
+          await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, operation.id));
           return undefined;
         },
       },
       fillStep<Static<typeof input>>(core, {
         columns: async (input) => migratedColumns(input),
         fill: async (row, replace, { input: { copyId } }) => {
-          const terms = await termsOf(core, row.type_id);
+          const terms = await typeSettingsOf(core, row.type_id);
           const from = { volume: copyId };
           await core.engine.create({ ...contentFor(row), ...terms, from, replace });
           return true;
@@ -66,11 +71,11 @@ export function convertWorkflow(core: VolumeCore): Workflow {
         ...release,
         run: async (step) => {
           const { copyId, fromKeyId } = step.input;
-          await missingIsDone(() => core.engine.delete(copyId, { force: true }));
+          await ignoreMissingResource(() => core.engine.delete(copyId, { force: true }));
           return await release.run({ ...step, memory: { oldKeyId: fromKeyId } });
         },
       },
     ],
-    ended: (transaction, operation, input) => settleType(core, transaction, operation, input),
+    ended: (transaction, operation, input) => commitNewType(core, transaction, operation, input),
   });
 }

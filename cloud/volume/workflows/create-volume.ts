@@ -1,18 +1,18 @@
 /** Creates a volume from any source, in one step of the engine. */
 import Type, { type Static } from 'typebox';
-import { askAgain, declareWorkflow, type Workflow } from '#cloud/operations';
+import { declareWorkflow, rerunLater, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
 import { Failure } from '#common';
 import type { VolumeCore } from '../core.ts';
-import type { EngineReplacement, EngineTerms } from '../engine.ts';
+import type { EngineReplacement, EngineTypeSettings } from '../engine.ts';
 import { ensureVolumeKey, holdBackupKey, releaseKey } from '../key-holders.ts';
 import { isReplicated, replicationTargets, targetOf } from '../mirrors/mirror-rules.ts';
-import { findRow, type Reader, setWorked } from '../rows.ts';
-import { engineQos, engineTerms, unfitSpec } from '../specs.ts';
-import { finish } from '../status/operations.ts';
+import { findRow, type Reader, setOperationColumns } from '../rows.ts';
+import { engineQos, engineTypeSettings, findUnmetSpec } from '../specs.ts';
+import { finishRowOperation } from '../status/operations.ts';
 import type { VolumeRow, VolumeTables } from '../tables.ts';
 import { recordOf } from './backup-records.ts';
-import { missingIsDone } from './missing.ts';
+import { ignoreMissingResource } from './missing.ts';
 
 const source = Type.Union([
   Type.Object({ kind: Type.Literal('empty') }),
@@ -44,7 +44,7 @@ const input = Type.Object({ volumeId: Type.String(), source });
 export type CreateInput = Static<typeof input>;
 
 // A restore transfers a whole disk. The other sources take constant time.
-export const shipTimeoutMs = 24 * 3_600_000;
+export const transferTimeoutMs = 24 * 3_600_000;
 
 type Report = (done: number, total: number, unit?: string) => void;
 
@@ -55,16 +55,16 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
     steps: [
       {
         name: 'make',
-        timeoutMs: shipTimeoutMs,
+        timeoutMs: transferTimeoutMs,
         retriesMax: 5,
         run: async ({ input, operation, progress, signal }) => {
-          const row = await theRow(core, input.volumeId);
+          const row = await requireVolumeRow(core, input.volumeId);
           await refuseUnfit(core, row.type_id);
           const created = await makeVolume(core, row, input.source, { signal, progress });
-          if (!created) return askAgain(operation, core.clock);
+          if (!created) return rerunLater(operation, core.clock);
           return {
             commit: (transaction) =>
-              setWorked(
+              setOperationColumns(
                 tablesOf<VolumeTables>(transaction),
                 'volume',
                 row.id,
@@ -74,7 +74,7 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
           };
         },
         undo: async ({ input: { volumeId } }) => {
-          await missingIsDone(() => core.engine.delete(volumeId, { force: true }));
+          await ignoreMissingResource(() => core.engine.delete(volumeId, { force: true }));
           const row = await findRow(core.db, 'volume', volumeId);
           await releaseKey(core, row?.encryption_key_id, { kind: 'volumes', id: volumeId });
           return undefined;
@@ -82,7 +82,7 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }
 
@@ -100,7 +100,7 @@ export async function makeVolume(
     readonly replace?: EngineReplacement;
   },
 ): Promise<boolean> {
-  const terms = await termsOf(core, row.type_id);
+  const terms = await typeSettingsOf(core, row.type_id);
   if (from.kind === 'backup') await holdBackupKey(core, row);
   else await ensureVolumeKey(core, row);
   const { replace } = step;
@@ -135,7 +135,10 @@ export function contentFor(row: VolumeRow) {
 }
 
 /** The QoS, retention and durability of a type's volumes. */
-export async function termsOf(core: VolumeCore, typeId: string): Promise<EngineTerms> {
+export async function typeSettingsOf(
+  core: VolumeCore,
+  typeId: string,
+): Promise<EngineTypeSettings> {
   const type = await core.db
     .selectFrom('volume_type')
     .select(['specs_json', 'qos_id'])
@@ -146,7 +149,7 @@ export async function termsOf(core: VolumeCore, typeId: string): Promise<EngineT
     .selectAll()
     .where('id', '=', type.qos_id ?? '')
     .executeTakeFirst();
-  return { qos: engineQos(qos), ...engineTerms(type.specs_json) };
+  return { qos: engineQos(qos), ...engineTypeSettings(type.specs_json) };
 }
 
 async function engineSource(core: VolumeCore, from: CreateInput['source']) {
@@ -170,7 +173,7 @@ async function refuseUnfit(core: VolumeCore, typeId: string): Promise<void> {
     .where('id', '=', typeId)
     .executeTakeFirstOrThrow();
   const target = isReplicated(type) ? targetOf(type, await replicationTargets(core)) : undefined;
-  const unfit = unfitSpec(type.specs_json, target !== undefined);
+  const unfit = findUnmetSpec(type.specs_json, target !== undefined);
   if (unfit === undefined) return;
   throw new Failure(
     'conflict',
@@ -180,7 +183,7 @@ async function refuseUnfit(core: VolumeCore, typeId: string): Promise<void> {
   );
 }
 
-export async function theRow(
+export async function requireVolumeRow(
   { db }: { readonly db: Reader },
   volumeId: string,
 ): Promise<VolumeRow> {

@@ -1,9 +1,9 @@
 /** Deletes a volume, at once or after a period in which it can be restored. */
 import Type, { type Static } from 'typebox';
 import {
-  askAgain,
   declareWorkflow,
   type Operation,
+  rerunLater,
   type Step,
   type Workflow,
 } from '#cloud/operations';
@@ -12,14 +12,14 @@ import { Failure, isFailure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
 import { mirrorPinsOf } from '../mirrors/mirror-rules.ts';
-import { holdAgain } from '../quotas.ts';
-import { findRow, setWorked } from '../rows.ts';
+import { reinstateVolumeQuota } from '../quotas.ts';
+import { findRow, setOperationColumns } from '../rows.ts';
 import { refuseConnected, whyConnected } from '../status/connected.ts';
-import { tell } from '../status/messages.ts';
-import { finish } from '../status/operations.ts';
-import { follow } from '../status/usage.ts';
+import { addUserMessage } from '../status/messages.ts';
+import { finishRowOperation } from '../status/operations.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
-import { missingIsDone } from './missing.ts';
+import { ignoreMissingResource } from './missing.ts';
 
 const deletion = Type.Object({
   volumeId: Type.String(),
@@ -64,8 +64,8 @@ async function keep(
   if (row === undefined) return;
   await core.quotas.reinstate(transaction, volumeId, { mayExceed: true });
   const free = { operation_id: null, operation_kind: null };
-  await setWorked(transaction, 'volume', volumeId, free, operation.id);
-  await tell(core, transaction, {
+  await setOperationColumns(transaction, 'volume', volumeId, free, operation.id);
+  await addUserMessage(core, transaction, {
     projectId: row.project_id,
     resource: { type: 'VOLUME', id: volumeId },
     event: 'VOLUME_VOLUME_VOLUME_DELETE',
@@ -103,7 +103,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
       removeStep(core),
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }
 
@@ -123,7 +123,7 @@ function discardWorkflow(core: VolumeCore): Workflow {
           const retainedMs = (core.clock.nowUs() - operation.createdAtUs) / 1000;
           const leftMs = Math.ceil((retiredMs ?? core.settings.restorableMs) - retainedMs);
           if (leftMs > 0) return { againAfterMs: leftMs };
-          if (await isBeingCopied(core, volumeId)) return askAgain(operation, core.clock);
+          if (await isBeingCopied(core, volumeId)) return rerunLater(operation, core.clock);
           if (input.force !== true) await refuseConnected(core, [volumeId]);
           await refuseOtherSnapshots(core, input);
           return undefined;
@@ -137,11 +137,17 @@ function discardWorkflow(core: VolumeCore): Workflow {
       if (operation.state !== 'cancelled') {
         // A retired volume that could not be deleted counts again, even beyond the quota.
         if (isOwn) await core.quotas.reinstate(transaction, volumeId, { mayExceed: true });
-        return finish(core, transaction, 'volume', volumeId, operation);
+        return finishRowOperation(core, transaction, 'volume', volumeId, operation);
       }
       // A cancellation is no failure. A retired volume counts against its quota again.
-      if (isOwn) await holdAgain(core, transaction, volumeId);
-      await setWorked(transaction, 'volume', volumeId, { operation_id: null }, operation.id);
+      if (isOwn) await reinstateVolumeQuota(core, transaction, volumeId);
+      await setOperationColumns(
+        transaction,
+        'volume',
+        volumeId,
+        { operation_id: null },
+        operation.id,
+      );
     },
   });
 }
@@ -166,7 +172,7 @@ export async function refuseOtherSnapshots(core: VolumeCore, input: Deletion): P
   const { volumeId, cascade } = input;
   if (cascade === true) return;
   const known = new Set(await snapshotsOf(core, volumeId));
-  await missingIsDone(async () => {
+  await ignoreMissingResource(async () => {
     const other = (await core.engine.listSnapshots(volumeId)).find(({ id }) => !known.has(id));
     if (other === undefined) return;
     throw new Failure(
@@ -187,11 +193,12 @@ export async function removeData(core: VolumeCore, input: Deletion): Promise<voi
   const cascade = input.cascade === true || (await mirrorPinsOf(core, volumeId)).length > 0;
   // With `cascade` the gateway deletes the snapshots itself, after it has checked for clients.
   const pins = cascade ? [] : await snapshotsOf(core, volumeId);
-  for (const id of pins) await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
-  if (pins.length > 0) await core.change((transaction) => forgetPins(transaction, volumeId));
+  for (const id of pins)
+    await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, id));
+  if (pins.length > 0) await core.change((transaction) => clearBackupPins(transaction, volumeId));
   // `force` ignores stale guest connections, whose attachments are already deleted.
   const how = { force: true, unlessConnected: input.force !== true, cascade };
-  await missingIsDone(() => core.engine.delete(volumeId, how));
+  await ignoreMissingResource(() => core.engine.delete(volumeId, how));
   const row = await findRow(core.db, 'volume', volumeId);
   await releaseKey(core, row?.encryption_key_id, { kind: 'volumes', id: volumeId });
 }
@@ -225,17 +232,17 @@ export async function removeRows(
     .execute();
   for (const { id } of snapshots) {
     await core.quotas.release(transaction, id);
-    await follow(core, transaction, 'snapshot', id);
+    await recordVolumeUsage(core, transaction, 'snapshot', id);
   }
   for (const table of ['volume_attachment', 'volume_transfer'] as const)
     await transaction.deleteFrom(table).where('volume_id', '=', volumeId).execute();
-  await forgetPins(transaction, volumeId);
+  await clearBackupPins(transaction, volumeId);
   await deleteRows(transaction, 'volume', { id: volumeId });
   await core.quotas.release(transaction, volumeId);
-  await follow(core, transaction, 'volume', volumeId);
+  await recordVolumeUsage(core, transaction, 'volume', volumeId);
 }
 
 /** Backups of deleted data can still be restored, but cannot be parents any more. */
-export async function forgetPins(transaction: Tx, volumeId: string): Promise<void> {
+export async function clearBackupPins(transaction: Tx, volumeId: string): Promise<void> {
   await updateRows(transaction, 'volume_backup', { volume_id: volumeId }, { pin_id: '' });
 }

@@ -3,14 +3,14 @@ import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { deleteRows, findRows, tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
-import { setWorked } from '../rows.ts';
+import { setOperationColumns } from '../rows.ts';
 import { refuseConnected } from '../status/connected.ts';
 import { failureMessage } from '../status/operation-failure.ts';
-import { finish } from '../status/operations.ts';
-import { follow } from '../status/usage.ts';
+import { finishRowOperation } from '../status/operations.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
 import { refuseOtherSnapshots, removeData, removeRows } from './delete-volume.ts';
-import { missingIsDone } from './missing.ts';
+import { ignoreMissingResource } from './missing.ts';
 
 const minuteMs = 60_000;
 
@@ -56,9 +56,9 @@ function deleteGroup(core: VolumeCore): Workflow {
     ],
     ended: async (untyped, operation, { groupId, volumeIds }) => {
       const transaction = tablesOf<VolumeTables>(untyped);
-      await finish(core, transaction, 'volume_group', groupId, operation);
+      await finishRowOperation(core, transaction, 'volume_group', groupId, operation);
       for (const volumeId of volumeIds)
-        await finish(core, transaction, 'volume', volumeId, operation);
+        await finishRowOperation(core, transaction, 'volume', volumeId, operation);
     },
   });
 }
@@ -83,23 +83,35 @@ function createGroupSnapshot(core: VolumeCore): Workflow {
             commit: async (untyped) => {
               const transaction = tablesOf<VolumeTables>(untyped);
               for (const { id } of snapshots)
-                await setWorked(transaction, 'volume_snapshot', id, { made: 1 }, operation.id);
+                await setOperationColumns(
+                  transaction,
+                  'volume_snapshot',
+                  id,
+                  { made: 1 },
+                  operation.id,
+                );
             },
           };
         },
         undo: async ({ input: { snapshots } }) => {
           for (const { id, volumeId } of snapshots)
-            await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
+            await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, id));
           return undefined;
         },
       },
     ],
     ended: async (untyped, operation, { groupSnapshotId, snapshots }) => {
       const transaction = tablesOf<VolumeTables>(untyped);
-      await finish(core, transaction, 'volume_group_snapshot', groupSnapshotId, operation);
+      await finishRowOperation(
+        core,
+        transaction,
+        'volume_group_snapshot',
+        groupSnapshotId,
+        operation,
+      );
       const failure = operation.state === 'succeeded' ? null : failureMessage(operation);
       for (const { id } of snapshots)
-        await setWorked(
+        await setOperationColumns(
           transaction,
           'volume_snapshot',
           id,
@@ -128,14 +140,14 @@ function deleteGroupSnapshot(core: VolumeCore): Workflow {
             ['id', 'volume_id'],
           );
           for (const { id, volume_id: volumeId } of snapshots)
-            await missingIsDone(() => core.engine.deleteSnapshot(volumeId, id));
+            await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, id));
           return {
             commit: async (untyped) => {
               const transaction = tablesOf<VolumeTables>(untyped);
               for (const { id } of snapshots) {
                 await deleteRows(transaction, 'volume_snapshot', { id });
                 await core.quotas.release(transaction, id);
-                await follow(core, transaction, 'snapshot', id);
+                await recordVolumeUsage(core, transaction, 'snapshot', id);
               }
               await deleteRows(transaction, 'volume_group_snapshot', { id: groupSnapshotId });
             },
@@ -144,7 +156,7 @@ function deleteGroupSnapshot(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { groupSnapshotId }) =>
-      finish(
+      finishRowOperation(
         core,
         tablesOf<VolumeTables>(transaction),
         'volume_group_snapshot',

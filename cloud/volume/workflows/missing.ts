@@ -1,7 +1,7 @@
 /** Steps are repeated after a crash, so a deletion treats `missing` as success. */
 import { isFailure } from '#common';
 
-export async function missingIsDone(work: () => Promise<unknown>): Promise<void> {
+export async function ignoreMissingResource(work: () => Promise<unknown>): Promise<void> {
   try {
     await work();
   } catch (error) {

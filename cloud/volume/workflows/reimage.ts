@@ -1,9 +1,9 @@
 /** A volume's content is replaced by a clone of an image's disk. */
 import Type, { type Static } from 'typebox';
-import { askAgain, declareWorkflow, type Workflow } from '#cloud/operations';
+import { declareWorkflow, rerunLater, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
-import { finish } from '../status/operations.ts';
+import { finishRowOperation } from '../status/operations.ts';
 import type { VolumeTables } from '../tables.ts';
 import { makeVolume } from './create-volume.ts';
 import { replacementSteps } from './replace-content.ts';
@@ -25,7 +25,7 @@ export function reimageWorkflow(core: VolumeCore): Workflow {
         retriesMax: 3,
         run: async ({ input: { imageId }, operation }) =>
           (await core.images.volumeOf(imageId)) === undefined
-            ? askAgain(operation, core.clock)
+            ? rerunLater(operation, core.clock)
             : undefined,
       },
       {
@@ -38,6 +38,6 @@ export function reimageWorkflow(core: VolumeCore): Workflow {
       },
     ),
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }

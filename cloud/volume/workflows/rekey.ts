@@ -4,11 +4,11 @@ import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { type AnyTransaction, tablesOf, updateRows } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { ensureVolumeKey, releaseKey } from '../key-holders.ts';
-import { finish } from '../status/operations.ts';
-import { follow } from '../status/usage.ts';
+import { finishRowOperation } from '../status/operations.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
-import { theRow } from './create-volume.ts';
-import { missingIsDone } from './missing.ts';
+import { requireVolumeRow } from './create-volume.ts';
+import { ignoreMissingResource } from './missing.ts';
 
 const minuteMs = 60_000;
 
@@ -28,7 +28,7 @@ export function rekeyWorkflow(core: VolumeCore): Workflow {
         timeoutMs: minuteMs,
         retriesMax: 5,
         run: async ({ input: { volumeId, toKeyId } }) => {
-          const row = await theRow(core, volumeId);
+          const row = await requireVolumeRow(core, volumeId);
           await ensureVolumeKey(core, { ...row, encryption_key_id: toKeyId });
           await core.engine.rekey(volumeId, toKeyId);
           return {
@@ -36,7 +36,7 @@ export function rekeyWorkflow(core: VolumeCore): Workflow {
           };
         },
         undo: async ({ input: { volumeId, fromKeyId, toKeyId } }) => {
-          await missingIsDone(() => core.engine.rekey(volumeId, fromKeyId));
+          await ignoreMissingResource(() => core.engine.rekey(volumeId, fromKeyId));
           await releaseKey(core, toKeyId, { kind: 'volumes', id: volumeId });
           return {
             commit: (transaction) => setKey(core, transaction, volumeId, fromKeyId),
@@ -54,7 +54,7 @@ export function rekeyWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }
 
@@ -66,5 +66,5 @@ async function setKey(
 ): Promise<void> {
   const transaction = tablesOf<VolumeTables>(untyped);
   await updateRows(transaction, 'volume', { id: volumeId }, { encryption_key_id: keyId });
-  await follow(core, transaction, 'volume', volumeId);
+  await recordVolumeUsage(core, transaction, 'volume', volumeId);
 }

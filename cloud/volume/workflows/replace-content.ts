@@ -8,36 +8,36 @@
  *
  * A failure or a cancellation before `release` restores the old content.
  */
-import { askAgain, type Step, type StepContext, unlessMissing } from '#cloud/operations';
+import { rerunLater, type Step, type StepContext, unlessMissing } from '#cloud/operations';
 import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { isFailure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import type { EngineReplacement, EngineVolume } from '../engine.ts';
 import { releaseKey } from '../key-holders.ts';
-import { setWorked } from '../rows.ts';
-import { follow } from '../status/usage.ts';
+import { setOperationColumns } from '../rows.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow, VolumeTables } from '../tables.ts';
-import { shipTimeoutMs, theRow } from './create-volume.ts';
-import { forgetPins, pinsOf } from './delete-volume.ts';
+import { requireVolumeRow, transferTimeoutMs } from './create-volume.ts';
+import { clearBackupPins, pinsOf } from './delete-volume.ts';
 
 const minuteMs = 60_000;
 const releaseTriesMax = 5;
 
-export interface OneVolume {
+export interface VolumeOperationInput {
   readonly volumeId: string;
 }
 
-export interface Filling<I> {
+export interface ContentReplacement<I> {
   /** The columns that change with the content. */
   columns(input: I): Promise<Partial<VolumeRow>>;
   /** `row` has those columns already. False while the source is still being created. */
   fill(row: VolumeRow, replace: EngineReplacement, step: StepContext<I>): Promise<boolean>;
 }
 
-export function replacementSteps<I extends OneVolume>(
+export function replacementSteps<I extends VolumeOperationInput>(
   core: VolumeCore,
   prepare: Omit<Step<I>, 'name'>,
-  filling: Filling<I>,
+  filling: ContentReplacement<I>,
 ): { readonly steps: readonly Step<I>[]; readonly pointOfNoReturn: string } {
   const first: Step<I> = {
     ...prepare,
@@ -49,7 +49,13 @@ export function replacementSteps<I extends OneVolume>(
       // The volume's creation failed, or an earlier release deleted the content at the start.
       return {
         commit: (transaction) =>
-          setWorked(tablesOf(transaction), 'volume', input.volumeId, { made: 0 }, operation.id),
+          setOperationColumns(
+            tablesOf(transaction),
+            'volume',
+            input.volumeId,
+            { made: 0 },
+            operation.id,
+          ),
       };
     },
   };
@@ -57,18 +63,21 @@ export function replacementSteps<I extends OneVolume>(
   return { steps, pointOfNoReturn: 'release' };
 }
 
-export function fillStep<I extends OneVolume>(core: VolumeCore, filling: Filling<I>): Step<I> {
+export function fillStep<I extends VolumeOperationInput>(
+  core: VolumeCore,
+  filling: ContentReplacement<I>,
+): Step<I> {
   return {
     name: 'fill',
-    timeoutMs: shipTimeoutMs,
+    timeoutMs: transferTimeoutMs,
     retriesMax: 3,
     run: async (step) => {
       const { input, operation } = step;
-      const before = await theRow(core, input.volumeId);
+      const before = await requireVolumeRow(core, input.volumeId);
       const columns = await filling.columns(input);
       const replace = { id: operation.id, snapshots: await pinsOf(core, before.id) };
       const row = { ...before, ...columns };
-      if (!(await filling.fill(row, replace, step))) return askAgain(operation, core.clock);
+      if (!(await filling.fill(row, replace, step))) return rerunLater(operation, core.clock);
       const keepsKey = row.encryption_key_id === before.encryption_key_id;
       return {
         remember: { oldKeyId: keepsKey ? null : before.encryption_key_id },
@@ -76,7 +85,7 @@ export function fillStep<I extends OneVolume>(core: VolumeCore, filling: Filling
       };
     },
     undo: async ({ input, operation }) => {
-      const row = await theRow(core, input.volumeId);
+      const row = await requireVolumeRow(core, input.volumeId);
       await core.engine.settleReplacement(row.id, operation.id, 'old');
       const { encryption_key_id: keyId } = await filling.columns(input);
       // In a restored database, the operation may be one whose swap had become final.
@@ -88,7 +97,7 @@ export function fillStep<I extends OneVolume>(core: VolumeCore, filling: Filling
   };
 }
 
-export function releaseStep(core: VolumeCore): Step<OneVolume> {
+export function releaseStep(core: VolumeCore): Step<VolumeOperationInput> {
   return {
     name: 'release',
     timeoutMs: 10 * minuteMs,
@@ -123,8 +132,8 @@ async function recordSwap(
     .set({ ...columns, made: 1, updated_at_us: core.clock.nowUs() })
     .where('id', '=', volumeId)
     .execute();
-  await forgetPins(transaction, volumeId);
-  await follow(core, transaction, 'volume', volumeId);
+  await clearBackupPins(transaction, volumeId);
+  await recordVolumeUsage(core, transaction, 'volume', volumeId);
 }
 
 function findContent(core: VolumeCore, volumeId: string): Promise<EngineVolume | undefined> {

@@ -10,13 +10,13 @@ import { withProgress } from '#common/system/sparse';
 import type { VolumeCore } from '../core.ts';
 import type { EngineBytes } from '../engine.ts';
 import { ensureVolumeKey } from '../key-holders.ts';
-import { hold, volumeAmounts } from '../quotas.ts';
-import { finish } from '../status/operations.ts';
-import { follow } from '../status/usage.ts';
+import { reserveVolumeQuota, volumeAmounts } from '../quotas.ts';
+import { finishRowOperation } from '../status/operations.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow, VolumeTables } from '../tables.ts';
 import { typeNameOf } from './change-volume.ts';
-import { contentFor, termsOf, theRow } from './create-volume.ts';
-import { missingIsDone } from './missing.ts';
+import { contentFor, requireVolumeRow, typeSettingsOf } from './create-volume.ts';
+import { ignoreMissingResource } from './missing.ts';
 import { replacementSteps } from './replace-content.ts';
 
 const minuteMs = 60_000;
@@ -27,8 +27,11 @@ const types = {
   multiattach: Type.Boolean(),
 };
 
-export const migration = { ...types, toKeyId: Type.Union([Type.String(), Type.Null()]) };
-type Migration = Static<Type.TObject<typeof migration>>;
+export const retypeMigrationFields = {
+  ...types,
+  toKeyId: Type.Union([Type.String(), Type.Null()]),
+};
+type Migration = Static<Type.TObject<typeof retypeMigrationFields>>;
 
 export function retypeWorkflows(core: VolumeCore): readonly Workflow[] {
   return [retypeWorkflow(core), migrateWorkflow(core)];
@@ -44,7 +47,7 @@ function retypeWorkflow(core: VolumeCore): Workflow {
         timeoutMs: minuteMs,
         retriesMax: 5,
         run: async ({ input: { volumeId, toTypeId, multiattach } }) => {
-          await core.engine.change(volumeId, await termsOf(core, toTypeId));
+          await core.engine.change(volumeId, await typeSettingsOf(core, toTypeId));
           return {
             commit: (transaction) =>
               setVolume(core, transaction, volumeId, {
@@ -54,17 +57,17 @@ function retypeWorkflow(core: VolumeCore): Workflow {
           };
         },
         undo: async ({ input: { volumeId, fromTypeId } }) => {
-          await core.engine.change(volumeId, await termsOf(core, fromTypeId));
+          await core.engine.change(volumeId, await typeSettingsOf(core, fromTypeId));
           return undefined;
         },
       },
     ],
-    ended: (transaction, operation, input) => settleType(core, transaction, operation, input),
+    ended: (transaction, operation, input) => commitNewType(core, transaction, operation, input),
   });
 }
 
 function migrateWorkflow(core: VolumeCore): Workflow {
-  const input = Type.Object(migration);
+  const input = Type.Object(retypeMigrationFields);
   return declareWorkflow({
     name: 'volume.migrate',
     input,
@@ -78,7 +81,7 @@ function migrateWorkflow(core: VolumeCore): Workflow {
           return undefined;
         },
         undo: async ({ input: { volumeId }, operation }) => {
-          await missingIsDone(() => core.engine.deleteSnapshot(volumeId, operation.id));
+          await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, operation.id));
           return undefined;
         },
       },
@@ -88,7 +91,7 @@ function migrateWorkflow(core: VolumeCore): Workflow {
           await ensureVolumeKey(core, row);
           await core.engine.create({
             ...contentFor(row),
-            ...(await termsOf(core, row.type_id)),
+            ...(await typeSettingsOf(core, row.type_id)),
             from: { bytes: snapshotBytes(core, row, snapshot, progress) },
             replace: { ...replace, copyOf: snapshot },
           });
@@ -96,7 +99,7 @@ function migrateWorkflow(core: VolumeCore): Workflow {
         },
       },
     ),
-    ended: (transaction, operation, input) => settleType(core, transaction, operation, input),
+    ended: (transaction, operation, input) => commitNewType(core, transaction, operation, input),
   });
 }
 
@@ -129,11 +132,11 @@ async function setVolume(
 ): Promise<void> {
   const transaction = tablesOf<VolumeTables>(untyped);
   await transaction.updateTable('volume').set(change).where('id', '=', volumeId).execute();
-  await follow(core, transaction, 'volume', volumeId);
+  await recordVolumeUsage(core, transaction, 'volume', volumeId);
 }
 
 /** Until now the volume has counted against both types' quotas. */
-export async function settleType(
+export async function commitNewType(
   core: VolumeCore,
   untyped: AnyTransaction,
   operation: Operation,
@@ -144,10 +147,10 @@ export async function settleType(
   }: { readonly volumeId: string; readonly fromTypeId: string; readonly toTypeId: string },
 ): Promise<void> {
   const transaction = tablesOf<VolumeTables>(untyped);
-  await finish(core, transaction, 'volume', volumeId, operation);
+  await finishRowOperation(core, transaction, 'volume', volumeId, operation);
   const typeId = operation.state === 'succeeded' ? toTypeId : fromTypeId;
-  const row = await theRow({ db: transaction }, volumeId);
+  const row = await requireVolumeRow({ db: transaction }, volumeId);
   await core.quotas.release(transaction, volumeId);
   const amounts = volumeAmounts(await typeNameOf(transaction, typeId), row.size_gib);
-  await hold(core, transaction, row.project_id, volumeId, amounts);
+  await reserveVolumeQuota(core, transaction, row.project_id, volumeId, amounts);
 }

@@ -3,11 +3,11 @@ import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
-import { findRow, setWorked } from '../rows.ts';
-import { finish } from '../status/operations.ts';
-import { follow } from '../status/usage.ts';
+import { findRow, setOperationColumns } from '../rows.ts';
+import { finishRowOperation } from '../status/operations.ts';
+import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
-import { missingIsDone } from './missing.ts';
+import { ignoreMissingResource } from './missing.ts';
 
 const input = Type.Object({
   snapshotId: Type.String(),
@@ -34,7 +34,7 @@ function createWorkflow(core: VolumeCore): Workflow {
           await core.engine.snapshot(volumeId, { id: snapshotId, ...when });
           return {
             commit: (transaction) =>
-              setWorked(
+              setOperationColumns(
                 tablesOf<VolumeTables>(transaction),
                 'volume_snapshot',
                 snapshotId,
@@ -44,13 +44,19 @@ function createWorkflow(core: VolumeCore): Workflow {
           };
         },
         undo: async ({ input: { snapshotId, volumeId } }) => {
-          await missingIsDone(() => core.engine.deleteSnapshot(volumeId, snapshotId));
+          await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, snapshotId));
           return undefined;
         },
       },
     ],
     ended: (transaction, operation, { snapshotId }) =>
-      finish(core, tablesOf<VolumeTables>(transaction), 'volume_snapshot', snapshotId, operation),
+      finishRowOperation(
+        core,
+        tablesOf<VolumeTables>(transaction),
+        'volume_snapshot',
+        snapshotId,
+        operation,
+      ),
   });
 }
 
@@ -65,24 +71,30 @@ function deleteWorkflow(core: VolumeCore): Workflow {
         timeoutMs: minuteMs,
         retriesMax: 10,
         run: async ({ input: { snapshotId, volumeId } }) => {
-          await missingIsDone(() => core.engine.deleteSnapshot(volumeId, snapshotId));
+          await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, snapshotId));
           return { commit: (transaction) => removeRow(core, tablesOf(transaction), snapshotId) };
         },
       },
     ],
     ended: (transaction, operation, { snapshotId }) =>
-      finish(core, tablesOf<VolumeTables>(transaction), 'volume_snapshot', snapshotId, operation),
+      finishRowOperation(
+        core,
+        tablesOf<VolumeTables>(transaction),
+        'volume_snapshot',
+        snapshotId,
+        operation,
+      ),
   });
 }
 
 async function removeRow(
   core: VolumeCore,
-  transaction: Parameters<typeof setWorked>[0],
+  transaction: Parameters<typeof setOperationColumns>[0],
   snapshotId: string,
 ): Promise<void> {
   const row = await findRow(transaction, 'volume_snapshot', snapshotId);
   if (row === undefined) return;
   await transaction.deleteFrom('volume_snapshot').where('id', '=', snapshotId).execute();
   await core.quotas.release(transaction, snapshotId);
-  await follow(core, transaction, 'snapshot', snapshotId);
+  await recordVolumeUsage(core, transaction, 'snapshot', snapshotId);
 }

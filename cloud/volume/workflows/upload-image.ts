@@ -5,10 +5,10 @@ import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { holdKey } from '../key-holders.ts';
 import { findRow } from '../rows.ts';
-import { finish } from '../status/operations.ts';
+import { finishRowOperation } from '../status/operations.ts';
 import type { VolumeTables } from '../tables.ts';
-import { shipTimeoutMs } from './create-volume.ts';
-import { missingIsDone } from './missing.ts';
+import { transferTimeoutMs } from './create-volume.ts';
+import { ignoreMissingResource } from './missing.ts';
 
 export function uploadImageWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
@@ -24,13 +24,13 @@ export function uploadImageWorkflow(core: VolumeCore): Workflow {
           return undefined;
         },
         undo: async ({ input: { volumeId }, operation }) => {
-          await missingIsDone(() => core.engine.deleteSnapshot(volumeId, operation.id));
+          await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, operation.id));
           return undefined;
         },
       },
       {
         name: 'image',
-        timeoutMs: shipTimeoutMs,
+        timeoutMs: transferTimeoutMs,
         retriesMax: 5,
         run: async ({ input: { volumeId, imageId }, operation, progress }) => {
           // The image needs the volume's key. Its deletion is not reported, so this hold is
@@ -54,12 +54,12 @@ export function uploadImageWorkflow(core: VolumeCore): Workflow {
         timeoutMs: 60_000,
         retriesMax: 10,
         run: async ({ input: { volumeId }, operation }) => {
-          await missingIsDone(() => core.engine.deleteSnapshot(volumeId, operation.id));
+          await ignoreMissingResource(() => core.engine.deleteSnapshot(volumeId, operation.id));
           return undefined;
         },
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finish(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
   });
 }

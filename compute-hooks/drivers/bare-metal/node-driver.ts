@@ -1,10 +1,16 @@
 /** One bare-metal node as a hypervisor with capacity for one server. */
 import { Failure, pollUntil } from '#common';
 import type { ComputeCore } from '../../core.ts';
-import { livingPorts } from '../../guests/living-ports.ts';
+import { existingPorts } from '../../guests/living-ports.ts';
 import { disksOf, findServer } from '../../rows.ts';
 import { getServer } from '../../workflows/parts.ts';
-import type { GuestPower, GuestSpec, GuestState, HostFacts, Hypervisor } from '../driver.ts';
+import type {
+  GuestPower,
+  GuestSpec,
+  GuestState,
+  Hypervisor,
+  HypervisorDetails,
+} from '../driver.ts';
 import { PartialDriver } from '../partial-driver.ts';
 
 export interface NodeSummary {
@@ -57,7 +63,7 @@ export class NodeDriver extends PartialDriver implements Hypervisor {
     this.parts = parts;
   }
 
-  async facts(): Promise<HostFacts> {
+  async facts(): Promise<HypervisorDetails> {
     const [node] = await this.parts.nodes.list(this.parts.nodeId);
     const name = `CUSTOM_${(node?.resourceClass ?? '').toUpperCase().replaceAll(/[^A-Z0-9]+/g, '_')}`;
     return {
@@ -94,7 +100,7 @@ export class NodeDriver extends PartialDriver implements Hypervisor {
         'unsupported',
         'A bare-metal server has only a root disk, made from an image. Use a flavor without swap and ephemeral disks',
       );
-    const portIds = (await livingPorts(core, server)).map(({ port_id }) => port_id);
+    const portIds = (await existingPorts(core, server)).map(({ port_id }) => port_id);
     return nodes.deploy({
       nodeId,
       serverId,

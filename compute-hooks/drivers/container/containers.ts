@@ -13,8 +13,8 @@ import type {
   GuestPower,
   GuestSpec,
   GuestState,
-  HostFacts,
   Hypervisor,
+  HypervisorDetails,
 } from '../driver.ts';
 import { PartialDriver } from '../partial-driver.ts';
 import { guestsIn } from '../qemu/processes.ts';
@@ -55,7 +55,7 @@ export class Containers extends PartialDriver implements Hypervisor {
   }
 
   /** The version is the kernel's. */
-  async facts(): Promise<HostFacts> {
+  async facts(): Promise<HypervisorDetails> {
     const [major = 0, minor = 0] = release().split(/\D/).map(Number);
     const model = cpus()[0]?.model ?? 'unknown';
     return {

@@ -32,7 +32,7 @@ export interface LaunchOptions {
   readonly clock: Clock;
 }
 
-export interface Started {
+export interface ContainerStart {
   readonly atUs: number;
   /** Absent for a system container. */
   readonly stopSignal: number | undefined;
@@ -55,7 +55,8 @@ const findRecord = <T>(path: string): T | undefined =>
 export const saveSpec = (container: Container, spec: GuestSpec): void =>
   writeRecord(container.path('spec'), spec);
 export const findSpec = (container: Container) => findRecord<GuestSpec>(container.path('spec'));
-export const findStarted = (container: Container) => findRecord<Started>(container.path('started'));
+export const findStarted = (container: Container) =>
+  findRecord<ContainerStart>(container.path('started'));
 
 /** An application cannot create user namespaces, in which it would regain capabilities. */
 const confineScript = `
@@ -97,7 +98,7 @@ export async function launch(
   writeRecord(container.path('started'), {
     atUs: clock.nowUs(),
     stopSignal: image && stopSignalOf(image),
-  } satisfies Started);
+  } satisfies ContainerStart);
 }
 
 /** Returns the container's first host UID. Its files can be setuid, so they are private. */

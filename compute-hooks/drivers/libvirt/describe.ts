@@ -1,5 +1,5 @@
 /** The libvirt driver's capabilities by hypervisor, readable without loading the driver. */
-import type { Capability, DriverFacts } from '../capabilities.ts';
+import type { Capability, DriverDetails } from '../capabilities.ts';
 
 const onVolumes: Capability[] = [
   'pause',
@@ -32,7 +32,7 @@ const byScheme = {
 export const schemeOf = (uri: string): keyof typeof byScheme =>
   (['xen', 'esx'] as const).find((scheme) => uri.startsWith(scheme)) ?? 'qemu';
 
-export const libvirtDriver = (uri: string): DriverFacts => ({
+export const libvirtDriver = (uri: string): DriverDetails => ({
   name: 'libvirt',
   ...byScheme[schemeOf(uri)],
 });

@@ -14,7 +14,13 @@ import {
 } from '#common';
 import { installAdvice } from '#common/system/distribution';
 import { tryTool } from '#common/system/tools';
-import type { GuestPower, GuestSpec, GuestState, HostFacts, Hypervisor } from '../driver.ts';
+import type {
+  GuestPower,
+  GuestSpec,
+  GuestState,
+  Hypervisor,
+  HypervisorDetails,
+} from '../driver.ts';
 import { PartialDriver } from '../partial-driver.ts';
 import { guestsIn } from '../qemu/processes.ts';
 import { libvirtDriver } from './describe.ts';
@@ -67,7 +73,7 @@ export abstract class Libvirt<Options extends LibvirtOptions>
     );
   }
 
-  async facts(): Promise<HostFacts> {
+  async facts(): Promise<HypervisorDetails> {
     const driver = libvirtDriver(this.options.uri);
     let text = '';
     let problem: string | undefined;

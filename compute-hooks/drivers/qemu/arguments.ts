@@ -3,7 +3,7 @@
  * the data folder. Any user can read a command line, so disk secrets are in a file.
  */
 import { basename } from 'node:path';
-import type { GuestDisk, GuestPort, GuestSpec, Places } from '../driver.ts';
+import type { DeviceLayout, GuestDisk, GuestPort, GuestSpec } from '../driver.ts';
 import { memorySize } from './dirty-tracking.ts';
 
 export type Accelerator = 'kvm' | 'tcg';
@@ -32,7 +32,7 @@ export const files = {
 export const agentDevice = 'agent';
 
 /** The descriptors that QEMU inherits after the standard three. */
-export const handed = { console: 3, disks: 4 } as const;
+export const inheritedDescriptors = { console: 3, disks: 4 } as const;
 
 /**
  * cloud-init queries the metadata service only on machines with this product name:
@@ -62,7 +62,7 @@ export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: st
     ...['-nodefaults', '-no-user-config'],
     ...['-rtc', 'base=utc,driftfix=slew'],
     ...['-sandbox', 'on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny'],
-    ...['-add-fd', `fd=${handed.console},set=1`],
+    ...['-add-fd', `fd=${inheritedDescriptors.console},set=1`],
     ...['-chardev', `socket,id=monitor,path=${files.monitor},server=on,wait=off`],
     ...['-mon', 'chardev=monitor,mode=control'],
     ...[
@@ -131,7 +131,10 @@ export function blockDevice(disk: GuestDisk) {
   return {
     driver: 'nbd',
     'node-name': nodeOf(disk.id),
-    server: { type: 'unix', path: `/proc/self/fd/${handed.disks}/${basename(disk.socketPath)}` },
+    server: {
+      type: 'unix',
+      path: `/proc/self/fd/${inheritedDescriptors.disks}/${basename(disk.socketPath)}`,
+    },
     export: disk.exportName,
     'reconnect-delay': reconnectS,
     'read-only': disk.readOnly,
@@ -194,7 +197,7 @@ export function portDevice(port: GuestPort): object {
 }
 
 /** Gives each device its recorded slot, or the first free one. Slots 0 to 2 are fixed. */
-export function withSlots(args: readonly string[], places: Places = {}): string[] {
+export function withSlots(args: readonly string[], places: DeviceLayout = {}): string[] {
   const taken = new Set(Object.values(places));
   const free = slotNames.slice(3).filter((slot) => !taken.has(slot));
   return args.map((value, at) => {

@@ -7,7 +7,7 @@ import type { Accelerator } from './arguments.ts';
 import { bootCpus, type CpuSettings, fullCpu, readCpu } from './cpu.ts';
 import { Monitor } from './monitor.ts';
 
-export interface Probed {
+export interface ProbedCpus {
   readonly capabilities: HostCapabilities;
   /** In order of preference. */
   readonly choices: readonly { readonly argument: string; readonly features: readonly string[] }[];
@@ -20,7 +20,7 @@ interface Probe {
 }
 
 /** Fails `invalid` if the host cannot provide the CPU that the settings describe. */
-export async function probeCapabilities(probe: Probe, settings: CpuSettings): Promise<Probed> {
+export async function probeCapabilities(probe: Probe, settings: CpuSettings): Promise<ProbedCpus> {
   checkSettings(settings);
   const full = fullCpu(settings, probe.accelerator);
   const host = await withQemu(probe, full, async (monitor) => {
@@ -32,7 +32,7 @@ export async function probeCapabilities(probe: Probe, settings: CpuSettings): Pr
       machineTypes: (await names('query-machines')).filter((name) => name.startsWith('pc-q35-')),
     };
   });
-  const choices: Probed['choices'][number][] = [];
+  const choices: ProbedCpus['choices'][number][] = [];
   for (const argument of bootCpus(settings, probe.accelerator)) {
     const cpu = argument === full ? host.fullCpu : await withQemu(probe, argument, readCpu);
     choices.push({ argument, features: cpu.features });

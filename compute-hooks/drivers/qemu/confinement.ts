@@ -43,7 +43,7 @@ export function writeForGuest(path: string, content: string | Buffer, guestId: s
   if (isRoot()) fs.chownSync(path, 0, guestUser(guestId));
 }
 
-export interface Launch {
+export interface QemuLaunch {
   readonly guestId: string;
   readonly folder: string;
   /** The command prefix that enters the taps' namespace, as root. */
@@ -53,7 +53,7 @@ export interface Launch {
   readonly accelerator: 'kvm' | 'tcg';
 }
 
-export function launch({ guestId, folder, enter, command, disks, accelerator }: Launch) {
+export function launch({ guestId, folder, enter, command, disks, accelerator }: QemuLaunch) {
   if (enter.length > 0) ensureTunAccess();
   const output = fs.openSync(join(folder, files.said), 'w', 0o600);
   const console = fs.openSync(join(folder, files.console), 'a', 0o600);
@@ -74,7 +74,7 @@ export function launch({ guestId, folder, enter, command, disks, accelerator }: 
   }
 }
 
-function dropping(user: number, accelerator: Launch['accelerator']): string[] {
+function dropping(user: number, accelerator: QemuLaunch['accelerator']): string[] {
   const groups =
     accelerator === 'kvm' ? `--groups=${fs.statSync('/dev/kvm').gid}` : '--clear-groups';
   return [
@@ -105,7 +105,7 @@ export async function connectToGuest(path: string, net: Net): Promise<Socket> {
 }
 
 /** Lets the guest's process connect to one of our sockets in its folder. */
-export function letGuestIn(path: string, guestId: string): void {
+export function grantGuestAccess(path: string, guestId: string): void {
   if (!isRoot()) return;
   fs.chownSync(path, 0, guestUser(guestId));
   fs.chmodSync(path, 0o660);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { systemClock } from '#common';
-import { cgroupProblem, dropLimits, limit, limitsOf } from './control-groups.ts';
+import { applyLimits, cgroupProblem, dropLimits, limitsOf } from './control-groups.ts';
 
 const spec = {
   id: '5f0c3c56-3a0e-4d54-9a53-0d7a2b1f9e11',
@@ -48,10 +48,10 @@ test('missing cgroup support is reported', () => {
 });
 
 test("a guest's process gets its own cgroup if cgroups are available", async () => {
-  limit(spec, 4711, root);
+  applyLimits(spec, 4711, root);
   expect(fs.readdirSync(root)).toEqual([]);
   fs.writeFileSync(join(root, 'cgroup.controllers'), 'cpu memory pids\n');
-  limit(spec, 4711, root);
+  applyLimits(spec, 4711, root);
   const group = join(root, 'pileus-guests', spec.id);
   expect(fs.readFileSync(join(group, 'cgroup.procs'), 'utf8')).toBe('4711');
   expect(fs.readFileSync(join(group, 'cpu.max'), 'utf8')).toBe('max 100000');

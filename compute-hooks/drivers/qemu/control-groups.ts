@@ -63,7 +63,7 @@ export function limitsOf(spec: GuestSpec): Readonly<Record<string, string>> {
 }
 
 /** Moves the process into the guest's cgroup. Does nothing without cgroups. */
-export function limit(spec: GuestSpec, pid: number, root = groupsRoot): void {
+export function applyLimits(spec: GuestSpec, pid: number, root = groupsRoot): void {
   if (cgroupProblem(root) !== undefined) return;
   const group = join(root, parent, spec.id);
   fs.mkdirSync(group, { recursive: true });

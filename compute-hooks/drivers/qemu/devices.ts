@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { type Clock, Failure, isFailure, pollUntil, retry } from '#common';
 import { runTool } from '#common/system/tools';
-import type { GuestDisk, GuestPort, Places } from '../driver.ts';
+import type { DeviceLayout, GuestDisk, GuestPort } from '../driver.ts';
 import { blockDevice, diskDevice, diskName, nodeOf, slotNames } from './arguments.ts';
 import { hasPaddedMemory } from './dirty-tracking.ts';
 import type { Monitor } from './monitor.ts';
@@ -13,13 +13,13 @@ export async function hasDevice(monitor: Monitor, name: string): Promise<boolean
 }
 
 /** Whether the guest has migrated away and has not been resumed here. */
-export async function isStill(monitor: Monitor): Promise<boolean> {
+export async function hasMigratedAway(monitor: Monitor): Promise<boolean> {
   const { status } = (await monitor.run('query-status')) as { status: string };
   return status === 'postmigrate' || status === 'finish-migrate';
 }
 
 /** The machine type and slots. Not from `query-pci`, which is wrong before the firmware runs. */
-export async function placesOf(monitor: Monitor): Promise<Places> {
+export async function deviceLayoutOf(monitor: Monitor): Promise<DeviceLayout> {
   const type = await monitor.run('qom-get', { path: '/machine', property: 'type' });
   const places: Record<string, string> = { machine: String(type).replace(/-machine$/, '') };
   if (await hasPaddedMemory(monitor)) places.memory = 'padded';
@@ -36,7 +36,7 @@ const unplugMs = 160_000;
 
 export async function plug(monitor: Monitor, name: string, device: object): Promise<void> {
   if (await hasDevice(monitor, name)) return;
-  const taken = Object.values(await placesOf(monitor));
+  const taken = Object.values(await deviceLayoutOf(monitor));
   const bus = slotNames.slice(3).find((slot) => !taken.includes(slot));
   if (bus === undefined)
     throw new Failure(
@@ -80,7 +80,10 @@ export async function unplug(
 }
 
 /** A guest that started without ports may be outside the taps' network namespace. */
-export async function checkPlace(pid: number | undefined, { enter }: GuestPort): Promise<void> {
+export async function checkNetworkNamespace(
+  pid: number | undefined,
+  { enter }: GuestPort,
+): Promise<void> {
   const stdout = await runTool([...enter, 'readlink', '/proc/self/ns/net']);
   if (stdout.trim() === fs.readlinkSync(`/proc/${pid}/ns/net`)) return;
   throw new Failure(
@@ -121,7 +124,7 @@ async function deviceNames(monitor: Monitor): Promise<string[]> {
   return entries.map(({ name }) => name).filter((name) => /^(disk|port)-/.test(name));
 }
 
-export async function missingIsFine(work: () => Promise<unknown>): Promise<void> {
+export async function ignoreMissingDevice(work: () => Promise<unknown>): Promise<void> {
   try {
     await work();
   } catch (error) {

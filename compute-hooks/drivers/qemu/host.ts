@@ -3,9 +3,9 @@ import { availableParallelism, cpus, totalmem } from 'node:os';
 import { type Clock, isFailure } from '#common';
 import { distribution, installAdvice } from '#common/system/distribution';
 import { incompatibility, incompatibleHost, recordedCpu } from '../compatibility.ts';
-import type { GuestSpec, HostFacts } from '../driver.ts';
+import type { GuestSpec, HypervisorDetails } from '../driver.ts';
 import type { Accelerator } from './arguments.ts';
-import { type Probed, probeCapabilities } from './capabilities.ts';
+import { type ProbedCpus, probeCapabilities } from './capabilities.ts';
 import { cgroupProblem } from './control-groups.ts';
 import { type CpuSettings, passthroughCpu, pinnedCpu } from './cpu.ts';
 import { acceleratorProbe } from './probe.ts';
@@ -26,7 +26,7 @@ export class QemuHost {
   private readonly options: QemuHostOptions;
   private readonly probeAccelerator: () => Promise<Accelerator>;
   private version = 0;
-  private readonly probes = new Map<string, Promise<Probed>>();
+  private readonly probes = new Map<string, Promise<ProbedCpus>>();
 
   constructor(options: QemuHostOptions) {
     this.options = options;
@@ -34,7 +34,7 @@ export class QemuHost {
     this.probeAccelerator = acceleratorProbe(this.program, options.folder, options.clock);
   }
 
-  async facts(): Promise<HostFacts> {
+  async facts(): Promise<HypervisorDetails> {
     // QEMU may be installed or upgraded while this process runs.
     this.version = await programVersion(this.program);
     const accelerator = this.version === 0 ? undefined : await this.acceleratorOf();
@@ -90,7 +90,7 @@ export class QemuHost {
       : pinnedCpu(cpu, capabilities.fullCpu.features);
   }
 
-  private async probe(accelerator: Accelerator): Promise<Probed> {
+  private async probe(accelerator: Accelerator): Promise<ProbedCpus> {
     const { clock, cpu = hostModel } = this.options;
     const key = `${this.version} ${accelerator}`;
     const probing =

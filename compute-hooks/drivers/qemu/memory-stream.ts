@@ -16,9 +16,9 @@ import {
   pollUntil,
   systemDisk,
 } from '#common';
-import type { Sending } from '../driver.ts';
+import type { TransferOptions } from '../driver.ts';
 import { files } from './arguments.ts';
-import { connectToGuest, letGuestIn } from './confinement.ts';
+import { connectToGuest, grantGuestAccess } from './confinement.ts';
 import { tracksAllWrites } from './dirty-tracking.ts';
 import type { Monitor } from './monitor.ts';
 
@@ -111,7 +111,7 @@ export async function sendMemory(
   monitor: Monitor,
   folder: string,
   to: Duplex,
-  parts: Parts & Sending,
+  parts: Parts & TransferOptions,
 ): Promise<void> {
   const { signal, progress, clock } = parts;
   const { status } = (await monitor.run('query-status')) as { status: string };
@@ -158,7 +158,7 @@ async function leave(
   try {
     await listenPrivately(server, at);
     // The folder is named by the guest's ID.
-    letGuestIn(at, basename(folder));
+    grantGuestAccess(at, basename(folder));
     await Promise.all([carried, migrate()]);
   } finally {
     coming?.destroy();
@@ -206,7 +206,7 @@ export async function untilMigrated(
   monitor: Monitor,
   clock: Clock,
   signal: AbortSignal,
-  progress?: Sending['progress'],
+  progress?: TransferOptions['progress'],
 ): Promise<void> {
   await pollUntil({ clock, everyMs, limitMs: Infinity }, async () => {
     const { status, ram, 'error-desc': why } = await migrationOf(monitor);

@@ -3,9 +3,9 @@
  * process is down, and a repeated call finds it by its name.
  */
 import { type Clock, Failure, pollUntil } from '#common';
-import type { GuestDisk, Sending } from '../driver.ts';
+import type { GuestDisk, TransferOptions } from '../driver.ts';
 import { blockDevice, diskName, nodeOf, serialOf } from './arguments.ts';
-import { missingIsFine } from './devices.ts';
+import { ignoreMissingDevice } from './devices.ts';
 import type { Monitor } from './monitor.ts';
 
 interface Job {
@@ -27,7 +27,7 @@ const targetOf = (disk: GuestDisk): string => `m${tailOf(disk.serial)}${tailOf(d
 export async function mirrorDisk(
   monitor: Monitor,
   other: GuestDisk,
-  { signal, progress, clock }: Sending & { readonly clock: Clock },
+  { signal, progress, clock }: TransferOptions & { readonly clock: Clock },
 ): Promise<void> {
   if (await hasAlready(monitor, other)) return;
   const [from, to, job] = [await currentNode(monitor, other.id), targetOf(other), jobOf(other.id)];
@@ -82,13 +82,13 @@ async function hasAlready(monitor: Monitor, disk: GuestDisk): Promise<boolean> {
 /** Also deletes the nodes that the guest no longer uses. */
 async function endJob(monitor: Monitor, diskId: string, clock: Clock): Promise<void> {
   await untilConcluded(monitor, jobOf(diskId), clock);
-  await missingIsFine(() => monitor.run('job-dismiss', { id: jobOf(diskId) }));
+  await ignoreMissingDevice(() => monitor.run('job-dismiss', { id: jobOf(diskId) }));
   await dropAllBut(await currentNode(monitor, diskId), { monitor, diskId, clock });
 }
 
 export async function unmirrorDisk(monitor: Monitor, diskId: string, clock: Clock): Promise<void> {
   const job = jobOf(diskId);
-  await missingIsFine(() => monitor.run('block-job-cancel', { device: job, force: true }));
+  await ignoreMissingDevice(() => monitor.run('block-job-cancel', { device: job, force: true }));
   await endJob(monitor, diskId, clock);
 }
 
@@ -150,7 +150,7 @@ async function nodesOf(monitor: Pick<Monitor, 'run'>, diskId: string): Promise<s
 }
 
 const dropNode = (monitor: Pick<Monitor, 'run'>, node: string): Promise<void> =>
-  missingIsFine(() => monitor.run('blockdev-del', { 'node-name': node }));
+  ignoreMissingDevice(() => monitor.run('blockdev-del', { 'node-name': node }));
 
 async function findJob(monitor: Monitor, id: string): Promise<Job | undefined> {
   return ((await monitor.run('query-jobs')) as Job[]).find((job) => job.id === id);

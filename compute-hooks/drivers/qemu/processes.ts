@@ -26,7 +26,7 @@ export const findGuestProcess = (pidFile: string, guestId: string): number | und
 
 /** For guests that no running cloud manages. */
 export async function powerOffQemu(folder: string, clock: Clock): Promise<void> {
-  for (const pid of runningGuests(folder)) await endProcess(pid, clock);
+  for (const pid of runningGuests(folder)) await killGuestProcess(pid, clock);
   for (const id of guestsIn(folder)) await dropLimits(id, clock);
 }
 
@@ -37,7 +37,7 @@ export const isRunning = (pid: number, guestId: string): boolean =>
 const guestArgument = (guestId: string): string => `guest=${guestId},`;
 
 /** Kills QEMU, which is a power cut for the guest, and waits until it has exited. */
-export async function endProcess(pid: number, clock: Clock): Promise<void> {
+export async function killGuestProcess(pid: number, clock: Clock): Promise<void> {
   if (await stopProcess(pid, { clock, killMs: endMs })) return;
   const message =
     "The server's QEMU process did not exit after SIGKILL. Check the host for blocked I/O";

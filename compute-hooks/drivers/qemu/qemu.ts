@@ -22,16 +22,16 @@ import {
 import { readPid } from '#common/system/processes';
 import { cpuMismatch, incompatibleHost, recordedCpu } from '../compatibility.ts';
 import type {
+  DeviceLayout,
   Diagnostics,
   GuestDisk,
   GuestPort,
   GuestPower,
   GuestSpec,
   GuestState,
-  HostFacts,
   Hypervisor,
-  Places,
-  Sending,
+  HypervisorDetails,
+  TransferOptions,
 } from '../driver.ts';
 import { Agents } from './agent.ts';
 import {
@@ -47,14 +47,14 @@ import {
 } from './arguments.ts';
 import { connectToGuest, launch, prepareFolder, writeForGuest } from './confinement.ts';
 import { readConsole, trimConsole } from './console-log.ts';
-import { dropLimits, limit } from './control-groups.ts';
+import { applyLimits, dropLimits } from './control-groups.ts';
 import { readCpu } from './cpu.ts';
 import {
-  checkPlace,
+  checkNetworkNamespace,
+  deviceLayoutOf,
   hasDevice,
-  isStill,
-  missingIsFine,
-  placesOf,
+  hasMigratedAway,
+  ignoreMissingDevice,
   plug,
   plugDisk,
   resizeDisk,
@@ -74,7 +74,7 @@ import {
 } from './memory-stream.ts';
 import { currentNode, dropNodes, mirrorDisk, pivotDisk, unmirrorDisk } from './mirror.ts';
 import { Monitor } from './monitor.ts';
-import { endProcess, findGuestProcess, guestsIn } from './processes.ts';
+import { findGuestProcess, guestsIn, killGuestProcess } from './processes.ts';
 
 export interface QemuOptions extends QemuHostOptions {
   readonly consoleBytesMax: number;
@@ -115,7 +115,7 @@ export class Qemu implements Hypervisor {
     return join(this.options.folder, id, ...rest);
   }
 
-  facts(): Promise<HostFacts> {
+  facts(): Promise<HypervisorDetails> {
     return this.host.facts();
   }
 
@@ -171,12 +171,12 @@ export class Qemu implements Hypervisor {
       over = true;
     });
     try {
-      if (child.pid !== undefined) limit(spec, child.pid);
+      if (child.pid !== undefined) applyLimits(spec, child.pid);
       await this.reach(spec.id, () => over, signal);
       fs.rmSync(join(folder, files.disks));
       await this.verifyCpu(spec);
     } catch (error) {
-      if (child.pid !== undefined) await endProcess(child.pid, this.options.clock);
+      if (child.pid !== undefined) await killGuestProcess(child.pid, this.options.clock);
       throw error;
     }
   }
@@ -191,7 +191,7 @@ export class Qemu implements Hypervisor {
 
   private async killProcess(id: string): Promise<void> {
     const pid = findGuestProcess(this.path(id, files.pid), id);
-    if (pid !== undefined) await endProcess(pid, this.options.clock);
+    if (pid !== undefined) await killGuestProcess(pid, this.options.clock);
   }
 
   private pidOf(id: string): number | undefined {
@@ -331,14 +331,14 @@ export class Qemu implements Hypervisor {
   }
 
   /** The virtual hardware of the guest when it was suspended. */
-  private storedLayout(id: string): Places {
+  private storedLayout(id: string): DeviceLayout {
     const path = this.path(id, files.places);
-    return fs.existsSync(path) ? (JSON.parse(fs.readFileSync(path, 'utf8')) as Places) : {};
+    return fs.existsSync(path) ? (JSON.parse(fs.readFileSync(path, 'utf8')) as DeviceLayout) : {};
   }
 
-  async places(id: string): Promise<Places> {
+  async places(id: string): Promise<DeviceLayout> {
     const monitor = await this.get(id);
-    return { ...(await placesOf(monitor)), cpu: JSON.stringify(await readCpu(monitor)) };
+    return { ...(await deviceLayoutOf(monitor)), cpu: JSON.stringify(await readCpu(monitor)) };
   }
 
   async receive(spec: GuestSpec, { console }: { readonly console: Buffer }): Promise<Duplex> {
@@ -367,7 +367,7 @@ export class Qemu implements Hypervisor {
     return fs.existsSync(path) ? fs.readFileSync(path, 'utf8').trim().slice(-500) : '';
   }
 
-  async send(id: string, to: Duplex, sending: Sending): Promise<void> {
+  async send(id: string, to: Duplex, sending: TransferOptions): Promise<void> {
     const { net, clock } = this.options;
     await sendMemory(await this.get(id), this.path(id), to, { net, clock, ...sending });
   }
@@ -375,7 +375,7 @@ export class Qemu implements Hypervisor {
   async hasGone(id: string): Promise<boolean> {
     const monitor = await this.find(id);
     if (monitor === undefined) return false;
-    return (await migrationOf(monitor)).status === 'completed' && (await isStill(monitor));
+    return (await migrationOf(monitor)).status === 'completed' && (await hasMigratedAway(monitor));
   }
 
   async remove(id: string): Promise<void> {
@@ -387,7 +387,7 @@ export class Qemu implements Hypervisor {
     await plugDisk(await this.get(id), disk);
   }
 
-  async mirrorDisk(id: string, other: GuestDisk, copying: Sending): Promise<void> {
+  async mirrorDisk(id: string, other: GuestDisk, copying: TransferOptions): Promise<void> {
     await mirrorDisk(await this.get(id), other, { clock: this.options.clock, ...copying });
   }
 
@@ -403,8 +403,8 @@ export class Qemu implements Hypervisor {
   async plugPort(id: string, port: GuestPort): Promise<void> {
     const monitor = await this.get(id);
     if (await hasDevice(monitor, portName(port.id))) return;
-    await checkPlace(this.pidOf(id), port);
-    await missingIsFine(() => monitor.run('netdev_del', { id: netOf(port.id) }));
+    await checkNetworkNamespace(this.pidOf(id), port);
+    await ignoreMissingDevice(() => monitor.run('netdev_del', { id: netOf(port.id) }));
     await monitor.run('netdev_add', netDevice(port));
     await plug(monitor, portName(port.id), portDevice(port));
   }
@@ -420,7 +420,7 @@ export class Qemu implements Hypervisor {
     const monitor = await this.find(id);
     if (monitor === undefined) return;
     await unplug(monitor, portName(portId), this.options.clock, signal);
-    await missingIsFine(() => monitor.run('netdev_del', { id: netOf(portId) }));
+    await ignoreMissingDevice(() => monitor.run('netdev_del', { id: netOf(portId) }));
   }
 
   async resizeDisk(id: string, diskId: string, sizeBytes: number): Promise<void> {

@@ -1,22 +1,22 @@
 /** Finds the providers that can satisfy one request group, tree by tree. */
 import { hasCapacity } from '../../hosts/inventories.ts';
-import type { Provider, World } from '../world.ts';
-import { type Group, matches } from './request.ts';
+import type { Provider, ProviderSnapshot } from '../world.ts';
+import { matches, type RequestGroup } from './request.ts';
 
-export interface Part {
+export interface ProviderShare {
   readonly provider: Provider;
   /** Absent for a request group without resources. */
   readonly resource?: { readonly name: string; readonly amount: number };
 }
 
-export type Choice = readonly Part[];
+export type Choice = readonly ProviderShare[];
 
 const sharing = 'MISC_SHARES_VIA_AGGREGATE';
 
 /** Root provider → the choices in its tree and its sharing providers, computed lazily. */
 export type Choices = (rootId: string) => Iterable<Choice>;
 
-export function choicesOf(world: World, group: Group): Choices {
+export function choicesOf(world: ProviderSnapshot, group: RequestGroup): Choices {
   const tree = group.inTree === undefined ? undefined : world.providers.get(group.inTree)?.rootId;
   if (group.inTree !== undefined && tree === undefined) return () => [];
   const all = [...world.providers.values()].filter(
@@ -33,7 +33,7 @@ export function choicesOf(world: World, group: Group): Choices {
 }
 
 /** Sharing providers serve every tree with which they have an aggregate in common. */
-function sharingByRoot({ providers }: World, all: readonly Provider[]) {
+function sharingByRoot({ providers }: ProviderSnapshot, all: readonly Provider[]) {
   const sharers = all.filter(({ traits }) => traits.has(sharing));
   const served = sharers.map((sharer) => {
     const together = [...providers.values()].filter(({ aggregates }) =>
@@ -50,12 +50,12 @@ function sharingByRoot({ providers }: World, all: readonly Provider[]) {
 const gives = ({ inventories, used }: Provider, name: string, amount: number) =>
   hasCapacity(inventories[name], used[name] ?? 0, amount);
 
-const fitsWhole = (provider: Provider, group: Group): boolean =>
+const fitsWhole = (provider: Provider, group: RequestGroup): boolean =>
   matches(provider.traits, group.traits) &&
   matches(provider.aggregates, group.aggregates) &&
   Object.entries(group.resources).every(([name, amount]) => gives(provider, name, amount));
 
-function wholeOf(provider: Provider, { resources }: Group): Choice {
+function wholeOf(provider: Provider, { resources }: RequestGroup): Choice {
   const parts = Object.entries(resources).map(([name, amount]) => ({
     provider,
     resource: { name, amount },
@@ -65,7 +65,7 @@ function wholeOf(provider: Provider, { resources }: Group): Choice {
 
 /** Each class may come from any provider; their traits together must satisfy the group. */
 function* fromTree(
-  group: Group,
+  group: RequestGroup,
   all: readonly Provider[],
   rootId: string,
   sharers: readonly Provider[],
@@ -87,7 +87,7 @@ function* fromTree(
 }
 
 /** A provider inherits its root's aggregates, unless it is a sharing provider. */
-function isMember({ aggregates }: Group, provider: Provider, root = provider): boolean {
+function isMember({ aggregates }: RequestGroup, provider: Provider, root = provider): boolean {
   const { all, none } = aggregates;
   const memberships = [provider.aggregates, root.aggregates];
   return (

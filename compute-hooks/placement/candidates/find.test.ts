@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Provider, World } from '../world.ts';
+import type { Provider, ProviderSnapshot } from '../world.ts';
 import { findCandidates } from './find.ts';
-import { type CandidateRequest, type Group, noMarks } from './request.ts';
+import { type CandidateRequest, emptyFilter, type RequestGroup } from './request.ts';
 
 interface Sketch {
   readonly parent?: string;
@@ -12,7 +12,7 @@ interface Sketch {
 }
 
 /** Parents must precede their children. */
-function worldOf(sketches: Readonly<Record<string, Sketch>>): World {
+function worldOf(sketches: Readonly<Record<string, Sketch>>): ProviderSnapshot {
   const providers = new Map<string, Provider>();
   for (const [id, { parent = null, has = {}, used = {}, traits, aggregates }] of Object.entries(
     sketches,
@@ -37,22 +37,32 @@ function worldOf(sketches: Readonly<Record<string, Sketch>>): World {
   return { providers, traits: new Set(), classes: new Set() };
 }
 
-const group = (name: string, resources: Group['resources'], more: Partial<Group> = {}): Group => ({
+const group = (
+  name: string,
+  resources: RequestGroup['resources'],
+  more: Partial<RequestGroup> = {},
+): RequestGroup => ({
   name,
   resources,
-  traits: noMarks,
-  aggregates: noMarks,
+  traits: emptyFilter,
+  aggregates: emptyFilter,
   inTree: undefined,
   ...more,
 });
 
 /** Each candidate as a line of `provider class=amount`. */
 function candidatesOf(
-  world: World,
-  groups: readonly Group[],
+  world: ProviderSnapshot,
+  groups: readonly RequestGroup[],
   more: Partial<CandidateRequest> = {},
 ): string[] {
-  const request = { groups, isolate: false, rootTraits: noMarks, sameSubtrees: [], nested: true };
+  const request = {
+    groups,
+    isolate: false,
+    rootTraits: emptyFilter,
+    sameSubtrees: [],
+    nested: true,
+  };
   return findCandidates(world, { ...request, limit: 1000, ...more })
     .map(({ takings }) =>
       Object.entries(takings)

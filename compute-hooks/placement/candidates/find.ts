@@ -1,14 +1,14 @@
 /** Finds allocation candidates by combining one choice per request group, tree by tree. */
-import type { Amounts, Takings } from '../../allocations.ts';
+import type { Allocations, Amounts } from '../../allocations.ts';
 import { capacityIn } from '../../hosts/inventories.ts';
-import type { Provider, World } from '../world.ts';
+import type { Provider, ProviderSnapshot } from '../world.ts';
 import { type Choice, choicesOf, combinations } from './choices.ts';
 import { type CandidateRequest, matches } from './request.ts';
 
 export interface Candidate {
   /** The anchor tree, even if some resources come from sharing providers. */
   readonly rootId: string;
-  readonly takings: Takings;
+  readonly takings: Allocations;
   /** Group suffix → the providers that satisfy it. */
   readonly mappings: Readonly<Record<string, readonly string[]>>;
 }
@@ -16,7 +16,7 @@ export interface Candidate {
 /** Bounds a search, because trees with many equal providers grow combinatorially. */
 const combinationsMax = 20_000;
 
-export function findCandidates(world: World, query: CandidateRequest): Candidate[] {
+export function findCandidates(world: ProviderSnapshot, query: CandidateRequest): Candidate[] {
   const byKey = new Map<string, Candidate>();
   let left = combinationsMax;
   const choices = query.groups.map((group) => choicesOf(world, group));
@@ -53,7 +53,11 @@ function keyOf({ takings, mappings }: Candidate): string {
   return [...taken.sort(), ...from.sort()].join('\n');
 }
 
-function isAllowed(world: World, query: CandidateRequest, chosen: readonly Choice[]): boolean {
+function isAllowed(
+  world: ProviderSnapshot,
+  query: CandidateRequest,
+  chosen: readonly Choice[],
+): boolean {
   const providers = chosen.map((choice) => new Set(choice.map(({ provider }) => provider)));
   const named = providers.filter((_, at) => query.groups[at]?.name !== '');
   if (query.isolate && new Set(named.flatMap((one) => [...one])).size < named.length) return false;
@@ -67,7 +71,7 @@ function isAllowed(world: World, query: CandidateRequest, chosen: readonly Choic
   });
 }
 
-function areBelowOne({ providers }: World, all: readonly Provider[]): boolean {
+function areBelowOne({ providers }: ProviderSnapshot, all: readonly Provider[]): boolean {
   const above = all.map((provider) => {
     const line = new Set<string>();
     for (let one: Provider | undefined = provider; one !== undefined; ) {
@@ -101,7 +105,7 @@ function joined(
 }
 
 /** Groups that fit separately may together exceed a provider's capacity. */
-function fitsTogether({ providers }: World, takings: Takings): boolean {
+function fitsTogether({ providers }: ProviderSnapshot, takings: Allocations): boolean {
   const fits = (provider: Provider | undefined, amounts: Amounts) =>
     Object.entries(amounts).every(([name, amount]) => {
       const there = provider?.inventories[name];

@@ -1,7 +1,7 @@
 /** Builds a candidate request from `resources:`, `trait:` and `group_policy` extra specs. */
 import type { Amounts } from '../../allocations.ts';
-import { type FlavorFacts, resourcesOf } from '../../guests/flavor-facts.ts';
-import { type CandidateRequest, type Group, noMarks } from './request.ts';
+import { type FlavorSpec, resourcesOf } from '../../guests/flavor-facts.ts';
+import { type CandidateRequest, emptyFilter, type RequestGroup } from './request.ts';
 
 const pattern = /^(resources|trait)([a-zA-Z0-9_-]{0,64}):([A-Z0-9_]{1,255})$/;
 
@@ -21,7 +21,7 @@ function requirementsIn(specs: Readonly<Record<string, unknown>>): Requirement[]
 
 /** Undefined if only the flavor's vCPUs, memory and disk are needed, which takes no search. */
 export function flavorRequest(
-  flavor: FlavorFacts,
+  flavor: FlavorSpec,
   imageProperties: Readonly<Record<string, unknown>>,
 ): CandidateRequest | undefined {
   const ofImage = requirementsIn(imageProperties).filter(({ kind }) => kind === 'trait');
@@ -32,14 +32,14 @@ export function flavorRequest(
   return {
     groups: groups.filter(({ resources }) => Object.keys(resources).length > 0),
     isolate: flavor.specs.group_policy === 'isolate',
-    rootTraits: noMarks,
+    rootTraits: emptyFilter,
     sameSubtrees: [],
     nested: true,
     limit: 1000,
   };
 }
 
-function groupOf(name: string, all: readonly Requirement[], flavor: FlavorFacts): Group {
+function groupOf(name: string, all: readonly Requirement[], flavor: FlavorSpec): RequestGroup {
   const mine = all.filter(({ group }) => group === name);
   const traits = (value: string) =>
     mine
@@ -52,7 +52,7 @@ function groupOf(name: string, all: readonly Requirement[], flavor: FlavorFacts)
       ...amountsIn(mine),
     },
     traits: { all: traits('required').map((trait) => [trait]), none: traits('forbidden') },
-    aggregates: noMarks,
+    aggregates: emptyFilter,
     inTree: undefined,
   };
 }

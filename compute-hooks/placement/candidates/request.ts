@@ -2,26 +2,26 @@
 import type { Amounts } from '../../allocations.ts';
 
 /** A trait or aggregate filter: at least one of each list in `all`, and nothing in `none`. */
-export interface Marks {
+export interface SetFilter {
   readonly all: readonly (readonly string[])[];
   readonly none: readonly string[];
 }
 
-export interface Group {
+export interface RequestGroup {
   /** The unsuffixed group may span a tree; a suffixed group comes from one provider. */
   readonly name: string;
   readonly resources: Amounts;
-  readonly traits: Marks;
-  readonly aggregates: Marks;
+  readonly traits: SetFilter;
+  readonly aggregates: SetFilter;
   /** `in_tree`: any provider of the required tree. */
   readonly inTree: string | undefined;
 }
 
 export interface CandidateRequest {
-  readonly groups: readonly Group[];
+  readonly groups: readonly RequestGroup[];
   /** `group_policy=isolate`: suffixed groups use distinct providers. */
   readonly isolate: boolean;
-  readonly rootTraits: Marks;
+  readonly rootTraits: SetFilter;
   /** `same_subtree`: groups whose providers must descend from one of them. */
   readonly sameSubtrees: readonly (readonly string[])[];
   /** Whether a candidate may use several providers of a tree. Older microversions forbid it. */
@@ -29,7 +29,7 @@ export interface CandidateRequest {
   readonly limit: number;
 }
 
-export const noMarks: Marks = { all: [], none: [] };
+export const emptyFilter: SetFilter = { all: [], none: [] };
 
-export const matches = (there: ReadonlySet<string>, { all, none }: Marks): boolean =>
+export const matches = (there: ReadonlySet<string>, { all, none }: SetFilter): boolean =>
   all.every((any) => any.some((word) => there.has(word))) && !none.some((word) => there.has(word));

@@ -4,12 +4,12 @@ import { type ComputeCaller, placement, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { refused } from '../../failures.ts';
 import { capacityIn } from '../../hosts/inventories.ts';
-import { fresh } from '../answers.ts';
+import { uncachedReply } from '../answers.ts';
 import { placementFailure } from '../failures.ts';
 import { groupIn, traitsOf } from '../query.ts';
-import { type Provider, readWorld, type World } from '../world.ts';
+import { type Provider, type ProviderSnapshot, readProviders } from '../world.ts';
 import { type Candidate, findCandidates } from './find.ts';
-import { type CandidateRequest, type Group, noMarks } from './request.ts';
+import { type CandidateRequest, emptyFilter, type RequestGroup } from './request.ts';
 
 /** Far more request groups than any real server needs. */
 const groupsMax = 32;
@@ -21,10 +21,10 @@ export function candidateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'placement:allocation_candidates:list',
       versions: { from: '1.10' },
       handle: async (request) => {
-        const world = await readWorld(core, core.db);
+        const world = await readProviders(core, core.db);
         const parsed = parseRequest(request, world);
         const candidates = findCandidates(world, parsed);
-        return fresh(core, request, {
+        return uncachedReply(core, request, {
           allocation_requests: candidates.map((one) => requestView(request, one)),
           provider_summaries: summariesOf(request, world, { found: candidates, wishes: parsed }),
         });
@@ -64,7 +64,7 @@ function suffixesIn({ query, minor }: Request): string[] {
   return [...names];
 }
 
-function parseRequest(request: Request, world: World): CandidateRequest {
+function parseRequest(request: Request, world: ProviderSnapshot): CandidateRequest {
   const { query, minor } = request;
   const groups = suffixesIn(request).map((name) => groupIn(request, name, world));
   const sameSubtrees = subtreesIn(query);
@@ -105,10 +105,10 @@ function limitIn(query: URLSearchParams): number {
   return Math.min(Number(text), candidatesMax);
 }
 
-function rootTraitsIn({ query, minor }: Request, world: World) {
+function rootTraitsIn({ query, minor }: Request, world: ProviderSnapshot) {
   const texts = query.getAll('root_required');
   const [text] = texts;
-  if (text === undefined) return noMarks;
+  if (text === undefined) return emptyFilter;
   if (texts.length > 1)
     throw placementFailure(
       'query.duplicate_key',
@@ -135,10 +135,10 @@ function subtreesIn(query: URLSearchParams): string[][] {
   return lists;
 }
 
-const isEmpty = ({ resources }: Group) => Object.keys(resources).length === 0;
+const isEmpty = ({ resources }: RequestGroup) => Object.keys(resources).length === 0;
 
 /** A group without resources is valid only as an anchor in `same_subtree`. */
-function checkEmptyGroups(groups: readonly Group[], inSubtrees: ReadonlySet<string>): void {
+function checkEmptyGroups(groups: readonly RequestGroup[], inSubtrees: ReadonlySet<string>): void {
   if (groups.every(isEmpty))
     throw placementFailure(
       'query.missing_value',
@@ -159,7 +159,7 @@ function checkEmptyGroups(groups: readonly Group[], inSubtrees: ReadonlySet<stri
     );
 }
 
-function refuseEmpty(groups: readonly Group[]): void {
+function refuseEmpty(groups: readonly RequestGroup[]): void {
   const [first] = groups.filter(isEmpty);
   if (groups.length > 0 && first === undefined) return;
   throw refused(
@@ -184,7 +184,7 @@ function requestView({ minor }: Request, { takings, mappings }: Candidate) {
 /** Covers whole trees in the microversions that have nested providers. */
 function summariesOf(
   request: Request,
-  { providers }: World,
+  { providers }: ProviderSnapshot,
   { found, wishes }: { readonly found: readonly Candidate[]; readonly wishes: CandidateRequest },
 ) {
   const used = new Set(found.flatMap(({ takings }) => Object.keys(takings)));

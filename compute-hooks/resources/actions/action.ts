@@ -24,7 +24,7 @@ export interface Action {
 }
 
 /** Returns a validator that compiles its schema on first use. */
-export function checked(schema: TSchema): (argument: unknown) => void {
+export function lazyValidator(schema: TSchema): (argument: unknown) => void {
   let check: ReturnType<typeof compileSchema> | undefined;
   return (argument) => {
     check ??= compileSchema(schema);
@@ -39,7 +39,7 @@ export function refuseState(row: ServerRow, action: string, states: readonly str
   throw computeFailure('wrong-state', { action, id: row.id, what: 'vm_state', state });
 }
 
-export interface Changing {
+export interface ChangeSpec {
   /** The name in instance actions and error messages. */
   readonly action: string;
   readonly kind: ServerKind;
@@ -54,7 +54,7 @@ export async function beginChange(
   core: ComputeCore,
   request: Request,
   row: ServerRow,
-  changing: Changing,
+  changing: ChangeSpec,
 ): Promise<string> {
   const untilMs = core.clock.monotonicMs() + devicesMs;
   for (;;) {
@@ -75,7 +75,7 @@ async function beginNow(
   core: ComputeCore,
   request: Request,
   row: ServerRow,
-  changing: Changing,
+  changing: ChangeSpec,
 ): Promise<string> {
   const { action, kind, change, states, input = {} } = changing;
   return await core.changeOf(row.project_id, async (transaction) => {

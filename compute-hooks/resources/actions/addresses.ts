@@ -4,9 +4,9 @@ import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { ask } from '../../service-calls.ts';
+import { callService } from '../../service-calls.ts';
 import type { Action } from './action.ts';
-import { accepted, checked } from './action.ts';
+import { accepted, lazyValidator } from './action.ts';
 
 interface FloatingIp {
   readonly id: string;
@@ -23,7 +23,7 @@ const address = fields.name;
 
 async function floatingIpAt(core: ComputeCore, request: Request, spec: string) {
   const path = `/v2.0/floatingips?floating_ip_address=${encodeURIComponent(spec)}`;
-  const { floatingips } = (await ask(core, request, {
+  const { floatingips } = (await callService(core, request, {
     service: 'network',
     method: 'GET',
     path,
@@ -35,7 +35,7 @@ async function floatingIpAt(core: ComputeCore, request: Request, spec: string) {
 
 async function portsOf(core: ComputeCore, request: Request, serverId: string) {
   const path = `/v2.0/ports?device_id=${serverId}`;
-  const { ports } = (await ask(core, request, {
+  const { ports } = (await callService(core, request, {
     service: 'network',
     method: 'GET',
     path,
@@ -44,7 +44,7 @@ async function portsOf(core: ComputeCore, request: Request, serverId: string) {
 }
 
 const tie = (core: ComputeCore, request: Request, ip: FloatingIp, body: object) =>
-  ask(core, request, {
+  callService(core, request, {
     service: 'network',
     method: 'PUT',
     path: `/v2.0/floatingips/${ip.id}`,
@@ -52,7 +52,7 @@ const tie = (core: ComputeCore, request: Request, ip: FloatingIp, body: object) 
   });
 
 const setFixedIps = (core: ComputeCore, request: Request, port: AddressedPort, spec: object[]) =>
-  ask(core, request, {
+  callService(core, request, {
     service: 'network',
     method: 'PUT',
     path: `/v2.0/ports/${port.id}`,
@@ -63,7 +63,7 @@ export const addressActions: Readonly<Record<string, Action>> = {
   addFloatingIp: {
     policy: 'os_compute_api:os-floating-ips',
     until: 43,
-    check: checked(fields.object({ address, fixed_address: fields.optional(fields.name) })),
+    check: lazyValidator(fields.object({ address, fixed_address: fields.optional(fields.name) })),
     run: async (core, request, row, spec: { address: string; fixed_address?: string | null }) => {
       const ip = await floatingIpAt(core, request, spec.address);
       const { fixed_address: fixed } = spec;
@@ -86,7 +86,7 @@ export const addressActions: Readonly<Record<string, Action>> = {
   removeFloatingIp: {
     policy: 'os_compute_api:os-floating-ips',
     until: 43,
-    check: checked(fields.object({ address })),
+    check: lazyValidator(fields.object({ address })),
     run: async (core, request, row, spec: { address: string }) => {
       const ip = await floatingIpAt(core, request, spec.address);
       const ports = await portsOf(core, request, row.id);
@@ -101,7 +101,7 @@ export const addressActions: Readonly<Record<string, Action>> = {
   addFixedIp: {
     policy: 'os_compute_api:os-multinic:add',
     until: 43,
-    check: checked(fields.object({ networkId: fields.uuid })),
+    check: lazyValidator(fields.object({ networkId: fields.uuid })),
     run: async (core, request, row, { networkId }: { networkId: string }) => {
       const ports = await portsOf(core, request, row.id);
       const port = ports.find(({ network_id: id }) => id === networkId);
@@ -117,7 +117,7 @@ export const addressActions: Readonly<Record<string, Action>> = {
   removeFixedIp: {
     policy: 'os_compute_api:os-multinic:remove',
     until: 43,
-    check: checked(fields.object({ address })),
+    check: lazyValidator(fields.object({ address })),
     run: async (core, request, row, spec: { address: string }) => {
       const is = ({ ip_address: at }: { readonly ip_address: string }) => at === spec.address;
       const ports = await portsOf(core, request, row.id);

@@ -8,7 +8,7 @@ import * as fields from '../../fields.ts';
 import { record } from '../../operations.ts';
 import { changeServers, updateServers } from '../../server-rows.ts';
 import type { ComputeTables, ServerRow } from '../../tables.ts';
-import { type Action, accepted, checked } from './action.ts';
+import { type Action, accepted, lazyValidator } from './action.ts';
 
 async function markError(core: ComputeCore, row: ServerRow): Promise<void> {
   const failed_at_us = core.clock.nowUs();
@@ -30,7 +30,7 @@ export const adminActions: Readonly<Record<string, Action>> = {
     policy: 'os_compute_api:os-lock-server:lock',
     argumentFrom: 73,
     whileLocked: true,
-    check: checked(
+    check: lazyValidator(
       fields.nullable(
         fields.object({
           locked_reason: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
@@ -71,7 +71,7 @@ export const adminActions: Readonly<Record<string, Action>> = {
   'os-resetState': {
     policy: 'os_compute_api:os-admin-actions:reset_state',
     whileLocked: true,
-    check: checked(fields.object({ state: Type.Enum(['active', 'error']) })),
+    check: lazyValidator(fields.object({ state: Type.Enum(['active', 'error']) })),
     run: async (core, _request, row, { state }: { state: 'active' | 'error' }) => {
       if (row.operation_id !== null)
         throw computeFailure('refused-conflict', {

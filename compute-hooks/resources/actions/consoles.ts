@@ -6,7 +6,7 @@ import { computeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { requireCapability } from '../../hosts/driver-choice.ts';
 import type { ServerRow } from '../../tables.ts';
-import { type Action, accepted, checked, refuseState } from './action.ts';
+import { type Action, accepted, lazyValidator, refuseState } from './action.ts';
 
 const consoleBytesMax = 1024 * 1024;
 
@@ -14,7 +14,7 @@ export const consoleActions: Readonly<Record<string, Action>> = {
   'os-getConsoleOutput': {
     policy: 'os_compute_api:os-console-output',
     whileLocked: true,
-    check: checked(
+    check: lazyValidator(
       Type.Object({
         length: Type.Optional(
           Type.Union([
@@ -38,7 +38,7 @@ export const consoleActions: Readonly<Record<string, Action>> = {
   },
   changePassword: {
     policy: 'os_compute_api:os-admin-password',
-    check: checked(fields.object({ adminPass: Type.String() })),
+    check: lazyValidator(fields.object({ adminPass: Type.String() })),
     run: async (core, _request, row, { adminPass }: { adminPass: string }) => {
       refuseState(row, 'changePassword', ['active']);
       await requireCapability(core.db, row, 'setPassword');

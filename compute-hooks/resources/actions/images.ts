@@ -8,9 +8,9 @@ import { isContainer } from '../../drivers/capabilities.ts';
 import { computeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { disksOf } from '../../rows.ts';
-import { ask } from '../../service-calls.ts';
+import { callService } from '../../service-calls.ts';
 import type { ServerRow } from '../../tables.ts';
-import { type Action, beginChange, checked } from './action.ts';
+import { type Action, beginChange, lazyValidator } from './action.ts';
 
 const backupBody = fields.object({
   name: fields.name,
@@ -101,7 +101,7 @@ async function rotate(
     // Any project can set these properties on its images.
     owner: callerOf(request).projectId ?? row.project_id,
   });
-  const { images } = (await ask(core, request, {
+  const { images } = (await callService(core, request, {
     service: 'image',
     method: 'GET',
     path: `/v2/images?${query}`,
@@ -111,13 +111,17 @@ async function rotate(
   // The new backup comes first, whatever the timestamps.
   const newestFirst = [created, ...images.filter((image) => image !== created)];
   for (const { id } of newestFirst.slice(keep))
-    await ask(core, request, { service: 'image', method: 'DELETE', path: `/v2/images/${id}` });
+    await callService(core, request, {
+      service: 'image',
+      method: 'DELETE',
+      path: `/v2/images/${id}`,
+    });
 }
 
 export const imageActions: Readonly<Record<string, Action>> = {
   createImage: {
     policy: 'os_compute_api:servers:create_image',
-    check: checked(imageBody),
+    check: lazyValidator(imageBody),
     run: async (
       core,
       request,
@@ -139,7 +143,7 @@ export const imageActions: Readonly<Record<string, Action>> = {
   },
   createBackup: {
     policy: 'os_compute_api:os-create-backup',
-    check: checked(backupBody),
+    check: lazyValidator(backupBody),
     run: async (core, request, row, spec: Type.Static<typeof backupBody>) => {
       const { name, backup_type: kind, metadata = {} } = spec;
       const keep = Number(spec.rotation);

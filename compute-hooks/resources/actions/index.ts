@@ -4,7 +4,7 @@ import type { ApiReply, Route } from '#cloud/api';
 import { type ComputeCaller, compute, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
-import { serverTarget, theServer } from '../../rows.ts';
+import { serverInPath, serverTarget } from '../../rows.ts';
 import type { ServerRow } from '../../tables.ts';
 import { olderConsoleActions } from '../remote-consoles.ts';
 import { refuseLocked } from '../servers/servers.ts';
@@ -50,7 +50,7 @@ export function serverActionRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const within = action !== undefined && isWithin(action, request.minor);
         if (action === undefined || !within)
           throw refused(`There is no such action: ${name.slice(0, 64)}`);
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         if (!request.may(action.policy, await target(request)))
           throw computeFailure('forbidden-action', { action: action.policy });
         return await perform(core, request, { name, action, argument, row });

@@ -9,31 +9,31 @@ import { qemuDriver } from '../../drivers/capabilities.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import {
-  type FlavorFacts,
-  flavorFacts,
+  embedFlavor,
+  type FlavorSpec,
   parseFlavor,
   quotaAmounts,
 } from '../../guests/flavor-facts.ts';
 import { requireCapability } from '../../hosts/driver-choice.ts';
 import { isUp } from '../../hosts/host-views.ts';
 import { destinationCheck } from '../../hosts/live-compatibility.ts';
-import { recordMove } from '../../moves.ts';
-import { type Asker, begin } from '../../operations.ts';
-import { hold } from '../../quotas.ts';
+import { recordMigration } from '../../moves.ts';
+import { begin, type Initiator } from '../../operations.ts';
+import { holdQuota } from '../../quotas.ts';
 import { findServer, serverMissing } from '../../rows.ts';
-import { claim, type Placing, place } from '../../scheduler.ts';
+import { claim, type RequestSpec, selectHost } from '../../scheduler.ts';
 import { updateServers } from '../../server-rows.ts';
 import { vmState } from '../../status.ts';
 import type { ServerRow } from '../../tables.ts';
-import { wantedFlavor } from '../flavors.ts';
-import { type Action, accepted, beginChange, checked, refuseState } from './action.ts';
-import { told } from './rebuild.ts';
+import { requestedFlavor } from '../flavors.ts';
+import { type Action, accepted, beginChange, lazyValidator, refuseState } from './action.ts';
+import { setAdminPassword } from './rebuild.ts';
 
 const resizable = ['active', 'stopped'];
 
 interface Moving {
   readonly action: 'resize' | 'migrate';
-  readonly flavor: FlavorFacts;
+  readonly flavor: FlavorSpec;
   /** A resize may stay on the same host; a migration may not. */
   readonly avoidHosts: readonly string[];
   readonly forcedHost?: string;
@@ -44,9 +44,9 @@ async function beginMove(core: ComputeCore, request: Request, row: ServerRow, mo
     const now = await findServer(transaction, row.id);
     if (now === undefined) throw serverMissing(row.id);
     if (now.operation_id === null) refuseState(now, moving.action, resizable);
-    const { host } = await placeAgain(core, transaction, now, moving);
+    const { host } = await reschedule(core, transaction, now, moving);
     const who = { scope: now.project_id, holder: now.id };
-    await hold(core, transaction, who, quotaAmounts(moving.flavor));
+    await holdQuota(core, transaction, who, quotaAmounts(moving.flavor));
     const id = await begin(core, transaction, request, {
       server: now,
       kind: moving.action === 'resize' ? 'server.resize' : 'server.migrate',
@@ -68,7 +68,7 @@ async function beginMove(core: ComputeCore, request: Request, row: ServerRow, mo
       },
     });
     const kind = moving.action === 'resize' ? 'resize' : 'migration';
-    await recordMove(core, transaction, {
+    await recordMigration(core, transaction, {
       id,
       kind,
       ...sidesOf(now, host, moving.flavor),
@@ -76,7 +76,7 @@ async function beginMove(core: ComputeCore, request: Request, row: ServerRow, mo
   });
 }
 
-const sidesOf = (server: ServerRow, host: string, flavor: FlavorFacts) => ({
+const sidesOf = (server: ServerRow, host: string, flavor: FlavorSpec) => ({
   server_id: server.id,
   source_host: server.host ?? '',
   target_host: host,
@@ -86,17 +86,17 @@ const sidesOf = (server: ServerRow, host: string, flavor: FlavorFacts) => ({
   user_id: server.user_id,
 });
 
-export async function placeAgain(
+export async function reschedule(
   core: ComputeCore,
   transaction: Tx,
   row: ServerRow,
-  moving: Pick<Placing, 'flavor' | 'avoidHosts' | 'forcedHost' | 'check'> & {
+  moving: Pick<RequestSpec, 'flavor' | 'avoidHosts' | 'forcedHost' | 'check'> & {
     readonly zone?: string | null;
   },
 ): Promise<{ readonly host: string; readonly zone: string }> {
   await requireCapability(transaction, row, 'move');
   const group = await findRow(transaction, 'compute_group', { id: row.group_id ?? '' });
-  const placed = await place(core, transaction, {
+  const placed = await selectHost(core, transaction, {
     serverId: row.id,
     projectId: row.project_id,
     userId: row.user_id,
@@ -139,14 +139,14 @@ interface Resize {
 export const moveActions: Readonly<Record<string, Action>> = {
   resize: {
     policy: 'os_compute_api:servers:resize',
-    check: checked(
+    check: lazyValidator(
       fields.object({
         flavorRef: Type.Union([Type.String({ minLength: 1, maxLength: 255 }), Type.Integer()]),
         'OS-DCF:diskConfig': Type.Optional(Type.Enum(['AUTO', 'MANUAL'])),
       }),
     ),
     run: async (core, request, row, argument: Resize) => {
-      const flavor = flavorFacts(await wantedFlavor(core, request, String(argument.flavorRef)));
+      const flavor = embedFlavor(await requestedFlavor(core, request, String(argument.flavorRef)));
       const disk_config = argument['OS-DCF:diskConfig'];
       const old = parseFlavor(row.flavor_json);
       if (flavor.id === old.id) throw refused('When resizing, instances must change flavor!');
@@ -163,7 +163,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
   migrate: {
     policy: 'os_compute_api:os-migrate-server:migrate',
     argumentFrom: 56,
-    check: checked(fields.nullable(closedObject({ host: fields.optional(fields.text) }))),
+    check: lazyValidator(fields.nullable(closedObject({ host: fields.optional(fields.text) }))),
     run: async (core, request, row, argument: { host?: string | null }) => {
       await beginMove(core, request, row, {
         action: 'migrate',
@@ -176,7 +176,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
   },
   'os-migrateLive': {
     policy: 'os_compute_api:os-migrate-server:migrate_live',
-    check: checked(
+    check: lazyValidator(
       closedObject({
         host: fields.optional(fields.text),
         block_migration: Type.Optional(Type.Union([fields.flag, Type.Literal('auto')])),
@@ -191,13 +191,13 @@ export const moveActions: Readonly<Record<string, Action>> = {
         throw refused(
           `${row.host} is on shared storage: block migration can not be used with shared storage.`,
         );
-      await beginLive(core, request, row, argument.host ?? undefined);
+      await beginLiveMigration(core, request, row, argument.host ?? undefined);
       return accepted;
     },
   },
   evacuate: {
     policy: 'os_compute_api:os-evacuate',
-    check: checked(
+    check: lazyValidator(
       Type.Object({
         host: Type.Optional(fields.text),
         onSharedStorage: Type.Optional(fields.flag),
@@ -217,7 +217,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
         const now = await findServer(transaction, row.id);
         if (now === undefined) throw serverMissing(row.id);
         refuseState(now, 'evacuate', ['active', 'stopped', 'error']);
-        const { host } = await placeAgain(core, transaction, now, {
+        const { host } = await reschedule(core, transaction, now, {
           flavor: parseFlavor(now.flavor_json),
           avoidHosts: now.host === null ? [] : [now.host],
           ...(argument.host === undefined ? {} : { forcedHost: argument.host }),
@@ -225,7 +225,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
         await beginEvacuation(core, transaction, request, { server: now, host });
       });
       if (request.minor < 14 && sharesDisks) return { status: 200, body: { adminPass: null } };
-      const password = told(core, row, argument);
+      const password = setAdminPassword(core, row, argument);
       return { status: 200, body: request.minor < 14 ? { adminPass: password } : {} };
     },
   },
@@ -234,7 +234,7 @@ export const moveActions: Readonly<Record<string, Action>> = {
 export async function beginEvacuation(
   core: ComputeCore,
   transaction: Tx,
-  initiator: Asker,
+  initiator: Initiator,
   {
     server,
     ...target
@@ -250,7 +250,7 @@ export async function beginEvacuation(
     takesOver: true,
   });
   const sides = sidesOf(server, target.host, parseFlavor(server.flavor_json));
-  await recordMove(core, transaction, { id, kind: 'evacuation', ...sides });
+  await recordMigration(core, transaction, { id, kind: 'evacuation', ...sides });
 }
 
 async function refuseTarget(
@@ -277,9 +277,9 @@ interface LiveArgument {
 }
 
 /** Returns the destination host. */
-export async function beginLive(
+export async function beginLiveMigration(
   core: ComputeCore,
-  request: Asker,
+  request: Initiator,
   row: ServerRow,
   forcedHost?: string,
 ): Promise<string> {
@@ -293,7 +293,7 @@ export async function beginLive(
     if (forcedHost !== undefined && forcedHost === now.host)
       throw refused(`Unable to migrate instance (${now.id}) to current host (${now.host}).`);
     const flavor = parseFlavor(now.flavor_json);
-    const { host } = await placeAgain(core, transaction, now, {
+    const { host } = await reschedule(core, transaction, now, {
       flavor,
       check,
       avoidHosts: now.host === null ? [] : [now.host],
@@ -306,7 +306,7 @@ export async function beginLive(
       workflow: 'server.change',
       input: { serverId: now.id, change: 'live-migrate', input: { host, from: now.host } },
     });
-    await recordMove(core, transaction, {
+    await recordMigration(core, transaction, {
       id,
       kind: 'live-migration',
       ...sidesOf(now, host, flavor),
@@ -319,14 +319,14 @@ export async function beginLive(
 /** Moves a stopped server, without a confirmation step. Returns the destination host. */
 export async function beginRelocation(
   core: ComputeCore,
-  initiator: Asker,
+  initiator: Initiator,
   row: ServerRow,
 ): Promise<string> {
   return await core.changeOf(row.project_id, async (transaction) => {
     const now = await findServer(transaction, row.id);
     if (now === undefined) throw serverMissing(row.id);
     if (now.operation_id === null) refuseState(now, 'migrate', ['stopped', 'soft-delete']);
-    const { host } = await placeAgain(core, transaction, now, {
+    const { host } = await reschedule(core, transaction, now, {
       flavor: parseFlavor(now.flavor_json),
       avoidHosts: now.host === null ? [] : [now.host],
     });
@@ -346,7 +346,7 @@ async function claimSource(
   core: ComputeCore,
   transaction: Tx,
   server: ServerRow,
-  move: { readonly id: string; readonly flavor: FlavorFacts },
+  move: { readonly id: string; readonly flavor: FlavorSpec },
 ): Promise<void> {
   const source = await findRow(transaction, 'compute_host', { name: server.host ?? '' }, ['id']);
   if (source === undefined) return;

@@ -6,7 +6,7 @@ import { requireCapability } from '../../hosts/driver-choice.ts';
 import { record } from '../../operations.ts';
 import type { ServerKind } from '../../status.ts';
 import { beginDelete } from '../servers/servers.ts';
-import { type Action, accepted, beginChange, checked, refuseState } from './action.ts';
+import { type Action, accepted, beginChange, lazyValidator, refuseState } from './action.ts';
 import { restoreAction } from './restore.ts';
 
 function simple(
@@ -34,7 +34,7 @@ export const powerActions: Readonly<Record<string, Action>> = {
   restore: restoreAction,
   reboot: {
     policy: 'os_compute_api:servers:reboot',
-    check: checked(
+    check: lazyValidator(
       fields.object({ type: Type.Enum(['HARD', 'Hard', 'hard', 'SOFT', 'Soft', 'soft']) }),
     ),
     run: async (core, request, row, argument: { type: string }) => {

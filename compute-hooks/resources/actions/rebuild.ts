@@ -11,15 +11,15 @@ import { filesJson, personality } from '../../guests/injected-files.ts';
 import { refuseOtherDriver } from '../../hosts/driver-choice.ts';
 import type { BootImage, ServerVolumes } from '../../neighbours.ts';
 import { keepPassword, newPassword } from '../../passwords.ts';
-import { disksOf, findServer, holdersOf } from '../../rows.ts';
+import { countAttachments, disksOf, findServer } from '../../rows.ts';
 import { vmState } from '../../status.ts';
 import type { ServerRow } from '../../tables.ts';
 import { findKeypair } from '../keypairs.ts';
 import { hostnameOf } from '../servers/create-server.ts';
 import { findImage } from '../servers/find-image.ts';
-import { findVolume, refuseSmall, refuseUnfit } from '../servers/server-disks.ts';
+import { checkImageFits, checkMinRam, findVolume } from '../servers/server-disks.ts';
 import { changedReply } from '../servers/servers.ts';
-import { type Action, accepted, beginChange, checked } from './action.ts';
+import { type Action, accepted, beginChange, lazyValidator } from './action.ts';
 
 const rebuildBody = fields.object({
   imageRef: Type.String({ minLength: 1, maxLength: 255 }),
@@ -48,14 +48,14 @@ async function newRoot(core: ComputeCore, request: Request, row: ServerRow, imag
   const disks = await disksOf(core.db, row.id);
   const root = disks.find(({ kind }) => kind === 'root');
   if (root !== undefined) {
-    refuseUnfit(parseFlavor(row.flavor_json), image);
+    checkImageFits(parseFlavor(row.flavor_json), image);
     const input = { newVolumeId: core.newId(), oldVolumeId: root.volume_id };
     return { change: 'rebuild', input: { ...input, ...sourceOf(image) } };
   }
   const volume = disks.find(({ boot_index }) => boot_index === 0);
   if (volume === undefined || core.volumes === undefined)
     throw refused(`Instance ${row.id} has no boot disk to rebuild. Create a new server instead.`);
-  refuseSmall(parseFlavor(row.flavor_json), image);
+  checkMinRam(parseFlavor(row.flavor_json), image);
   const { volume_id: volumeId } = volume;
   if (request.minor >= reimageFrom) {
     await checkReimage(core, core.volumes, volumeId, image);
@@ -73,7 +73,7 @@ async function checkReimage(
   volumeId: string,
   image: BootImage,
 ): Promise<void> {
-  if ((await holdersOf(core.db, volumeId)) > 1)
+  if ((await countAttachments(core.db, volumeId)) > 1)
     throw refused(
       `Invalid volume: Volume ${volumeId} is attached to other servers as well. Detach it from them first.`,
     );
@@ -109,7 +109,7 @@ async function changedBy(core: ComputeCore, spec: Rebuild, row: ServerRow, userI
   };
 }
 
-export function told(
+export function setAdminPassword(
   core: ComputeCore,
   row: ServerRow,
   requested: { readonly adminPass?: string },
@@ -122,7 +122,7 @@ export function told(
 export const rebuildActions: Readonly<Record<string, Action>> = {
   rebuild: {
     policy: 'os_compute_api:servers:rebuild',
-    check: checked(rebuildBody),
+    check: lazyValidator(rebuildBody),
     run: async (core, request, row, spec: Rebuild) => {
       if (spec.trusted_image_certificates)
         throw computeFailure('not-implemented', {
@@ -156,7 +156,7 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
       const { 'OS-EXT-SRV-ATTR:user_data': _, ...shown } = await changedReply(core, request, now);
       const server = {
         ...shown,
-        adminPass: told(core, row, spec),
+        adminPass: setAdminPassword(core, row, spec),
         ...(request.minor >= 54 ? { key_name: now.key_name } : {}),
         ...(request.minor >= 57 ? { user_data: now.user_data } : {}),
       };
@@ -165,7 +165,7 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
   },
   rescue: {
     policy: 'os_compute_api:os-rescue',
-    check: checked(
+    check: lazyValidator(
       fields.nullable(
         fields.object({
           adminPass: Type.Optional(Type.String()),
@@ -198,7 +198,7 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
           sizeGib: Math.max(1, Math.ceil(image.virtualBytes / 2 ** 30)),
         },
       });
-      return { status: 200, body: { adminPass: told(core, row, argument) } };
+      return { status: 200, body: { adminPass: setAdminPassword(core, row, argument) } };
     },
   },
   unrescue: {

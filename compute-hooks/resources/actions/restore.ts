@@ -4,13 +4,13 @@ import type { ComputeCore } from '../../core.ts';
 import { computeFailure } from '../../failures.ts';
 import { parseFlavor } from '../../guests/flavor-facts.ts';
 import { begin } from '../../operations.ts';
-import { holdAgain } from '../../quotas.ts';
+import { restoreQuota } from '../../quotas.ts';
 import { disksOf, findServer, serverMissing } from '../../rows.ts';
 import type { ServerRow } from '../../tables.ts';
-import { isBorrowed, quotaHoldersOf } from '../../workflows/changes/retire.ts';
+import { outlivesServer, quotaHoldersOf } from '../../workflows/changes/retire.ts';
 import { findVolume } from '../servers/server-disks.ts';
 import { type Action, accepted, beginChange, refuseState } from './action.ts';
-import { placeAgain } from './moves.ts';
+import { reschedule } from './moves.ts';
 
 const restoring = { action: 'restore', kind: 'server.restore', states: ['soft-delete'] } as const;
 
@@ -26,7 +26,7 @@ export const restoreAction: Action = {
 
 async function restoreRetired(core: ComputeCore, request: Request, row: ServerRow): Promise<void> {
   const boot = (await disksOf(core.db, row.id)).find((disk) => disk.boot_index === 0);
-  if (boot !== undefined && isBorrowed(boot)) {
+  if (boot !== undefined && outlivesServer(boot)) {
     const { id, status } = await findVolume(core, row.project_id, boot.volume_id);
     if (status !== 'available')
       throw computeFailure('refused-conflict', {
@@ -38,8 +38,8 @@ async function restoreRetired(core: ComputeCore, request: Request, row: ServerRo
     if (now === undefined) throw serverMissing(row.id);
     if (now.operation_id === null) refuseState(now, restoring.action, restoring.states);
     for (const holder of await quotaHoldersOf(transaction, now.id))
-      await holdAgain(core, transaction, holder);
-    const placed = await placeAgain(core, transaction, now, {
+      await restoreQuota(core, transaction, holder);
+    const placed = await reschedule(core, transaction, now, {
       flavor: parseFlavor(now.flavor_json),
       zone: now.zone,
     });

@@ -3,9 +3,9 @@ import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { ask } from '../../service-calls.ts';
+import { callService } from '../../service-calls.ts';
 import type { ServerRow } from '../../tables.ts';
-import { type Action, accepted, checked, refuseState } from './action.ts';
+import { type Action, accepted, lazyValidator, refuseState } from './action.ts';
 
 interface Group {
   readonly id: string;
@@ -34,7 +34,7 @@ export async function groupNamed(
 ): Promise<Group> {
   const project = `project_id=${encodeURIComponent(row.project_id)}`;
   const by = async (field: 'id' | 'name') =>
-    (await ask(
+    (await callService(
       core,
       request,
       inNetwork(`/security-groups?${project}&${field}=${encodeURIComponent(named)}`),
@@ -54,7 +54,7 @@ export async function groupNamed(
 }
 
 async function portsOf(core: ComputeCore, request: Request, row: ServerRow) {
-  const { ports } = (await ask(core, request, inNetwork(`/ports?device_id=${row.id}`))) as {
+  const { ports } = (await callService(core, request, inNetwork(`/ports?device_id=${row.id}`))) as {
     readonly ports: readonly GroupedPort[];
   };
   const guarded = ports.filter(({ port_security_enabled: guard }) => guard !== false);
@@ -70,7 +70,7 @@ async function setGroups(
   port: GroupedPort,
   security_groups: readonly string[],
 ): Promise<void> {
-  await ask(core, request, {
+  await callService(core, request, {
     service: 'network',
     method: 'PUT',
     path: `/v2.0/ports/${port.id}`,
@@ -81,7 +81,7 @@ async function setGroups(
 export const securityGroupActions: Readonly<Record<string, Action>> = {
   addSecurityGroup: {
     policy: 'os_compute_api:os-security-groups:add',
-    check: checked(body),
+    check: lazyValidator(body),
     run: async (core, request, row, { name }: { name: string }) => {
       refuseState(row, 'add_security_group', states);
       const group = await groupNamed(core, request, row, name);
@@ -93,7 +93,7 @@ export const securityGroupActions: Readonly<Record<string, Action>> = {
   },
   removeSecurityGroup: {
     policy: 'os_compute_api:os-security-groups:remove',
-    check: checked(body),
+    check: lazyValidator(body),
     run: async (core, request, row, { name }: { name: string }) => {
       refuseState(row, 'remove_security_group', states);
       const group = await groupNamed(core, request, row, name);

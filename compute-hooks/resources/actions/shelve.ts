@@ -4,8 +4,8 @@ import * as fields from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-facts.ts';
 import { begin } from '../../operations.ts';
 import { findServer, serverMissing } from '../../rows.ts';
-import { type Action, accepted, beginChange, checked, refuseState } from './action.ts';
-import { placeAgain } from './moves.ts';
+import { type Action, accepted, beginChange, lazyValidator, refuseState } from './action.ts';
+import { reschedule } from './moves.ts';
 
 export const shelveActions: Readonly<Record<string, Action>> = {
   shelve: {
@@ -35,7 +35,7 @@ export const shelveActions: Readonly<Record<string, Action>> = {
   unshelve: {
     policy: 'os_compute_api:os-shelve:unshelve',
     argumentFrom: 77,
-    check: checked(
+    check: lazyValidator(
       fields.nullable(
         fields.object({
           availability_zone: fields.optional(fields.text),
@@ -49,7 +49,7 @@ export const shelveActions: Readonly<Record<string, Action>> = {
         if (now === undefined) throw serverMissing(row.id);
         if (now.operation_id === null)
           refuseState(now, 'unshelve', ['shelved', 'shelved_offloaded']);
-        const placed = await placeAgain(core, transaction, now, {
+        const placed = await reschedule(core, transaction, now, {
           flavor: parseFlavor(now.flavor_json),
           zone: argument.availability_zone ?? null,
           ...(argument.host === undefined ? {} : { forcedHost: argument.host }),

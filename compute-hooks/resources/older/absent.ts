@@ -6,12 +6,12 @@ import { computeFailure } from '../../failures.ts';
 
 type Absent = readonly [what: string, path: string, methods: readonly Method[]];
 
-export const absent: readonly Absent[] = [
+export const unimplementedApis: readonly Absent[] = [
   ['Hypervisor-assisted volume snapshots', '/os-assisted-volume-snapshots', ['POST']],
 ];
 
-export function absentRoutes(_core: ComputeCore): Route<ComputeCaller>[] {
-  return absent.flatMap(([what, path, methods]) =>
+export function unimplementedApiRoutes(_core: ComputeCore): Route<ComputeCaller>[] {
+  return unimplementedApis.flatMap(([what, path, methods]) =>
     methods.map((method) =>
       compute({
         method,

@@ -4,16 +4,16 @@ import { type ComputeCaller, compute, parameter, type Request } from '../../call
 import type { ComputeCore } from '../../core.ts';
 import { type ComputeCode, computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { ask, type Question } from '../../service-calls.ts';
+import { callService, type ServiceApiCall } from '../../service-calls.ts';
 import type { View } from '../servers/server-views.ts';
 
 export type Row = Readonly<Record<string, unknown>>;
 
-export interface Elsewhere {
+export interface ProxyApi {
   readonly path: string;
   readonly policy: string;
   readonly names: readonly [one: string, several: string];
-  readonly there: Pick<Question, 'service' | 'version'> & {
+  readonly there: Pick<ServiceApiCall, 'service' | 'version'> & {
     readonly path: string;
     /** The singular key is undefined if the service returns a bare object. */
     readonly names: readonly [one: string | undefined, several: string];
@@ -37,14 +37,14 @@ export interface Elsewhere {
   ): View[] | Promise<View[]>;
 }
 
-export const until = { until: '2.35' } as const;
+export const proxyVersions = { until: '2.35' } as const;
 
-export const questionTo = (
-  { there }: Elsewhere,
-  method: Question['method'],
+export const proxyCall = (
+  { there }: ProxyApi,
+  method: ServiceApiCall['method'],
   rest = '',
   body?: object,
-): Question => ({
+): ServiceApiCall => ({
   service: there.service,
   method,
   path: `${there.path}${rest}`,
@@ -55,28 +55,28 @@ export const questionTo = (
 const within = (body: Row, name: string | undefined): Row =>
   name === undefined ? body : (body[name] as Row);
 
-export async function theOne(
+export async function getProxied(
   core: ComputeCore,
   request: Request,
-  elsewhere: Elsewhere,
+  elsewhere: ProxyApi,
 ): Promise<Row> {
   const id = parameter(request, 'id');
   if (!new RegExp(fields.uuidPattern).test(id))
     throw computeFailure('missing', { why: elsewhere.missing });
-  const body = await ask(core, request, questionTo(elsewhere, 'GET', `/${id}`));
+  const body = await callService(core, request, proxyCall(elsewhere, 'GET', `/${id}`));
   return within(body, elsewhere.there.names[0]);
 }
 
 /** Creates or updates a resource, and returns Nova's view of it. */
-export async function write(
+export async function writeProxied(
   core: ComputeCore,
   request: Request,
-  elsewhere: Elsewhere,
+  elsewhere: ProxyApi,
   { method, rest = '', wanted }: { method: 'POST' | 'PUT'; rest?: string; wanted: object },
 ) {
   const { names, there } = elsewhere;
   const body = there.names[0] === undefined ? wanted : { [there.names[0]]: wanted };
-  const created = await ask(core, request, questionTo(elsewhere, method, rest, body));
+  const created = await callService(core, request, proxyCall(elsewhere, method, rest, body));
   const [view] = await elsewhere.views(core, request, [within(created, there.names[0])], false);
   return { body: { [names[0]]: view } };
 }
@@ -91,30 +91,30 @@ function pageOf(request: Request, rows: readonly Row[]): readonly Row[] {
   return rows.slice(offset, limit === 0 ? undefined : offset + limit);
 }
 
-export function routesOf(core: ComputeCore, elsewhere: Elsewhere): Route<ComputeCaller>[] {
+export function proxyApiRoutes(core: ComputeCore, elsewhere: ProxyApi): Route<ComputeCaller>[] {
   const { path, policy, names, there, hasDetail, deleted } = elsewhere;
   const list = (brief: boolean) => async (request: Request) => {
     const rest = `${there.detail ?? ''}${elsewhere.query?.(request) ?? ''}`;
-    const body = await ask(core, request, questionTo(elsewhere, 'GET', rest));
+    const body = await callService(core, request, proxyCall(elsewhere, 'GET', rest));
     const rows = pageOf(request, body[there.names[1]] as readonly Row[]);
     return { body: { [names[1]]: await elsewhere.views(core, request, rows, brief) } };
   };
   return [
-    compute.get(path, { policy, versions: until, handle: list(hasDetail === true) }),
+    compute.get(path, { policy, versions: proxyVersions, handle: list(hasDetail === true) }),
     ...(hasDetail === true
       ? [
           compute.get(`${path}/detail`, {
             policy,
-            versions: until,
+            versions: proxyVersions,
             handle: list(false),
           }),
         ]
       : []),
     compute.get(`${path}/:id`, {
       policy,
-      versions: until,
+      versions: proxyVersions,
       handle: async (request) => {
-        const row = await theOne(core, request, elsewhere);
+        const row = await getProxied(core, request, elsewhere);
         const [view] = await elsewhere.views(core, request, [row], false);
         return { body: { [names[0]]: view } };
       },
@@ -124,12 +124,12 @@ export function routesOf(core: ComputeCore, elsewhere: Elsewhere): Route<Compute
       : [
           compute.delete(`${path}/:id`, {
             policy,
-            versions: until,
+            versions: proxyVersions,
             handle: async (request) => {
-              const row = await theOne(core, request, elsewhere);
+              const row = await getProxied(core, request, elsewhere);
               elsewhere.checkDelete?.(row);
-              const question = questionTo(elsewhere, 'DELETE', `/${row.id}`);
-              await ask(core, request, question, elsewhere.inUse);
+              const question = proxyCall(elsewhere, 'DELETE', `/${row.id}`);
+              await callService(core, request, question, elsewhere.inUse);
               return { status: deleted };
             },
           }),

@@ -2,7 +2,7 @@
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { parseIsoTime } from '#common';
-import { countChange } from '../../allocations.ts';
+import { bumpGenerations } from '../../allocations.ts';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
@@ -74,7 +74,7 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
             .set({ disabled, disabled_reason: null })
             .where('id', '=', row.id)
             .execute();
-          await countChange(transaction, [row.id]);
+          await bumpGenerations(transaction, [row.id]);
         });
         return { body: { host: row.name, status: disabled === 1 ? 'disabled' : 'enabled' } };
       },

@@ -4,9 +4,9 @@ import { type ComputeCaller, compute, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { ask } from '../../service-calls.ts';
+import { callService } from '../../service-calls.ts';
 import { linksOf } from '../servers/server-views.ts';
-import { type Elsewhere, routesOf, theOne } from './elsewhere.ts';
+import { getProxied, type ProxyApi, proxyApiRoutes } from './elsewhere.ts';
 
 interface Image {
   readonly id: string;
@@ -40,7 +40,7 @@ const statuses: Readonly<Record<string, readonly [status: string, progress: numb
   deleted: ['DELETED', 0],
 };
 
-const images: Elsewhere = {
+const images: ProxyApi = {
   path: '/images',
   policy,
   names: ['image', 'images'],
@@ -62,8 +62,8 @@ const images: Elsewhere = {
 };
 
 export function olderImageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
-  const one = async (request: Request) => (await theOne(core, request, images)) as Image;
-  return [...routesOf(core, images), ...metadataRoutes(core, one)];
+  const one = async (request: Request) => (await getProxied(core, request, images)) as Image;
+  return [...proxyApiRoutes(core, images), ...metadataRoutes(core, one)];
 }
 
 function metadataRoutes(
@@ -87,7 +87,7 @@ function metadataRoutes(
     if (changes.length === 0) return before;
     const body = Buffer.from(JSON.stringify(changes));
     const type = 'application/openstack-images-v2.1-json-patch';
-    const changed = await ask(core, request, {
+    const changed = await callService(core, request, {
       service: 'image',
       method: 'PATCH',
       path: `/v2/images/${image.id}`,

@@ -5,8 +5,14 @@ import { type ComputeCaller, compute, parameter, projectOf, type Request } from 
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { ask, type Question } from '../../service-calls.ts';
-import { type Elsewhere, routesOf, theOne, until, write } from './elsewhere.ts';
+import { callService, type ServiceApiCall } from '../../service-calls.ts';
+import {
+  getProxied,
+  type ProxyApi,
+  proxyApiRoutes,
+  proxyVersions,
+  writeProxied,
+} from './elsewhere.ts';
 
 interface Rule {
   readonly id: string;
@@ -41,7 +47,11 @@ const newRule = Type.Object({
   group_id: fields.optional(Type.String({ maxLength: 64 })),
 });
 
-const neutronCall = (method: Question['method'], path: string, body?: object): Question => ({
+const neutronCall = (
+  method: ServiceApiCall['method'],
+  path: string,
+  body?: object,
+): ServiceApiCall => ({
   service: 'network',
   method,
   path: `/v2.0${path}`,
@@ -52,7 +62,7 @@ export function olderSecurityGroupRoutes(core: ComputeCore): Route<ComputeCaller
   return [...groupRoutes(core), ...ruleRoutes(core)];
 }
 
-const groups: Elsewhere = {
+const groups: ProxyApi = {
   path: '/os-security-groups',
   policy: 'os_compute_api:os-security-groups',
   names: ['security_group', 'security_groups'],
@@ -86,24 +96,28 @@ function groupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     description: description ?? '',
   });
   return [
-    ...routesOf(core, groups),
+    ...proxyApiRoutes(core, groups),
     compute.post(path, {
       policy,
-      versions: until,
+      versions: proxyVersions,
       body,
       handle: (request) => {
         const spec = specOf(request.body.security_group);
-        return write(core, request, groups, { method: 'POST', wanted: spec });
+        return writeProxied(core, request, groups, { method: 'POST', wanted: spec });
       },
     }),
     compute.put(`${path}/:id`, {
       policy,
-      versions: until,
+      versions: proxyVersions,
       body,
       handle: async (request) => {
-        const { id } = await theOne(core, request, groups);
+        const { id } = await getProxied(core, request, groups);
         const spec = specOf(request.body.security_group);
-        return await write(core, request, groups, { method: 'PUT', rest: `/${id}`, wanted: spec });
+        return await writeProxied(core, request, groups, {
+          method: 'PUT',
+          rest: `/${id}`,
+          wanted: spec,
+        });
       },
     }),
   ];
@@ -115,13 +129,13 @@ function ruleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   return [
     compute.post(path, {
       policy,
-      versions: until,
+      versions: proxyVersions,
       body: fields.object({ security_group_rule: newRule }),
       handle: async (request) => {
         const spec = request.body.security_group_rule;
         const isId = new RegExp(fields.uuidPattern).test(spec.parent_group_id);
         if (!isId) throw refused('Parent group id is not uuid');
-        const { security_group_rule: created } = await ask(
+        const { security_group_rule: created } = await callService(
           core,
           request,
           neutronCall('POST', '/security-group-rules', { security_group_rule: neutronRule(spec) }),
@@ -135,10 +149,10 @@ function ruleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     }),
     compute.delete(`${path}/:rule_id`, {
       policy,
-      versions: until,
+      versions: proxyVersions,
       handle: async (request) => {
         const id = idIn(request, 'rule_id');
-        await ask(core, request, neutronCall('DELETE', `/security-group-rules/${id}`));
+        await callService(core, request, neutronCall('DELETE', `/security-group-rules/${id}`));
         return { status: 202 };
       },
     }),
@@ -185,7 +199,7 @@ async function namesOf(
   );
   if (ids.size === 0) return new Map();
   const query = new URLSearchParams([...ids].map((id): [string, string] => ['id', id]));
-  const { security_groups: named } = (await ask(
+  const { security_groups: named } = (await callService(
     core,
     request,
     neutronCall('GET', `/security-groups?${query}`),

@@ -5,15 +5,22 @@ import { type ComputeCaller, compute, projectOf, type Request } from '../../call
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { ask } from '../../service-calls.ts';
+import { callService } from '../../service-calls.ts';
 import type { View } from '../servers/server-views.ts';
-import { type Elsewhere, questionTo, type Row, routesOf, until, write } from './elsewhere.ts';
+import {
+  type ProxyApi,
+  proxyApiRoutes,
+  proxyCall,
+  proxyVersions,
+  type Row,
+  writeProxied,
+} from './elsewhere.ts';
 
 const text = (value: unknown) => (typeof value === 'string' ? value : null);
 const network = { service: 'network' } as const;
 const volume = { service: 'volume', version: 'volume 3.59' } as const;
 
-const networks: Elsewhere = {
+const networks: ProxyApi = {
   path: '/os-networks',
   policy: 'os_compute_api:os-networks:view',
   names: ['network', 'networks'],
@@ -22,13 +29,13 @@ const networks: Elsewhere = {
   views: (_core, _request, rows) => rows.map(({ id, name }) => ({ id, label: name })),
 };
 
-const tenantNetworks: Elsewhere = {
+const tenantNetworks: ProxyApi = {
   ...networks,
   path: '/os-tenant-networks',
   views: (_core, _request, rows) => rows.map(({ id, name }) => ({ id, label: name, cidr: 'None' })),
 };
 
-const floatingIps: Elsewhere = {
+const floatingIps: ProxyApi = {
   path: '/os-floating-ips',
   policy: 'os_compute_api:os-floating-ips',
   names: ['floating_ip', 'floating_ips'],
@@ -49,7 +56,7 @@ const floatingIps: Elsewhere = {
   },
 };
 
-const volumes: Elsewhere = {
+const volumes: ProxyApi = {
   path: '/os-volumes',
   policy: 'os_compute_api:os-volumes',
   names: ['volume', 'volumes'],
@@ -60,7 +67,7 @@ const volumes: Elsewhere = {
   views: (_core, _request, rows) => rows.map(volumeView),
 };
 
-const snapshots: Elsewhere = {
+const snapshots: ProxyApi = {
   path: '/os-snapshots',
   policy: 'os_compute_api:os-volumes',
   names: ['snapshot', 'snapshots'],
@@ -72,14 +79,14 @@ const snapshots: Elsewhere = {
 };
 
 export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
-  const make = (request: Request, elsewhere: Elsewhere, spec: object) =>
-    write(core, request, elsewhere, { method: 'POST', wanted: spec });
+  const make = (request: Request, elsewhere: ProxyApi, spec: object) =>
+    writeProxied(core, request, elsewhere, { method: 'POST', wanted: spec });
   return [
     ...[networks, tenantNetworks, floatingIps, volumes, snapshots].flatMap((one) =>
-      routesOf(core, one),
+      proxyApiRoutes(core, one),
     ),
     compute.get('/os-floating-ip-pools', {
-      versions: until,
+      versions: proxyVersions,
       policy: 'os_compute_api:os-floating-ip-pools',
       handle: async (request) => {
         const names = [...(await namesOfPools(core, request)).values()];
@@ -88,7 +95,7 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     }),
     compute.post(floatingIps.path, {
       policy: floatingIps.policy,
-      versions: until,
+      versions: proxyVersions,
       body: fields.nullable(Type.Object({ pool: fields.optional(fields.text) })),
       handle: async (request) => {
         const spec = request.body?.pool;
@@ -101,7 +108,7 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     }),
     compute.post(volumes.path, {
       policy: volumes.policy,
-      versions: until,
+      versions: proxyVersions,
       body: fields.object({ volume: newVolume }),
       handle: (request) => {
         const { display_name, display_description, ...rest } = request.body.volume;
@@ -111,7 +118,7 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     }),
     compute.post(snapshots.path, {
       policy: snapshots.policy,
-      versions: until,
+      versions: proxyVersions,
       body: fields.object({ snapshot: newSnapshot }),
       handle: (request) => {
         const { display_name, display_description, ...rest } = request.body.snapshot;
@@ -141,8 +148,8 @@ const newSnapshot = fields.object({
 });
 
 async function namesOfPools(core: ComputeCore, request: Request): Promise<Map<string, string>> {
-  const question = questionTo(networks, 'GET', '?router:external=true');
-  const { networks: listed } = (await ask(core, request, question)) as {
+  const question = proxyCall(networks, 'GET', '?router:external=true');
+  const { networks: listed } = (await callService(core, request, question)) as {
     readonly networks: readonly { readonly id: string; readonly name: string }[];
   };
   return new Map(listed.map(({ id, name }) => [id, name]));
@@ -154,7 +161,11 @@ async function devicesOf(core: ComputeCore, request: Request, rows: readonly Row
   if (ids.length === 0) return new Map<string, string>();
   const query = new URLSearchParams(ids.map((id): [string, string] => ['id', id]));
   const path = `/v2.0/ports?${query}`;
-  const { ports } = (await ask(core, request, { service: 'network', method: 'GET', path })) as {
+  const { ports } = (await callService(core, request, {
+    service: 'network',
+    method: 'GET',
+    path,
+  })) as {
     readonly ports: readonly { readonly id: string; readonly device_id: string }[];
   };
   return new Map(ports.map(({ id, device_id }) => [id, device_id]));

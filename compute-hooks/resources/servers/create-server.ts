@@ -16,23 +16,23 @@ import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import {
-  type FlavorFacts,
-  flavorFacts,
+  embedFlavor,
+  type FlavorSpec,
   quotaAmounts,
   resourcesOf,
 } from '../../guests/flavor-facts.ts';
 import { base64Pattern, filesJson, personality } from '../../guests/injected-files.ts';
-import { refuseImpossible } from '../../hosts/driver-choice.ts';
-import { afterTaking, type HostView, hostViews } from '../../hosts/host-views.ts';
+import { checkSchedulable } from '../../hosts/driver-choice.ts';
+import { type HostView, hostViews, withAllocation } from '../../hosts/host-views.ts';
 import type { BootImage } from '../../neighbours.ts';
 import { begin } from '../../operations.ts';
 import { keepPassword, newPassword } from '../../passwords.ts';
-import { hold, refuseManyItems } from '../../quotas.ts';
-import { place } from '../../scheduler.ts';
+import { checkMetadataQuota, holdQuota } from '../../quotas.ts';
+import { selectHost } from '../../scheduler.ts';
 import { insertServer } from '../../server-rows.ts';
 import type { GroupRow, ServerRow } from '../../tables.ts';
 import { groupNamed } from '../actions/security-groups.ts';
-import { wantedFlavor } from '../flavors.ts';
+import { requestedFlavor } from '../flavors.ts';
 import { findKeypair } from '../keypairs.ts';
 import { findImage } from './find-image.ts';
 import { blockDevice, type DiskRequest, disksFor, isDevice } from './server-disks.ts';
@@ -161,7 +161,7 @@ interface Plan {
   readonly wanted: ServerSpec;
   readonly projectId: string;
   readonly userId: string;
-  readonly flavor: FlavorFacts;
+  readonly flavor: FlavorSpec;
   readonly image: BootImage | undefined;
   readonly disks: readonly DiskRequest[];
   readonly ports: readonly PortRequest[];
@@ -184,10 +184,10 @@ async function planOf(
 ): Promise<Plan> {
   const projectId = projectOf(request);
   const { userId } = callerOf(request);
-  const flavor = flavorFacts(await wantedFlavor(core, request, String(spec.flavorRef)));
+  const flavor = embedFlavor(await requestedFlavor(core, request, String(spec.flavorRef)));
   const image = spec.imageRef ? await findImage(core, request, spec.imageRef) : undefined;
   const count = countOf(core, spec);
-  await refuseManyItems(core, projectId, spec.metadata ?? {});
+  await checkMetadataQuota(core, projectId, spec.metadata ?? {});
   const groups = [...new Set((spec.security_groups ?? []).flatMap(({ name }) => name ?? []))];
   await refuseUnknownGroups(core, request, projectId, groups);
   const { zone, host } = zoneOf(request, spec);
@@ -272,7 +272,7 @@ async function groupOf(core: ComputeCore, id: unknown, projectId: string) {
 
 /** Creates as many servers as fit between `min_count` and `max_count`, in one transaction. */
 async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise<ServerRow[]> {
-  refuseImpossible(driverRequest(plan));
+  checkSchedulable(driverRequest(plan));
   await refuseUnknownTarget(core, plan);
   const { min, max } = plan.count;
   for (let count = max; ; count = Math.max(min, Math.floor(count / 2))) {
@@ -286,7 +286,7 @@ async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise
         for (const [at, own] of disks.entries()) {
           const one = { plan: { ...plan, disks: own }, at, count, hosts };
           const row = await makeOne(core, transaction, request, one);
-          if (row.host !== null) hosts = afterTaking(hosts, row.host, resourcesOf(plan.flavor));
+          if (row.host !== null) hosts = withAllocation(hosts, row.host, resourcesOf(plan.flavor));
           created.push(row);
         }
         return created;
@@ -324,7 +324,7 @@ async function makeOne(
   { plan, at, count, hosts }: Making,
 ): Promise<ServerRow> {
   const row = rowOf(core, plan, at, count);
-  await hold(
+  await holdQuota(
     core,
     transaction,
     { scope: plan.projectId, holder: row.id },
@@ -340,7 +340,7 @@ async function makeOne(
     hints: plan.hints,
     ...(plan.forcedHost === undefined ? {} : { forcedHost: plan.forcedHost }),
   };
-  const placed = await place(core, transaction, placing, hosts);
+  const placed = await selectHost(core, transaction, placing, hosts);
   const stored: ServerRow =
     'why' in placed
       ? {

@@ -11,8 +11,8 @@ import * as fields from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-facts.ts';
 import { pluggedPorts } from '../../guests/living-ports.ts';
 import { driverOfServer, requireCapability } from '../../hosts/driver-choice.ts';
-import { refuseManyItems } from '../../quotas.ts';
-import { serverTarget, theServer } from '../../rows.ts';
+import { checkMetadataQuota } from '../../quotas.ts';
+import { serverInPath, serverTarget } from '../../rows.ts';
 import { changeServers, updateServers } from '../../server-rows.ts';
 import type { ActionRow, ServerRow } from '../../tables.ts';
 import { pageOf } from '../pages.ts';
@@ -62,12 +62,12 @@ function metadataRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       delete: policy('delete'),
     },
     statuses: { delete: 204 },
-    read: async (request) => fields.parseMap((await theServer(core, request)).metadata_json),
+    read: async (request) => fields.parseMap((await serverInPath(core, request)).metadata_json),
     change: async (request, after) => {
-      const row = await theServer(core, request);
+      const row = await serverInPath(core, request);
       const metadata = after(fields.parseMap(row.metadata_json));
       refuseLocked(request, row);
-      await refuseManyItems(core, row.project_id, metadata);
+      await checkMetadataQuota(core, row.project_id, metadata);
       const set = {
         metadata_json: JSON.stringify(metadata),
         updated_at_us: core.clock.nowUs(),
@@ -98,7 +98,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: policy('index'),
       versions,
       target,
-      handle: async (request) => ({ body: { tags: tagsOf(await theServer(core, request)) } }),
+      handle: async (request) => ({ body: { tags: tagsOf(await serverInPath(core, request)) } }),
     }),
     compute.put(path, {
       policy: policy('update_all'),
@@ -107,7 +107,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body: fields.object({ tags: Type.Array(tag, { maxItems: tagsMax }) }),
       handle: async (request) => {
         const tags = [...new Set(request.body.tags)];
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         await write(core, row, { tags_json: JSON.stringify(tags) });
         return { body: { tags } };
       },
@@ -117,7 +117,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions,
       target,
       handle: async (request) => {
-        await write(core, await theServer(core, request), { tags_json: '[]' });
+        await write(core, await serverInPath(core, request), { tags_json: '[]' });
         return { status: 204 };
       },
     }),
@@ -126,7 +126,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions,
       target,
       handle: async (request) => {
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         const name = parameter(request, 'tag');
         if (!tagsOf(row).includes(name)) throw missing(row, name);
         return { status: 204 };
@@ -137,7 +137,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions,
       target,
       handle: async (request) => {
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         const name = parameter(request, 'tag');
         if (!/^[^,/]{1,60}$/.test(name)) throw refused(`Invalid tag '${name.slice(0, 64)}'`);
         const tags = tagsOf(row);
@@ -158,7 +158,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions,
       target,
       handle: async (request) => {
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         const name = parameter(request, 'tag');
         const tags = tagsOf(row);
         if (!tags.includes(name)) throw missing(row, name);
@@ -173,7 +173,7 @@ function addressRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const target = serverTarget(core);
   const path = '/servers/:server_id/ips';
   const plain = async (request: Request) => {
-    const row = await theServer(core, request);
+    const row = await serverInPath(core, request);
     const ports = await pluggedPorts(core, [row]);
     return Object.fromEntries(
       Object.entries(addressesOf(ports)).map(([network, list]) => [
@@ -221,10 +221,10 @@ function historyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     request_id: row.request_id,
     user_id: row.user_id,
     project_id: row.project_id,
-    start_time: fields.stampOf(row.started_at_us),
+    start_time: fields.microsTimestamp(row.started_at_us),
     message: row.message,
     ...(request.minor >= 58
-      ? { updated_at: fields.stampOf(row.ended_at_us ?? row.started_at_us) }
+      ? { updated_at: fields.microsTimestamp(row.ended_at_us ?? row.started_at_us) }
       : {}),
   });
   return [
@@ -265,8 +265,8 @@ function historyRoutes(core: ComputeCore): Route<ComputeCaller>[] {
           });
         const event = {
           event: `compute_${row.action}`,
-          start_time: fields.stampOf(row.started_at_us),
-          finish_time: fields.stampOf(row.ended_at_us),
+          start_time: fields.microsTimestamp(row.started_at_us),
+          finish_time: fields.microsTimestamp(row.ended_at_us),
           result: row.ended_at_us === null ? null : row.message === null ? 'Success' : 'Error',
           traceback: null,
           ...(request.minor >= 62 && request.caller?.isAdmin ? { host: row.host } : {}),
@@ -285,7 +285,7 @@ function diagnosticRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'os_compute_api:os-server-diagnostics',
       target,
       handle: async (request) => {
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         await requireCapability(core.db, row, 'diagnostics');
         const { hypervisor } = core.host(row.host);
         const stats = await hypervisor.diagnostics(row.id);
@@ -299,7 +299,7 @@ function diagnosticRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { from: '2.78' },
       target,
       handle: async (request) => {
-        await theServer(core, request);
+        await serverInPath(core, request);
         return { body: { nodes: [], pagesize_kb: null } };
       },
     }),
@@ -307,7 +307,7 @@ function diagnosticRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'os_compute_api:servers:show',
       target,
       handle: async (request) => {
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         const ports = await pluggedPorts(core, [row]);
         const groups = new Map(
           ports.flatMap((port) => port.securityGroups.map((one) => [one.id, one])),

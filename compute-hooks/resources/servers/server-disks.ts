@@ -5,7 +5,7 @@ import { flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import type { FlavorFacts } from '../../guests/flavor-facts.ts';
+import type { FlavorSpec } from '../../guests/flavor-facts.ts';
 import type { BootImage } from '../../neighbours.ts';
 import { findImage } from './find-image.ts';
 
@@ -63,7 +63,7 @@ export interface NewVolume {
 
 export interface DiskPlan {
   readonly projectId: string;
-  readonly flavor: FlavorFacts;
+  readonly flavor: FlavorSpec;
   readonly image: BootImage | undefined;
   readonly mapped: readonly Mapping[];
   readonly many: boolean;
@@ -111,12 +111,12 @@ export async function disksFor(
   // Drops blank disks of size 0, and puts the boot disk first.
   const there = disks.filter(({ kind, sizeGib }) => !isBlank(kind) || sizeGib > 0);
   const ordered = there.toSorted((a, b) => Number(b.bootIndex === 0) - Number(a.bootIndex === 0));
-  if (ordered.length > letters.length)
-    throw refused(`Too many block devices. A server can have at most ${letters.length}.`);
-  return ordered.map((disk, at) => ({ ...disk, device: `vd${letters[at]}` }));
+  if (ordered.length > deviceLetters.length)
+    throw refused(`Too many block devices. A server can have at most ${deviceLetters.length}.`);
+  return ordered.map((disk, at) => ({ ...disk, device: `vd${deviceLetters[at]}` }));
 }
 
-export const letters = 'abcdefghijklmnopqrstuvwxyz';
+export const deviceLetters = 'abcdefghijklmnopqrstuvwxyz';
 
 function bootIndexOf(mapping: Mapping): number | null {
   if (mapping.boot_index !== undefined && mapping.boot_index !== null)
@@ -127,11 +127,8 @@ function bootIndexOf(mapping: Mapping): number | null {
   return older && /(^|\/)(x?vda|sda|hda)$/.test(mapping.device_name ?? '') ? 0 : null;
 }
 
-export function rootDiskRequest(
-  flavor: FlavorFacts,
-  image: BootImage,
-): Omit<DiskRequest, 'device'> {
-  refuseUnfit(flavor, image);
+export function rootDiskRequest(flavor: FlavorSpec, image: BootImage): Omit<DiskRequest, 'device'> {
+  checkImageFits(flavor, image);
   const least = Math.max(1, Math.ceil(image.virtualBytes / gib), image.minDiskGib);
   return {
     kind: 'root',
@@ -144,13 +141,13 @@ export function rootDiskRequest(
   };
 }
 
-export function refuseSmall(flavor: FlavorFacts, image: BootImage): void {
+export function checkMinRam(flavor: FlavorSpec, image: BootImage): void {
   if (flavor.memoryMib < image.minRamMib)
     throw refused("Flavor's memory is too small for requested image.");
 }
 
-export function refuseUnfit(flavor: FlavorFacts, image: BootImage): void {
-  refuseSmall(flavor, image);
+export function checkImageFits(flavor: FlavorSpec, image: BootImage): void {
+  checkMinRam(flavor, image);
   if (flavor.diskGib === 0) return;
   if (image.minDiskGib > flavor.diskGib)
     throw refused(

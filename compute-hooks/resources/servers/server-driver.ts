@@ -1,14 +1,14 @@
 /** The driver requirements of a new server. */
 import { flagOf } from '../../caller.ts';
 import { type Capability, containerDriver, qemuDriver } from '../../drivers/capabilities.ts';
-import type { FlavorFacts } from '../../guests/flavor-facts.ts';
+import type { FlavorSpec } from '../../guests/flavor-facts.ts';
 import { type DriverRequest, findDriver } from '../../hosts/driver-choice.ts';
 import type { HostView } from '../../hosts/host-views.ts';
 import type { BootImage } from '../../neighbours.ts';
 import type { DiskRequest } from './server-disks.ts';
 
 interface NewServer {
-  readonly flavor: FlavorFacts;
+  readonly flavor: FlavorSpec;
   readonly image: BootImage | undefined;
   readonly disks: readonly DiskRequest[];
   readonly hints: Readonly<Record<string, unknown>>;

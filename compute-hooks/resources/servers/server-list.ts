@@ -3,7 +3,7 @@ import { type Page, readPage, type Sort, tagFilter, wholeNumber } from '#cloud/a
 import { callerOf, flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
-import { parseList, stampOf } from '../../fields.ts';
+import { microsTimestamp, parseList } from '../../fields.ts';
 import { isStatus, powerState, serverStatus, taskState, vmState } from '../../status.ts';
 import type { ServerRow } from '../../tables.ts';
 import { unknownMarker } from '../pages.ts';
@@ -214,7 +214,8 @@ function widenedFilters(request: Request): RowFilter[] {
     ['terminated_at', 'deleted_at_us'],
   ] as const) {
     const part = query.get(name)?.replace(' ', 'T').replace(/Z$/, '');
-    if (part !== undefined) keep.push((row) => stampOf(row[column])?.startsWith(part) === true);
+    if (part !== undefined)
+      keep.push((row) => microsTimestamp(row[column])?.startsWith(part) === true);
   }
   return keep;
 }

@@ -2,7 +2,7 @@
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { serverTarget, theServer } from '../../rows.ts';
+import { serverInPath, serverTarget } from '../../rows.ts';
 import { updateServers } from '../../server-rows.ts';
 
 export function serverPasswordRoutes(core: ComputeCore): Route<ComputeCaller>[] {
@@ -13,7 +13,7 @@ export function serverPasswordRoutes(core: ComputeCore): Route<ComputeCaller>[] 
       policy: 'os_compute_api:os-server-password:show',
       target,
       handle: async (request) => {
-        const { password } = await theServer(core, request);
+        const { password } = await serverInPath(core, request);
         return { body: { password: password ?? '' } };
       },
     }),
@@ -21,7 +21,7 @@ export function serverPasswordRoutes(core: ComputeCore): Route<ComputeCaller>[] 
       policy: 'os_compute_api:os-server-password:clear',
       target,
       handle: async (request) => {
-        const { id } = await theServer(core, request);
+        const { id } = await serverInPath(core, request);
         await updateServers(core.db, (row) => row('id', '=', id), { password: null });
         return { status: 204 };
       },

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { findRow } from '#cloud/state';
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { parseList, parseMap, stampOf, timeOf } from '../../fields.ts';
+import { microsTimestamp, parseList, parseMap, timeOf } from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-facts.ts';
 import { pluggedPorts } from '../../guests/living-ports.ts';
 import { driverOfServer } from '../../hosts/driver-choice.ts';
@@ -15,7 +15,7 @@ import type { DiskRow, ServerRow } from '../../tables.ts';
 
 export type View = Record<string, unknown>;
 
-export interface ServerFacts {
+export interface LoadedServer {
   readonly row: ServerRow;
   readonly ports: readonly ServerPort[];
   readonly disks: readonly DiskRow[];
@@ -25,11 +25,11 @@ export interface ServerFacts {
 
 const oneQueryMax = 500;
 
-export async function serverFacts(
+export async function loadServers(
   core: ComputeCore,
   rows: readonly ServerRow[],
-): Promise<ServerFacts[]> {
-  const details: ServerFacts[] = [];
+): Promise<LoadedServer[]> {
+  const details: LoadedServer[] = [];
   const capabilities = new Map<string, readonly string[] | undefined>();
   for (let from = 0; from < rows.length; from += oneQueryMax) {
     const batch = rows.slice(from, from + oneQueryMax);
@@ -79,7 +79,7 @@ export interface DetailOptions {
 export function serverDetail(
   core: ComputeCore,
   request: Request,
-  facts: ServerFacts,
+  facts: LoadedServer,
   options: DetailOptions = {},
 ): View {
   const { row, ports } = facts;
@@ -105,8 +105,8 @@ export function serverDetail(
     'OS-EXT-AZ:availability_zone': row.host === null ? '' : (row.zone ?? core.settings.zone),
     config_drive: row.config_drive === 1 ? 'True' : '',
     key_name: row.key_name,
-    'OS-SRV-USG:launched_at': stampOf(row.launched_at_us),
-    'OS-SRV-USG:terminated_at': stampOf(row.deleted_at_us),
+    'OS-SRV-USG:launched_at': microsTimestamp(row.launched_at_us),
+    'OS-SRV-USG:terminated_at': microsTimestamp(row.deleted_at_us),
     ...(isBroken(row) || isDeleted ? faultOf(request, row) : {}),
     ...securityGroupsOf(ports),
     ...administratorView(request, row),

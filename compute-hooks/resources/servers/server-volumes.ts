@@ -1,7 +1,7 @@
 /** Creates a new server's volumes through the volume API, with the caller's token. */
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { ask, attempt } from '../../service-calls.ts';
+import { callService, tryService } from '../../service-calls.ts';
 import type { DiskRequest, NewVolume } from './server-disks.ts';
 
 const version = 'volume 3.59';
@@ -28,7 +28,7 @@ export async function withVolumes(
 }
 
 async function make(core: ComputeCore, request: Request, spec: NewVolume) {
-  const { volume } = (await ask(core, request, {
+  const { volume } = (await callService(core, request, {
     service: 'volume',
     method: 'POST',
     path: '/volumes',
@@ -46,7 +46,7 @@ export async function dropVolumes(
   for (const { newVolume, volumeId } of disks) {
     if (newVolume === undefined || volumeId === undefined) continue;
     const path = `/volumes/${volumeId}?force=true`;
-    const { status } = await attempt(core, request, {
+    const { status } = await tryService(core, request, {
       service: 'volume',
       method: 'DELETE',
       path,

@@ -1,16 +1,16 @@
 /** Lists, shows, updates and deletes servers. See also `create-server.ts` and `actions/`. */
 import Type from 'typebox';
-import { type ApiReply, closedObject, type Route, retirementMs } from '#cloud/api';
+import { type ApiReply, closedObject, type Route, requestedSoftDeleteMs } from '#cloud/api';
 import { type ComputeCaller, callerOf, compute, flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { type Asker, begin } from '../../operations.ts';
-import { serverTarget, theServer } from '../../rows.ts';
+import { begin, type Initiator } from '../../operations.ts';
+import { serverInPath, serverTarget } from '../../rows.ts';
 import { updateServers } from '../../server-rows.ts';
 import type { ServerRow } from '../../tables.ts';
 import { listServers } from './server-list.ts';
-import { hostStatus, serverDetail, serverFacts, serverSummary, type View } from './server-views.ts';
+import { hostStatus, loadServers, serverDetail, serverSummary, type View } from './server-views.ts';
 
 const updateBody = closedObject({
   server: fields.object({
@@ -28,7 +28,7 @@ export async function serverReply(
   request: Request,
   row: ServerRow,
 ): Promise<View> {
-  const [facts] = await serverFacts(core, [row]);
+  const [facts] = await loadServers(core, [row]);
   if (facts === undefined) throw refused('no such server');
   return serverDetail(core, request, facts, {
     alone: true,
@@ -72,14 +72,14 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'os_compute_api:servers:detail',
       handle: async (request) =>
         pageReply(request, await listServers(core, request), async (rows) =>
-          (await serverFacts(core, rows)).map((facts) => serverDetail(core, request, facts)),
+          (await loadServers(core, rows)).map((facts) => serverDetail(core, request, facts)),
         ),
     }),
     compute.get('/servers/:server_id', {
       policy: 'os_compute_api:servers:show',
       target,
       handle: async (request) => ({
-        body: { server: await serverReply(core, request, await theServer(core, request)) },
+        body: { server: await serverReply(core, request, await serverInPath(core, request)) },
       }),
     }),
     compute.put('/servers/:server_id', {
@@ -92,7 +92,7 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
           throw refused('The field description requires microversion 2.19 or later');
         if (server.hostname !== undefined && request.minor < 90)
           throw refused('The field hostname requires microversion 2.90 or later');
-        const row = await theServer(core, request);
+        const row = await serverInPath(core, request);
         const set = {
           ...(server.name === undefined ? {} : { name: server.name.trim() }),
           ...(server.description === undefined ? {} : { description: server.description }),
@@ -117,9 +117,9 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       target,
       handle: async (request) => {
         const restorable = flagOf(request.query.get('restorable'), 'restorable');
-        const retiredMs = retirementMs(request.query, refused);
+        const retiredMs = requestedSoftDeleteMs(request.query, refused);
         await core.change(async (transaction) => {
-          const row = await theServer(core, request, transaction);
+          const row = await serverInPath(core, request, transaction);
           refuseLocked(request, row);
           if (row.made === 0) return await beginDelete(core, transaction, request, row);
           if (retiredMs !== undefined)
@@ -152,7 +152,7 @@ export function refuseLocked(request: Request, row: ServerRow): void {
 }
 
 /** How long a deleted server stays restorable; 0 deletes it at once. */
-export function keptMs({ settings }: ComputeCore, restorable: boolean): number {
+export function softDeleteMs({ settings }: ComputeCore, restorable: boolean): number {
   const { reclaimAfterMs, restorableMs } = settings;
   return reclaimAfterMs > 0 || !restorable ? reclaimAfterMs : restorableMs;
 }
@@ -161,7 +161,7 @@ export function keptMs({ settings }: ComputeCore, restorable: boolean): number {
 export async function beginDelete(
   core: ComputeCore,
   transaction: Tx,
-  request: Asker,
+  request: Initiator,
   row: ServerRow,
 ): Promise<void> {
   if (row.operation_id !== null && row.operation_kind === 'server.delete') return;
@@ -182,7 +182,7 @@ async function beginDeleteOrKeep(
   request: Request,
   { row, asked }: { readonly row: ServerRow; readonly asked: boolean },
 ): Promise<void> {
-  const forMs = keptMs(core, asked);
+  const forMs = softDeleteMs(core, asked);
   if (forMs > 0 && row.mode === 'normal' && row.host !== null)
     return await beginSoftDelete(core, transaction, request, row);
   if (forMs === 0 || !asked) return await beginDelete(core, transaction, request, row);

@@ -6,8 +6,8 @@ import { guestDisk, guestPort } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf, portsOf } from '../../rows.ts';
 import type { DiskRow, PortRow, ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
-import { missingIsDone } from '../missing.ts';
-import { dropDisk, makeDisk, makePorts } from '../parts.ts';
+import { ignoreMissing } from '../missing.ts';
+import { dropDisk, ensureDisk, ensurePorts } from '../parts.ts';
 
 const isUp = async (core: ComputeCore, server: ServerRow): Promise<boolean> =>
   server.host !== null && (await core.host(server.host).hypervisor.power(server.id)) !== 'off';
@@ -53,7 +53,7 @@ async function dropPort(
     await host.hypervisor.unplugPort(server.id, port.port_id, signal);
     if (host.network?.status().state !== 'missing') await host.network?.unplug(port.port_id);
   }
-  await missingIsDone(async () => core.ports?.release(port.port_id, server.id));
+  await ignoreMissing(async () => core.ports?.release(port.port_id, server.id));
   await deleteRows(core.db, 'compute_port', { port_id: port.port_id });
 }
 
@@ -62,7 +62,7 @@ export const deviceChanges: Readonly<Record<string, Change>> = {
     run: async (core, step) => {
       const disk = await theDisk(core, step);
       if (disk === undefined) return undefined;
-      await makeDisk(core, step.server, disk);
+      await ensureDisk(core, step.server, disk);
       await plugDisk(core, step.server, disk);
       return {
         commit: async (transaction) => {
@@ -91,7 +91,7 @@ export const deviceChanges: Readonly<Record<string, Change>> = {
   'attach-port': {
     run: async (core, step) => {
       const { server } = step;
-      await makePorts(core, server);
+      await ensurePorts(core, server);
       const port = await thePort(core, step);
       if (port === undefined || server.host === null || !(await isUp(core, server)))
         return undefined;

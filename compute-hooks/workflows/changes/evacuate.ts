@@ -5,7 +5,7 @@ import { attachmentOf, disksOf } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change } from '../change-server.ts';
 import { startGuest } from '../parts.ts';
-import { claimWhereItIs } from './live-migrate.ts';
+import { claimCurrentHost } from './live-migrate.ts';
 
 const retryWindowUs = 300_000_000;
 
@@ -25,7 +25,7 @@ export const evacuationChanges: Readonly<Record<string, Change>> = {
       return { row: { host, power: 'running' } };
     }),
     failed: async (core, transaction, { serverId, input }) => {
-      await claimWhereItIs(core, transaction, { serverId, host: String(input.host) });
+      await claimCurrentHost(core, transaction, { serverId, host: String(input.host) });
     },
   },
   restart: {

@@ -10,7 +10,7 @@ import { parseMap } from '../../fields.ts';
 import { disksOf } from '../../rows.ts';
 import type { ServerRow } from '../../tables.ts';
 import type { Change } from '../change-server.ts';
-import { missingIsDone } from '../missing.ts';
+import { ignoreMissing } from '../missing.ts';
 
 export const imageChanges: Readonly<Record<string, Change>> = {
   image: {
@@ -31,13 +31,13 @@ export const imageChanges: Readonly<Record<string, Change>> = {
         { volume, snapshot: operation.id },
         { isContainer: isContainer(server) },
       );
-      await missingIsDone(() => core.engine.deleteSnapshot(volume, operation.id));
+      await ignoreMissing(() => core.engine.deleteSnapshot(volume, operation.id));
       return undefined;
     },
     undo: async (core, { server, input, operation }) => {
       for (const disk of await disksOf(core.db, server.id))
         if (disk.boot_index === 0)
-          await missingIsDone(() => core.engine.deleteSnapshot(disk.volume_id, operation.id));
+          await ignoreMissing(() => core.engine.deleteSnapshot(disk.volume_id, operation.id));
       await core.images.abandon(String(input.imageId));
     },
   },

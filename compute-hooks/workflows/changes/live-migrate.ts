@@ -15,14 +15,14 @@
 import { findRow } from '#cloud/state';
 import { messageOf } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
-import type { GuestSpec, Sending } from '../../drivers/driver.ts';
+import type { GuestSpec, TransferOptions } from '../../drivers/driver.ts';
 import { parseFlavor } from '../../guests/flavor-facts.ts';
-import { movedSpec, unplugPortsAt } from '../../guests/guest-spec.ts';
+import { destinationSpec, unplugPortsAt } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf, portsOf } from '../../rows.ts';
 import { claim, release } from '../../scheduler.ts';
 import type { ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
-import { missingIsDone } from '../missing.ts';
+import { ignoreMissing } from '../missing.ts';
 
 const consoleBytesMax = 1024 * 1024;
 
@@ -60,12 +60,12 @@ export const liveChanges: Readonly<Record<string, Change>> = {
     },
     failed: async (core, transaction, { serverId, input, operation }) => {
       await release(transaction, operation.id);
-      await claimWhereItIs(core, transaction, { serverId, host: String(input.host) });
+      await claimCurrentHost(core, transaction, { serverId, host: String(input.host) });
     },
   },
 };
 
-export async function claimWhereItIs(
+export async function claimCurrentHost(
   core: ComputeCore,
   transaction: Tx,
   spec: { readonly serverId: string; readonly host: string },
@@ -89,11 +89,11 @@ async function copy(core: ComputeCore, step: ChangeStep): Promise<void> {
   const { hypervisor: source, direct } = core.host(server.host);
   const target = core.host(String(input.host));
   const spec: GuestSpec = {
-    ...(await movedSpec(core, server, target)),
+    ...(await destinationSpec(core, server, target)),
     places: await source.places(server.id),
   };
   const console = await source.consoleLog(server.id, consoleBytesMax);
-  const sending: Sending = {
+  const sending: TransferOptions = {
     signal,
     progress: (now) => {
       core.moving.set(operation.id, now);
@@ -167,7 +167,7 @@ async function settle(
   keep: 'next' | 'present',
 ): Promise<void> {
   for (const disk of await disksOf(core.db, server.id))
-    await missingIsDone(() =>
+    await ignoreMissing(() =>
       core.engine.settleAttachment(disk.volume_id, attachmentOf(disk), keep),
     );
 }

@@ -6,25 +6,26 @@
 import { findRow, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
-import { type FlavorFacts, quotaAmounts } from '../../guests/flavor-facts.ts';
-import { settleMove } from '../../moves.ts';
-import { hold } from '../../quotas.ts';
+import { type FlavorSpec, quotaAmounts } from '../../guests/flavor-facts.ts';
+import { settleMigration } from '../../moves.ts';
+import { holdQuota } from '../../quotas.ts';
 import { disksOf } from '../../rows.ts';
 import { claim } from '../../scheduler.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
-import { missingIsDone } from '../missing.ts';
+import { ignoreMissing } from '../missing.ts';
 import { gib, removeGuest, startGuest } from '../parts.ts';
-import { claimWhereItIs } from './live-migrate.ts';
+import { claimCurrentHost } from './live-migrate.ts';
 
-export interface Before {
-  readonly flavor: FlavorFacts;
+export interface ResizeOrigin {
+  readonly flavor: FlavorSpec;
   readonly host: string;
   readonly power: string;
   readonly snapshot: string;
 }
 
-const parseBefore = (server: ServerRow): Before => JSON.parse(server.before_json) as Before;
+const parseBefore = (server: ServerRow): ResizeOrigin =>
+  JSON.parse(server.before_json) as ResizeOrigin;
 
 const rootOf = async (core: ComputeCore, serverId: string): Promise<DiskRow | undefined> =>
   (await disksOf(core.db, serverId)).find(({ kind }) => kind === 'root');
@@ -32,9 +33,9 @@ const rootOf = async (core: ComputeCore, serverId: string): Promise<DiskRow | un
 export const moveChanges: Readonly<Record<string, Change>> = {
   resize: {
     run: async (core, { server, input, operation, signal, write }) => {
-      const flavor = input.flavor as FlavorFacts;
+      const flavor = input.flavor as FlavorSpec;
       const host = String(input.host);
-      const before = input.before as Before;
+      const before = input.before as ResizeOrigin;
       const old = core.host(before.host);
       await old.hypervisor.stop(server.id, { graceMs: core.settings.stopGraceMs });
       if (host !== before.host) await removeGuest(core, { ...server, host: before.host });
@@ -59,12 +60,12 @@ export const moveChanges: Readonly<Record<string, Change>> = {
       };
     },
     failed: async (core, transaction, { serverId, input }) => {
-      const before = input.before as Before;
+      const before = input.before as ResizeOrigin;
       await restoreClaims(core, transaction, serverId, before);
     },
     // The root disk is not reverted, because the guest may already have written to it.
     undo: async (core, step) => {
-      const before = step.input.before as Before;
+      const before = step.input.before as ResizeOrigin;
       await removeGuest(core, step.server);
       const returned = await moveBack(core, step, before);
       if (before.power === 'stopped') return;
@@ -85,10 +86,10 @@ export const moveChanges: Readonly<Record<string, Change>> = {
       const { snapshot } = parseBefore(server);
       const root = await rootOf(core, server.id);
       if (root !== undefined)
-        await missingIsDone(() => core.engine.deleteSnapshot(root.volume_id, snapshot));
+        await ignoreMissing(() => core.engine.deleteSnapshot(root.volume_id, snapshot));
       return {
         row: { mode: 'normal', before_json: '{}' },
-        commit: (transaction) => settleMove(core, transaction, server.id, 'confirmed'),
+        commit: (transaction) => settleMigration(core, transaction, server.id, 'confirmed'),
       };
     },
   },
@@ -109,7 +110,7 @@ export const moveChanges: Readonly<Record<string, Change>> = {
         },
         commit: async (transaction) => {
           await restoreClaims(core, transaction, server.id, before);
-          await settleMove(core, transaction, server.id, 'reverted');
+          await settleMigration(core, transaction, server.id, 'reverted');
         },
       };
     },
@@ -120,7 +121,7 @@ export const moveChanges: Readonly<Record<string, Change>> = {
       return { row: { host: String(input.host) } };
     },
     failed: async (core, transaction, { serverId, input }) => {
-      await claimWhereItIs(core, transaction, { serverId, host: String(input.host) });
+      await claimCurrentHost(core, transaction, { serverId, host: String(input.host) });
     },
   },
 };
@@ -130,11 +131,15 @@ async function setSize(core: ComputeCore, diskId: string, size_gib: number): Pro
 }
 
 /** As in Nova, writes since the resize are lost. The disk keeps its size: volumes cannot shrink. */
-async function revertRoot(core: ComputeCore, server: ServerRow, before: Before): Promise<void> {
+async function revertRoot(
+  core: ComputeCore,
+  server: ServerRow,
+  before: ResizeOrigin,
+): Promise<void> {
   const root = await rootOf(core, server.id);
   if (root === undefined) return;
-  await missingIsDone(() => core.engine.detach(root.volume_id, root.id, { force: true }));
-  await missingIsDone(() =>
+  await ignoreMissing(() => core.engine.detach(root.volume_id, root.id, { force: true }));
+  await ignoreMissing(() =>
     core.engine.revert(root.volume_id, { snapshot: before.snapshot }, before.snapshot),
   );
 }
@@ -143,12 +148,12 @@ async function revertRoot(core: ComputeCore, server: ServerRow, before: Before):
 async function moveBack(
   core: ComputeCore,
   { server, write }: Pick<ChangeStep, 'server' | 'write'>,
-  before: Before,
+  before: ResizeOrigin,
 ): Promise<ServerRow> {
   const root = await rootOf(core, server.id);
   if (root !== undefined) {
-    await missingIsDone(() => core.engine.detach(root.volume_id, root.id, { force: true }));
-    await missingIsDone(() => core.engine.deleteSnapshot(root.volume_id, before.snapshot));
+    await ignoreMissing(() => core.engine.detach(root.volume_id, root.id, { force: true }));
+    await ignoreMissing(() => core.engine.deleteSnapshot(root.volume_id, before.snapshot));
   }
   const row = {
     flavor_id: before.flavor.id,
@@ -163,7 +168,7 @@ async function restoreClaims(
   core: ComputeCore,
   transaction: Tx,
   serverId: string,
-  before: Before,
+  before: ResizeOrigin,
 ): Promise<void> {
   const row = await findRow(transaction, 'compute_server', { id: serverId }, [
     'project_id',
@@ -178,5 +183,5 @@ async function restoreClaims(
     flavor: before.flavor,
   });
   const who = { scope: row.project_id, holder: serverId };
-  await hold(core, transaction, who, quotaAmounts(before.flavor));
+  await holdQuota(core, transaction, who, quotaAmounts(before.flavor));
 }

@@ -6,11 +6,11 @@ import { Failure } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
 import type { BootImage } from '../../neighbours.ts';
 import { change } from '../../operations.ts';
-import { disksOf, findServer, unswapped } from '../../rows.ts';
+import { disksOf, findServer, noSwapColumns } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
-import { missingIsDone } from '../missing.ts';
-import { dropDisk, makeDisk, removeGuest, startGuest, withSource } from '../parts.ts';
+import { ignoreMissing } from '../missing.ts';
+import { dropDisk, ensureDisk, removeGuest, startGuest, withSource } from '../parts.ts';
 
 /** The new disk's source. The image may still have been converting at the time of the request. */
 const sourceIn = ({ sourceId, imageId }: ChangeStep['input']) => ({
@@ -108,7 +108,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
       const spec = { ...root, volume_id: newVolume, ...sourceIn(input) };
       const after = isSwapped ? root : await withSource(core, server, spec);
       if (after === undefined) return { again: true };
-      if (!isSwapped) await makeDisk(core, server, after);
+      if (!isSwapped) await ensureDisk(core, server, after);
       await removeGuest(core, server);
       if (!isSwapped)
         await core.change(async (transaction) => {
@@ -137,7 +137,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
     },
     release: async (core, { input }) => {
       const old = String(input.oldVolumeId);
-      await missingIsDone(() => core.engine.delete(old, { force: true, cascade: true }));
+      await ignoreMissing(() => core.engine.delete(old, { force: true, cascade: true }));
     },
   },
   rescue: {
@@ -155,10 +155,10 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
         tag: null,
         connected: 0,
         created_at_us: 0,
-        ...unswapped,
+        ...noSwapColumns,
       });
       if (rescue === undefined) return { again: true };
-      await makeDisk(core, server, rescue);
+      await ensureDisk(core, server, rescue);
       await core.db
         .insertInto('compute_disk')
         .values(rescue)

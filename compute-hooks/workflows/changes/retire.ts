@@ -9,15 +9,22 @@ import { release } from '../../scheduler.ts';
 import { updateServers } from '../../server-rows.ts';
 import type { DiskRow } from '../../tables.ts';
 import type { Change } from '../change-server.ts';
-import { closeDisks, dropDisk, makeDisk, releasePorts, removeGuest, startGuest } from '../parts.ts';
+import {
+  closeDisks,
+  dropDisk,
+  ensureDisk,
+  releasePorts,
+  removeGuest,
+  startGuest,
+} from '../parts.ts';
 
-export const isBorrowed = (disk: DiskRow): boolean =>
+export const outlivesServer = (disk: DiskRow): boolean =>
   disk.kind === 'volume' && disk.delete_on_termination === 0;
 
 /** The quota holder IDs of the server and of the volumes that are deleted with it. */
 export async function quotaHoldersOf(transaction: Tx, serverId: string): Promise<string[]> {
   const own = (await disksOf(transaction, serverId)).filter(
-    (disk) => disk.kind === 'volume' && !isBorrowed(disk),
+    (disk) => disk.kind === 'volume' && !outlivesServer(disk),
   );
   return [serverId, ...own.map((disk) => disk.volume_id)];
 }
@@ -38,7 +45,7 @@ export const retireChanges: Readonly<Record<string, Change>> = {
       await releasePorts(core, server);
       await core.db.deleteFrom('compute_port').where('server_id', '=', server.id).execute();
       for (const disk of await disksOf(core.db, server.id)) {
-        if (!isBorrowed(disk) && disk.kind !== 'rescue') continue;
+        if (!outlivesServer(disk) && disk.kind !== 'rescue') continue;
         await dropDisk(core, disk, { force: true });
         // The row of the boot volume stays: a restore attaches that volume again.
         if (disk.boot_index !== 0 || disk.kind === 'rescue')
@@ -57,7 +64,7 @@ export const retireChanges: Readonly<Record<string, Change>> = {
       await write(row);
       const placed = { ...server, ...row };
       for (const disk of await disksOf(core.db, server.id))
-        if (isBorrowed(disk)) await makeDisk(core, placed, disk);
+        if (outlivesServer(disk)) await ensureDisk(core, placed, disk);
       await startGuest(core, placed, signal);
       return { row: { mode: 'normal', power: 'running', retired_until_us: null } };
     },
@@ -69,7 +76,7 @@ export const retireChanges: Readonly<Record<string, Change>> = {
       await removeGuest(core, { ...server, host: String(input.host) });
       await closeDisks(core, server);
       for (const disk of await disksOf(core.db, server.id))
-        if (isBorrowed(disk)) await dropDisk(core, disk, { force: true });
+        if (outlivesServer(disk)) await dropDisk(core, disk, { force: true });
     },
   },
 };

@@ -7,7 +7,7 @@ import { release } from '../../scheduler.ts';
 import { updateServers } from '../../server-rows.ts';
 import type { ServerRow } from '../../tables.ts';
 import type { Change } from '../change-server.ts';
-import { closeDisks, makePorts, removeGuest, startGuest } from '../parts.ts';
+import { closeDisks, ensurePorts, removeGuest, startGuest } from '../parts.ts';
 
 async function leaveHost(core: ComputeCore, server: ServerRow): Promise<void> {
   await removeGuest(core, server);
@@ -33,7 +33,7 @@ export const shelveChanges: Readonly<Record<string, Change>> = {
       const row = { host: String(input.host), zone: String(input.zone) };
       await write(row);
       const placed = { ...server, ...row };
-      await makePorts(core, placed);
+      await ensurePorts(core, placed);
       await startGuest(core, placed, signal);
       return { row: { mode: 'normal', power: 'running' } };
     },

@@ -15,7 +15,7 @@ import { guestDisk } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
-import { missingIsDone } from '../missing.ts';
+import { ignoreMissing } from '../missing.ts';
 
 interface Swap {
   readonly server: ServerRow;
@@ -114,7 +114,7 @@ async function finish(
 
 async function giveBack(core: ComputeCore, disk: DiskRow): Promise<void> {
   const { other_attachment_id: attachment } = disk;
-  if (attachment !== null) await missingIsDone(async () => core.volumes?.release(attachment));
+  if (attachment !== null) await ignoreMissing(async () => core.volumes?.release(attachment));
   await core.db
     .updateTable('compute_disk')
     .set({ other_volume_id: null, other_attachment_id: null })

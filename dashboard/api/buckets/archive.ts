@@ -5,7 +5,7 @@ import { integer, size } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { enqueue, type TransferControl } from '../../transfers/queue.ts';
 import { saveAs } from '../../transfers/save.ts';
-import { reach } from '../http.ts';
+import { fetchChecked } from '../http.ts';
 import { expandFolders, type ObjectEntry } from './listing.ts';
 import { baseName, s3Path } from './requests.ts';
 
@@ -39,7 +39,7 @@ export async function downloadArchive(
       progress(done);
       yield {
         name: entryName(object.key.slice(folder.length)),
-        input: await reach(s3Path(bucket, object.key), { signal }),
+        input: await fetchChecked(s3Path(bucket, object.key), { signal }),
       };
       done += object.bytes;
     }

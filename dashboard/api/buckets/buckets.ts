@@ -3,7 +3,7 @@
 import { p } from '../../i18n/pages.ts';
 import { Collection, type Named } from '../../live/collection.ts';
 import { regionPolicies, regions } from '../cluster/regions.ts';
-import { call, hasStatus, reach, unless } from '../http.ts';
+import { call, fetchChecked, hasStatus, unless } from '../http.ts';
 import { listingMax } from './listing.ts';
 import { deleteKeys } from './objects.ts';
 import { fetchXml, putXml, s3Path, swiftPath, xml, xmlText } from './requests.ts';
@@ -86,7 +86,7 @@ const quotaHeaders = {
 };
 
 export async function bucketInfo(bucket: string): Promise<BucketInfo> {
-  const { headers } = await reach(swiftPath(bucket), { method: 'HEAD', mayBeRefused: true });
+  const { headers } = await fetchChecked(swiftPath(bucket), { method: 'HEAD', mayBeRefused: true });
   const number = (name: string) => (headers.has(name) ? Number(headers.get(name)) : undefined);
   // A bucket policy may deny this call, and its owner must still get to the policy editor.
   const versioning = await unless(403, fetchXml(`${s3Path(bucket)}?versioning`));
@@ -157,7 +157,7 @@ export async function enableObjectLock(bucket: string): Promise<void> {
 /** Bucket names are shared by all projects. */
 export async function isNameTaken(bucket: string): Promise<boolean> {
   try {
-    await unless(403, reach(s3Path(bucket), { method: 'HEAD', mayBeRefused: true }));
+    await unless(403, fetchChecked(s3Path(bucket), { method: 'HEAD', mayBeRefused: true }));
     return true;
   } catch (error) {
     if (hasStatus(error, 404)) return false;

@@ -2,7 +2,7 @@
 
 import { p } from '../../i18n/pages.ts';
 import { saveUrl } from '../../transfers/save.ts';
-import { call, Problem, reach, unless } from '../http.ts';
+import { call, fetchChecked, Problem, unless } from '../http.ts';
 import { listObjects, type ObjectEntry } from './listing.ts';
 import {
   baseName,
@@ -18,7 +18,7 @@ import {
 } from './requests.ts';
 
 export const headObject = async (bucket: string, key: string): Promise<Headers> =>
-  (await reach(s3Path(bucket, key), { method: 'HEAD', mayBeRefused: true })).headers;
+  (await fetchChecked(s3Path(bucket, key), { method: 'HEAD', mayBeRefused: true })).headers;
 
 /** By a listing, which also finds objects that cannot be read without a customer key. */
 export const findObject = async (bucket: string, key: string): Promise<ObjectEntry | undefined> =>

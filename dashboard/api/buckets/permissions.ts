@@ -3,8 +3,8 @@
 import { signal } from '@preact/signals';
 import { p } from '../../i18n/pages.ts';
 import type { Named } from '../../live/collection.ts';
-import { call, reach, unless } from '../http.ts';
-import { who } from '../session.ts';
+import { call, fetchChecked, unless } from '../http.ts';
+import { currentSession } from '../session.ts';
 import { baseName, fetchXml, putXml, s3Path, swiftPath, xml, xmlAll, xmlText } from './requests.ts';
 
 export const blockFlags = [
@@ -31,7 +31,7 @@ export const parseAcl = (text: string | null): readonly string[] =>
 
 export async function accessOf(bucket: string): Promise<BucketAccess> {
   const [{ headers }, status, block] = await Promise.all([
-    reach(swiftPath(bucket), { method: 'HEAD', mayBeRefused: true }),
+    fetchChecked(swiftPath(bucket), { method: 'HEAD', mayBeRefused: true }),
     fetchXml(`${s3Path(bucket)}?policyStatus`),
     unless(404, fetchXml(`${s3Path(bucket)}?publicAccessBlock`)),
   ]);
@@ -49,7 +49,7 @@ export async function accessOf(bucket: string): Promise<BucketAccess> {
   // Swift shows ACLs only to the owners of an account.
   return {
     ...access,
-    level: who.value?.roles.every((role) => role === 'reader') ? 'unknown' : 'closed',
+    level: currentSession.value?.roles.every((role) => role === 'reader') ? 'unknown' : 'closed',
   };
 }
 
@@ -109,7 +109,8 @@ export const grantsOf = async (bucket: string, key?: string): Promise<readonly G
 
 /** Empty without a policy. */
 export const policyOf = async (bucket: string): Promise<string> =>
-  (await unless(404, reach(`${s3Path(bucket)}?policy`, { mayBeRefused: true })))?.text() ?? '';
+  (await unless(404, fetchChecked(`${s3Path(bucket)}?policy`, { mayBeRefused: true })))?.text() ??
+  '';
 
 export async function setPolicy(bucket: string, text: string): Promise<void> {
   await call(

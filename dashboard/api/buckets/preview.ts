@@ -1,6 +1,6 @@
 /** Object previews. Objects are untrusted, so they become text or blobs that cannot run scripts. */
 
-import { reach } from '../http.ts';
+import { fetchChecked } from '../http.ts';
 import type { ObjectEntry } from './listing.ts';
 import { s3Path } from './requests.ts';
 
@@ -21,10 +21,13 @@ export async function previewOf(
   if (mediaTypes.test(type))
     return bytes > mediaBytesMax
       ? null
-      : new Blob([await (await reach(path, { mayBeRefused: true })).blob()], { type });
+      : new Blob([await (await fetchChecked(path, { mayBeRefused: true })).blob()], { type });
   if (bytes === 0) return null;
   const body = await (
-    await reach(path, { headers: { Range: `bytes=0-${textBytesMax - 1}` }, mayBeRefused: true })
+    await fetchChecked(path, {
+      headers: { Range: `bytes=0-${textBytesMax - 1}` },
+      mayBeRefused: true,
+    })
   ).arrayBuffer();
   // Streaming tolerates a last character that the range cut in two.
   const text = new TextDecoder().decode(body, { stream: true });

@@ -1,10 +1,10 @@
 /** Addresses of buckets and objects in both dialects, and S3's XML. */
 
 import { w } from '../../i18n/index.ts';
-import { type Call, call, reach } from '../http.ts';
-import { own } from '../session.ts';
+import { type Call, call, fetchChecked } from '../http.ts';
+import { sessionIdOf } from '../session.ts';
 
-export const accountPath = (project = own('project')): string =>
+export const accountPath = (project = sessionIdOf('project')): string =>
   `/api/object-store/v1/AUTH_${project}`;
 
 export const baseName = (key: string): string => key.slice(key.lastIndexOf('/') + 1);
@@ -54,7 +54,7 @@ export const parseXml = (text: string): Element =>
   new DOMParser().parseFromString(text, 'application/xml').documentElement;
 
 export const fetchXml = async (path: string, options: Call = {}): Promise<Element> =>
-  parseXml(await (await reach(path, { mayBeRefused: true, ...options })).text());
+  parseXml(await (await fetchChecked(path, { mayBeRefused: true, ...options })).text());
 
 export const putXml = (path: string, element: Element): Promise<void> =>
   call(path, { method: 'PUT', body: xmlString(element), mayBeRefused: true });

@@ -1,7 +1,7 @@
 /** Rule-based bucket configurations. Edits change the stored document, preserving other rules. */
 
 import { p } from '../../i18n/pages.ts';
-import { call, reach, unless } from '../http.ts';
+import { call, fetchChecked, unless } from '../http.ts';
 import { parseXml, putXml, s3Path, xml, xmlString } from './requests.ts';
 
 const roots = {
@@ -26,7 +26,7 @@ export const rulesIn = (root: Element): readonly Element[] =>
 
 export async function ruleDocumentOf(bucket: string, kind: RuleKind): Promise<RuleDocument> {
   const path = `${s3Path(bucket)}?${kind}`;
-  const answer = await unless(404, reach(path, { mayBeRefused: true }));
+  const answer = await unless(404, fetchChecked(path, { mayBeRefused: true }));
   const minimum = answer?.headers.get(sizeHeader);
   const empty = xml(roots[kind]);
   return {

@@ -12,7 +12,7 @@ import type { Named } from '../../live/collection.ts';
 import type { TransferControl } from '../../transfers/queue.ts';
 import { upload } from '../../transfers/upload.ts';
 import { call, isLocked, Problem, unless } from '../http.ts';
-import { own } from '../session.ts';
+import { sessionIdOf } from '../session.ts';
 import { findObject, ifAbsent, type ObjectRef } from './objects.ts';
 import { fetchXml, listedKey, s3Path, xml, xmlAll, xmlString, xmlText } from './requests.ts';
 
@@ -46,7 +46,7 @@ export async function uploadObject(
 
   const memo = JSON.stringify([
     'upload',
-    own('project'),
+    sessionIdOf('project'),
     bucket,
     key,
     file.size,

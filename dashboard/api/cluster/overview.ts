@@ -1,8 +1,8 @@
 /** The history of the whole cluster, and the largest resources of all projects. */
 import type { Named } from '../../live/collection.ts';
-import { cloudPath, promptly } from '../cloud.ts';
+import { callWithTimeout, cloudPath } from '../cloud.ts';
 import { call } from '../http.ts';
-import { ask, type Volume } from '../volumes.ts';
+import { callVolumeApi, type Volume } from '../volumes.ts';
 
 /** In seconds. */
 export const historySpans = { minutes: 300, hour: 3_600, day: 86_400, week: 604_800 } as const;
@@ -17,7 +17,8 @@ export interface History {
 }
 
 export const historyOf = async (span: HistorySpan): Promise<History> =>
-  (await promptly<{ history: History }>(`${cloudPath}/history?span=${span}`, 20_000)).history;
+  (await callWithTimeout<{ history: History }>(`${cloudPath}/history?span=${span}`, 20_000))
+    .history;
 
 export interface Consumer extends Named {
   readonly project_id: string;
@@ -42,7 +43,7 @@ export async function largestBuckets(limit: number): Promise<Consumers> {
 }
 
 export async function largestVolumes(limit: number): Promise<Consumers> {
-  const { volumes } = await ask<{
+  const { volumes } = await callVolumeApi<{
     volumes: readonly (Volume & { 'os-vol-tenant-attr:tenant_id': string })[];
   }>(`/volumes/detail?all_tenants=1&sort=size:desc&limit=${limit}`);
   const rows = volumes.map(({ id, name, size, 'os-vol-tenant-attr:tenant_id': project_id }) => ({

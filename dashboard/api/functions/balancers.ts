@@ -1,7 +1,7 @@
 /** Load balancers. */
 import { Collection, type Named } from '../../live/collection.ts';
 import { call } from '../http.ts';
-import { own } from '../session.ts';
+import { sessionIdOf } from '../session.ts';
 
 const root = '/api/load-balancer/v2/lbaas';
 
@@ -30,14 +30,14 @@ export interface Listener extends BalancerPart {
   readonly data_path: 'ovn' | 'haproxy';
 }
 
-export interface Member extends BalancerPart {
+export interface BalancerPoolMember extends BalancerPart {
   readonly address: string;
   readonly protocol_port: number;
   readonly weight: number;
 }
 
 export interface Pool extends BalancerPart {
-  readonly members: readonly Member[];
+  readonly members: readonly BalancerPoolMember[];
 }
 
 export const changeBalancer = <T>(
@@ -57,7 +57,7 @@ async function list<T>(
 }
 
 export const listBalancers = (): Promise<readonly Balancer[]> =>
-  list('loadbalancers', { project_id: own('project') });
+  list('loadbalancers', { project_id: sessionIdOf('project') });
 
 export const balancers = new Collection<Balancer>(listBalancers);
 

@@ -2,7 +2,7 @@
 import { Collection, type Named } from '../../live/collection.ts';
 import { call } from '../http.ts';
 import { listNetworking, networkApi, type Port } from '../network.ts';
-import { own } from '../session.ts';
+import { sessionIdOf } from '../session.ts';
 
 export interface Monitored extends Named {
   readonly status: string;
@@ -66,7 +66,7 @@ const urlOf = (kind: Kind, ...rest: readonly string[]) =>
 
 export async function list<T>(
   kind: Kind,
-  query = `project_id=${own('project')}`,
+  query = `project_id=${sessionIdOf('project')}`,
 ): Promise<readonly T[]> {
   const answer = await call<Record<string, readonly T[]>>(`${urlOf(kind)}?${query}`);
   return answer[paths[kind].replace(/.*\//, '')] ?? [];
@@ -75,7 +75,7 @@ export async function list<T>(
 const withShared = async <T>(kind: Kind): Promise<readonly T[]> =>
   (
     await Promise.all([
-      list<T>(kind, `project_id=${own('project')}&shared=false`),
+      list<T>(kind, `project_id=${sessionIdOf('project')}&shared=false`),
       list<T>(kind, 'shared=true'),
     ])
   ).flat();

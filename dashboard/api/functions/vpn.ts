@@ -2,7 +2,7 @@
 import { Collection, type Named } from '../../live/collection.ts';
 import { call } from '../http.ts';
 import { networkApi } from '../network.ts';
-import { own } from '../session.ts';
+import { sessionIdOf } from '../session.ts';
 
 export interface VpnResource extends Named {
   readonly status: string;
@@ -45,7 +45,7 @@ type Kind = keyof typeof paths;
 const urlOf = (kind: Kind): string => `${networkApi}/vpn/${paths[kind]}`;
 
 export async function listVpn<T>(kind: Kind, filter = {}): Promise<readonly T[]> {
-  const query = new URLSearchParams({ ...filter, project_id: own('project') });
+  const query = new URLSearchParams({ ...filter, project_id: sessionIdOf('project') });
   const answer = await call<Record<string, readonly T[]>>(`${urlOf(kind)}?${query}`);
   return answer[paths[kind].replaceAll('-', '_')] ?? [];
 }

@@ -56,7 +56,7 @@ export const firingAlarms = new Collection<Alarm>(async () =>
 export const isFiring = ({ enabled, state }: Alarm): boolean => enabled && state === 'alarm';
 export const ruleOf = (alarm: Alarm): Threshold => alarm[`${alarm.type}_rule`] ?? {};
 
-export interface BusyAlarm {
+export interface CpuAlarmSpec {
   readonly name: string;
   readonly serverId: string;
   /** CPU utilization in percent, and the duration in minutes. */
@@ -66,7 +66,7 @@ export interface BusyAlarm {
   readonly url: string;
 }
 
-export async function createAlarm(alarm: BusyAlarm): Promise<void> {
+export async function createAlarm(alarm: CpuAlarmSpec): Promise<void> {
   const { name, serverId, above, minutes, url } = alarm;
   const rule = {
     metric: 'cpu_util',

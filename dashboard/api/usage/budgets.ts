@@ -1,7 +1,7 @@
 /** Monthly budgets. */
 import { Collection } from '../../live/collection.ts';
 import { call, Problem } from '../http.ts';
-import { beyondStorage } from '../session.ts';
+import { unlessStorageOnly } from '../session.ts';
 
 const path = '/api/rating/v1/budgets';
 
@@ -16,7 +16,7 @@ export interface Budget {
 }
 
 export const budgets = new Collection<Budget>(
-  beyondStorage(async () => {
+  unlessStorageOnly(async () => {
     try {
       const record = await call<{ budgets: readonly Budget[] }>(path, { mayBeRefused: true });
       return record.budgets;

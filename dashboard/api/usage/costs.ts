@@ -1,6 +1,6 @@
 /** Price estimates and monthly costs. */
 import { Collection } from '../../live/collection.ts';
-import { call, Problem, reach } from '../http.ts';
+import { call, fetchChecked, Problem } from '../http.ts';
 import type { MonthOfCosts, PriceBook } from './prices.ts';
 import type { UsedKind } from './spans.ts';
 
@@ -106,5 +106,5 @@ export const labelsOf = (project: string | undefined): Collection<{ readonly id:
 /** The month's draft invoice. */
 export async function csvOf(month: string, project: string): Promise<string> {
   const query = new URLSearchParams({ project_id: project });
-  return (await reach(`${root}/v1/invoices/draft/${month}?${query}`)).text();
+  return (await fetchChecked(`${root}/v1/invoices/draft/${month}?${query}`)).text();
 }

@@ -1,6 +1,6 @@
 /** Invoices and credit notes. */
 import { Collection } from '../../live/collection.ts';
-import { call, reach } from '../http.ts';
+import { call, fetchChecked } from '../http.ts';
 
 const path = '/api/rating/v1/invoices';
 
@@ -24,4 +24,4 @@ export const invoicesOf = (project: string | undefined): Collection<Invoice> =>
   });
 
 export const pdfOf = async (number: number): Promise<Blob> =>
-  (await reach(`${path}/${number}/pdf`)).blob();
+  (await fetchChecked(`${path}/${number}/pdf`)).blob();

@@ -1,7 +1,7 @@
 /** Metrics of servers and buckets. */
 
 import { call, Problem } from '../http.ts';
-import { own } from '../session.ts';
+import { sessionIdOf } from '../session.ts';
 
 /** A time in milliseconds since 1970, and its value. */
 export type Point = readonly [atMs: number, value: number];
@@ -122,7 +122,7 @@ export async function bucketMetricsOf(
   const series = async (name: string, method: 'mean' | 'sum') => {
     const metric = `storage.containers.${name}`;
     return sumOf(
-      await measured(`${own('project')}_${bucket}`, span, {
+      await measured(`${sessionIdOf('project')}_${bucket}`, span, {
         type: 'swift_account',
         by: 'original_resource_id',
         method,

@@ -18,7 +18,7 @@ import {
   type KeyPair,
   keyPairs,
 } from '../../api/compute.ts';
-import { isStorageOnly, who } from '../../api/session.ts';
+import { currentSession, isStorageOnly } from '../../api/session.ts';
 import { operands, optional } from '../../command-words.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
@@ -124,7 +124,8 @@ const Credentials = () => (
       textColumn(
         w.project,
         (row) =>
-          who.value?.projects.find(({ id }) => id === row.project_id)?.name ?? row.project_id,
+          currentSession.value?.projects.find(({ id }) => id === row.project_id)?.name ??
+          row.project_id,
       ),
       textColumn('ID', (row) => row.id),
       timeColumn(p.secrets.ends, (row) => row.expires_at),

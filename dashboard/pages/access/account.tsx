@@ -2,17 +2,17 @@
 
 import { changePassword } from '../../api/access.ts';
 import { hasStatus } from '../../api/http.ts';
-import { who } from '../../api/session.ts';
+import { currentSession } from '../../api/session.ts';
 import { Copyable } from '../../components/copy.tsx';
 import { Field, FieldError, useFields } from '../../components/fields.tsx';
 import { Form } from '../../components/form.tsx';
-import { Card, Facts, Page } from '../../components/layout.tsx';
+import { Card, DetailList, Page } from '../../components/layout.tsx';
 import { finishAll } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 
 export function Account() {
-  const { user, project, roles } = who.value ?? {};
+  const { user, project, roles } = currentSession.value ?? {};
   const [{ current, password, repeated }, bind] = useFields({
     current: '',
     password: '',
@@ -27,14 +27,14 @@ export function Account() {
       throw hasStatus(error, 401) ? new FieldError('current', p.access.wrongPassword) : error;
     }
     // A reload drops this user's data from memory.
-    who.value = undefined;
+    currentSession.value = undefined;
     location.assign('/');
   };
   return (
     <Page title={w.nav.account}>
       <div class="columns">
         <Card title={w.details}>
-          <Facts
+          <DetailList
             of={{
               [w.log.user]: user?.name,
               ID: user && <Copyable text={user.id} />,

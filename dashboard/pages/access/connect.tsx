@@ -3,12 +3,12 @@
 import { useSignal } from '@preact/signals';
 import { createS3Key, s3Keys } from '../../api/access.ts';
 import type { AccessKey } from '../../api/iam.ts';
-import { who } from '../../api/session.ts';
+import { currentSession } from '../../api/session.ts';
 import { Button } from '../../components/button.tsx';
 import { CodeBlock, Copyable } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { Icon } from '../../components/icon.tsx';
-import { Facts } from '../../components/layout.tsx';
+import { DetailList } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
@@ -31,7 +31,7 @@ export const ConnectButton = ({ bucket }: ConnectProps) => (
 export function Connect({ bucket, accessKey, isShownOnce }: ConnectProps) {
   const keys = useCollection(s3Keys);
   const key = accessKey ?? keys?.[0];
-  const found = who.value?.s3;
+  const found = currentSession.value?.s3;
   return (
     <Dialog title={p.access.configuration} kind="side broad">
       <LoadProblem of={s3Keys} />
@@ -39,7 +39,7 @@ export function Connect({ bucket, accessKey, isShownOnce }: ConnectProps) {
 
       {keys && !key && <NeedsKey />}
       {key && (
-        <Facts
+        <DetailList
           of={{
             [p.access.endpoint]: found && <Copyable text={found.endpoint} />,
             [p.access.keyId]: <Copyable text={key.access} />,

@@ -19,7 +19,7 @@ import { CodeBlock } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { Choice, Field, optionsOf, Select, tomorrow, useFields } from '../../components/fields.tsx';
 import { confirmedDelete, FormDialog } from '../../components/form.tsx';
-import { Card, Facts, Section } from '../../components/layout.tsx';
+import { Card, DetailList, Section } from '../../components/layout.tsx';
 import { PolicyEditor } from '../../components/policy-editor.tsx';
 import { EnabledState } from '../../components/state.tsx';
 import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
@@ -125,7 +125,7 @@ function IamUserDialog({ name: UserName }: { readonly name: string }) {
     user?.policies.length === 0 ? [{ name: defaultPolicyName, text: '' }] : user?.policies;
   return (
     <Dialog title={UserName} kind="side broad">
-      <Facts
+      <DetailList
         of={{
           [p.access.attachedPolicies]: user?.attached.join(', '),
           [p.access.groups]: user?.groups.join(', '),

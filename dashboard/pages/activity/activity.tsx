@@ -2,7 +2,7 @@
 
 import {
   cancelOperation,
-  isUnderWay,
+  isOperationRunning,
   listOperations,
   type Operation,
 } from '../../api/operations.ts';
@@ -46,7 +46,7 @@ export function Activity() {
           },
         ]}
         actions={(row) => [
-          isUnderWay(row) && {
+          isOperationRunning(row) && {
             label: w.cancel,
             inline: 'text',
             run: () => cancelOperation(row.id),

@@ -14,7 +14,7 @@ import { moment, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { type Named, useCollection } from '../../live/collection.ts';
 import { usePaged } from '../../live/use-loaded.ts';
-import { place, queryParam, replace, withQuery } from '../../routes.ts';
+import { currentLocation, queryParam, replace, withQuery } from '../../routes.ts';
 
 const batchSize = 500;
 
@@ -35,7 +35,7 @@ export function Audit() {
     known.flatMap((list): readonly Named[] => list ?? []).map(({ id, name }) => [id, name]),
   );
   const flag = (name: string) => ({
-    value: place.value.query.has(name),
+    value: currentLocation.value.query.has(name),
     set: (isOn: boolean) => replace(withQuery({ [name]: isOn ? '' : undefined })),
   });
   const query = { user: queryParam('user'), onlyFailed: flag('failed').value };

@@ -13,7 +13,7 @@ import {
   users,
 } from '../../api/identity.ts';
 import { type Quotas, quotaNames, quotasOf, setQuotas } from '../../api/quotas.ts';
-import { isStorageOnly, who } from '../../api/session.ts';
+import { currentSession, isStorageOnly } from '../../api/session.ts';
 import { operands, option } from '../../command-words.ts';
 import { Commands } from '../../components/command.tsx';
 import { Copyable } from '../../components/copy.tsx';
@@ -27,7 +27,7 @@ import {
   useFields,
 } from '../../components/fields.tsx';
 import { confirmedDelete, Form, FormDialog } from '../../components/form.tsx';
-import { Facts, Page } from '../../components/layout.tsx';
+import { DetailList, Page } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { EnabledState } from '../../components/state.tsx';
@@ -38,7 +38,7 @@ import { useCollection } from '../../live/collection.ts';
 
 /** The cloud keeps its own resources in the service project. */
 const isDeletable = ({ id, name, domain_id }: Project): boolean =>
-  id !== who.value?.project?.id && !(name === 'service' && domain_id === 'default');
+  id !== currentSession.value?.project?.id && !(name === 'service' && domain_id === 'default');
 
 export function Projects() {
   const members = Map.groupBy(useCollection(memberships) ?? [], ({ project }) => project);
@@ -159,10 +159,11 @@ function Members({ project }: { readonly project: Project }) {
   const [{ user, role }, bind] = useFields({ user: '', role: 'member' });
   // Administrators who removed their own role here could not give it back.
   const isOwn = (row: Membership) =>
-    row.user.id === who.value?.user.id && project.id === who.value.project?.id;
+    row.user.id === currentSession.value?.user.id &&
+    project.id === currentSession.value.project?.id;
   return (
     <Dialog title={project.name}>
-      <Facts of={{ ID: <Copyable text={project.id} /> }} />
+      <DetailList of={{ ID: <Copyable text={project.id} /> }} />
       <Table<Membership>
         rows={rows}
         empty={['users', p.identity.noMembers]}

@@ -10,7 +10,7 @@ import {
   updateUser,
   users,
 } from '../../api/identity.ts';
-import { who } from '../../api/session.ts';
+import { currentSession } from '../../api/session.ts';
 import { CodeBlock } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { Field, Select, useFields } from '../../components/fields.tsx';
@@ -72,7 +72,7 @@ export function Users() {
           ),
         ]}
         actions={(user) =>
-          user.id === who.value?.user.id
+          user.id === currentSession.value?.user.id
             ? []
             : [
                 {

@@ -2,18 +2,18 @@
 import {
   type Balancer,
   type BalancerPart,
+  type BalancerPoolMember,
   balancers,
   changeBalancer,
   type Listener,
   loadBalancer,
-  type Member,
   type Pool,
 } from '../../api/functions/balancers.ts';
 import { allocateFloatingIp, floatingIps, networks } from '../../api/network.ts';
 import { Button } from '../../components/button.tsx';
 import { showDialog } from '../../components/dialog.tsx';
 import { confirmedDelete } from '../../components/form.tsx';
-import { Facts, isMissing, Page, PendingPage, Section } from '../../components/layout.tsx';
+import { DetailList, isMissing, Page, PendingPage, Section } from '../../components/layout.tsx';
 import { displayName } from '../../components/name.tsx';
 import { State } from '../../components/state.tsx';
 import { nameColumn, Table, textColumn } from '../../components/table.tsx';
@@ -90,7 +90,7 @@ export function BalancerPage({ id }: { readonly id: string }) {
       }
       create={{ label: p.balancers.addListener, form: <NewListener balancer={balancer} /> }}
     >
-      <Facts
+      <DetailList
         of={{
           [w.status]: balancer.status_reason,
           [p.servers.address]: balancer.vip_address,
@@ -137,7 +137,7 @@ function PoolSection({
   readonly pool: Pool;
   readonly source: Loading;
 }) {
-  const pathOf = ({ id }: Member): string => `pools/${pool.id}/members/${id}`;
+  const pathOf = ({ id }: BalancerPoolMember): string => `pools/${pool.id}/members/${id}`;
   const actions = (
     <>
       <Button do={() => showDialog(<NewMember balancer={balancer} pool={pool} />)}>
@@ -148,7 +148,7 @@ function PoolSection({
   );
   return (
     <Section title={`${p.balancers.pool} ${displayName(pool)}`} actions={actions}>
-      <Table<Member>
+      <Table<BalancerPoolMember>
         rows={pool.members}
         source={source}
         empty={['server', w.none]}

@@ -16,7 +16,7 @@ import { finishAll } from '../../components/toasts.tsx';
 import { integer, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { useAnswer } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-answer.ts';
 import { go } from '../../routes.ts';
 import type { FolderProps } from './objects.tsx';
 
@@ -132,7 +132,7 @@ export function CopyObjects({
 export function DeleteBucket({ bucket }: { readonly bucket: string }) {
   const { signal, advance, status } = useBulkWork();
   const [{ name }, bind] = useFields({ name: '' });
-  const { found: isEmpty } = useAnswer(
+  const { found: isEmpty } = useDebouncedRequest(
     bucket,
     async () =>
       (await listVersions(bucket, '', { after: undefined, limit: 1, order: undefined })).length +

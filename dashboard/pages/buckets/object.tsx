@@ -23,12 +23,12 @@ import { CodeBlock, Copyable } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { Field, plainOptions, Select, tomorrow, useFields } from '../../components/fields.tsx';
 import { Form, FormDialog } from '../../components/form.tsx';
-import { Card, Empty, Facts, Section } from '../../components/layout.tsx';
+import { Card, DetailList, Empty, Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { KnownState } from '../../components/state.tsx';
-import { moment, size, w, when } from '../../i18n/index.ts';
+import { formatDateTime, moment, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useAnswer } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-answer.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { ObjectPreview } from './preview.tsx';
 import { VersionTable } from './versions.tsx';
@@ -90,7 +90,7 @@ function Share({ object }: ObjectProps) {
       {link.value && (
         <div>
           <CodeBlock text={link.value.url} />
-          <small>{p.buckets.until(when(link.value.until.toISOString()))}</small>
+          <small>{p.buckets.until(formatDateTime(link.value.until.toISOString()))}</small>
         </div>
       )}
     </Card>
@@ -108,8 +108,8 @@ function Properties({ object, entry }: ObjectProps & { readonly entry: ObjectEnt
   const { bucket, key } = object;
   const [headers, source] = useLoaded(key, () => headObject(bucket, key));
   const [grants] = useLoaded(key, () => grantsOf(bucket, key));
-  const { found: lock } = useAnswer(bucket, () => objectLockOf(bucket));
-  const { found: address } = useAnswer(key, async () => {
+  const { found: lock } = useDebouncedRequest(bucket, () => objectLockOf(bucket));
+  const { found: address } = useDebouncedRequest(key, async () => {
     // Another project may hold the S3 name of a container that was created by Swift.
     const isPublic = ['read', 'list'].includes((await accessOf(bucket)).level);
     return {
@@ -125,7 +125,7 @@ function Properties({ object, entry }: ObjectProps & { readonly entry: ObjectEnt
     <>
       <Card title={w.details}>
         <LoadProblem of={source} />
-        <Facts
+        <DetailList
           of={{
             'S3 URI': <Copyable text={`s3://${bucket}/${key}`} />,
             [address?.isPublic ? p.buckets.publicUrl : p.buckets.objectUrl]: address && (
@@ -147,7 +147,7 @@ function Properties({ object, entry }: ObjectProps & { readonly entry: ObjectEnt
       </Card>
       {metadata.length > 0 && (
         <Card title={p.buckets.metadata}>
-          <Facts
+          <DetailList
             of={Object.fromEntries(metadata.map(([name, value]) => [name, headerText(value)]))}
           />
         </Card>
@@ -170,9 +170,11 @@ function Properties({ object, entry }: ObjectProps & { readonly entry: ObjectEnt
             />
           }
         >
-          <Facts
+          <DetailList
             of={{
-              [p.buckets.retention]: until ? `${amz('object-lock-mode')}, ${when(until)}` : w.none,
+              [p.buckets.retention]: until
+                ? `${amz('object-lock-mode')}, ${formatDateTime(until)}`
+                : w.none,
               [p.buckets.legalHold]: isHeld ? w.yes : w.no,
             }}
           />

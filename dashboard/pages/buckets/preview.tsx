@@ -7,7 +7,7 @@ import { Empty } from '../../components/layout.tsx';
 import { textOf } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useAnswer } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-answer.ts';
 
 export function ObjectPreview({
   bucket,
@@ -16,7 +16,7 @@ export function ObjectPreview({
   readonly bucket: string;
   readonly entry: ObjectEntry;
 }) {
-  const { found, refusal } = useAnswer(entry.id, () => previewOf(bucket, entry));
+  const { found, refusal } = useDebouncedRequest(entry.id, () => previewOf(bucket, entry));
   if (refusal !== undefined) return <p class="problem">{textOf(refusal)}</p>;
   if (!found)
     return (

@@ -4,12 +4,12 @@ import { buckets } from '../../api/buckets/listing.ts';
 import { addReplicationRule, type ReplicationRule } from '../../api/buckets/replication.ts';
 import { xmlAll, xmlText } from '../../api/buckets/requests.ts';
 import { type BucketReplication, bucketReplicationOf, regions } from '../../api/cluster/regions.ts';
-import { own } from '../../api/session.ts';
+import { sessionIdOf } from '../../api/session.ts';
 import { quote } from '../../components/command.tsx';
 import { CodeBlock } from '../../components/copy.tsx';
 import { Checkbox, Field, Select, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
-import { Card, Facts, Section } from '../../components/layout.tsx';
+import { Card, DetailList, Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { State } from '../../components/state.tsx';
 import { w } from '../../i18n/index.ts';
@@ -45,7 +45,9 @@ export function ReplicationTab({ bucket, info }: BucketProps & { readonly info: 
       )}
       {found?.copies.length === 0 && hasRegions && (
         <Card title={p.replication.regions} hint={p.replication.onlyHere}>
-          <CodeBlock text={`pileus policy apply POLICY AUTH_${own('project')} ${quote(bucket)}`} />
+          <CodeBlock
+            text={`pileus policy apply POLICY AUTH_${sessionIdOf('project')} ${quote(bucket)}`}
+          />
         </Card>
       )}
       <RuleTable
@@ -65,7 +67,7 @@ export function ReplicationTab({ bucket, info }: BucketProps & { readonly info: 
       />
       {info.syncTo && (
         <Card title={p.replication.containerSync}>
-          <Facts of={{ [p.replication.destination]: <bdi>{info.syncTo}</bdi> }} />
+          <DetailList of={{ [p.replication.destination]: <bdi>{info.syncTo}</bdi> }} />
         </Card>
       )}
     </>

@@ -16,7 +16,7 @@ import { Copyable } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';
 import { Field, plainOptions, Select, splitList, useFields } from '../../components/fields.tsx';
 import { confirmAction, Form, FormDialog } from '../../components/form.tsx';
-import { Card, Facts, Meter } from '../../components/layout.tsx';
+import { Card, DetailList, Meter } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
@@ -48,7 +48,7 @@ export function SettingsTab({ bucket, info }: SettingsProps) {
           </Button>
         }
       >
-        <Facts
+        <DetailList
           of={{
             ARN: <Copyable text={`arn:aws:s3:::${bucket}`} />,
             [p.buckets.storagePolicy]: info.storagePolicy,

@@ -9,7 +9,7 @@ import {
   Table,
   textColumn,
 } from '../../components/table.tsx';
-import { integer, latency, size, w, when } from '../../i18n/index.ts';
+import { formatDateTime, integer, latency, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { StatusText } from './status-text.tsx';
 
@@ -97,7 +97,7 @@ export function Jobs({ cloud: { jobs = [] } }: { readonly cloud: Health }) {
             title: words.expectedEnd,
             kind: 'time',
             sort: (row) => row.expectedEndAt ?? '',
-            cell: (row) => row.expectedEndAt && when(row.expectedEndAt),
+            cell: (row) => row.expectedEndAt && formatDateTime(row.expectedEndAt),
           },
         ]}
       />

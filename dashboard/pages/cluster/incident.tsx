@@ -1,7 +1,7 @@
 /** The current incident: its cause, the risk and the remedy. */
 import { type Health, health } from '../../api/cloud.ts';
 import { Icon } from '../../components/icon.tsx';
-import { Facts } from '../../components/layout.tsx';
+import { DetailList } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { integer, moment } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
@@ -35,7 +35,7 @@ export function Incident() {
           {down.length > 0 ? p.cluster.machinesDown(down) : p.cluster.problemCount(parts.length)}
         </h2>
       </div>
-      <Facts
+      <DetailList
         of={{
           [p.cluster.problems]: <Sentences of={parts.map(([text = '']) => text)} />,
           [p.cluster.atRisk]: risks.length > 0 && (
@@ -98,7 +98,7 @@ function NoAnswer({ last, cause }: { readonly last: Health; readonly cause: stri
         </h2>
       </div>
       <p>{p.cluster.staleSince(moment(last.receivedAt))}</p>
-      <Facts
+      <DetailList
         of={{
           [p.cluster.problems]: cause && <StatusText of={cause} />,
           [p.cluster.atRisk]: silent && <Consequences of={silent.ifLost} />,

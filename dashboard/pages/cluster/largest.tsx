@@ -1,7 +1,7 @@
 /** The largest buckets and volumes of all projects. */
 import { type Consumer, largestBuckets, largestVolumes } from '../../api/cluster/overview.ts';
 import { projects } from '../../api/identity.ts';
-import { own } from '../../api/session.ts';
+import { sessionIdOf } from '../../api/session.ts';
 import { Page, Section } from '../../components/layout.tsx';
 import { displayName, ResourceName } from '../../components/name.tsx';
 import { numberColumn, Table, textColumn } from '../../components/table.tsx';
@@ -44,7 +44,9 @@ function Ranking({ kind, limit }: { readonly kind: 'bucket' | 'volume'; readonly
   const projectName = useProjectName();
   // The pages of another project's resources need a session in that project.
   const linkOf = ({ id, name, project_id }: Consumer) =>
-    project_id === own('project') && { href: isBucket ? bucketHref(name) : `/volumes/${id}` };
+    project_id === sessionIdOf('project') && {
+      href: isBucket ? bucketHref(name) : `/volumes/${id}`,
+    };
   return (
     <Section
       title={p.cluster.largest[kind]}

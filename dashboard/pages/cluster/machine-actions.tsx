@@ -14,7 +14,7 @@ import { showDialog } from '../../components/dialog.tsx';
 import { Checkbox, Field, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { p } from '../../i18n/pages.ts';
-import { useAnswer } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-answer.ts';
 import { weightsFor } from './devices.tsx';
 import { Consequences } from './loss.tsx';
 import { PlanAnswer, showPlan } from './plan.tsx';
@@ -98,7 +98,9 @@ function StartMaintenance({ machine: { name, kind, controller, ifLost } }: Machi
 }
 
 function RemoveMachine({ machine: { name, devices } }: MachineProps) {
-  const plan = useAnswer(devices.length > 0 ? name : undefined, () => planOf({ remove: devices }));
+  const plan = useDebouncedRequest(devices.length > 0 ? name : undefined, () =>
+    planOf({ remove: devices }),
+  );
   const submit = () => removeMachine(name);
   return (
     <FormDialog

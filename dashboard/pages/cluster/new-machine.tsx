@@ -2,14 +2,14 @@
 import { useSignal } from '@preact/signals';
 import type { Health } from '../../api/cloud.ts';
 import { invite, joinPlanOf } from '../../api/cluster/machines.ts';
-import { who } from '../../api/session.ts';
+import { currentSession } from '../../api/session.ts';
 import { CodeBlock } from '../../components/copy.tsx';
 import { Dialog } from '../../components/dialog.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
 import { Form } from '../../components/form.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useAnswer } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-answer.ts';
 import { PlanAnswer } from './plan.tsx';
 
 const gib = 1024 ** 3;
@@ -25,7 +25,9 @@ export function NewMachine({ cloud: { machines, devices } }: { readonly cloud: H
   const sizes = isValid
     ? Array.from({ length: Number(count) }, () => Math.round(Number(gibs) * gib))
     : [];
-  const plan = useAnswer(isValid ? `${count} ${gibs}` : undefined, () => joinPlanOf(sizes));
+  const plan = useDebouncedRequest(isValid ? `${count} ${gibs}` : undefined, () =>
+    joinPlanOf(sizes),
+  );
   const token = useSignal('TOKEN');
   const createToken = async () => {
     token.value = (await invite()).token;
@@ -52,7 +54,7 @@ export function NewMachine({ cloud: { machines, devices } }: { readonly cloud: H
           <CodeBlock text="pileus down && pileus up --host ADDRESS" />
         </>
       )}
-      {who.value?.may.includes('member:invite') ? (
+      {currentSession.value?.may.includes('member:invite') ? (
         <Form button={p.cluster.createToken} isInline submit={createToken} />
       ) : (
         <>

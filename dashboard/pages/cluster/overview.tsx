@@ -3,7 +3,7 @@ import { type Health, health } from '../../api/cloud.ts';
 import { type History, historyOf } from '../../api/cluster/overview.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import { type Alarm, firingAlarms } from '../../api/usage/alarms.ts';
-import { Card, Facts, Page, Section, Tile } from '../../components/layout.tsx';
+import { Card, DetailList, Page, Section, Tile } from '../../components/layout.tsx';
 import { nameColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
 import { duration, integer, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
@@ -38,7 +38,7 @@ export function Overview() {
           <JoinedRegions regions={cloud.joinedRegions} />
           {!cloud.isWithoutController && <Largest limit={5} />}
           <Card title={w.details}>
-            <Facts
+            <DetailList
               of={{
                 [p.cloud.version]: cloud.version,
                 [p.cloud.uptime]: duration(cloud.uptimeSeconds),

@@ -2,17 +2,17 @@
 import { applyRingChange, type Plan, planOf, type RingRequest } from '../../api/cloud.ts';
 import { showDialog } from '../../components/dialog.tsx';
 import { FormDialog } from '../../components/form.tsx';
-import { Facts } from '../../components/layout.tsx';
+import { DetailList } from '../../components/layout.tsx';
 import { nameColumn, numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { textOf } from '../../components/toasts.tsx';
 import { duration, integer, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { type Answer, useAnswer } from '../../live/use-answer.ts';
+import { type DebouncedResult, useDebouncedRequest } from '../../live/use-answer.ts';
 
 export const showPlan = (request: RingRequest): void => showDialog(<RingPlan request={request} />);
 
 function RingPlan({ request }: { readonly request: RingRequest }) {
-  const plan = useAnswer('plan', () => planOf(request));
+  const plan = useDebouncedRequest('plan', () => planOf(request));
   return (
     <FormDialog
       title={p.cloud.plan}
@@ -29,7 +29,7 @@ function RingPlan({ request }: { readonly request: RingRequest }) {
 export function PlanAnswer({
   of: { found: plan, refusal, isAwaited },
 }: {
-  readonly of: Answer<Plan>;
+  readonly of: DebouncedResult<Plan>;
 }) {
   if (refusal !== undefined)
     return (
@@ -42,7 +42,7 @@ export function PlanAnswer({
   const rows = plan.devices.map((device) => ({ ...device, id: device.device }));
   return (
     <div class="stack">
-      <Facts
+      <DetailList
         of={{
           [p.cloud.moves]: size(plan.bytes),
           [p.cloud.takes]: duration(plan.seconds),

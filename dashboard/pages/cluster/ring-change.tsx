@@ -1,9 +1,9 @@
 /** The progress of repair, and the progress and controls of a ring change. */
-import { type Health, isMoving, type Ring, steer } from '../../api/cloud.ts';
+import { controlRingChange, type Health, isMoving, type Ring } from '../../api/cloud.ts';
 import { ActionButtons } from '../../components/actions.tsx';
 import { Card, Meter } from '../../components/layout.tsx';
 import { State } from '../../components/state.tsx';
-import { size, when } from '../../i18n/index.ts';
+import { formatDateTime, size } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 
 export function Repair({ cloud }: { readonly cloud: Health }) {
@@ -32,12 +32,12 @@ export function RingChange({ change }: { readonly change: Ring }) {
       actions={
         <ActionButtons
           of={[
-            state === 'running' && { label: p.cloud.pause, run: () => steer('pause') },
-            state === 'paused' && { label: p.cloud.resume, run: () => steer('resume') },
+            state === 'running' && { label: p.cloud.pause, run: () => controlRingChange('pause') },
+            state === 'paused' && { label: p.cloud.resume, run: () => controlRingChange('resume') },
             state !== 'undoing' && {
               label: p.cloud.undo,
               isDangerous: true,
-              run: () => steer('undo'),
+              run: () => controlRingChange('undo'),
             },
           ]}
         />
@@ -61,7 +61,7 @@ export function LastRingChange({ change }: { readonly change: Ring }) {
     <p>
       <State word={p.cloud.ended(change.state === 'done')} kind="good" />{' '}
       <small>
-        {when(change.ended_at)} · {size(change.moved_bytes ?? 0)}
+        {formatDateTime(change.ended_at)} · {size(change.moved_bytes ?? 0)}
       </small>
     </p>
   );

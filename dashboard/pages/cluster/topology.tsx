@@ -7,7 +7,7 @@ import { Icon } from '../../components/icon.tsx';
 import { Meter } from '../../components/layout.tsx';
 import { Name, ResourceName } from '../../components/name.tsx';
 import { KnownState, State } from '../../components/state.tsx';
-import { size, when } from '../../i18n/index.ts';
+import { formatDateTime, size } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { DeviceState, deviceStateOf } from './devices.tsx';
 import { Sentences } from './incident.tsx';
@@ -112,7 +112,7 @@ function MachineCard({ cloud, machine }: CloudProps & { readonly machine: Machin
           {[
             roleOf(machine),
             address,
-            state === 'down' && since && `${p.cluster.since} ${when(since)}`,
+            state === 'down' && since && `${p.cluster.since} ${formatDateTime(since)}`,
             maintenance?.reason,
           ]
             .filter(Boolean)

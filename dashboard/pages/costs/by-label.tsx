@@ -7,7 +7,7 @@ import { Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { useOwn } from '../../live/use-own.ts';
+import { useLocalCollection } from '../../live/use-own.ts';
 import { Groups } from './groups.tsx';
 
 interface ByLabelProps {
@@ -19,7 +19,7 @@ interface ByLabelProps {
 
 /** Renders nothing without labels. */
 export function ByLabel({ months, project, text }: ByLabelProps) {
-  const labels = useCollection(useOwn(() => labelsOf(project), String(project)));
+  const labels = useCollection(useLocalCollection(() => labelsOf(project), String(project)));
   const [wanted, want] = useState('');
   const label = labels?.find(({ id }) => id === wanted)?.id ?? labels?.[0]?.id;
   if (labels === undefined || label === undefined) return null;
@@ -39,7 +39,7 @@ export function ByLabel({ months, project, text }: ByLabelProps) {
 }
 
 function Values({ label, months, project, text }: ByLabelProps & { readonly label: string }) {
-  const own = useOwn(
+  const own = useLocalCollection(
     () => costsOf(months, project, `label:${label}`),
     `${months[0]} ${project} ${label}`,
   );

@@ -1,7 +1,7 @@
 /** Monthly costs by resource type, project and label. */
 
 import { projects } from '../../api/identity.ts';
-import { isOperator, who } from '../../api/session.ts';
+import { currentSession, isOperator } from '../../api/session.ts';
 import { costsOf, csvOf, priceBooks } from '../../api/usage/costs.ts';
 import type { MonthOfCosts } from '../../api/usage/prices.ts';
 import { usedKinds } from '../../api/usage/spans.ts';
@@ -12,8 +12,8 @@ import { numberColumn, Table } from '../../components/table.tsx';
 import { money, month, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { useOwn } from '../../live/use-own.ts';
-import { place, replace } from '../../routes.ts';
+import { useLocalCollection } from '../../live/use-own.ts';
+import { currentLocation, replace } from '../../routes.ts';
 import { saveAs } from '../../transfers/save.ts';
 import { Budgets } from './budgets.tsx';
 import { ByLabel } from './by-label.tsx';
@@ -26,7 +26,7 @@ const monthsShown = 6;
 
 export function Costs() {
   const books = useCollection(priceBooks);
-  const isAll = isOperator() && !place.value.query.has('own');
+  const isAll = isOperator() && !currentLocation.value.query.has('own');
   return (
     <Page
       title={w.nav.costs}
@@ -42,7 +42,7 @@ export function Costs() {
         <>
           <Months isAll={isAll} currency={currencyIn(books, Date.now())} />
           <Budgets />
-          <Invoices project={isAll ? undefined : who.value?.project?.id} />
+          <Invoices project={isAll ? undefined : currentSession.value?.project?.id} />
         </>
       )}
     </Page>
@@ -56,8 +56,8 @@ interface MonthsProps {
 
 function Months({ isAll, currency }: MonthsProps) {
   const months = monthsUntil(new Date(), monthsShown);
-  const project = isAll ? undefined : who.value?.project?.id;
-  const own = useOwn(() => costsOf(months, project), `${months[0]} ${project}`);
+  const project = isAll ? undefined : currentSession.value?.project?.id;
+  const own = useLocalCollection(() => costsOf(months, project), `${months[0]} ${project}`);
   const found = useCollection(own);
   // Resource types without costs get no column.
   const kinds = usedKinds.filter((kind) =>

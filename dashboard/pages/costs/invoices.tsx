@@ -6,11 +6,11 @@ import { Table, textColumn, timeColumn } from '../../components/table.tsx';
 import { money, month } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { useOwn } from '../../live/use-own.ts';
+import { useLocalCollection } from '../../live/use-own.ts';
 import { saveAs } from '../../transfers/save.ts';
 
 export function Invoices({ project }: { readonly project: string | undefined }) {
-  const own = useOwn(() => invoicesOf(project), `${project}`);
+  const own = useLocalCollection(() => invoicesOf(project), `${project}`);
   const found = useCollection(own);
   if (found?.length === 0) return null;
   return (

@@ -4,14 +4,14 @@ import type { ComponentChildren } from 'preact';
 import { health } from '../../api/cloud.ts';
 import { deleteServer, type Server, servers } from '../../api/compute.ts';
 import { deleteImage, images } from '../../api/images.ts';
-import { who } from '../../api/session.ts';
+import { currentSession } from '../../api/session.ts';
 import { alarms, isFiring } from '../../api/usage/alarms.ts';
 import { budgets, shareOf } from '../../api/usage/budgets.ts';
 import { deleteVolume, volumes } from '../../api/volumes.ts';
 import { Button } from '../../components/button.tsx';
 import { Card } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
-import { money, w, when } from '../../i18n/index.ts';
+import { formatDateTime, money, w } from '../../i18n/index.ts';
 import { useCollection } from '../../live/collection.ts';
 import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
 import { CreateAgain, whyFailed } from '../servers/failure.tsx';
@@ -29,7 +29,7 @@ export function Attention() {
   const undecided = machines.filter(({ status }) => status === 'VERIFY_RESIZE');
   const disks = present(useCollection(volumes)).filter(({ status }) => status.startsWith('error'));
   const broken = present(useCollection(images)).filter(
-    ({ status, owner }) => status === 'killed' && owner === who.value?.project?.id,
+    ({ status, owner }) => status === 'killed' && owner === currentSession.value?.project?.id,
   );
   const spent = (useCollection(budgets) ?? []).filter((one) => shareOf(one) >= nearlySpent);
   const firing = (useCollection(alarms) ?? []).filter(isFiring);
@@ -46,7 +46,12 @@ export function Attention() {
         />
       )),
     ...firing.map(({ id, name, state_timestamp }) => (
-      <Need key={id} name={name} href="/alarms" why={w.home.inAlarm(when(state_timestamp))} />
+      <Need
+        key={id}
+        name={name}
+        href="/alarms"
+        why={w.home.inAlarm(formatDateTime(state_timestamp))}
+      />
     )),
     ...failed.map((server) => <FailedServer key={server.id} server={server} />),
     ...undecided.map(({ id, name }) => (

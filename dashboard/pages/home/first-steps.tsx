@@ -5,7 +5,7 @@ import { s3Keys } from '../../api/access.ts';
 import { buckets } from '../../api/buckets/listing.ts';
 import { servers } from '../../api/compute.ts';
 import { securityGroups } from '../../api/network.ts';
-import { isStorageOnly, who } from '../../api/session.ts';
+import { currentSession, isStorageOnly } from '../../api/session.ts';
 import { volumes } from '../../api/volumes.ts';
 import { Button } from '../../components/button.tsx';
 import { Card } from '../../components/layout.tsx';
@@ -25,7 +25,7 @@ export function FirstSteps() {
   const disks = useCollection(volumes);
   const boxes = useCollection(buckets);
   const programs = useCollection(s3Keys);
-  const remembered = `first steps ${who.value?.project?.id}`;
+  const remembered = `first steps ${currentSession.value?.project?.id}`;
   const isClosed = useSignal(localStorage.getItem(remembered) !== null);
   const all = [machines, rules, disks, boxes, programs];
   if (isClosed.value || all.includes(undefined)) return null;

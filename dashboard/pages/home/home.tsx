@@ -1,15 +1,15 @@
 /** The home page: totals, what needs attention, shortcuts to the forms, activity and quotas. */
 
 import { buckets } from '../../api/buckets/listing.ts';
-import { type Limited, uses } from '../../api/limits.ts';
-import { latest } from '../../api/operations.ts';
+import { type QuotaResource, quotaEntries } from '../../api/limits.ts';
+import { latestOperations } from '../../api/operations.ts';
 import { isStorageOnly } from '../../api/session.ts';
 import { alarms, isFiring } from '../../api/usage/alarms.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Card, Empty, Meter, Page, Tile } from '../../components/layout.tsx';
 import { OperationName, OperationState } from '../../components/operation.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { size, w, when } from '../../i18n/index.ts';
+import { formatDateTime, size, w } from '../../i18n/index.ts';
 import { useCollection } from '../../live/collection.ts';
 import type { QuickForm } from '../navigation.tsx';
 import { Attention } from './attention.tsx';
@@ -39,9 +39,9 @@ export const Home = ({ forms }: { readonly forms: readonly QuickForm[] }) => (
 
 function Totals() {
   const all = useCollection(buckets);
-  const quotas = useCollection(uses);
+  const quotas = useCollection(quotaEntries);
   const firing = useCollection(alarms)?.filter(isFiring);
-  const used = (resource: Limited) => quotas?.find(({ id }) => id === resource)?.used;
+  const used = (resource: QuotaResource) => quotas?.find(({ id }) => id === resource)?.used;
   return (
     <div class="tiles">
       <Tile
@@ -68,10 +68,10 @@ function Totals() {
 }
 
 function RecentActivity() {
-  const all = useCollection(latest);
+  const all = useCollection(latestOperations);
   return (
     <Card title={w.home.now}>
-      <LoadProblem of={latest} />
+      <LoadProblem of={latestOperations} />
       {all?.length === 0 && <Empty icon="activity" text={w.activity.empty} />}
       <ul class="rows">
         {all?.map((operation) => (
@@ -79,7 +79,7 @@ function RecentActivity() {
             <span>
               <OperationName of={operation} />
               <br />
-              <small>{when(operation.created_at)}</small>
+              <small>{formatDateTime(operation.created_at)}</small>
             </span>
             <OperationState of={operation} />
           </li>
@@ -89,7 +89,7 @@ function RecentActivity() {
   );
 }
 
-const formats: Partial<Record<Limited, (value: number) => string>> = {
+const formats: Partial<Record<QuotaResource, (value: number) => string>> = {
   memory: (mib) => size(mib * 1024 ** 2),
   disk: (gibs) => size(gibs * 1024 ** 3),
   files: size,
@@ -97,8 +97,8 @@ const formats: Partial<Record<Limited, (value: number) => string>> = {
 
 const QuotaUsage = () => (
   <Card title={w.home.use}>
-    <LoadProblem of={uses} />
-    {useCollection(uses)?.map(({ id, used, max }) => (
+    <LoadProblem of={quotaEntries} />
+    {useCollection(quotaEntries)?.map(({ id, used, max }) => (
       <Meter key={id} label={w.home.uses[id]} used={used} max={max} format={formats[id]} />
     ))}
   </Card>

@@ -1,7 +1,7 @@
 /** Images, and uploading them. */
 
 import { deleteImage, type Image, images, sendImage, setImagePublic } from '../../api/images.ts';
-import { isOperator, who } from '../../api/session.ts';
+import { currentSession, isOperator } from '../../api/session.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import type { Dropped } from '../../components/dropped.ts';
 import { Page } from '../../components/layout.tsx';
@@ -65,7 +65,7 @@ export const Images = () => (
         },
         {
           ...deleteAction(image, deleteImage),
-          disabled: image.owner !== who.value?.project?.id || image.protected,
+          disabled: image.owner !== currentSession.value?.project?.id || image.protected,
         },
       ]}
     />

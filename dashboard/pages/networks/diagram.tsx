@@ -5,15 +5,15 @@ import { servers } from '../../api/compute.ts';
 import {
   type Connection,
   createRouter,
+  currentConnections,
   deleteRouter,
   keyOf,
   serverPorts,
-  wires,
 } from '../../api/connections.ts';
 import { networks } from '../../api/network.ts';
 import { routers } from '../../api/topology.ts';
 import { Button } from '../../components/button.tsx';
-import { drawingWith, type Placed } from '../../components/drawing.ts';
+import { drawingWith, type NodePosition } from '../../components/drawing.ts';
 import { Icon } from '../../components/icon.tsx';
 import { Card } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
@@ -24,10 +24,10 @@ import { isDeleting } from '../../live/pending-deletes.ts';
 import { usePolled } from '../../live/use-polled.ts';
 import { type Appliance, applianceSources } from './appliances.ts';
 import { layoutOf } from './layout.ts';
-import { type Change, connectionBetween, type Item, turned } from './plan.ts';
+import { type Change, connectionBetween, type Item, toggleConnection } from './plan.ts';
 import { PlanOf } from './plan-of.tsx';
 
-export type Drawn = Item & Named;
+export type DiagramNode = Item & Named;
 
 /** More nodes of one kind would be unreadable. The lists show all. */
 const drawnMax = 40;
@@ -40,9 +40,9 @@ export function Diagram() {
   useCollection(serverPorts);
   const plan = useSignal<readonly Change[]>([]);
   const chosen = useSignal<string | undefined>(undefined);
-  const present = wires();
-  const named = (kind: Item['kind'], { id, name }: Named): Drawn => ({ kind, id, name });
-  const all: readonly (readonly Drawn[])[] = [
+  const present = currentConnections();
+  const named = (kind: Item['kind'], { id, name }: Named): DiagramNode => ({ kind, id, name });
+  const all: readonly (readonly DiagramNode[])[] = [
     ways.map((router) => named('router', router)),
     nets.filter((net) => net['router:external']).map((net) => named('outside', net)),
     nets.filter((net) => !net['router:external']).map((net) => named('network', net)),
@@ -57,7 +57,7 @@ export function Diagram() {
   const turn = (one: Item | undefined, other: Item): void => {
     const wire = one === undefined ? undefined : connectionBetween(one, other);
     if (wire === undefined) chosen.value = one?.id === other.id ? undefined : other.id;
-    else plan.value = turned(plan.value, present, wire);
+    else plan.value = toggleConnection(plan.value, present, wire);
   };
   const planned = new Map(plan.value.map((change) => [keyOf(change.wire), change.isWanted]));
   const drawn: readonly Connection[] = [
@@ -160,9 +160,9 @@ const icons = {
 } as const;
 
 interface NodeProps {
-  readonly thing: Drawn;
-  readonly place: Placed | undefined;
-  readonly from: Drawn | undefined;
+  readonly thing: DiagramNode;
+  readonly place: NodePosition | undefined;
+  readonly from: DiagramNode | undefined;
   readonly isJoined: boolean | undefined;
   readonly turn: (one: Item | undefined, other: Item) => void;
 }

@@ -1,6 +1,6 @@
 /** Lays out routers, networks and servers in columns, each near its connections. */
 import type { Connection } from '../../api/connections.ts';
-import { apart, type Placed, step } from '../../components/drawing.ts';
+import { type NodePosition, spaceApart, step } from '../../components/drawing.ts';
 import type { Item } from './plan.ts';
 
 const columns = { router: 0, outside: 1, network: 1, server: 2 } as const;
@@ -11,8 +11,12 @@ interface Drawn {
   readonly wires: readonly Connection[];
 }
 
-export function layoutOf({ things, wires, appliances = [] }: Drawn): ReadonlyMap<string, Placed> {
-  const placed = new Map<string, Placed>();
+export function layoutOf({
+  things,
+  wires,
+  appliances = [],
+}: Drawn): ReadonlyMap<string, NodePosition> {
+  const placed = new Map<string, NodePosition>();
   const mean = (ids: readonly string[], otherwise: number): number => {
     const known = ids.flatMap((id) => placed.get(id)?.y ?? []);
     return known.length === 0 ? otherwise : known.reduce((sum, y) => sum + y, 0) / known.length;
@@ -21,7 +25,7 @@ export function layoutOf({ things, wires, appliances = [] }: Drawn): ReadonlyMap
     column: number,
     preferred: readonly (readonly [id: string, y: number])[],
   ): void => {
-    for (const [id, y] of apart(preferred)) placed.set(id, { column: column - shift, y });
+    for (const [id, y] of spaceApart(preferred)) placed.set(id, { column: column - shift, y });
   };
   // Without routers their column is omitted.
   const shift = things.some(({ kind }) => kind === 'router') ? 0 : 1;

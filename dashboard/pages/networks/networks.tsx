@@ -8,7 +8,7 @@ import {
   networks,
   type Port,
 } from '../../api/network.ts';
-import { who } from '../../api/session.ts';
+import { currentSession } from '../../api/session.ts';
 import {
   createNetwork,
   deleteNetwork,
@@ -24,7 +24,14 @@ import { Commands } from '../../components/command.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { Checkbox, Field, splitList, useFields } from '../../components/fields.tsx';
 import { confirmedDelete, FormDialog } from '../../components/form.tsx';
-import { Card, Facts, isMissing, Page, PendingPage, Section } from '../../components/layout.tsx';
+import {
+  Card,
+  DetailList,
+  isMissing,
+  Page,
+  PendingPage,
+  Section,
+} from '../../components/layout.tsx';
 import { displayName } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { EnabledState } from '../../components/state.tsx';
@@ -45,7 +52,7 @@ const typeText = (network: Network): string =>
       : p.buckets.openness.closed;
 
 const networkActions = (network: Network): ActionList => [
-  network.project_id === who.value?.project?.id &&
+  network.project_id === currentSession.value?.project?.id &&
     !network['router:external'] &&
     confirmedDelete(displayName(network), p.networks.deleteWhy, () =>
       deleteNetwork(network).then(() => go('/networks')),
@@ -119,13 +126,13 @@ export function NetworkPage({ id }: { readonly id: string }) {
       actions={<ActionButtons of={networkActions(network)} />}
     >
       <Card title={w.details}>
-        <Facts
+        <DetailList
           of={{
             ID: <Copyable text={id} />,
             [w.type]: typeText(network),
             [w.project]:
-              who.value?.projects.find((project) => project.id === network.project_id)?.name ??
-              network.project_id,
+              currentSession.value?.projects.find((project) => project.id === network.project_id)
+                ?.name ?? network.project_id,
             MTU: network.mtu,
           }}
         />

@@ -6,12 +6,12 @@ import { operands, option } from '../../command-words.ts';
 import { Button } from '../../components/button.tsx';
 import { Commands, type Line } from '../../components/command.tsx';
 import { p } from '../../i18n/pages.ts';
-import type { Drawn } from './diagram.tsx';
+import type { DiagramNode } from './diagram.tsx';
 import { type Change, inOrder } from './plan.ts';
 
 interface PlanProps {
   readonly plan: Signal<readonly Change[]>;
-  readonly things: readonly Drawn[];
+  readonly things: readonly DiagramNode[];
 }
 
 export function PlanOf({ plan, things }: PlanProps) {

@@ -21,7 +21,7 @@ export function connectionBetween(one: Item, other: Item): Connection | undefine
 }
 
 /** Toggles one connection. A new external gateway replaces the router's old one. */
-export function turned(
+export function toggleConnection(
   plan: readonly Change[],
   present: readonly Connection[],
   wire: Connection,

@@ -19,7 +19,7 @@ import { CodeBlock, Copyable } from '../../components/copy.tsx';
 import { Dialog } from '../../components/dialog.tsx';
 import { Field, tomorrow, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
-import { Empty, Facts, isMissing, Page } from '../../components/layout.tsx';
+import { DetailList, Empty, isMissing, Page } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import {
   nameColumn,
@@ -28,7 +28,7 @@ import {
   textColumn,
   timeColumn,
 } from '../../components/table.tsx';
-import { w, when } from '../../i18n/index.ts';
+import { formatDateTime, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
@@ -68,12 +68,12 @@ function SecretDetails({ id }: { readonly id: string }) {
       )}
       {secret && !isMissing(source) && (
         <>
-          <Facts
+          <DetailList
             of={{
               ID: <Copyable text={id} />,
               [w.type]: typeText(secret),
-              [w.created]: when(secret.created),
-              [p.secrets.ends]: secret.ends && when(secret.ends),
+              [w.created]: formatDateTime(secret.created),
+              [p.secrets.ends]: secret.ends && formatDateTime(secret.ends),
               [p.secrets.neededBy]: secret.users
                 .map((user) => `${user.kind} ${user.id}`)
                 .join(', '),

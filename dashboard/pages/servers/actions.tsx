@@ -1,6 +1,12 @@
 /** The actions that a server's status allows. */
 
-import { act, deleteServer, flavors, renameServer, type Server } from '../../api/compute.ts';
+import {
+  deleteServer,
+  flavors,
+  renameServer,
+  runServerAction,
+  type Server,
+} from '../../api/compute.ts';
 import { operands, option } from '../../command-words.ts';
 import { type ActionList, deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
@@ -55,7 +61,7 @@ export function serverActions(server: Server): ActionList {
       .map(({ name, input = null, label }) => ({
         label,
         disabled,
-        run: () => act(id, name, input),
+        run: () => runServerAction(id, name, input),
       })),
     (status === 'ACTIVE' || status === 'SHUTOFF') &&
       can(server, 'move') && {
@@ -72,7 +78,7 @@ function Resize({ server }: { readonly server: Server }) {
   const others =
     useCollection(flavors)?.filter(({ name }) => name !== server.flavor.original_name) ?? [];
   const [{ flavorRef }, bind] = useFields({ flavorRef: others[0]?.id ?? '' });
-  const submit = () => act(server.id, 'resize', { flavorRef });
+  const submit = () => runServerAction(server.id, 'resize', { flavorRef });
   return (
     <FormDialog title={p.server.resize} submit={submit} disabled={flavorRef === ''}>
       <Choice

@@ -1,6 +1,6 @@
 /** The cause of a server's failure, and the remedy. */
 import type { Server } from '../../api/compute.ts';
-import { brief, w } from '../../i18n/index.ts';
+import { inlineName, w } from '../../i18n/index.ts';
 
 /** The scheduler's message when no host has enough capacity. */
 const noRoom = /^No valid host/;
@@ -9,7 +9,7 @@ const isTooLarge = ({ fault }: Server) => noRoom.test(fault?.message ?? '');
 
 export const whyFailed = (server: Server): string =>
   isTooLarge(server)
-    ? w.home.noCapacity(brief(server.flavor.original_name))
+    ? w.home.noCapacity(inlineName(server.flavor.original_name))
     : (server.fault?.message ?? w.home.failed);
 
 /** Links to the form for a new server, prefilled from the failed one. */

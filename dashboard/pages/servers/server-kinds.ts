@@ -1,6 +1,6 @@
 /** The kinds of server that this cloud can run, and the images and flavors of each. */
 
-import { ask, type Flavor, type Server } from '../../api/compute.ts';
+import { callCompute, type Flavor, type Server } from '../../api/compute.ts';
 import type { Image } from '../../api/images.ts';
 import { Collection, type Named } from '../../live/collection.ts';
 
@@ -13,7 +13,7 @@ interface HypervisorType {
 export type ServerKind = HypervisorType & Named;
 
 export const serverKinds = new Collection<ServerKind>(async () => {
-  const answer = await ask<{ hypervisor_types: readonly HypervisorType[] }>(
+  const answer = await callCompute<{ hypervisor_types: readonly HypervisorType[] }>(
     'GET',
     '/os-hypervisor-types',
   );

@@ -7,13 +7,13 @@ import { Card } from '../../components/layout.tsx';
 import { textOf } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useAnswer } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-answer.ts';
 
 const linesShown = 100;
 
 export function ServerLog({ id, status }: { readonly id: string; readonly status: string }) {
   const tick = useSignal(0);
-  const { found, refusal } = useAnswer(`${id} ${status} ${tick.value}`, () =>
+  const { found, refusal } = useDebouncedRequest(`${id} ${status} ${tick.value}`, () =>
     logOf(id, linesShown),
   );
   return (

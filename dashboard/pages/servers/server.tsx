@@ -5,15 +5,15 @@ import { findServer } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
 import { ActionButtons } from '../../components/actions.tsx';
 import { Copyable } from '../../components/copy.tsx';
-import { Card, Facts, isMissing, Page, PendingPage } from '../../components/layout.tsx';
+import { Card, DetailList, isMissing, Page, PendingPage } from '../../components/layout.tsx';
 import { lazy } from '../../components/lazy.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { brief, w, when } from '../../i18n/index.ts';
+import { formatDateTime, inlineName, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isDeleting } from '../../live/pending-deletes.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
-import { go, place, replace } from '../../routes.ts';
+import { currentLocation, go, replace } from '../../routes.ts';
 import { serverActions } from './actions.tsx';
 import { Addresses } from './address-section.tsx';
 import { CreateAgain, whyFailed } from './failure.tsx';
@@ -46,17 +46,17 @@ export function ServerPage({ id }: { readonly id: string }) {
       <LoadProblem of={source} />
       {status === 'ERROR' && (
         <p class="problem" role="alert">
-          {brief(server.name)} {whyFailed(server)} <CreateAgain server={server} />
+          {inlineName(server.name)} {whyFailed(server)} <CreateAgain server={server} />
         </p>
       )}
       {status === 'VERIFY_RESIZE' && <p class="notice">{w.confirmWhy}</p>}
-      {place.value.query.has('console') && (
+      {currentLocation.value.query.has('console') && (
         <ServerConsole id={id} status={status} close={() => go(`/servers/${id}`)} />
       )}
       <div class="columns">
         <div class="stack">
           <Card title={w.details}>
-            <Facts
+            <DetailList
               of={{
                 ID: <Copyable text={id} />,
                 [p.servers.size]: (
@@ -69,7 +69,7 @@ export function ServerPage({ id }: { readonly id: string }) {
                     ? p.servers.fromVolume
                     : allImages?.find((one) => one.id === image.id)?.name || image.id,
                 [p.servers.key]: server.key_name ?? w.none,
-                [w.created]: when(server.created),
+                [w.created]: formatDateTime(server.created),
               }}
             />
           </Card>

@@ -2,20 +2,20 @@
 
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { templateOf, type WholeStack } from '../../api/stacks.ts';
+import { type StackDetails, templateOf } from '../../api/stacks.ts';
 import { changeStack, changesOf, parametersOf } from '../../api/templates.ts';
 import { operands, option } from '../../command-words.ts';
 import { Commands } from '../../components/command.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { report } from '../../components/toasts.tsx';
 import { p } from '../../i18n/pages.ts';
-import { useAnswer } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-answer.ts';
 import { Changes } from './changes.tsx';
 import { inputOf, noDraft } from './draft.ts';
 import { TemplateFields } from './template-fields.tsx';
 import { yamlOf } from './yaml.ts';
 
-export function ChangeStack({ stack }: { readonly stack: WholeStack }) {
+export function ChangeStack({ stack }: { readonly stack: StackDetails }) {
   const draft = useSignal(noDraft);
   const before = useSignal('');
 
@@ -32,10 +32,11 @@ export function ChangeStack({ stack }: { readonly stack: WholeStack }) {
   const { template: text, ...rest } = inputOf(draft.value);
   const input = text === before.value ? rest : { template: text, ...rest };
   const { parameters: _, ...written } = inputOf(draft.value);
-  const validation = useAnswer(template.trim() === '' ? undefined : JSON.stringify(written), () =>
-    parametersOf(inputOf(draft.value)),
+  const validation = useDebouncedRequest(
+    template.trim() === '' ? undefined : JSON.stringify(written),
+    () => parametersOf(inputOf(draft.value)),
   );
-  const plan = useAnswer(
+  const plan = useDebouncedRequest(
     isLoaded && validation.found !== undefined ? JSON.stringify(input) : undefined,
     () => changesOf(stack, input),
   );

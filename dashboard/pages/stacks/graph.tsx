@@ -7,7 +7,7 @@ import { Icon } from '../../components/icon.tsx';
 import { p } from '../../i18n/pages.ts';
 import { layoutOf } from './layout.ts';
 import { ResourceCard } from './resource-card.tsx';
-import { stackKindOf, stackWordOf } from './stack-state.tsx';
+import { stackKindOf, stackStatusLabel } from './stack-state.tsx';
 
 const { leftOf, curve, sizeOf } = drawingWith(48);
 
@@ -45,7 +45,7 @@ export function Graph({ resources }: { readonly resources: readonly Resource[] }
                 top: `${positions.get(id)?.y ?? 0}px`,
               }}
               aria-pressed={chosen.value === id}
-              title={`${type}: ${stackWordOf(status)}`}
+              title={`${type}: ${stackStatusLabel(status)}`}
               onClick={() => (chosen.value = chosen.value === id ? undefined : id)}
             >
               <small>{shortOf(type)}</small> <bdi>{id}</bdi>
@@ -60,7 +60,7 @@ export function Graph({ resources }: { readonly resources: readonly Resource[] }
 }
 
 const Sign = ({ status }: { readonly status: string }) => (
-  <span class={`state ${stackKindOf(status)}`} role="img" aria-label={stackWordOf(status)}>
+  <span class={`state ${stackKindOf(status)}`} role="img" aria-label={stackStatusLabel(status)}>
     <Icon name={stackKindOf(status)} />
   </span>
 );

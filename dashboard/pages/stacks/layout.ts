@@ -1,12 +1,12 @@
 /** Places each resource of a stack to the right of its dependencies. */
-import { apart, type Placed, step } from '../../components/drawing.ts';
+import { type NodePosition, spaceApart, step } from '../../components/drawing.ts';
 
 interface Node {
   readonly id: string;
   readonly needs: readonly string[];
 }
 
-export function layoutOf(resources: readonly Node[]): ReadonlyMap<string, Placed> {
+export function layoutOf(resources: readonly Node[]): ReadonlyMap<string, NodePosition> {
   const byId = new Map(resources.map((one) => [one.id, one]));
   const columns = new Map<string, number>();
   const columnOf = (id: string): number => {
@@ -19,14 +19,14 @@ export function layoutOf(resources: readonly Node[]): ReadonlyMap<string, Placed
     return column;
   };
   const byColumn = Map.groupBy(resources, ({ id }) => columnOf(id));
-  const placed = new Map<string, Placed>();
+  const placed = new Map<string, NodePosition>();
   for (const column of [...byColumn.keys()].toSorted((a, b) => a - b)) {
     const preferred = (byColumn.get(column) ?? []).map(({ id, needs }, at) => {
       const heights = needs.flatMap((name) => placed.get(name)?.y ?? []);
       const mean = heights.reduce((sum, y) => sum + y, 0) / heights.length;
       return [id, heights.length === 0 ? at * step : mean] as const;
     });
-    for (const [id, y] of apart(preferred)) placed.set(id, { column, y });
+    for (const [id, y] of spaceApart(preferred)) placed.set(id, { column, y });
   }
   return placed;
 }

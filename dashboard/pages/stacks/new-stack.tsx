@@ -8,7 +8,7 @@ import { Commands } from '../../components/command.tsx';
 import { Field } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { w } from '../../i18n/index.ts';
-import { useAnswer } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-answer.ts';
 import { go } from '../../routes.ts';
 import { Changes } from './changes.tsx';
 import { inputOf, missingIn, noDraft } from './draft.ts';
@@ -21,12 +21,13 @@ export function NewStack() {
   const { template, values } = draft.value;
   const input = inputOf(draft.value);
   const { parameters: _, ...written } = input;
-  const validation = useAnswer(template.trim() === '' ? undefined : JSON.stringify(written), () =>
-    parametersOf(input),
+  const validation = useDebouncedRequest(
+    template.trim() === '' ? undefined : JSON.stringify(written),
+    () => parametersOf(input),
   );
   const isWhole =
     validation.found !== undefined && missingIn(validation.found, values).length === 0;
-  const plan = useAnswer(isWhole ? JSON.stringify(input) : undefined, () =>
+  const plan = useDebouncedRequest(isWhole ? JSON.stringify(input) : undefined, () =>
     previewStack(name.value || 'new', input),
   );
   return (

@@ -2,7 +2,7 @@
 
 import { pathOf, type Resource } from '../../api/stacks.ts';
 import { Copyable } from '../../components/copy.tsx';
-import { Facts } from '../../components/layout.tsx';
+import { DetailList } from '../../components/layout.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { StackState } from './stack-state.tsx';
@@ -42,7 +42,7 @@ export function ResourceCard({ of }: { readonly of: Resource }) {
         )}
       </div>
       {status.endsWith('FAILED') && <p class="problem">{reason}</p>}
-      <Facts
+      <DetailList
         of={{
           [w.type]: type,
           ID: physicalId && <Copyable text={physicalId} />,

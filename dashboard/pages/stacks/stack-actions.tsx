@@ -1,11 +1,11 @@
 /** The actions that a stack's status allows. */
 
 import {
-  actOn,
   deleteStack,
-  isUnderWay,
+  isStackInProgress,
   pathOf,
   resourcesOf,
+  runStackAction,
   type Stack,
   type StackAction,
 } from '../../api/stacks.ts';
@@ -17,7 +17,7 @@ import { go } from '../../routes.ts';
 
 function actionsFor(stack: Stack): readonly StackAction[] {
   if (stack.status === 'UPDATE_IN_PROGRESS') return ['cancel_update'];
-  if (isUnderWay(stack)) return [];
+  if (isStackInProgress(stack)) return [];
   return [stack.status === 'SUSPEND_COMPLETE' ? 'resume' : 'suspend', 'check'];
 }
 
@@ -28,7 +28,7 @@ export const stackActions = (stack: Stack): ActionList =>
         { label: p.stacks.change, run: () => go(`${pathOf(stack)}?change`) },
         ...actionsFor(stack).map((action) => ({
           label: p.stacks.actions[action],
-          run: () => actOn(stack, action),
+          run: () => runStackAction(stack, action),
         })),
         {
           label: w.delete,

@@ -9,9 +9,9 @@ export function stackKindOf(status: string): StateKind {
   return kinds[status.split('_').at(-1) ?? ''] ?? 'working';
 }
 
-export const stackWordOf = (status: string): string =>
+export const stackStatusLabel = (status: string): string =>
   p.stacks.states[status] ?? status.toLowerCase().replaceAll('_', ' ');
 
 export const StackState = ({ status }: { readonly status: string }) => (
-  <State word={stackWordOf(status)} kind={stackKindOf(status)} />
+  <State word={stackStatusLabel(status)} kind={stackKindOf(status)} />
 );

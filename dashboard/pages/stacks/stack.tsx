@@ -11,10 +11,17 @@ import {
 import { ActionButtons } from '../../components/actions.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { QueryDialog } from '../../components/dialog.tsx';
-import { Card, Facts, isMissing, Page, PendingPage, Section } from '../../components/layout.tsx';
+import {
+  Card,
+  DetailList,
+  isMissing,
+  Page,
+  PendingPage,
+  Section,
+} from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { Table, textColumn, timeColumn } from '../../components/table.tsx';
-import { moment, w, when } from '../../i18n/index.ts';
+import { formatDateTime, moment, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useLoaded, usePaged } from '../../live/use-loaded.ts';
 import { ChangeStack } from './change-stack.tsx';
@@ -45,11 +52,11 @@ export function StackPage(ref: StackRef) {
       </Card>
       <div class="columns">
         <Card title={w.details}>
-          <Facts
+          <DetailList
             of={{
               ID: <Copyable text={stack.id} />,
               [p.stacks.description]: stack.description,
-              [w.created]: when(stack.created),
+              [w.created]: formatDateTime(stack.created),
             }}
           />
         </Card>

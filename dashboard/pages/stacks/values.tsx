@@ -2,7 +2,7 @@
 
 import type { Output } from '../../api/stacks.ts';
 import { CodeBlock } from '../../components/copy.tsx';
-import { Card, Facts } from '../../components/layout.tsx';
+import { Card, DetailList } from '../../components/layout.tsx';
 import { p } from '../../i18n/pages.ts';
 
 /** A string is shown unchanged, and any other value as JSON. */
@@ -35,7 +35,7 @@ export function Values({ of }: { readonly of: Readonly<Record<string, string>> }
   if (own.length === 0) return null;
   return (
     <Card title={p.stacks.parameters}>
-      <Facts of={Object.fromEntries(own)} />
+      <DetailList of={Object.fromEntries(own)} />
     </Card>
   );
 }

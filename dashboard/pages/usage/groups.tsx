@@ -7,7 +7,7 @@ import { Section } from '../../components/layout.tsx';
 import { numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { amount } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { sumOf, type Used } from './sums.ts';
+import { sumOf, type UsageTotals } from './sums.ts';
 
 export interface SpansProps {
   readonly spans: readonly Span[];
@@ -34,7 +34,7 @@ export function UsageGroups({ spans, period, title, groupOf, nameOf = String }: 
       columns={[
         textColumn(title, (row) => nameOf(row.id)),
         ...sums.map((sum, at) =>
-          numberColumn<Used>(p.usage.columns[at] ?? '', (row) => row[sum] || null, amount),
+          numberColumn<UsageTotals>(p.usage.columns[at] ?? '', (row) => row[sum] || null, amount),
         ),
       ]}
     />

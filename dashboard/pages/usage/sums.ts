@@ -1,7 +1,7 @@
 /** Sums of usage: hours, and quantities multiplied by hours. */
 import type { Period, Span, UsedKind } from '../../api/usage/spans.ts';
 
-export interface Used {
+export interface UsageTotals {
   /** Also the sort key within a resource type. */
   readonly hours: number;
   readonly count: number;
@@ -30,7 +30,7 @@ const gibOf = (span: Span): number =>
   numberIn(span, 'ephemeral_gib') +
   (numberIn(span, 'size_bytes') + numberIn(span, 'bytes')) / bytesPerGib;
 
-export function sumOf(spans: readonly Span[], period: Period, nowMs: number): Used {
+export function sumOf(spans: readonly Span[], period: Period, nowMs: number): UsageTotals {
   const sum = { hours: 0, cpus: 0, memoryGib: 0, gib: 0 };
   for (const span of spans) {
     const hours = hoursOf(span, period, nowMs);

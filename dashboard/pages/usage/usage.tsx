@@ -11,8 +11,8 @@ import { numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { integer, month, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
-import { useOwn } from '../../live/use-own.ts';
-import { place, replace, withQuery } from '../../routes.ts';
+import { useLocalCollection } from '../../live/use-own.ts';
+import { currentLocation, replace, withQuery } from '../../routes.ts';
 import { monthsUntil } from '../costs/sums.ts';
 import { type SpansProps, UsageByLabel, UsageGroups } from './groups.tsx';
 import { Resources } from './resources.tsx';
@@ -27,11 +27,11 @@ function periodOf(name: string): Period {
 
 export function Usage() {
   const months = monthsUntil(new Date(), monthsShown);
-  const { query } = place.value;
+  const { query } = currentLocation.value;
   const chosen = months.find((one) => one === query.get('month')) ?? months[0] ?? '';
   const isAll = isOperator() && !query.has('own');
   const period = periodOf(chosen);
-  const own = useOwn(
+  const own = useLocalCollection(
     () => new Collection<Spans>(async () => [await spansIn(period, isAll)]),
     `${chosen} ${isAll}`,
   );

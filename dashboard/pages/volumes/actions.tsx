@@ -22,7 +22,7 @@ import { confirmAction, FormDialog, namingAction } from '../../components/form.t
 import { displayName } from '../../components/name.tsx';
 import { VolumePrice } from '../../components/price.tsx';
 import { notify } from '../../components/toasts.tsx';
-import { brief, w } from '../../i18n/index.ts';
+import { inlineName, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 
@@ -38,7 +38,7 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
   const copying: typeof namingAction = (label, icon, initial, create) => ({
     ...namingAction(label, icon, initial, create),
     ...(place === 'list' && {
-      run: () => create(initial).then(() => notify(`${label}: ${brief(initial)}`)),
+      run: () => create(initial).then(() => notify(`${label}: ${inlineName(initial)}`)),
     }),
     inline: 'icon',
     disabled,

@@ -22,7 +22,14 @@ import { Copyable } from '../../components/copy.tsx';
 import { Deleted } from '../../components/deleted.tsx';
 import { matchesFilter } from '../../components/fields.tsx';
 import { namingAction } from '../../components/form.tsx';
-import { Card, Facts, isMissing, Page, PendingPage, Section } from '../../components/layout.tsx';
+import {
+  Card,
+  DetailList,
+  isMissing,
+  Page,
+  PendingPage,
+  Section,
+} from '../../components/layout.tsx';
 import { displayName, Name } from '../../components/name.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { KnownState } from '../../components/state.tsx';
@@ -36,8 +43,8 @@ import {
   textColumn,
   timeColumn,
 } from '../../components/table.tsx';
-import { later } from '../../components/toasts.tsx';
-import { size, w, when } from '../../i18n/index.ts';
+import { runWithUndo } from '../../components/toasts.tsx';
+import { formatDateTime, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
 import { isDeleting } from '../../live/pending-deletes.ts';
@@ -99,7 +106,7 @@ export function VolumePage({ id }: { readonly id: string }) {
     >
       <LoadProblem of={source} />
       <Card title={w.details}>
-        <Facts
+        <DetailList
           of={{
             ID: <Copyable text={id} />,
             [w.size]: size(volume.size * 1024 ** 3),
@@ -114,7 +121,7 @@ export function VolumePage({ id }: { readonly id: string }) {
             ) : (
               snapshot?.name || volume.snapshot_id
             ),
-            [w.created]: when(volume.created_at),
+            [w.created]: formatDateTime(volume.created_at),
           }}
         />
       </Card>
@@ -184,7 +191,7 @@ function Copies({ isShown }: { readonly isShown: (copy: Snapshot | Backup) => bo
                 inline: 'icon',
                 disabled: !canRevert(row),
                 run: () =>
-                  later(
+                  runWithUndo(
                     w.goingBack(byId.get(row.volume_id)?.name || row.volume_id, displayName(row)),
                     () => revertTo(row),
                   ),

@@ -1,7 +1,7 @@
 /** The compute hosts of members. The registry has a member ID in place of their certificate. */
 import { hostname } from 'node:os';
 import { Failure } from '#common';
-import type { Members as Registry } from '#compute-hooks';
+import type { EnrolledHosts as Registry } from '#compute-hooks';
 import type { MembershipContext } from '../../context.ts';
 import type { ControllerMember, Member } from '../../members/member-interfaces.ts';
 import { portOf } from '../../ports.ts';
@@ -10,8 +10,8 @@ import {
   clusterTag,
   freeTunnel,
   hostTag,
+  memberFingerprint,
   memberIdOf,
-  memberMark,
   tunnelAddress,
 } from '../registry.ts';
 
@@ -59,7 +59,7 @@ export class MemberHosts {
     const member = members.find((one) => one.id === id);
     if (member === undefined)
       throw new Failure('missing', 'no-such-host', 'The machine is not a member. Join it first');
-    const fingerprint = memberMark(id);
+    const fingerprint = memberFingerprint(id);
     await this.registry.put(this.context.clock.nowUs(), (hosts) => {
       const own = hosts.find((host) => host.fingerprint === fingerprint);
       if (own !== undefined) return own;

@@ -11,14 +11,14 @@ import {
   type Timer,
   type Undo,
 } from '#common';
-import { type Compute, type HostLeases, type Members, recoverHost } from '#compute-hooks';
+import { type Compute, type EnrolledHosts, type HostLeases, recoverHost } from '#compute-hooks';
 import type { MemberHosts } from './member-hosts.ts';
 
 export interface RecoveryParts {
   readonly clock: Clock;
   readonly hosts: MemberHosts;
   readonly leases: HostLeases;
-  readonly registry: Members;
+  readonly registry: EnrolledHosts;
   readonly compute: Compute;
   readonly networks: Networks;
   readonly log: Logger;

@@ -14,7 +14,7 @@ import { deviceName } from '../../folder/device-name.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { hasQuorum } from '../../members/voters.ts';
 import { findOutOfService } from '../../record/planned-work.ts';
-import type { DeviceLine } from '../../status/cloud-status.ts';
+import type { RingDeviceStatus } from '../../status/cloud-status.ts';
 import {
   type DeviceSpace,
   findCodeObstacle,
@@ -23,7 +23,7 @@ import {
   reweigh,
   type Weights,
 } from '../../status/drain-obstacles.ts';
-import type { DrainLine } from '../../status/machine-types.ts';
+import type { DrainStatus } from '../../status/machine-types.ts';
 import type { ControlStatus } from '../../status/status-parts.ts';
 import { type DrainMachine, type DrainPlan, planDrain } from './plan-drain.ts';
 
@@ -31,7 +31,7 @@ interface SpaceCalls {
   fileSystemOf(device: number): Promise<string>;
 }
 
-type Devices = ReadonlyMap<number, DeviceLine>;
+type Devices = ReadonlyMap<number, RingDeviceStatus>;
 
 const weightsKey = 'drained-weights';
 const service = 'drain';
@@ -40,7 +40,7 @@ export class AutomaticDrain {
   private readonly member: MemberContext;
   /** Observed by this controller only, so a failover restarts the delay. */
   private readonly seen = new Map<string, { isDown: boolean; sinceMs: number }>();
-  private lines: ReadonlyMap<string, DrainLine> = new Map();
+  private lines: ReadonlyMap<string, DrainStatus> = new Map();
   private built: { readonly key: string; readonly target: Ring } | undefined;
 
   constructor(member: MemberContext) {

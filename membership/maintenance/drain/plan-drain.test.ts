@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type DrainFacts, type DrainMachine, planDrain } from './plan-drain.ts';
+import { type DrainInput, type DrainMachine, planDrain } from './plan-drain.ts';
 
 const afterMs = 1_800_000;
 type State = Partial<DrainMachine> & { weight?: number; isUsable?: boolean };
@@ -7,7 +7,7 @@ const dead: State = { isDown: true };
 const drained: State = { isDown: true, weight: 0 };
 
 /** Five machines with one device each; `states` are those of the first. */
-function plan(states: readonly State[], input: Partial<DrainFacts> = {}) {
+function plan(states: readonly State[], input: Partial<DrainInput> = {}) {
   const machines = [0, 1, 2, 3, 4].map((id) => {
     const { isDown = false, weight = 10, isUsable = !isDown, ...rest } = states[id] ?? {};
     const devices = [{ id, name: `d${id + 1}`, weight, isUsable }];
@@ -34,7 +34,7 @@ test('a dead machine is drained after the delay, and its weights are saved', () 
     expect(plan([dead], { ring }).change).toEqual({ saved: { 0: 10 }, weights: { 0: 0 } });
 });
 
-test.each<[string, State, Partial<DrainFacts>]>([
+test.each<[string, State, Partial<DrainInput>]>([
   ['other machines are down (m2)', { ...dead, forMs: 1 }, {}],
   ['device d2 is not healthy', { isUsable: false }, {}],
   ['m2 is in maintenance', {}, { outOfService: 'm2' }],

@@ -1,7 +1,7 @@
 /** Decides which machine is drained or gets its weights back, and each one's status. Pure. */
 
 import type { Weights } from '../../status/drain-obstacles.ts';
-import type { DrainLine } from '../../status/machine-types.ts';
+import type { DrainStatus } from '../../status/machine-types.ts';
 
 export interface DrainDevice {
   readonly id: number;
@@ -20,7 +20,7 @@ export interface DrainMachine {
   readonly devices: readonly DrainDevice[];
 }
 
-export interface DrainFacts {
+export interface DrainInput {
   readonly machines: readonly DrainMachine[];
   /** The former weights of drained devices. */
   readonly saved: Weights;
@@ -35,7 +35,7 @@ export interface DrainFacts {
 }
 
 export interface DrainPlan {
-  readonly lines: ReadonlyMap<string, DrainLine>;
+  readonly lines: ReadonlyMap<string, DrainStatus>;
   readonly saved: Weights;
   /** The weights to apply now. */
   readonly weights: Weights;
@@ -48,7 +48,7 @@ const inUse = ({ devices }: DrainMachine) => devices.filter(({ weight }) => weig
 const weightsOf = (devices: readonly DrainDevice[], of: (device: DrainDevice) => number): Weights =>
   Object.fromEntries(devices.map((device) => [device.id, of(device)]));
 
-export function planDrain(input: DrainFacts): DrainPlan {
+export function planDrain(input: DrainInput): DrainPlan {
   const { machines, ring, afterMs, outOfService } = input;
   const savedOf = ({ id }: DrainDevice) => input.saved[id] ?? 0;
   const drainedOf = ({ devices }: DrainMachine) =>
@@ -59,7 +59,7 @@ export function planDrain(input: DrainFacts): DrainPlan {
     .flatMap(drainedOf)
     .filter(({ weight, isUsable }) => weight === 0 && isUsable);
   const restored = weightsOf(returned, savedOf);
-  const lines = new Map<string, DrainLine>();
+  const lines = new Map<string, DrainStatus>();
   let saved = weightsOf(machines.flatMap(drainedOf), savedOf);
   let weights = findHindrance(input) === undefined ? restored : {};
   for (const machine of inService) {
@@ -76,7 +76,7 @@ export function planDrain(input: DrainFacts): DrainPlan {
 }
 
 /** A ring change needs every device that keeps its weight. */
-function findHindrance(input: DrainFacts, except?: DrainMachine): string | undefined {
+function findHindrance(input: DrainInput, except?: DrainMachine): string | undefined {
   if (input.ring === 'held')
     return 'a ring change is paused or being undone. See `pileus ring status`';
   const others = input.machines.filter((one) => one !== except && inUse(one).length > 0);
@@ -89,9 +89,9 @@ function findHindrance(input: DrainFacts, except?: DrainMachine): string | undef
   return unusable && `device ${unusable.name} is not healthy. Repair or remove it`;
 }
 
-function forecast(input: DrainFacts, machine: DrainMachine, weights: Weights): DrainLine {
+function forecast(input: DrainInput, machine: DrainMachine, weights: Weights): DrainStatus {
   const { name, forMs } = machine;
-  const blocked = (why: string): DrainLine => ({
+  const blocked = (why: string): DrainStatus => ({
     state: 'blocked',
     at: null,
     text: `Machine ${name} will not be drained: ${why}`,
@@ -110,8 +110,8 @@ function forecast(input: DrainFacts, machine: DrainMachine, weights: Weights): D
   return { state: 'scheduled', at, text };
 }
 
-function progressOf(input: DrainFacts, machine: DrainMachine): DrainLine {
-  const line = (state: DrainLine['state'], text: string): DrainLine => ({
+function progressOf(input: DrainInput, machine: DrainMachine): DrainStatus {
+  const line = (state: DrainStatus['state'], text: string): DrainStatus => ({
     state,
     at: null,
     text: `Machine ${machine.name} ${text}`,

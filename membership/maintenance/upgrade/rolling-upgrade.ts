@@ -10,7 +10,7 @@ import {
   upgradeKey,
 } from '../../record/planned-work.ts';
 import type { ControlStatus } from '../../status/status-parts.ts';
-import { asPending, handOver, whyNeeded } from '../handover.ts';
+import { asPending, findStopBlockers, handOver } from '../handover.ts';
 import { cannotUpgrade } from './installation.ts';
 import { agentOf } from './upgrade-agent.ts';
 import { planUpgrade, runStep, type UpgradeCluster } from './upgrade-steps.ts';
@@ -109,7 +109,7 @@ export class RollingUpgrade {
       controller: member.peers.self.name,
       members: member.peers.list().map(({ name }) => name),
       status: member.status,
-      whyNeeded: (name) => whyNeeded(member, name),
+      whyNeeded: (name) => findStopBlockers(member, name),
       handOver: (name) => handOver(member, name),
       agent: (name) => agentOf(member, name),
     };

@@ -3,7 +3,7 @@ import type { DeviceService } from '#wire';
 import type { MembershipArguments, MembershipHandlers } from '../../call-table.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { deviceName } from '../../folder/device-name.ts';
-import { checkPlace, linkDevice } from '../../folder/link-device.ts';
+import { checkDevicePath, linkDevice } from '../../folder/link-device.ts';
 import { addressOf } from '../../ports.ts';
 import { type MemberDevice, type MemberEntry, withMember } from '../../record/cluster-record.ts';
 import { newDevice, ringChangeRunning, withDevices } from '../../ring/ring-calls.ts';
@@ -45,7 +45,7 @@ async function addDevice(
   const { path, mounted = false } = request;
   const location =
     path === undefined ? undefined : { clusterId: membership.map.clusterId, path, mounted };
-  if (location !== undefined) checkPlace(location);
+  if (location !== undefined) checkDevicePath(location);
   const calls = await controller.of<DeviceCalls>('devices');
   const added = await calls.add(core.mesh.self.name, request, async (id) => {
     if (location !== undefined) linkDevice(folder, { ...location, device: deviceName(id) });

@@ -8,7 +8,7 @@ import type { HttpRoute } from '#common/http/forwarding';
 import type { MemberCore } from '../member-core.ts';
 import type { ControlPlaneProcess, Stage } from '../member-parts.ts';
 import { removedText } from '../member-store.ts';
-import type { Relayed } from './relays.ts';
+import type { RelayedSocket } from './relays.ts';
 
 /** `leading` needs only the controller's data plane. */
 export type Readiness = Stage | 'leading';
@@ -68,7 +68,7 @@ export class ControllerClient {
     return `controller ${controller} ${state}. If no member takes over within a minute, start it, or run \`pileus recover\` on another member`;
   }
 
-  connect(controller: string, name: Relayed): Promise<Duplex> {
+  connect(controller: string, name: RelayedSocket): Promise<Duplex> {
     return this.core.mesh.connect(controller, `controller-${name}`);
   }
 

@@ -2,15 +2,15 @@
 import type { Duplex } from 'node:stream';
 import { startWorker, type Undo } from '#common';
 import { type AdmissionParts, admit } from '../joining/admission.ts';
-import type { Application } from '../joining/application.ts';
+import type { JoinRequest } from '../joining/application.ts';
 import type { MemberCore } from '../member-core.ts';
-import type { Applicant, SharedState } from '../member-interfaces.ts';
+import type { JoiningMember, SharedState } from '../member-interfaces.ts';
 import type { ControlPlaneProcess, RingParts } from '../member-parts.ts';
 import { openSharedState } from '../shared-state.ts';
 import { ControllerClient } from './controller-client.ts';
 import { MemberLeadership } from './member-leadership.ts';
 import { Reconciler } from './reconciler.ts';
-import { acceptRelays, type Relayed } from './relays.ts';
+import { acceptRelays, type RelayedSocket } from './relays.ts';
 
 export interface ControllerRoleParts {
   readonly core: MemberCore;
@@ -18,13 +18,13 @@ export interface ControllerRoleParts {
   readonly process: ControlPlaneProcess;
   readonly invitations: AdmissionParts['invitations'];
   /** Connects to a socket of this machine's control plane. */
-  connectLocally(name: Relayed): Duplex;
+  connectLocally(name: RelayedSocket): Duplex;
   /** Makes the storage nodes look for the next controller. */
   disconnectNodes(): void;
 }
 
 interface AdmissionCalls {
-  admit(application: Application): Promise<string>;
+  admit(application: JoinRequest): Promise<string>;
 }
 
 export class ControllerRole {
@@ -32,7 +32,7 @@ export class ControllerRole {
   readonly leadership: MemberLeadership;
   readonly client: ControllerClient;
   readonly shared: SharedState;
-  readonly joinChecks: ((applicant: Applicant) => Promise<void>)[] = [];
+  readonly joinChecks: ((applicant: JoiningMember) => Promise<void>)[] = [];
   private readonly core: MemberCore;
 
   constructor(parts: ControllerRoleParts) {
@@ -81,7 +81,7 @@ export class ControllerRole {
   }
 
   /** Has the controller admit a machine, and returns the cluster record for it. */
-  async admit(application: Application): Promise<string> {
+  async admit(application: JoinRequest): Promise<string> {
     return (await this.client.of<AdmissionCalls>('admission')).admit(application);
   }
 }

@@ -11,7 +11,7 @@ import { type DeviceSpace, findSpaceObstacle } from '../../status/drain-obstacle
 const answerMsMax = 3_000;
 
 /** Each device counts as a file system of its own. */
-export async function findLackOfSpace(
+export async function findSpaceShortage(
   membership: Membership,
   target: Ring,
 ): Promise<string | undefined> {

@@ -1,7 +1,7 @@
 /** The calls behind `node list` and `node remove`, extended to members. */
 
 import { Failure } from '#common';
-import type { MembershipHandlers, MembershipResult, NodeLine } from '../../call-table.ts';
+import type { MembershipHandlers, MembershipResult, NodeListEntry } from '../../call-table.ts';
 import { deviceName } from '../../folder/device-name.ts';
 import { addressOf } from '../../ports.ts';
 import { type MemberEntry, withMember, withoutMembers } from '../../record/cluster-record.ts';
@@ -10,7 +10,7 @@ import { findUnhealthy } from '../../ring/unhealthy-devices.ts';
 import { version } from '../../version.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { RingParts } from '../member-parts.ts';
-import { findLackOfSpace } from './lack-of-space.ts';
+import { findSpaceShortage } from './lack-of-space.ts';
 import type { Reconciler } from './reconciler.ts';
 import { findRemovalRisk } from './removal-risk.ts';
 
@@ -42,7 +42,7 @@ export function memberCalls(
   };
 }
 
-function withMaintenance({ record }: MemberCore, line: NodeLine): NodeLine {
+function withMaintenance({ record }: MemberCore, line: NodeListEntry): NodeListEntry {
   const entry = findMaintenance({ get: (key) => record.value.values[key] });
   return entry?.machine === line.name ? { ...line, maintenance: entry.state } : line;
 }
@@ -50,7 +50,7 @@ function withMaintenance({ record }: MemberCore, line: NodeLine): NodeLine {
 function lineOf(
   { mesh, membership, record, startedUs }: MemberCore,
   member: MemberEntry,
-): NodeLine {
+): NodeListEntry {
   const { name, state, devices } = member;
   const peer = mesh.others.get(name);
   const last = peer === undefined ? { version, epoch: membership.map.epoch } : peer.last;
@@ -84,7 +84,7 @@ async function removeMember(
   const rest = withoutMembers(core.record.value, [name]);
   const target = state === 'joining' ? undefined : reconciler.plan(rest);
   const shortage = isDrained
-    ? target && (await findLackOfSpace(core.membership, target))
+    ? target && (await findSpaceShortage(core.membership, target))
     : undefined;
   if (shortage !== undefined)
     throw refuse(`cannot be drained: ${shortage}. Join its replacement first`);

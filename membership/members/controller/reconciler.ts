@@ -25,7 +25,7 @@ import type { MemberCore } from '../member-core.ts';
 import type { Member } from '../member-interfaces.ts';
 import type { RingParts } from '../member-parts.ts';
 import { memberOf } from '../mesh/mesh.ts';
-import { findLackOfSpace } from './lack-of-space.ts';
+import { findSpaceShortage } from './lack-of-space.ts';
 
 /** A wave costs two maps whatever it moves, so small partitions move in larger waves. */
 const waveBytes = 256 * 1024 * 1024;
@@ -167,7 +167,9 @@ export class Reconciler {
     if (isNeeded && unplaced.length === 0 && nowMs < this.fullUntilMs) return;
     const target = isNeeded ? this.plan(core.record.value) : undefined;
     const shortage =
-      target && unplaced.length === 0 ? await findLackOfSpace(core.membership, target) : undefined;
+      target && unplaced.length === 0
+        ? await findSpaceShortage(core.membership, target)
+        : undefined;
     this.fullUntilMs = shortage === undefined ? 0 : nowMs + spaceCheckMs;
     this.isBlocked = isNeeded && (target === undefined || shortage !== undefined);
     if (!isNeeded || this.isBlocked) return;

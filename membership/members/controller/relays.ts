@@ -4,13 +4,13 @@ import { joinStreams } from '#common';
 import type { Peers } from '../member-interfaces.ts';
 
 /** A socket of the control plane. */
-export type Relayed = 'api' | 'dashboard' | 'hosts';
+export type RelayedSocket = 'api' | 'dashboard' | 'hosts';
 
 /** Clients must not take all connections of the cluster port. */
 const relaysMax = 3_000;
 
 /** Returns a function that closes all open relays. */
-export function acceptRelays(peers: Peers, connect: (name: Relayed) => Duplex): () => void {
+export function acceptRelays(peers: Peers, connect: (name: RelayedSocket) => Duplex): () => void {
   const relays = new Set<Duplex>();
   for (const name of ['api', 'dashboard', 'hosts'] as const)
     peers.accept(`controller-${name}`, (socket) => {

@@ -3,8 +3,8 @@ import type { Code } from '#cluster';
 import type { CodingPolicy } from '#objects';
 import type { Ring } from '#ring';
 import type { RingProgress } from '../../call-types.ts';
-import type { DeviceLine } from '../../status/cloud-status.ts';
-import { deviceLines } from '../../status/device-status.ts';
+import type { RingDeviceStatus } from '../../status/cloud-status.ts';
+import { deviceStatuses } from '../../status/device-status.ts';
 import { codesInUse } from '../../status/watch-status.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { RingParts } from '../member-parts.ts';
@@ -15,7 +15,7 @@ export interface RingControl extends Pick<Reconciler, 'retarget'> {
   goal(): Ring;
   progress(): RingProgress;
   /** By ring ID. */
-  devices(): Promise<ReadonlyMap<number, DeviceLine>>;
+  devices(): Promise<ReadonlyMap<number, RingDeviceStatus>>;
   /** The erasure codes of stored blobs and usable storage policies. */
   codes(): readonly Code[];
 }
@@ -28,7 +28,7 @@ export function ringControl(
   return {
     goal: () => change.target() ?? membership.map.ring,
     progress: () => change.progress(),
-    devices: () => deviceLines({ membership, replicator }),
+    devices: () => deviceStatuses({ membership, replicator }),
     codes: () => codesInUse({ membership, replicator, policies }),
     retarget: (...call) => reconciler.retarget(...call),
   };

@@ -38,7 +38,7 @@ export interface MemberIdentity {
 const transferMsMax = 10_000;
 
 /** A member whose disk hangs still answers heartbeats, and must not hold up changes for ever. */
-export async function inTime<T>(clock: Clock, transfer: Promise<T>): Promise<T> {
+export async function withTransferDeadline<T>(clock: Clock, transfer: Promise<T>): Promise<T> {
   const done = await unlessLate(
     clock,
     transferMsMax,
@@ -84,7 +84,9 @@ export function openIdentity({
     entry: () => record.state.accepted,
     promisedTerm: () => record.state.promised.term,
     send: (version) =>
-      mesh.gather('identity', (peer: IdentityCalls) => inTime(clock, peer.receive(self, version))),
+      mesh.gather('identity', (peer: IdentityCalls) =>
+        withTransferDeadline(clock, peer.receive(self, version)),
+      ),
   });
   mesh.offer<IdentityCalls>('identity', {
     // The version is read first, because the file may be newer than it, but not older.

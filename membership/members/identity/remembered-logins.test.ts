@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ObjectIdentity } from '#cloud/identity/follower';
 import { Failure } from '#common';
-import { RememberedLogins } from './remembered-logins.ts';
+import { LoginCache } from './remembered-logins.ts';
 
 async function afterControllerDied() {
   const info = {} as NonNullable<Awaited<ReturnType<ObjectIdentity['validateToken']>>>;
@@ -10,7 +10,7 @@ async function afterControllerDied() {
     if (!state.isUp) throw new Failure('busy', 'services-starting', 'no controller');
     return { logIn: async () => ({ token: 'token', info }) };
   };
-  const logins = new RememberedLogins({
+  const logins = new LoginCache({
     key: Buffer.from('key'),
     identity: { validateToken: async () => (state.isRevoked ? undefined : info) },
     now: controller,

@@ -28,7 +28,7 @@ type Answer = ReturnType<IdentitySource['logIn']>;
 const loginsMax = 5_000;
 const wrongGuessesMax = 3;
 
-export class RememberedLogins {
+export class LoginCache {
   private readonly parts: LoginParts;
   /** The oldest first. */
   private readonly logins = new Map<string, Login & { wrongGuesses: number }>();

@@ -7,15 +7,15 @@ import type { Invitations } from '../../nodes/invitations.ts';
 import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';
 import { acceptsVersion, version } from '../../version.ts';
 import type { MemberCore } from '../member-core.ts';
-import type { Applicant } from '../member-interfaces.ts';
+import type { JoiningMember } from '../member-interfaces.ts';
 import type { RingParts } from '../member-parts.ts';
-import { type Application, applicantAddress, unusedName } from './application.ts';
+import { type JoinRequest, joinAddress, unusedName } from './application.ts';
 
 export interface AdmissionParts {
   readonly core: MemberCore;
   readonly data: Pick<RingParts, 'deviceIds'>;
   readonly invitations: Pick<Invitations, 'check' | 'use'>;
-  readonly joinChecks: readonly ((applicant: Applicant) => Promise<void>)[];
+  readonly joinChecks: readonly ((applicant: JoiningMember) => Promise<void>)[];
 }
 
 /** Every member connects to every other. Larger clusters add storage nodes and compute hosts. */
@@ -24,16 +24,16 @@ const membersMax = 32;
 const refuse = (why: string) => new Failure('denied', 'not-admitted', why);
 
 /** Returns the record for the new member. */
-export async function admit(parts: AdmissionParts, application: Application): Promise<string> {
+export async function admit(parts: AdmissionParts, application: JoinRequest): Promise<string> {
   const { core, data, invitations } = parts;
   const { id, secret, host, portBase, region, zone, deviceBytes, facts } = application;
-  const address = applicantAddress(application);
+  const address = joinAddress(application);
   invitations.check(secret, address);
   if (!acceptsVersion(application.version))
     throw refuse(
       `Version ${application.version} is not compatible with the controller's ${version}. Install the same version`,
     );
-  const isSameMachine = (one: MemberEntry) => one.id === id || applicantAddress(one) === address;
+  const isSameMachine = (one: MemberEntry) => one.id === id || joinAddress(one) === address;
   // An earlier attempt of this machine holds nothing yet, and is replaced.
   const others = core.record.value.members.filter(
     (one) => one.state !== 'joining' || !isSameMachine(one),
@@ -78,7 +78,7 @@ export async function admit(parts: AdmissionParts, application: Application): Pr
   return encodeRecord({ promised, committed, accepted: committed });
 }
 
-function nameFor({ name, isNameChosen }: Application, taken: readonly string[]): string {
+function nameFor({ name, isNameChosen }: JoinRequest, taken: readonly string[]): string {
   const unused = unusedName(name, (one) => taken.includes(one) || one === 'controller');
   if (unused === name || !isNameChosen) return unused;
   throw refuse(`The name ${name} is taken. Choose another with --name`);

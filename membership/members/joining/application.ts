@@ -2,7 +2,7 @@
 import { type Static, Type } from 'typebox';
 import { portBaseMax } from '../../ports.ts';
 
-export const Application = Type.Object({
+export const JoinRequest = Type.Object({
   secret: Type.String({ maxLength: 100 }),
   /** Chosen by the machine and kept on its disk, so that a repeated join is recognized. */
   id: Type.String({ pattern: '^[0-9a-f]{16}$' }),
@@ -17,16 +17,16 @@ export const Application = Type.Object({
   deviceBytes: Type.Array(Type.Integer({ minimum: 1 }), { minItems: 1, maxItems: 64 }),
   facts: Type.Record(Type.String(), Type.String({ maxLength: 255 }), { maxProperties: 100 }),
 });
-export type Application = Static<typeof Application>;
+export type JoinRequest = Static<typeof JoinRequest>;
 
-export const Welcome = Type.Object({
+export const JoinResponse = Type.Object({
   only: Type.Enum(['all', 'storage']),
   /** The content of `ring/record`. */
   record: Type.String(),
 });
-export type Welcome = Static<typeof Welcome>;
+export type JoinResponse = Static<typeof JoinResponse>;
 
-export const applicantAddress = ({ host, portBase }: Pick<Application, 'host' | 'portBase'>) =>
+export const joinAddress = ({ host, portBase }: Pick<JoinRequest, 'host' | 'portBase'>) =>
   `${host}:${portBase}`;
 
 export function nameFromHost(hostName: string): string {

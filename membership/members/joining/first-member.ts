@@ -8,7 +8,7 @@ import { type ClusterMap, encodeMap, ownDevices } from '../../cluster-map.ts';
 import type { MembershipContext } from '../../context.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { saveMemberId } from '../../folder/member-id.ts';
-import type { Place } from '../../ports.ts';
+import type { BaseAddress } from '../../ports.ts';
 import { type MemberEntry, saveRecord } from '../../record/cluster-record.ts';
 import { withEdits } from '../file-replica.ts';
 import type { CheckSettings } from '../member-parts.ts';
@@ -31,7 +31,7 @@ export async function writeFirstMember(
     place,
     map,
     checkSettings,
-  }: { folder: DataFolder; place: Place; map: ClusterMap; checkSettings: CheckSettings },
+  }: { folder: DataFolder; place: BaseAddress; map: ClusterMap; checkSettings: CheckSettings },
   { random, log, name: processName }: MembershipContext,
 ): Promise<void> {
   const isTaken = (candidate: string) => map.nodes.some((node) => node.name === candidate);

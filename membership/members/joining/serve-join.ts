@@ -8,14 +8,14 @@ import { type Clock, Failure, type Logger } from '#common';
 import { serveCalls } from '#wire';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { Invitations } from '../../nodes/invitations.ts';
-import { Application, applicantAddress, type Welcome } from './application.ts';
+import { JoinRequest, type JoinResponse, joinAddress } from './application.ts';
 
 export interface JoinParts {
   readonly clock: Clock;
   readonly folder: DataFolder;
   readonly log: Logger;
   /** `ownHost` is the address at which the machine reached this one. */
-  admit(application: Application, ownHost: string): Promise<Welcome>;
+  admit(application: JoinRequest, ownHost: string): Promise<JoinResponse>;
 }
 
 const applyMsMax = 10_000;
@@ -26,11 +26,11 @@ export async function serveJoin(socket: TLSSocket, parts: JoinParts): Promise<vo
   const ownHost = (socket.localAddress ?? '').replace(/^::ffff:/, '');
   const startedMs = clock.monotonicMs();
   const join = async (application: unknown) => {
-    if (!Value.Check(Application, application)) {
+    if (!Value.Check(JoinRequest, application)) {
       const message = "The join request is invalid. Install the cluster's version of Pileus";
       throw new Failure('invalid', 'bad-hello', message);
     }
-    new Invitations(parts.folder, clock).check(application.secret, applicantAddress(application));
+    new Invitations(parts.folder, clock).check(application.secret, joinAddress(application));
     watch.cancel();
     return parts.admit(application, ownHost);
   };

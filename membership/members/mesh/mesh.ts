@@ -4,7 +4,7 @@ import { type Duplex, duplexPair } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Logger } from '#common';
 import { callResult } from '#wire/rpc/call-result';
-import { Link } from '#wire/rpc/link';
+import { RpcChannel } from '#wire/rpc/link';
 import { readLine } from '#wire/rpc/read-line';
 import { activeMembers, type MemberEntry } from '../../record/cluster-record.ts';
 import { Listeners } from '../listeners.ts';
@@ -162,7 +162,7 @@ export class Mesh implements Peers {
       },
     };
     socket.write('\n');
-    new Link(socket, {
+    new RpcChannel(socket, {
       peer: 'connection to the calling member',
       root: async () => root,
       onError: (err) => this.parts.log.warn({ err }, 'a callback to a member failed'),

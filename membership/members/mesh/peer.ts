@@ -1,7 +1,7 @@
 /** The connection to one other member, for calls and heartbeats. It reconnects until closed. */
 import type { Duplex } from 'node:stream';
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
-import { Link } from '#wire/rpc/link';
+import { RpcChannel } from '#wire/rpc/link';
 import type { Electorate, Position } from '../../record/replicated-record.ts';
 import type { CopyVersion } from '../identity/identity-replica.ts';
 import type { Member } from '../member-interfaces.ts';
@@ -106,7 +106,7 @@ export class Peer {
 
   private async link(socket: Duplex): Promise<void> {
     const { name } = this.member;
-    const link = new Link(socket, {
+    const link = new RpcChannel(socket, {
       peer: `connection to member ${name}`,
       root: async () => undefined,
       onError: (err) => this.parts.log.warn({ err, member: name }, 'a call to a member failed'),

@@ -8,27 +8,27 @@ import { Buffer } from 'node:buffer';
 import type { RowRef, StoredRow } from '#cluster';
 import type { ObjectContext } from '../../context.ts';
 import { encodeJsonRow, JsonRow } from '../../rows/json-row.ts';
-import { untilKnown } from '../../rows/until-known.ts';
-import type { Local } from '../bucket-regions.ts';
+import { retryUnknownOutcome } from '../../rows/until-known.ts';
+import type { LocalRegionState } from '../bucket-regions.ts';
 import { compareStamps, decodeStamp, encodeStamp, type Stamp } from './stamp.ts';
 
-export interface Slot {
+export interface VersionSlot {
   readonly name: string;
   readonly versionId: string;
 }
 
-export interface Deletion extends Slot {
+export interface Deletion extends VersionSlot {
   readonly stamp: Stamp;
 }
 
 const deletionTable = 'object-deletion';
 
-export const deletionsOf = ({ self }: Pick<Local, 'self'>) => ({
+export const deletionsOf = ({ self }: Pick<LocalRegionState, 'self'>) => ({
   table: deletionTable,
   partition: self,
 });
 
-const refOf = (regions: Local, { name, versionId }: Slot): RowRef => ({
+const refOf = (regions: LocalRegionState, { name, versionId }: VersionSlot): RowRef => ({
   ...deletionsOf(regions),
   sort: `${name}\0${versionId}`,
 });
@@ -40,8 +40,8 @@ export function decodeDeletion({ sort, meta }: Pick<StoredRow, 'sort' | 'meta'>)
 
 export async function findDeletion(
   { tables }: ObjectContext,
-  regions: Local,
-  slot: Slot,
+  regions: LocalRegionState,
+  slot: VersionSlot,
 ): Promise<Stamp | undefined> {
   const row = await tables.get(refOf(regions, slot));
   return row && decodeDeletion(row).stamp;
@@ -49,7 +49,7 @@ export async function findDeletion(
 
 export async function recordDeletion(
   { tables }: ObjectContext,
-  regions: Local,
+  regions: LocalRegionState,
   deletion: Deletion,
 ): Promise<void> {
   const higher = (row: StoredRow | undefined) => {
@@ -61,7 +61,7 @@ export async function recordDeletion(
       body: Buffer.alloc(0),
     };
   };
-  await untilKnown(() =>
+  await retryUnknownOutcome(() =>
     tables.update(refOf(regions, deletion), higher, { frees: true, wasRead: true }),
   );
 }

@@ -10,29 +10,29 @@ import type { ObjectInfo } from '../../object-service.ts';
 import { decodeObjectRow, encodeObjectRow, type ObjectRow } from '../../rows/object-row.ts';
 import { objectRef } from '../../rows/tables.ts';
 import { publicVersionId } from '../../rows/version-block.ts';
-import type { Change } from '../../versions/change-versions.ts';
+import type { VersionChange } from '../../versions/change-versions.ts';
 import type { NameVersions } from '../../versions/name-versions.ts';
 import { lockFields } from '../../versions/version-lock.ts';
 import {
   type BucketRegions,
   copyOf,
+  deferredFailure,
   getRegions,
   isBeingCreated,
-  notYet,
   regionsOf,
 } from '../bucket-regions.ts';
 import { findDeletion, recordDeletion } from './deletion-records.ts';
 import { justAfter, nextStamp, type Stamp, stampOf, withStamp } from './stamp.ts';
-import { readUnversioned, type Swapping, swapRow } from './swap-row.ts';
+import { type RowSwap, readUnversioned, swapRow } from './swap-row.ts';
 
 export function writableRegions(container: Container): BucketRegions {
   const regions = getRegions(container);
   if (regions.isClosing)
-    throw notYet(
+    throw deferredFailure(
       `Container ${container.name} is being ${isBeingCreated(regions) ? 'created' : 'deleted'}. Retry the request`,
     );
   if (copyOf(regions, regions.self)?.isLeaving !== false)
-    throw notYet(
+    throw deferredFailure(
       `Container ${container.name} is being removed from this region. Write to it in region ${copyOf(regions, regions.home)?.region}`,
     );
   return regions;
@@ -58,10 +58,10 @@ function stampNow(
   return stamp;
 }
 
-/** The equivalent of `replaceOnly` for an asynchronous bucket. */
+/** The equivalent of `replaceUnversioned` for an asynchronous bucket. */
 export async function replaceStamped(
   context: ObjectContext,
-  request: Swapping & { readonly isConditional?: boolean },
+  request: RowSwap & { readonly isConditional?: boolean },
   decide: (live: ObjectRow | undefined) => RowValue | 'delete',
 ): Promise<{ readonly previous: StoredRow | undefined }> {
   const { container, name, isConditional = false } = request;
@@ -102,7 +102,7 @@ const stampOfRow = (row: StoredRow): Stamp => stampOf(decodeObjectRow(row).info)
  */
 async function putAlone(
   context: ObjectContext,
-  request: Swapping,
+  request: RowSwap,
   value: RowValue,
 ): Promise<{ readonly previous: StoredRow | undefined } | undefined> {
   const { container, name, frees = false } = request;
@@ -125,7 +125,10 @@ async function putAlone(
 }
 
 /** Stamps the version that a change adds, and records those that it deletes. */
-export async function stampChange({ context, ref }: NameVersions, change: Change): Promise<Change> {
+export async function stampChange(
+  { context, ref }: NameVersions,
+  change: VersionChange,
+): Promise<VersionChange> {
   const { top, deleted = [], inserted } = change;
   // An entry that was read from a row is not a new version, even if it was changed.
   const added = inserted ?? (top === undefined || 'stored' in top ? undefined : top);
@@ -172,7 +175,9 @@ export function stampRevision(
   const stamp = stampOf(before);
   const isLock = lockFields.some((name) => before.system[name] !== after.system[name]);
   if (isLock && self !== home)
-    throw notYet(`Only the home region of ${container.name} can change the lock of ${before.name}`);
+    throw deferredFailure(
+      `Only the home region of ${container.name} can change the lock of ${before.name}`,
+    );
   const revisedUs = Math.max(clock.nowUs(), stamp.revisedUs + 1);
   return withStamp(after, {
     ...stamp,

@@ -1,15 +1,15 @@
 /** Compare-and-set of an unversioned object's row, with an asynchronous decision. */
-import type { FoundRow, RowChange, RowValue, StoredRow, WriteOptions } from '#cluster';
+import type { RowChange, RowLookup, RowValue, StoredRow, WriteOptions } from '#cluster';
 import { sameVersion } from '#wire';
-import { containerChanged, type PresentContainer } from '../../containers/present-container.ts';
+import { type CurrentContainer, containerChanged } from '../../containers/present-container.ts';
 import type { ObjectContext } from '../../context.ts';
 import type { ObjectRef } from '../../object-service.ts';
 import { decodeRowVersion } from '../../rows/object-row.ts';
 import { objectRef } from '../../rows/tables.ts';
 import { checkRecent, tooManyChanges } from '../../versions/version-table.ts';
 
-export type Swapping = ObjectRef &
-  PresentContainer &
+export type RowSwap = ObjectRef &
+  CurrentContainer &
   Pick<WriteOptions, 'allow' | 'frees'> & { readonly needsBody?: boolean };
 
 const attemptsMax = 100;
@@ -17,7 +17,7 @@ const attemptsMax = 100;
 /** Returns the replaced row. A deletion always writes a tombstone, for the change feed. */
 export async function swapRow(
   context: ObjectContext,
-  request: Swapping,
+  request: RowSwap,
   decide: (present: StoredRow | undefined) => Promise<RowValue | 'delete-again' | 'keep'>,
 ): Promise<StoredRow | undefined> {
   const { tables, clock } = context;
@@ -43,8 +43,8 @@ export async function swapRow(
 
 export async function readUnversioned(
   { tables }: ObjectContext,
-  request: Swapping,
-): Promise<FoundRow> {
+  request: RowSwap,
+): Promise<RowLookup> {
   const { container, name, needsBody = false } = request;
   const { row, deletedAs } = await tables.lookUp(objectRef(container, name), { body: needsBody });
   if (row !== undefined && decodeRowVersion(row) !== undefined) throw containerChanged();

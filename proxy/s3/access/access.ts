@@ -10,19 +10,19 @@
 import { isFailure } from '#common';
 import type { Container, ObjectInfo } from '#objects';
 import { isOwnAccount, isOwner } from '../../access/caller.ts';
-import { mayByLists } from '../../access/lists.ts';
+import { isAllowedByAcls } from '../../access/lists.ts';
 import type { S3Services } from '../context.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { Caller, S3Request } from '../request/request.ts';
 import { accountNumber } from './account-number.ts';
 import { aclField, decodeAcl, isGranted } from './acl.ts';
 import { type AclPermission, type Action, ruleOf } from './actions.ts';
-import { aclsCount, policyConfirmedField, rightsOf } from './bucket-rights.ts';
+import { areAclsEnabled, policyConfirmedField, rightsOf } from './bucket-rights.ts';
 import { evaluatePolicy, type Verdict } from './evaluate-policy.ts';
-import { Effort, effortOf } from './glob.ts';
+import { MatchBudget, matchBudgetOf } from './glob.ts';
 import { ownerId } from './owner-id.ts';
 import { parsePolicy, type Statement } from './policy-document.ts';
-import { type AskedObject, contextOf, principalOf } from './request-context.ts';
+import { type AddressedObject, contextOf, principalOf } from './request-context.ts';
 
 export { ownerId } from './owner-id.ts';
 
@@ -34,7 +34,7 @@ export async function openBucket(
 ): Promise<Container> {
   const { bucket } = request;
   const container =
-    rememberedBucket(bucket, request, services) ?? (await findBucket(bucket, request, services));
+    cachedBucket(bucket, request, services) ?? (await findBucket(bucket, request, services));
   const object = request.key === '' ? undefined : { key: request.key };
   if (!mayDo(request, container, action, object)) throw new S3Failure('AccessDenied');
   return container;
@@ -51,7 +51,7 @@ export async function findBucket(
 }
 
 /** Synchronous; succeeds only if the caller's bucket of that name is cached. */
-export function rememberedBucket(
+export function cachedBucket(
   bucket: string,
   request: S3Request,
   services: S3Services,
@@ -95,12 +95,12 @@ export function mayDo(
   request: S3Request,
   container: Container,
   action: Action,
-  object?: AskedObject,
+  object?: AddressedObject,
 ): boolean {
   const { caller } = request;
   const rights = rightsOf(container);
   if (rights.policy.length === 0 && isPlainMember(caller, container, action)) return true;
-  const question = { request, container, action, object, effort: effortOf(request.head) };
+  const question = { request, container, action, object, effort: matchBudgetOf(request.head) };
   const verdict = policyVerdict(rights.policy, question);
   if (verdict === 'deny') return mayUnlock(caller, container, action);
   const own = caller === undefined ? [] : identityPolicies(caller);
@@ -141,7 +141,13 @@ export function mayTagNew(request: S3Request, container: Container, key: string)
   if (mayDo(request, container, action, { key })) return true;
   const { caller } = request;
   if (caller?.identity.policies !== undefined) return false;
-  const question = { request, container, action, object: { key }, effort: effortOf(request.head) };
+  const question = {
+    request,
+    container,
+    action,
+    object: { key },
+    effort: matchBudgetOf(request.head),
+  };
   const lists = [
     rightsOf(container).policy,
     ...(caller === undefined ? [] : identityPolicies(caller)),
@@ -154,11 +160,11 @@ export function isDenied(
   request: S3Request,
   container: Container,
   action: Action,
-  object: AskedObject,
+  object: AddressedObject,
 ): boolean {
   const { caller } = request;
   const session = caller?.identity.sessionPolicy;
-  const question = { request, container, action, object, effort: effortOf(request.head) };
+  const question = { request, container, action, object, effort: matchBudgetOf(request.head) };
   return [
     rightsOf(container).policy,
     ...(caller === undefined ? [] : identityPolicies(caller)),
@@ -184,8 +190,8 @@ interface Question {
   readonly request: S3Request;
   readonly container: Container;
   readonly action: Action;
-  readonly object: AskedObject | undefined;
-  readonly effort: Effort;
+  readonly object: AddressedObject | undefined;
+  readonly effort: MatchBudget;
 }
 
 function policyVerdict(
@@ -247,7 +253,7 @@ function swiftAllows(caller: Caller | undefined, container: Container, action: A
   if (system['read-acl'] === undefined && system['write-acl'] === undefined) return false;
   const { need } = ruleOf(action);
   const who = { identity: caller?.identity, referer: undefined };
-  return mayByLists(who, {
+  return isAllowedByAcls(who, {
     account: container.account,
     container,
     need: swiftNeeds[need],
@@ -259,11 +265,11 @@ function aclAllows(
   { caller }: S3Request,
   container: Container,
   action: Action,
-  object: AskedObject | undefined,
+  object: AddressedObject | undefined,
 ): boolean {
   const rights = rightsOf(container);
   const { acl: wanted } = ruleOf(action);
-  if (wanted === undefined || !aclsCount(rights)) return false;
+  if (wanted === undefined || !areAclsEnabled(rights)) return false;
   const { permission } = wanted;
   const who = caller === undefined ? undefined : granteeId(caller, container, permission);
   const ignorePublic = rights.publicAccess.ignorePublicAcls;
@@ -315,7 +321,7 @@ export function mayInProject(request: S3Request, caller: Caller, action: Action)
     evaluatePolicy(parsePolicy(sessionPolicy, {}), question) !== 'allow'
   )
     return false;
-  const effort = new Effort();
+  const effort = new MatchBudget();
   const verdicts = policies.map((policy) => evaluatePolicy(policy, question, effort));
   if (verdicts.includes('deny')) return false;
   if (identity.policies !== undefined) return verdicts.includes('allow');

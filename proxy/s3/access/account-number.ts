@@ -23,7 +23,7 @@ export function accountNumber(project: string): string {
 const arnForm = /^(arn:aws[a-z-]*:(?:iam|sts)::)([\w-]+)(:.*)$/s;
 
 /** Replaces the project ID in an IAM or STS ARN with the account number. */
-export function shownArn(arn: string): string {
+export function arnWithAccountNumber(arn: string): string {
   const [, service = '', project = '', rest = ''] = arnForm.exec(arn) ?? [];
   return project === '' || project === 'aws' ? arn : service + accountNumber(project) + rest;
 }

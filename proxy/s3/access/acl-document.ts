@@ -27,7 +27,7 @@ export interface AclOwners {
   readonly bucketOwner: string;
 }
 
-export function asksForAcl({ head }: S3Request): boolean {
+export function hasAclHeaders({ head }: S3Request): boolean {
   return aclHeaders.some((header) => head.headers.has(header));
 }
 

@@ -1,12 +1,12 @@
 /** Policy actions, and the role, S3 ACL permission or Swift ACL that allows each. */
 
 /** `look` reads bucket settings, `write` changes objects, and `own` covers all the rest. */
-export type Need = 'look' | 'list' | 'get' | 'write' | 'own';
+export type ActionClass = 'look' | 'list' | 'get' | 'write' | 'own';
 
 export type AclPermission = 'READ' | 'WRITE' | 'READ_ACP' | 'WRITE_ACP';
 
 export interface ActionRule {
-  readonly need: Need;
+  readonly need: ActionClass;
   /** The ACL permission that suffices, on the bucket or on the object. */
   readonly acl?: { readonly on: 'bucket' | 'object'; readonly permission: AclPermission };
 }

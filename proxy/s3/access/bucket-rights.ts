@@ -64,6 +64,6 @@ export function publicAccessOf(system: Fields): PublicAccessBlock {
   };
 }
 
-export function aclsCount({ ownership }: BucketRights): boolean {
+export function areAclsEnabled({ ownership }: BucketRights): boolean {
   return ownership !== 'BucketOwnerEnforced';
 }

@@ -1,7 +1,7 @@
 /** New policies are refused where a name or value would be dropped; stored ones still open. */
 import { describe, expect, test } from 'vitest';
 import { parsePostPolicy } from '../post/post-policy.ts';
-import { holds } from './condition-operators.ts';
+import { conditionHolds } from './condition-operators.ts';
 import { type PolicyBounds, parsePolicy } from './policy-document.ts';
 
 const deny = { Effect: 'Deny', Action: 's3:GetObject', Resource: 'arn:aws:s3:::b/*' };
@@ -94,7 +94,7 @@ test('a user policy may allow unknown actions and name other services', () => {
 });
 
 test('the Null operator accepts True, as Bool does', () => {
-  expect(holds('Null', undefined, ['True'])).toBe(true);
+  expect(conditionHolds('Null', undefined, ['True'])).toBe(true);
 });
 
 describe('a POST policy', () => {

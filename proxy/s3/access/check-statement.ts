@@ -1,6 +1,6 @@
 /** Rejects new policy statements that would not work as intended. Stored ones must still load. */
 import { S3Failure } from '../reply/s3-failure.ts';
-import { standingOfKey } from './condition-keys.ts';
+import { conditionKeySupport } from './condition-keys.ts';
 import { expectedValue } from './condition-operators.ts';
 import { matchesGlob } from './glob.ts';
 import { isAccountAction, isKnownAction } from './known-actions.ts';
@@ -63,7 +63,7 @@ function isTlsFloor({ operator, key, values }: Condition): boolean {
 }
 
 function checkKey(key: string): void {
-  const support = standingOfKey(key);
+  const support = conditionKeySupport(key);
   if (support === 'unknown')
     throw malformedPolicy(`Policy has an invalid condition key: ${quoted(key)}`);
   if (support === 'not-implemented')

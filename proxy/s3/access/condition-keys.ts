@@ -55,9 +55,9 @@ const unevaluated = new Set([
 const otherPrefix =
   /^(codebuild|ec2|glue|iam|identitycenter|identitystore|jwt|kms|lambda|ldap|s3-object-lambda|saml|ssm|sts|svc|[^:][^:.]*\.[^:]+):./;
 
-export type KeyStanding = 'known' | 'not-implemented' | 'unknown';
+export type ConditionKeySupport = 'known' | 'not-implemented' | 'unknown';
 
-export function standingOfKey(key: string): KeyStanding {
+export function conditionKeySupport(key: string): ConditionKeySupport {
   const name = key.toLowerCase().replace(/\/.+/s, '/');
   if (unevaluated.has(name)) return 'not-implemented';
   const isKnown = known.has(name) || otherPrefix.test(key.toLowerCase()) || isHeaderKey(name);

@@ -2,9 +2,9 @@
 
 import { BlockList, isIP } from 'node:net';
 import { parseIsoTime } from '../request/iso-time.ts';
-import { Effort, matchesGlob } from './glob.ts';
+import { MatchBudget, matchesGlob } from './glob.ts';
 
-type Compare = (actual: string, expected: string, effort: Effort) => boolean;
+type Compare = (actual: string, expected: string, effort: MatchBudget) => boolean;
 
 function numbers(compare: (a: number, b: number) => boolean): Compare {
   return (actual, expected) => {
@@ -131,11 +131,11 @@ export function expectedValue(operator: string, value: string): string | undefin
 const stepsOf = (value: string): number => 4 + (value.length >> 2);
 
 /** `actual` is undefined if the request has no value for the key. */
-export function holds(
+export function conditionHolds(
   operator: string,
   actual: readonly string[] | undefined,
   expected: readonly string[],
-  effort = new Effort(),
+  effort = new MatchBudget(),
 ): boolean {
   const [, set, name = '', ifExists] = form.exec(operator) ?? [];
   if (name === 'Null')

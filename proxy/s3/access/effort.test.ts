@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { evaluatePolicy } from './evaluate-policy.ts';
-import { effortOf } from './glob.ts';
+import { matchBudgetOf } from './glob.ts';
 import { parsePolicy } from './policy-document.ts';
 
 /** Authorizes 100 keys of one request. */
@@ -17,7 +17,7 @@ function bulk(patterns: readonly string[], key: string) {
   const request = {};
   let steps = 0;
   const verdicts = Array.from({ length: 100 }, () => {
-    const effort = effortOf(request);
+    const effort = matchBudgetOf(request);
     const before = effort.steps;
     const verdict = evaluatePolicy(policy, question, effort);
     steps += before - effort.steps;

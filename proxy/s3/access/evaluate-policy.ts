@@ -1,7 +1,7 @@
 /** Policy evaluation: an explicit Deny wins, and the default is an implicit deny. */
 import { accountOfArn, withProjectId } from './account-number.ts';
-import { holds, takesPatterns } from './condition-operators.ts';
-import { coversPrefix, Effort, literally, matchesGlob, overlapsPrefix } from './glob.ts';
+import { conditionHolds, takesPatterns } from './condition-operators.ts';
+import { coversPrefix, escapeGlob, MatchBudget, matchesGlob, overlapsPrefix } from './glob.ts';
 import type { PrincipalSet, Statement } from './policy-document.ts';
 
 export interface PrincipalNames {
@@ -11,7 +11,7 @@ export interface PrincipalNames {
   readonly arns: readonly string[];
 }
 
-export interface PolicyQuestion {
+export interface PolicyRequest {
   /** Undefined for an unsigned request. */
   readonly principal: PrincipalNames | undefined;
   readonly action: string;
@@ -28,8 +28,8 @@ export type Verdict = 'allow' | 'deny' | 'silent';
 /** The policies of one decision share one `effort`. A policy that exhausts it denies. */
 export function evaluatePolicy(
   statements: readonly Statement[],
-  question: PolicyQuestion,
-  effort = new Effort(),
+  question: PolicyRequest,
+  effort = new MatchBudget(),
 ): Verdict {
   let verdict: Verdict = 'silent';
   const evaluation = { ...question, action: question.action.toLowerCase(), effort };
@@ -43,7 +43,7 @@ export function evaluatePolicy(
   return verdict;
 }
 
-type Evaluation = PolicyQuestion & { readonly effort: Effort };
+type Evaluation = PolicyRequest & { readonly effort: MatchBudget };
 
 function applies(statement: Statement, question: Evaluation): boolean {
   const { action, effort } = question;
@@ -56,21 +56,21 @@ function applies(statement: Statement, question: Evaluation): boolean {
   const ofAccount = accountOfArn(resource);
   const named = (pattern: string): boolean => {
     const own = ofAccount === undefined ? pattern : withProjectId(pattern, [ofAccount]);
-    return matches(substitute(own, question, literally), resource, effort);
+    return matches(substitute(own, question, escapeGlob), resource, effort);
   };
   if (resources.some(named) === notResources) return false;
   return conditions.every(({ operator, key, values }) => {
     if (isPrefix && key.startsWith('s3:existingobjecttag/')) return !statement.allows;
-    const quote = takesPatterns(operator) ? literally : asItIs;
+    const quote = takesPatterns(operator) ? escapeGlob : asItIs;
     const own = accountKeys.test(key) ? inOwnTerms(values, question) : values;
     const expected = own.map((value) => substitute(value, question, quote));
-    return holds(operator, question.context(key), expected, effort);
+    return conditionHolds(operator, question.context(key), expected, effort);
   });
 }
 
 const accountKeys = /^(aws:principal(arn|account)|(aws|s3):resourceaccount)$/;
 
-function inOwnTerms(values: readonly string[], question: PolicyQuestion): readonly string[] {
+function inOwnTerms(values: readonly string[], question: PolicyRequest): readonly string[] {
   const projects = [question.principal?.accountId, question.context('aws:resourceaccount')?.[0]];
   return values.map((value) => withProjectId(value, projects));
 }
@@ -85,7 +85,7 @@ function isNamed(set: PrincipalSet, who: PrincipalNames | undefined): boolean {
   if (set.canonical.includes(who.canonicalId)) return true;
   return set.aws.some(
     (name) =>
-      isItself(name, who) ||
+      namesPrincipal(name, who) ||
       withProjectId(name, [who.accountId]) === who.accountId ||
       isRootOf(withProjectId(name, [who.accountId]), who.accountId) ||
       // Ceph's ARN for an account owner: no account, and the canonical ID as the user name.
@@ -93,7 +93,7 @@ function isNamed(set: PrincipalSet, who: PrincipalNames | undefined): boolean {
   );
 }
 
-export function isItself(arn: string, who: PrincipalNames): boolean {
+export function namesPrincipal(arn: string, who: PrincipalNames): boolean {
   return who.arns.includes(withProjectId(arn, [who.accountId]));
 }
 

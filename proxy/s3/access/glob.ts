@@ -12,7 +12,7 @@ const stepsMax = 2_000_000;
  * input. Invariant: once it is spent nothing matches, so the caller must check `isSpent` and deny,
  * because a Deny may have been missed.
  */
-export class Effort {
+export class MatchBudget {
   steps = stepsMax;
 
   get isSpent(): boolean {
@@ -29,21 +29,21 @@ export class Effort {
 /** Enough for 45 patterns with a `*` in front on the longest key. */
 const stepsPerDecision = 50_000;
 
-const efforts = new WeakMap<object, Effort>();
+const efforts = new WeakMap<object, MatchBudget>();
 
 /** Each key of a bulk request adds an ordinary policy's cost, so only expensive ones run out. */
-export function effortOf(request: object): Effort {
-  const effort = efforts.get(request) ?? new Effort();
+export function matchBudgetOf(request: object): MatchBudget {
+  const effort = efforts.get(request) ?? new MatchBudget();
   efforts.set(request, effort);
   effort.steps = Math.min(stepsMax, Math.max(effort.steps, 0) + stepsPerDecision);
   return effort;
 }
 
-export function literally(text: string): string {
+export function escapeGlob(text: string): string {
   return text.replace(/[*?]/g, (wildcard) => literal[wildcard] ?? wildcard);
 }
 
-export function matchesGlob(pattern: string, text: string, effort = new Effort()): boolean {
+export function matchesGlob(pattern: string, text: string, effort = new MatchBudget()): boolean {
   let at = 0;
   let from = 0;
   let lastStar = -1;
@@ -67,11 +67,11 @@ export function matchesGlob(pattern: string, text: string, effort = new Effort()
   return from === pattern.length;
 }
 
-export function coversPrefix(pattern: string, prefix: string, effort: Effort): boolean {
+export function coversPrefix(pattern: string, prefix: string, effort: MatchBudget): boolean {
   return pattern.endsWith('*') && matchesGlob(pattern, prefix, effort);
 }
 
-export function overlapsPrefix(pattern: string, prefix: string, effort: Effort): boolean {
+export function overlapsPrefix(pattern: string, prefix: string, effort: MatchBudget): boolean {
   const head = pattern.slice(0, prefix.length);
   const starAt = head.indexOf('*');
   return matchesGlob(starAt < 0 ? head : head.slice(0, starAt + 1), prefix, effort);

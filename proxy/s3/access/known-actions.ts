@@ -35,20 +35,20 @@ interface Fit {
 }
 
 /** The resource types of an action, which may have wildcards; none for an unknown action. */
-export function fitOf(action: string): Fit {
+export function resourceTypesOfAction(action: string): Fit {
   const pattern = action.toLowerCase().replace(/^s3(-object-lambda)?:/, '');
   const fits = (name: string): boolean => matchesGlob(pattern, name);
   return { objects: onObjects.some(fits), buckets: onBuckets.some(fits) };
 }
 
 export function isKnownAction(action: string): boolean {
-  const { objects, buckets } = fitOf(action);
+  const { objects, buckets } = resourceTypesOfAction(action);
   return objects || buckets;
 }
 
 /** Whether the action applies to any of the resources, which all belong to one bucket. */
 export function appliesTo(action: string, resources: readonly string[]): boolean {
-  const fit = fitOf(action);
+  const fit = resourceTypesOfAction(action);
   return resources.some((resource) => {
     const path = resource.slice(resource.lastIndexOf(':', resource.indexOf('/') >>> 0) + 1);
     const hasKey = path.includes('/');

@@ -1,9 +1,9 @@
 /** The policy language: condition operators, variables, principals and validation. */
 import { describe, expect, test } from 'vitest';
 import { accountNumber } from './account-number.ts';
-import { holds, isKnownOperator } from './condition-operators.ts';
-import { evaluatePolicy, isPublicPolicy, type PolicyQuestion } from './evaluate-policy.ts';
-import { literally, matchesGlob } from './glob.ts';
+import { conditionHolds, isKnownOperator } from './condition-operators.ts';
+import { evaluatePolicy, isPublicPolicy, type PolicyRequest } from './evaluate-policy.ts';
+import { escapeGlob, matchesGlob } from './glob.ts';
 import { parsePolicy } from './policy-document.ts';
 
 describe('patterns that are costly to match', () => {
@@ -74,28 +74,28 @@ describe('operators', () => {
     ['ArnNotEquals', 'arn:aws:iam::p:user/ann', ['arn:aws:iam::p:user/ann'], false],
     ['ArnNotLike', 'arn:aws:iam::p:user/ann', ['arn:aws:iam::q:*'], true],
   ])('%s %s %j: %s', (operator, actual, wanted, outcome) => {
-    expect(holds(operator, [actual], wanted)).toBe(outcome);
-    expect(holds(`${operator}IfExists`, [actual], wanted)).toBe(outcome);
+    expect(conditionHolds(operator, [actual], wanted)).toBe(outcome);
+    expect(conditionHolds(`${operator}IfExists`, [actual], wanted)).toBe(outcome);
   });
 
   test('a missing key satisfies only negated and IfExists operators', () => {
-    expect(holds('StringEquals', undefined, ['a'])).toBe(false);
-    expect(holds('StringEqualsIfExists', undefined, ['a'])).toBe(true);
-    expect(holds('StringNotEquals', undefined, ['a'])).toBe(true);
-    expect(holds('Null', undefined, ['true'])).toBe(true);
-    expect(holds('Null', undefined, ['false'])).toBe(false);
-    expect(holds('Null', ['x'], ['false'])).toBe(true);
+    expect(conditionHolds('StringEquals', undefined, ['a'])).toBe(false);
+    expect(conditionHolds('StringEqualsIfExists', undefined, ['a'])).toBe(true);
+    expect(conditionHolds('StringNotEquals', undefined, ['a'])).toBe(true);
+    expect(conditionHolds('Null', undefined, ['true'])).toBe(true);
+    expect(conditionHolds('Null', undefined, ['false'])).toBe(false);
+    expect(conditionHolds('Null', ['x'], ['false'])).toBe(true);
   });
 
   test('an empty set satisfies ForAllValues but not ForAnyValue', () => {
     const tags = ['a', 'b'];
-    expect(holds('ForAllValues:StringEquals', tags, ['a', 'b', 'c'])).toBe(true);
-    expect(holds('ForAllValues:StringEquals', tags, ['a'])).toBe(false);
-    expect(holds('ForAnyValue:StringEquals', tags, ['a'])).toBe(true);
-    expect(holds('ForAnyValue:StringNotEquals', tags, ['a'])).toBe(true);
-    expect(holds('ForAllValues:StringEquals', undefined, ['a'])).toBe(true);
-    expect(holds('ForAnyValue:StringEquals', undefined, ['a'])).toBe(false);
-    expect(holds('ForAnyValue:StringNotEquals', undefined, ['a'])).toBe(false);
+    expect(conditionHolds('ForAllValues:StringEquals', tags, ['a', 'b', 'c'])).toBe(true);
+    expect(conditionHolds('ForAllValues:StringEquals', tags, ['a'])).toBe(false);
+    expect(conditionHolds('ForAnyValue:StringEquals', tags, ['a'])).toBe(true);
+    expect(conditionHolds('ForAnyValue:StringNotEquals', tags, ['a'])).toBe(true);
+    expect(conditionHolds('ForAllValues:StringEquals', undefined, ['a'])).toBe(true);
+    expect(conditionHolds('ForAnyValue:StringEquals', undefined, ['a'])).toBe(false);
+    expect(conditionHolds('ForAnyValue:StringNotEquals', undefined, ['a'])).toBe(false);
   });
 
   test('invalid operator names are not recognized', () => {
@@ -107,9 +107,9 @@ describe('operators', () => {
 test('wildcards match as patterns, and escaped text matches literally', () => {
   expect(matchesGlob('a*b?c', 'aXXbYc')).toBe(true);
   expect(matchesGlob('a*b', 'a')).toBe(false);
-  expect(matchesGlob(`home/${literally('*')}/x`, 'home/ann/x')).toBe(false);
-  expect(matchesGlob(`home/${literally('*')}/x`, 'home/*/x')).toBe(true);
-  expect(matchesGlob(literally('a?'), 'ab')).toBe(false);
+  expect(matchesGlob(`home/${escapeGlob('*')}/x`, 'home/ann/x')).toBe(false);
+  expect(matchesGlob(`home/${escapeGlob('*')}/x`, 'home/*/x')).toBe(true);
+  expect(matchesGlob(escapeGlob('a?'), 'ab')).toBe(false);
 });
 
 function policy(statement: Record<string, unknown>, bucket = 'b') {
@@ -120,7 +120,7 @@ function policy(statement: Record<string, unknown>, bucket = 'b') {
   });
 }
 
-function ask(changes: Partial<PolicyQuestion> = {}, context: Record<string, string> = {}) {
+function ask(changes: Partial<PolicyRequest> = {}, context: Record<string, string> = {}) {
   return {
     principal: { accountId: 'p', canonicalId: 'p', arns: ['arn:aws:iam::p:user/ann'] },
     action: 's3:GetObject',

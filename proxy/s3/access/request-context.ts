@@ -4,7 +4,7 @@ import { parseTagQuery, tagsOf } from '../config/tags.ts';
 import type { Caller, S3Request } from '../request/request.ts';
 import type { PrincipalNames } from './evaluate-policy.ts';
 
-export interface AskedObject {
+export interface AddressedObject {
   readonly key: string;
   /** Stands for all objects whose keys start with `key`. */
   readonly isPrefix?: boolean;
@@ -24,7 +24,7 @@ export function principalOf(caller: Caller): PrincipalNames {
   return { accountId, canonicalId: accountId, arns };
 }
 
-export type Asking = Pick<
+export type ConditionSource = Pick<
   S3Request,
   | 'caller'
   | 'nowMs'
@@ -45,9 +45,9 @@ function one(value: string | undefined): Values {
 
 /** Maps lowercase keys to values; undefined if the request has none. */
 export function contextOf(
-  request: Asking,
+  request: ConditionSource,
   container: Pick<Container, 'account'>,
-  object: AskedObject | undefined,
+  object: AddressedObject | undefined,
 ): (key: string) => Values {
   const { caller } = request;
   const nowMs = request.nowMs;
@@ -104,12 +104,12 @@ function principalType(caller: Caller | undefined): string {
   return caller.identity.roleArn === undefined ? 'User' : 'AssumedRole';
 }
 
-function lockOf({ requestLock, head }: Asking, what: string): string | undefined {
+function lockOf({ requestLock, head }: ConditionSource, what: string): string | undefined {
   const name = `x-amz-object-lock-${what}`;
   return requestLock === undefined ? head.headers.get(name) : requestLock[name];
 }
 
-function remainingDays(request: Asking): string | undefined {
+function remainingDays(request: ConditionSource): string | undefined {
   const until = lockOf(request, 'retain-until-date');
   const ms = until === undefined ? Number.NaN : Date.parse(until);
   return Number.isNaN(ms) ? undefined : String(Math.ceil((ms - request.nowMs) / 86_400_000));
@@ -123,7 +123,7 @@ function tagValue(tags: Tags | undefined, key: string): Values {
   return one(tags?.find(([name]) => name.toLowerCase() === tagKey)?.[1]);
 }
 
-function requestTags(request: Asking): Tags | undefined {
+function requestTags(request: ConditionSource): Tags | undefined {
   if (request.requestTags !== undefined) return request.requestTags;
   const header = request.head.headers.get('x-amz-tagging');
   return header === undefined ? undefined : parseTagQuery(header);

@@ -54,7 +54,7 @@ export function fallbackPlan(setting: 'crc64nvme' | 'none'): ChecksumPlan | unde
 }
 
 /** A part's checksum is shown only if the client requested it. */
-export function shownChecksums(checksums: Fields, plan: ChecksumPlan | undefined): Fields {
+export function visibleChecksums(checksums: Fields, plan: ChecksumPlan | undefined): Fields {
   if (plan !== undefined) return checksums;
   const { crc64nvme: _, ...others } = checksums;
   return others;

@@ -99,7 +99,7 @@ function checkedBody(data: BodySource, length: number | undefined, checks: Check
 }
 
 /** Verifies the declared checksums of data other than the request's own body. */
-export async function checkedSums(
+export async function verifyChecksums(
   head: RequestHead,
   data: AsyncIterable<Buffer>,
   fallback?: ChecksumAlgorithm,

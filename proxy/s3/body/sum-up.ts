@@ -6,16 +6,16 @@ import {
   startChecksum,
 } from './checksum-algorithms.ts';
 
-export interface SummedBody {
+export interface ChecksummedBody {
   readonly body: AsyncIterable<Buffer>;
   /** Valid after the body's end; empty without an algorithm. */
   checksums(): Fields;
 }
 
-export async function sumUp(
+export async function computeChecksum(
   body: AsyncIterable<Buffer>,
   algorithm: ChecksumAlgorithm | undefined,
-): Promise<SummedBody> {
+): Promise<ChecksummedBody> {
   if (algorithm === undefined) return { body, checksums: () => ({}) };
   const running = await startChecksum(algorithm);
   return {
@@ -25,13 +25,13 @@ export async function sumUp(
 }
 
 /** For an algorithm that is known only when the body is first read. */
-export function sumUpLate(
+export function computeChecksumLazily(
   body: AsyncIterable<Buffer>,
   requested: () => ChecksumAlgorithm | undefined,
-): SummedBody {
-  let summed: SummedBody | undefined;
+): ChecksummedBody {
+  let summed: ChecksummedBody | undefined;
   const opening = async function* () {
-    summed = await sumUp(body, requested());
+    summed = await computeChecksum(body, requested());
     yield* summed.body;
   };
   return { body: opening(), checksums: () => summed?.checksums() ?? {} };

@@ -3,7 +3,7 @@
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
-import { wordOf } from './bucket-document.ts';
+import { enumText } from './bucket-document.ts';
 
 /** `event`: by the day of the requests; `delivery`: by when the object is written. */
 export type LogKeyFormat = 'plain' | 'simple' | 'event' | 'delivery';
@@ -18,7 +18,7 @@ export function parseKeyFormat(node: XmlNode | undefined): LogKeyFormat {
     throw malformedXml('TargetObjectKeyFormat needs either SimplePrefix or PartitionedPrefix');
   if (parted === undefined) return 'simple';
   if (parted.child('PartitionDateSource') === undefined) return 'delivery';
-  return sources[wordOf(parted, 'PartitionDateSource', ['EventTime', 'DeliveryTime'])];
+  return sources[enumText(parted, 'PartitionDateSource', ['EventTime', 'DeliveryTime'])];
 }
 
 export function renderKeyFormat(format: LogKeyFormat): string {

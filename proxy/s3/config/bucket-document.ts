@@ -1,5 +1,5 @@
 /** Bucket configurations of one XML document each: validated on PUT, and stored as rendered. */
-import { type Container, type ContainerChange, type Fields, placeOf } from '#objects';
+import { type Container, type ContainerChange, containerNameOf, type Fields } from '#objects';
 import { openBucket } from '../access/access.ts';
 import type { Action } from '../access/actions.ts';
 import { readDocument } from '../body/read-document.ts';
@@ -12,7 +12,7 @@ import { parseStoredXml, parseXml, type XmlNode } from '../xml/parse.ts';
 import { malformedXml, shortened, type XmlSchema } from '../xml/schema.ts';
 import { s3Document } from '../xml/write.ts';
 
-export interface Surroundings {
+export interface DocumentCheckContext {
   readonly container: Container;
   readonly request: S3Request;
   readonly services: S3Services;
@@ -39,7 +39,7 @@ export interface BucketDocument<T> {
   readonly parse: (root: XmlNode) => T;
   readonly render: (value: T) => string;
   /** Checks that need more than the document; may be slow, may throw. */
-  readonly check?: (value: T, around: Surroundings) => Promise<void> | void;
+  readonly check?: (value: T, around: DocumentCheckContext) => Promise<void> | void;
   /** The index that lists the bucket for background work while it has this document. */
   readonly duty?: string;
   /** Lets full devices accept the document, because it can delete objects. */
@@ -98,7 +98,7 @@ export function putDocument<T>(document: BucketDocument<T>): Operation {
     const { system } = await changeSystem(container, services, fields, { frees: usesReserve });
     // After the write, because the worker drops index entries of buckets without rules.
     if (document.duty !== undefined)
-      await services.objects.duties.ensure(document.duty, placeOf(container));
+      await services.objects.duties.ensure(document.duty, containerNameOf(container));
     return emptyReply(200, headerOf(document, system));
   };
 }
@@ -162,7 +162,7 @@ export function requiredText(node: XmlNode, name: string): string {
 }
 
 /** The text of a child element, which must be one of the allowed values. */
-export function wordOf<W extends string>(
+export function enumText<W extends string>(
   node: XmlNode | undefined,
   name: string,
   words: readonly W[],

@@ -1,6 +1,6 @@
 /** A bucket's CORS configuration. */
 
-import { Effort, matchesGlob } from '../access/glob.ts';
+import { MatchBudget, matchesGlob } from '../access/glob.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
@@ -84,7 +84,7 @@ function renderRule(rule: CorsRule): string {
   );
 }
 
-export interface CorsQuestion {
+export interface CorsRequest {
   readonly origin: string;
   readonly method: string;
   /** Lower case. */
@@ -94,9 +94,9 @@ export interface CorsQuestion {
 /** The first matching rule; undefined also if matching exhausts its budget. */
 export function findCorsRule(
   rules: readonly CorsRule[],
-  { origin, method, headers }: CorsQuestion,
+  { origin, method, headers }: CorsRequest,
 ): CorsRule | undefined {
-  const effort = new Effort();
+  const effort = new MatchBudget();
   const fits = (pattern: string, name: string) =>
     effort.spend(pattern.length + 1) && matchesGlob(pattern.toLowerCase(), name, effort);
   return rules.find(
@@ -107,7 +107,7 @@ export function findCorsRule(
   );
 }
 
-export function corsHeaders(rule: CorsRule, question: CorsQuestion): Record<string, string> {
+export function corsHeaders(rule: CorsRule, question: CorsRequest): Record<string, string> {
   const isAnyone = rule.origins.includes('*');
   return {
     'access-control-allow-origin': isAnyone ? '*' : question.origin,

@@ -4,7 +4,7 @@ import { S3Failure } from '../reply/s3-failure.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml, shortened } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
-import { requiredText, wordOf } from './bucket-document.ts';
+import { enumText, requiredText } from './bucket-document.ts';
 
 export const inventoryFields = [
   'Size',
@@ -49,12 +49,12 @@ export function parseInventory(root: XmlNode): Inventory {
   const optional = root.child('OptionalFields')?.children('Field') ?? [];
   return {
     id: requiredText(root, 'Id'),
-    enabled: wordOf(root, 'IsEnabled', ['true', 'false']) === 'true',
+    enabled: enumText(root, 'IsEnabled', ['true', 'false']) === 'true',
     bucket: arn,
     prefix: destination.childText('Prefix') ?? '',
     filterPrefix: root.child('Filter')?.childText('Prefix') ?? '',
-    allVersions: wordOf(root, 'IncludedObjectVersions', ['All', 'Current']) === 'All',
-    frequency: wordOf(root.child('Schedule'), 'Frequency', ['Daily', 'Weekly']),
+    allVersions: enumText(root, 'IncludedObjectVersions', ['All', 'Current']) === 'All',
+    frequency: enumText(root.child('Schedule'), 'Frequency', ['Daily', 'Weekly']),
     fields: optional.map(({ text }) => fieldOf(text.trim())),
   };
 }

@@ -11,9 +11,9 @@ import { element, optionalElement, wrap } from '../xml/write.ts';
 import {
   type BucketDocument,
   type DocumentHeader,
+  enumText,
   requiredText,
   wholeNumber,
-  wordOf,
 } from './bucket-document.ts';
 import { checkTags, objectTagsMax, renderTag } from './tags.ts';
 
@@ -25,12 +25,12 @@ export interface LifecycleFilter {
 }
 
 /** A number of days, or a date in milliseconds. */
-export interface When {
+export interface LifecycleSchedule {
   readonly days?: number;
   readonly dateMs?: number;
 }
 
-export interface Transition extends When {
+export interface Transition extends LifecycleSchedule {
   readonly storageClass: string;
 }
 
@@ -40,7 +40,7 @@ export interface LifecycleRule {
   readonly filter: LifecycleFilter;
   /** Returned in the form received: the legacy `Prefix`, or a `Filter`. */
   readonly shown: string;
-  readonly expiration: When | undefined;
+  readonly expiration: LifecycleSchedule | undefined;
   readonly expiredMarkers: boolean;
   readonly noncurrentDays: number | undefined;
   readonly newerNoncurrent: number | undefined;
@@ -109,7 +109,7 @@ function checkSense({ filter, expiration, expiredMarkers, transitions }: Lifecyc
       'InvalidRequest',
       "'ObjectSizeLessThan' has to be a value greater than 'ObjectSizeGreaterThan'.",
     );
-  const all: readonly When[] =
+  const all: readonly LifecycleSchedule[] =
     expiration === undefined ? transitions : [...transitions, expiration];
   const dated = all.filter(({ dateMs }) => dateMs !== undefined).length;
   if (dated > 0 && dated < all.length)
@@ -152,7 +152,7 @@ function parseRule(node: XmlNode): LifecycleRule {
   const abort = node.child('AbortIncompleteMultipartUpload');
   const rule: LifecycleRule = {
     id: '',
-    enabled: wordOf(node, 'Status', ['Enabled', 'Disabled']) === 'Enabled',
+    enabled: enumText(node, 'Status', ['Enabled', 'Disabled']) === 'Enabled',
     filter,
     shown:
       filterNode === undefined
@@ -238,7 +238,7 @@ function positiveDays(node: XmlNode, name: string, action: string): number {
   return days;
 }
 
-function parseExpiration(node: XmlNode): When | undefined {
+function parseExpiration(node: XmlNode): LifecycleSchedule | undefined {
   const days = node.childText('Days');
   const date = node.childText('Date');
   const marker = node.childText('ExpiredObjectDeleteMarker');
@@ -283,7 +283,7 @@ function renderFilter(filter: LifecycleFilter, node: XmlNode): string {
   return wrap('Filter', node.children('And').length > 0 ? wrap('And', inner) : inner);
 }
 
-function renderWhen({ days, dateMs }: When): string {
+function renderWhen({ days, dateMs }: LifecycleSchedule): string {
   return (
     optionalElement('Days', days) +
     optionalElement('Date', dateMs === undefined ? undefined : new Date(dateMs).toISOString())

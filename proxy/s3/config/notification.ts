@@ -129,7 +129,7 @@ function renderRule({
 }
 
 /** Whether the rule matches an event, such as `s3:ObjectCreated:Put`, and a key. */
-export function isAbout(rule: NotificationRule, event: string, key: string): boolean {
+export function matchesEvent(rule: NotificationRule, event: string, key: string): boolean {
   const group = `${event.split(':').slice(0, 2).join(':')}:*`;
   return (
     (rule.events.includes(event) || rule.events.includes(group)) &&

@@ -2,12 +2,12 @@
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { type S3World, startS3World } from '../testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from '../testing/s3-world.ts';
 import { type Call, send } from '../testing/signed-client.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World();
+  world = await startS3TestServer();
 });
 afterAll(() => world.close());
 

@@ -16,7 +16,7 @@ import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import { type BucketDocument, documentOf, wholeNumber, wordOf } from './bucket-document.ts';
+import { type BucketDocument, documentOf, enumText, wholeNumber } from './bucket-document.ts';
 
 export type LockMode = 'GOVERNANCE' | 'COMPLIANCE';
 const modes = ['GOVERNANCE', 'COMPLIANCE'] as const;
@@ -53,10 +53,10 @@ export const objectLockDocument: BucketDocument<ObjectLock> = {
 export const lockWithoutDefault = element('ObjectLockEnabled', 'Enabled');
 
 function parseLock(root: XmlNode): ObjectLock {
-  wordOf(root, 'ObjectLockEnabled', ['Enabled']);
+  enumText(root, 'ObjectLockEnabled', ['Enabled']);
   const retention = root.child('Rule')?.child('DefaultRetention');
   if (retention === undefined) return { retention: undefined };
-  const mode = wordOf(retention, 'Mode', modes);
+  const mode = enumText(retention, 'Mode', modes);
   const [days, years] = [period(retention, 'Days', 36_500), period(retention, 'Years', 100)];
   if ((days === undefined) === (years === undefined))
     throw malformedXml('DefaultRetention needs exactly one of Days and Years');

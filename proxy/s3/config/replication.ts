@@ -8,7 +8,7 @@ import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml, type XmlElement } from '../xml/schema.ts';
 import { element, wrap } from '../xml/write.ts';
-import { type BucketDocument, requiredText, wholeNumber, wordOf } from './bucket-document.ts';
+import { type BucketDocument, enumText, requiredText, wholeNumber } from './bucket-document.ts';
 import { objectTagsMax, parseTags } from './tags.ts';
 
 export interface BucketArn {
@@ -68,7 +68,7 @@ export const invalidRequest = (message: string): S3Failure =>
   new S3Failure('InvalidRequest', { message });
 
 const isOn = (node: XmlNode | undefined): boolean =>
-  node !== undefined && wordOf(node, 'Status', ['Enabled', 'Disabled']) === 'Enabled';
+  node !== undefined && enumText(node, 'Status', ['Enabled', 'Disabled']) === 'Enabled';
 
 const render = ({ name, text, elements }: XmlElement): string =>
   elements.length === 0 ? element(name, text) : wrap(name, elements.map(render).join(''));
@@ -97,7 +97,7 @@ function parseRule(node: XmlNode): ReplicationRule {
       'ReplicaKmsKeyID must be specified if SseKmsEncryptedObjects tag is present.',
     );
   const translation = destination.child('AccessControlTranslation');
-  if (translation !== undefined) wordOf(translation, 'Owner', ['Destination']);
+  if (translation !== undefined) enumText(translation, 'Owner', ['Destination']);
   const inner = node.elements
     .filter(({ name }) => name !== 'ID')
     .map(render)

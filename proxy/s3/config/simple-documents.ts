@@ -7,7 +7,7 @@ import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { isTrue, malformedXml } from '../xml/schema.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import { type BucketDocument, wordOf } from './bucket-document.ts';
+import { type BucketDocument, enumText } from './bucket-document.ts';
 import { bucketTagsMax, parseTagSet, renderTagSet } from './tags.ts';
 
 export const taggingDocument: BucketDocument<TagList> = {
@@ -26,7 +26,7 @@ export const requestPaymentDocument: BucketDocument<Payer> = {
   schema: xmlSchemas.requestPayment,
   actions: { get: 's3:GetBucketRequestPayment', put: 's3:PutBucketRequestPayment' },
   absent: { inner: element('Payer', 'BucketOwner') },
-  parse: (root) => wordOf(root, 'Payer', ['BucketOwner', 'Requester'] as const),
+  parse: (root) => enumText(root, 'Payer', ['BucketOwner', 'Requester'] as const),
   render: (payer) => element('Payer', payer),
   check: (payer) => {
     if (payer === 'Requester')
@@ -41,7 +41,7 @@ export const accelerateDocument: BucketDocument<'Enabled' | 'Suspended'> = {
   schema: xmlSchemas.accelerate,
   actions: { get: 's3:GetAccelerateConfiguration', put: 's3:PutAccelerateConfiguration' },
   absent: { inner: '' },
-  parse: (root) => wordOf(root, 'Status', ['Enabled', 'Suspended'] as const),
+  parse: (root) => enumText(root, 'Status', ['Enabled', 'Suspended'] as const),
   render: (status) => element('Status', status),
   check: (status) => {
     if (status === 'Enabled')
@@ -52,7 +52,7 @@ export const accelerateDocument: BucketDocument<'Enabled' | 'Suspended'> = {
 };
 
 /** `access/bucket-rights.ts` stores the enabled settings as a list of these names. */
-export const publicAccessWords = [
+export const publicAccessFlags = [
   'BlockPublicAcls',
   'IgnorePublicAcls',
   'BlockPublicPolicy',
@@ -60,12 +60,12 @@ export const publicAccessWords = [
 ] as const;
 
 export function parsePublicAccess(root: XmlNode): string {
-  return publicAccessWords.filter((name) => isTrue(root.childText(name))).join(',');
+  return publicAccessFlags.filter((name) => isTrue(root.childText(name))).join(',');
 }
 
 export function renderPublicAccess(stored: string): string {
   const on = stored.split(',');
-  return publicAccessWords.map((name) => element(name, on.includes(name))).join('');
+  return publicAccessFlags.map((name) => element(name, on.includes(name))).join('');
 }
 
 export const ownershipDocument: BucketDocument<Ownership> = {
@@ -73,7 +73,7 @@ export const ownershipDocument: BucketDocument<Ownership> = {
   schema: xmlSchemas.ownership,
   actions: { get: 's3:GetBucketOwnershipControls', put: 's3:PutBucketOwnershipControls' },
   absent: { error: 'OwnershipControlsNotFoundError' },
-  parse: (root) => wordOf(root.child('Rule'), 'ObjectOwnership', ownerships),
+  parse: (root) => enumText(root.child('Rule'), 'ObjectOwnership', ownerships),
   render: renderOwnership,
 };
 
@@ -97,7 +97,7 @@ export const encryptionDocument: BucketDocument<EncryptionRule> = {
   parse: (root) => {
     const rule = root.child('Rule');
     const by = rule?.child('ApplyServerSideEncryptionByDefault');
-    const algorithm = wordOf(by, 'SSEAlgorithm', ['AES256', 'aws:kms'] as const);
+    const algorithm = enumText(by, 'SSEAlgorithm', ['AES256', 'aws:kms'] as const);
     const keyId = by?.childText('KMSMasterKeyID')?.trim() || undefined;
     if (keyId !== undefined && algorithm === 'AES256')
       throw malformedXml('KMSMasterKeyID needs the SSEAlgorithm aws:kms');

@@ -2,7 +2,7 @@
 
 import { isOwner } from '../../access/caller.ts';
 import { evaluatePolicy } from '../access/evaluate-policy.ts';
-import { Effort } from '../access/glob.ts';
+import { MatchBudget } from '../access/glob.ts';
 import { parsePolicy } from '../access/policy-document.ts';
 import { principalOf, userNameOf } from '../access/request-context.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -22,7 +22,7 @@ function verdictsOf({ caller, context }: Query, action: string, resource: string
   const { identity } = caller;
   const principal = principalOf(caller);
   const question = { principal, action, resource, context };
-  const effort = new Effort();
+  const effort = new MatchBudget();
   const verdictOf = (text: string) => evaluatePolicy(parsePolicy(text, {}), question, effort);
   const { policies = [], sessionPolicy } = identity;
   const verdicts = policies.map(verdictOf);

@@ -1,12 +1,12 @@
 /** IAM users, roles and sessions are valid only while their project is. */
 import { expect, test } from 'vitest';
-import { startS3World } from '../testing/s3-world.ts';
+import { startS3TestServer } from '../testing/s3-world.ts';
 import { send } from '../testing/signed-client.ts';
 
 test('IAM credentials become invalid as soon as their project is disabled or deleted', async () => {
   let open = true;
   let revoked = () => {};
-  const world = await startS3World({
+  const world = await startS3TestServer({
     authenticator: {
       isProjectOpen: async () => open,
       onRevoked: (listener) => {

@@ -1,5 +1,5 @@
 /** IAM groups, whose policies apply to all their users. */
-import { shownArn } from '../access/account-number.ts';
+import { arnWithAccountNumber } from '../access/account-number.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
 import { checkName, pathOf, timeText } from './checks.ts';
@@ -19,7 +19,9 @@ function renderGroup({ caller }: Query, group: Group): string {
     element('GroupId', group.id) +
     element(
       'Arn',
-      shownArn(`arn:aws:iam::${ownerId(caller.account)}:group${group.path}${group.name}`),
+      arnWithAccountNumber(
+        `arn:aws:iam::${ownerId(caller.account)}:group${group.path}${group.name}`,
+      ),
     ) +
     element('CreateDate', timeText(group.createdMs))
   );

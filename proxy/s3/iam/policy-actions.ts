@@ -1,5 +1,5 @@
 /** Inline and attached policies, the same for users, groups and roles. */
-import { shownArn } from '../access/account-number.ts';
+import { arnWithAccountNumber } from '../access/account-number.ts';
 import { element, wrap } from '../xml/write.ts';
 import { checkMayManage, checkName, checkPolicy } from './checks.ts';
 import { IamFailure } from './iam-failure.ts';
@@ -108,7 +108,10 @@ export function policyActions<T extends HasPolicies>(
     [`ListAttached${word}Policies`]: async (query) => {
       const { attached } = await holder.get(query, nameOf(query));
       const members = attached.map((arn) =>
-        wrap('member', element('PolicyName', nameOfArn(arn)) + element('PolicyArn', shownArn(arn))),
+        wrap(
+          'member',
+          element('PolicyName', nameOfArn(arn)) + element('PolicyArn', arnWithAccountNumber(arn)),
+        ),
       );
       return wrap('AttachedPolicies', members.join('')) + element('IsTruncated', false);
     },

@@ -22,7 +22,7 @@ export async function findOwnPolicy(
   return policy !== undefined && policyArn(account, policy) === arn ? policy : undefined;
 }
 
-export function textInUse({ versions, used }: Policy): string {
+export function defaultVersionText({ versions, used }: Policy): string {
   return versions.find(({ number }) => number === used)?.text ?? '';
 }
 
@@ -35,7 +35,7 @@ export async function findPolicyText(
   const everybodys = managedPolicy(arn);
   if (everybodys !== undefined) return everybodys;
   const own = await findOwnPolicy(store, account, arn);
-  return own && textInUse(own);
+  return own && defaultVersionText(own);
 }
 
 export function noSuchPolicy(arn: string): IamFailure {

@@ -1,5 +1,5 @@
 /** IAM roles, which users of any project can be allowed to assume. */
-import { shownArn } from '../access/account-number.ts';
+import { arnWithAccountNumber } from '../access/account-number.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { element, wrap } from '../xml/write.ts';
 import { checkName, checkPolicy, pathOf, timeText } from './checks.ts';
@@ -17,7 +17,7 @@ function renderRole({ caller }: Query, role: Role): string {
     element('RoleId', role.id) +
     element(
       'Arn',
-      shownArn(`arn:aws:iam::${ownerId(caller.account)}:role${role.path}${role.name}`),
+      arnWithAccountNumber(`arn:aws:iam::${ownerId(caller.account)}:role${role.path}${role.name}`),
     ) +
     element('CreateDate', timeText(role.createdMs)) +
     element('AssumeRolePolicyDocument', encodeURIComponent(role.trust)) +

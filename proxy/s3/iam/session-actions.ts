@@ -1,7 +1,7 @@
 /** STS: GetCallerIdentity, GetSessionToken and AssumeRole. */
 
-import { accountNumber, shownArn, withProjectId } from '../access/account-number.ts';
-import { evaluatePolicy, isItself } from '../access/evaluate-policy.ts';
+import { accountNumber, arnWithAccountNumber, withProjectId } from '../access/account-number.ts';
+import { evaluatePolicy, namesPrincipal } from '../access/evaluate-policy.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { parsePolicy } from '../access/policy-document.ts';
 import { principalOf } from '../access/request-context.ts';
@@ -17,7 +17,7 @@ export const sessionActions: Readonly<Record<string, Action>> = {
     const { identity } = caller;
     const [arn = ''] = principalOf(caller).arns;
     return (
-      element('Arn', shownArn(identity.sessionArn ?? arn)) +
+      element('Arn', arnWithAccountNumber(identity.sessionArn ?? arn)) +
       element('UserId', identity.userId) +
       element('Account', accountNumber(ownerId(caller.account)))
     );
@@ -82,7 +82,10 @@ async function assumeRole(query: Query): Promise<string> {
   });
   const who =
     element('AssumedRoleId', `${role.id}:${session}`) +
-    element('Arn', shownArn(`arn:aws:sts::${project}:assumed-role/${role.name}/${session}`));
+    element(
+      'Arn',
+      arnWithAccountNumber(`arn:aws:sts::${project}:assumed-role/${role.name}/${session}`),
+    );
   return renderKeys(keys) + wrap('AssumedRoleUser', who);
 }
 
@@ -100,7 +103,8 @@ function trustOf({ caller, context }: Query, trust: string): 'no' | 'yes' | 'by-
     if (evaluatePolicy(statements, question) !== 'allow') return 'no';
     const named = statements.filter(
       ({ principals }) =>
-        principals?.inverted === false && principals.aws.some((arn) => isItself(arn, principal)),
+        principals?.inverted === false &&
+        principals.aws.some((arn) => namesPrincipal(arn, principal)),
     );
     return evaluatePolicy(named, question) === 'allow' ? 'by-name' : 'yes';
   } catch (error) {

@@ -1,5 +1,5 @@
 /** IAM customer managed policies, with up to five versions each. */
-import { shownArn } from '../access/account-number.ts';
+import { arnWithAccountNumber } from '../access/account-number.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
 import { checkName, checkPolicy, pathOf, timeText } from './checks.ts';
 import { IamFailure } from './iam-failure.ts';
@@ -53,7 +53,7 @@ function renderPolicy(arn: string, policy: Policy, attachments: number): string 
   return (
     element('PolicyName', policy.name) +
     element('PolicyId', policy.id) +
-    element('Arn', shownArn(arn)) +
+    element('Arn', arnWithAccountNumber(arn)) +
     element('Path', policy.path) +
     element('DefaultVersionId', `v${policy.used}`) +
     element('AttachmentCount', attachments) +

@@ -1,6 +1,6 @@
 /** IAM users and access keys. Without a user name, the IAM or Keystone caller is meant. */
 
-import { shownArn } from '../access/account-number.ts';
+import { arnWithAccountNumber } from '../access/account-number.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { userNameOf } from '../access/request-context.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
@@ -23,7 +23,7 @@ export function renderUser(query: Query, user: User): string {
     element('Path', user.path) +
     element('UserName', user.name) +
     element('UserId', user.id) +
-    element('Arn', shownArn(arnOf(query, user))) +
+    element('Arn', arnWithAccountNumber(arnOf(query, user))) +
     element('CreateDate', timeText(user.createdMs)) +
     (user.tags === undefined ? '' : renderTags(user.tags))
   );
@@ -60,7 +60,7 @@ function renderCaller({ caller }: Query): string {
     element('Path', '/') +
     element('UserName', userName) +
     element('UserId', userId) +
-    element('Arn', shownArn(`arn:aws:iam::${ownerId(caller.account)}:user/${userName}`))
+    element('Arn', arnWithAccountNumber(`arn:aws:iam::${ownerId(caller.account)}:user/${userName}`))
   );
 }
 

@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { type BackgroundWork, isFailure, type Logger, messageOf, type StepOutcome } from '#common';
-import type { Container, DutyPlace } from '#objects';
+import type { Container, ContainerName } from '#objects';
 import { isAtHome } from '#objects';
 import {
   type Inventory,
@@ -24,7 +24,7 @@ export const inventoryDuty = 'inventory';
 const dayMs = 86_400_000;
 
 export function inventoryWork(context: ReportContext & { readonly log: Logger }): BackgroundWork {
-  let after: DutyPlace | undefined;
+  let after: ContainerName | undefined;
   let failedInRound: Error | undefined;
   const work = {
     name: 'inventory',
@@ -56,7 +56,7 @@ export function inventoryWork(context: ReportContext & { readonly log: Logger })
 }
 
 /** False while the bucket has an inventory that is not finished. */
-async function visit(context: ReportContext, entry: DutyPlace): Promise<boolean> {
+async function visit(context: ReportContext, entry: ContainerName): Promise<boolean> {
   const { objects } = context;
   objects.containers.forget(entry.account, entry.name);
   let source: Container;

@@ -3,16 +3,16 @@
 import { isFailure } from '#common';
 import {
   type Container,
-  type DeletionFacts,
-  notJustified,
+  type DeletionCandidate,
   type ObjectInfo,
+  ruleNoLongerApplies,
   storageClassField,
 } from '#objects';
 import { lifecycleDocument } from '../config/lifecycle.ts';
 import { replicationStatus } from '../replication/status.ts';
 import type { LifecycleContext } from './context.ts';
 
-export interface Nominee {
+export interface LifecycleCandidate {
   /** As it was when its rules were read. */
   readonly container: Container;
   readonly name: string;
@@ -26,11 +26,11 @@ export function hasSameRules(read: Container, now: Container): boolean {
 }
 
 /** The object was changed, deleted or locked meanwhile. The next round checks it again. */
-export function isOvertaken(error: unknown): boolean {
+export function isConcurrentChange(error: unknown): boolean {
   return isFailure(error) && ['missing', 'conflict', 'denied'].includes(error.kind);
 }
 
-function awaitsReplication(details: DeletionFacts): boolean {
+function awaitsReplication(details: DeletionCandidate): boolean {
   const status = replicationStatus(details.container, details);
   return status === 'PENDING' || status === 'FAILED';
 }
@@ -38,11 +38,11 @@ function awaitsReplication(details: DeletionFacts): boolean {
 /** False when it is no longer due. */
 export async function expire(
   { objects, notifier }: LifecycleContext,
-  { container, name, ...version }: Nominee,
-  isDue: (details: DeletionFacts) => boolean,
+  { container, name, ...version }: LifecycleCandidate,
+  isDue: (details: DeletionCandidate) => boolean,
   newerCountedMax = 0,
 ): Promise<boolean> {
-  const onlyIf = (details: DeletionFacts) =>
+  const onlyIf = (details: DeletionCandidate) =>
     hasSameRules(container, details.container) && isDue(details) && !awaitsReplication(details);
   try {
     const done = await objects.objects.delete(
@@ -60,7 +60,7 @@ export async function expire(
     });
     return true;
   } catch (error) {
-    if (!isOvertaken(error)) throw error;
+    if (!isConcurrentChange(error)) throw error;
     return false;
   }
 }
@@ -68,12 +68,12 @@ export async function expire(
 /** A transition needs space, so its failure must not block later deletions. */
 export async function transition(
   context: LifecycleContext,
-  { container, name, ...version }: Nominee,
+  { container, name, ...version }: LifecycleCandidate,
   classFor: (info: ObjectInfo) => string | undefined,
 ): Promise<void> {
   const change = (present: ObjectInfo) => {
     const to = classFor(present);
-    if (to === undefined) throw notJustified();
+    if (to === undefined) throw ruleNoLongerApplies();
     return { ...present, system: { ...present.system, [storageClassField]: to } };
   };
   try {
@@ -84,7 +84,11 @@ export async function transition(
       context.notifier.tell(undefined, { event: 'LifecycleTransition', container, key: name });
   } catch (error) {
     if (!isFailure(error) || error.kind === 'closed' || error.kind === 'bug') throw error;
-    if (!isOvertaken(error) || error.code === 'policy-unavailable' || error.code === 'blob-missing')
+    if (
+      !isConcurrentChange(error) ||
+      error.code === 'policy-unavailable' ||
+      error.code === 'blob-missing'
+    )
       context.skipped(`${container.name}/${name}`, error);
   }
 }

@@ -4,7 +4,7 @@ import { documentOf } from '../config/bucket-document.ts';
 import { lifecycleDocument } from '../config/lifecycle.ts';
 import { httpDate } from '../request/http-date.ts';
 import type { S3Request } from '../request/request.ts';
-import { dueMs, isAboutObject } from './rule-match.ts';
+import { dueMs, matchesObject } from './rule-match.ts';
 
 export function expirationHeader(
   container: Container,
@@ -15,7 +15,7 @@ export function expirationHeader(
   const rules = documentOf(lifecycleDocument, container) ?? [];
   let first: { readonly id: string; readonly ms: number } | undefined;
   for (const { id, enabled, filter, expiration } of rules) {
-    if (!enabled || expiration === undefined || !isAboutObject(filter, info)) continue;
+    if (!enabled || expiration === undefined || !matchesObject(filter, info)) continue;
     const ms = dueMs(expiration, info.modifiedUs / 1000, request.dayMs);
     if (first === undefined || ms < first.ms) first = { id, ms };
   }

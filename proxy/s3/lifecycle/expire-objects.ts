@@ -3,9 +3,9 @@ import { inParallel } from '#common';
 import { type Container, type ObjectInfo, type ObjectSummary, storageClassField } from '#objects';
 import type { LifecycleRule } from '../config/lifecycle.ts';
 import { standardClass } from '../storage-class.ts';
-import { expire, isOvertaken, transition } from './actions.ts';
+import { expire, isConcurrentChange, transition } from './actions.ts';
 import { dayMsOf, inFlightMax, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
-import { commonPrefix, dueMs, isAboutObject, mayMove } from './rule-match.ts';
+import { commonPrefix, dueMs, matchesObject, mayTransition } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
 
 export async function expireObjects(
@@ -38,7 +38,7 @@ function mayBeDue(
   { rule, entry }: { readonly rule: LifecycleRule; readonly entry: ObjectSummary },
 ): boolean {
   const untagged = { ...rule.filter, tags: [] };
-  if (!isAboutObject(untagged, { name: entry.name, size: entry.size, system: {} })) return false;
+  if (!matchesObject(untagged, { name: entry.name, size: entry.size, system: {} })) return false;
   return (
     isExpired(context, rule, entry.modifiedUs) ||
     transitionOf(context, { container, rules: [rule] }, entry) !== undefined
@@ -63,7 +63,9 @@ function transitionOf(
 ): string | undefined {
   const due = rules
     .flatMap((rule) =>
-      rule.transitions.filter(({ storageClass: to }) => mayMove(container, rule, { size, to })),
+      rule.transitions.filter(({ storageClass: to }) =>
+        mayTransition(container, rule, { size, to }),
+      ),
     )
     .map((each) => ({
       to: each.storageClass,
@@ -86,7 +88,7 @@ async function actOn(
   { entry, rules }: Due,
 ): Promise<void> {
   const ref = { container, name: entry.name };
-  const fitting = (info: ObjectInfo) => rules.filter(({ filter }) => isAboutObject(filter, info));
+  const fitting = (info: ObjectInfo) => rules.filter(({ filter }) => matchesObject(filter, info));
   const isDue = (info: ObjectInfo) =>
     fitting(info).some((rule) => isExpired(context, rule, info.modifiedUs));
   const classFor = (info: ObjectInfo) =>
@@ -96,7 +98,7 @@ async function actOn(
       { ...info, storageClass: info.system[storageClassField] },
     );
   const info = await context.objects.objects.head(ref).catch((error: unknown) => {
-    if (!isOvertaken(error)) throw error;
+    if (!isConcurrentChange(error)) throw error;
   });
   if (info === undefined) return;
   if (isDue(info)) await expire(context, ref, (now) => !now.isDeleteMarker && isDue(now.info));

@@ -1,6 +1,6 @@
 /** Aborts incomplete multipart uploads. */
 import { inParallel } from '#common';
-import { hasSameRules, isOvertaken } from './actions.ts';
+import { hasSameRules, isConcurrentChange } from './actions.ts';
 import { dayMsOf, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
 import { commonPrefix, dueMs } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
@@ -44,6 +44,6 @@ async function abort(
     if (hasSameRules(ref.container, await objects.containers.open(account, name)))
       await objects.uploads.abort(ref);
   } catch (error) {
-    if (!isOvertaken(error)) throw error;
+    if (!isConcurrentChange(error)) throw error;
   }
 }

@@ -2,7 +2,7 @@
 import { inParallel } from '#common';
 import {
   type Container,
-  type DeletionFacts,
+  type DeletionCandidate,
   storageClassField,
   type VersionSummary,
   versioningOf,
@@ -11,7 +11,7 @@ import type { LifecycleRule } from '../config/lifecycle.ts';
 import { standardClass } from '../storage-class.ts';
 import { expire, transition } from './actions.ts';
 import { dayMsOf, inFlightMax, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
-import { commonPrefix, dueMs, isAboutObject, mayMove } from './rule-match.ts';
+import { commonPrefix, dueMs, matchesObject, mayTransition } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
 
 /** State across pages: the key, the time of its last listed version, and its noncurrent count. */
@@ -83,9 +83,10 @@ async function visit(
   const nominee = { container, name, versionId };
   // A listing has no tags.
   const fitting = rules.filter(({ filter }) =>
-    isAboutObject({ ...filter, tags: [] }, { name, size: entry.size, system: {} }),
+    matchesObject({ ...filter, tags: [] }, { name, size: entry.size, system: {} }),
   );
-  const isJustified = (now: DeletionFacts) => rules.some((rule) => isExpired(context, rule, now));
+  const isJustified = (now: DeletionCandidate) =>
+    rules.some((rule) => isExpired(context, rule, now));
   if (isLatest) {
     if (isDeleteMarker && isLast && fitting.some((rule) => endsMarker(context, rule, modifiedUs)))
       await expire(context, nominee, isJustified);
@@ -101,15 +102,19 @@ async function visit(
     await transition(context, nominee, (info) => {
       // The id `null` may belong to a newer version by now.
       if (info.modifiedUs !== modifiedUs) return undefined;
-      const tagged = rules.filter(({ filter }) => isAboutObject(filter, info));
+      const tagged = rules.filter(({ filter }) => matchesObject(filter, info));
       const storageClass = info.system[storageClassField];
       return classOf(context, { ...listed, rules: tagged }, { size: info.size, storageClass });
     });
 }
 
-function isExpired(context: LifecycleContext, rule: LifecycleRule, now: DeletionFacts): boolean {
+function isExpired(
+  context: LifecycleContext,
+  rule: LifecycleRule,
+  now: DeletionCandidate,
+): boolean {
   const { info, noncurrentSinceUs, newerNoncurrent: newer } = now;
-  if (!isAboutObject(rule.filter, info)) return false;
+  if (!matchesObject(rule.filter, info)) return false;
   if (now.isLatest) return now.isExpiredMarker && endsMarker(context, rule, info.modifiedUs);
   return (
     noncurrentSinceUs !== undefined &&
@@ -152,7 +157,8 @@ function classOf(
     .flatMap((rule) =>
       rule.noncurrentTransitions.filter(
         (each) =>
-          newer >= (each.newer ?? 0) && mayMove(container, rule, { size, to: each.storageClass }),
+          newer >= (each.newer ?? 0) &&
+          mayTransition(container, rule, { size, to: each.storageClass }),
       ),
     )
     .map(({ days, storageClass: to }) => ({ to, ms: dueMs({ days }, sinceMs, dayMsOf(context)) }))

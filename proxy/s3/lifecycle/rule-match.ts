@@ -3,18 +3,18 @@ import type { Container, Fields } from '#objects';
 import {
   type LifecycleFilter,
   type LifecycleRule,
+  type LifecycleSchedule,
   transitionMinimum,
-  type When,
 } from '../config/lifecycle.ts';
 import { tagsOf } from '../config/tags.ts';
 
-export interface Matched {
+export interface FilterSubject {
   readonly name: string;
   readonly size: number;
   readonly system: Fields;
 }
 
-export function isAboutObject(filter: LifecycleFilter, object: Matched): boolean {
+export function matchesObject(filter: LifecycleFilter, object: FilterSubject): boolean {
   const { prefix, tags, sizeAbove, sizeBelow } = filter;
   if (!object.name.startsWith(prefix)) return false;
   if (sizeAbove !== undefined && object.size <= sizeAbove) return false;
@@ -28,7 +28,7 @@ const smallBytes = 131_072;
 const archives: ReadonlySet<string> = new Set(['GLACIER', 'DEEP_ARCHIVE']);
 
 /** Small objects are not transitioned, unless the rule has a size filter or predates that. */
-export function mayMove(
+export function mayTransition(
   { system }: Container,
   { filter }: LifecycleRule,
   { size, to }: { readonly size: number; readonly to: string },
@@ -40,7 +40,7 @@ export function mayMove(
 }
 
 /** S3 rounds up to the next midnight. Shortened days, used for testing, are not rounded. */
-export function dueMs(when: When, fromMs: number, dayMs: number): number {
+export function dueMs(when: LifecycleSchedule, fromMs: number, dayMs: number): number {
   if (when.dateMs !== undefined) return when.dateMs;
   const due = fromMs + (when.days ?? 0) * dayMs;
   return dayMs === 86_400_000 ? Math.ceil(due / dayMs) * dayMs : due;

@@ -6,7 +6,7 @@
  */
 
 import { type BackgroundWork, Gate, isFailure, messageOf, type RoundProgress } from '#common';
-import type { Container, DutyPlace } from '#objects';
+import type { Container, ContainerName } from '#objects';
 import { isAtHome, isImporting } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
 import { type LifecycleRule, lifecycleDocument } from '../config/lifecycle.ts';
@@ -27,7 +27,7 @@ const phases = ['objects', 'versions', 'uploads'] as const;
 type Phase = (typeof phases)[number];
 
 interface Position {
-  readonly place: DutyPlace;
+  readonly place: ContainerName;
   readonly phase: Phase;
   /** The marker of the phase's listing; empty at the start. */
   readonly marker: readonly string[];
@@ -147,7 +147,7 @@ async function nextEntry(
 
 async function findContainer(
   { objects }: LifecycleContext,
-  { account, name }: DutyPlace,
+  { account, name }: ContainerName,
 ): Promise<Container | undefined> {
   // The rules may be newer than the cached container.
   objects.containers.forget(account, name);

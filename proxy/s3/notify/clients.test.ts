@@ -8,13 +8,13 @@ import * as path from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { type S3World, startS3World } from '../testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from '../testing/s3-world.ts';
 import { send } from '../testing/signed-client.ts';
 
 let folder: string;
 let port: number;
 let server: ChildProcess;
-let world: S3World;
+let world: S3TestServer;
 
 function startRedis(): ChildProcess {
   const args = ['--port', String(port), '--bind', '127.0.0.1', '--dir', folder, '--save', ''];
@@ -31,7 +31,7 @@ beforeAll(async () => {
     });
   });
   server = startRedis();
-  world = await startS3World({
+  world = await startS3TestServer({
     s3: { notificationTargets: `stream=redis://127.0.0.1:${port}/events` },
   });
 });

@@ -12,7 +12,7 @@ import {
 } from '#common';
 import { requestedDelayMs } from '#common/http/retry-after';
 import { documentOf } from '../config/bucket-document.ts';
-import { isAbout, notificationDocument } from '../config/notification.ts';
+import { matchesEvent, notificationDocument } from '../config/notification.ts';
 import type { S3Settings } from '../settings.ts';
 import { eventDocument } from './event-document.ts';
 import type { Notifier } from './notifier.ts';
@@ -46,7 +46,8 @@ export function createNotifier(options: NotifierOptions): Notifier {
       const nowUs = options.clock.nowUs();
       for (const rule of rules) {
         const target = findTarget(targets, rule.target);
-        if (target === undefined || !isAbout(rule, `s3:${happened.event}`, happened.key)) continue;
+        if (target === undefined || !matchesEvent(rule, `s3:${happened.event}`, happened.key))
+          continue;
         sequence += 1n;
         const sequencer = ((BigInt(Math.floor(nowUs)) << 12n) + (sequence & 4095n))
           .toString(16)

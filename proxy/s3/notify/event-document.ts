@@ -4,10 +4,10 @@ import { uriEncode } from '#common/http/uri-encode';
 import { ownerId } from '../access/owner-id.ts';
 import { regionName } from '../request/region.ts';
 import type { S3Request } from '../request/request.ts';
-import type { Happened } from './notifier.ts';
+import type { BucketEvent } from './notifier.ts';
 
-export interface EventFacts {
-  readonly happened: Happened;
+export interface EventDetails {
+  readonly happened: BucketEvent;
   readonly request: S3Request | undefined;
   readonly configurationId: string;
   readonly region: string;
@@ -16,7 +16,7 @@ export interface EventFacts {
   readonly sequencer: string;
 }
 
-export function eventDocument(details: EventFacts): string {
+export function eventDocument(details: EventDetails): string {
   const { happened, request, configurationId, nowUs, sequencer } = details;
   const { container, event, key, size, etag, versionId } = happened;
   const owner = { principalId: ownerId(container.account) };

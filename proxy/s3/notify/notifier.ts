@@ -2,7 +2,7 @@
 import type { Container } from '#objects';
 import type { S3Request } from '../request/request.ts';
 
-export interface Happened {
+export interface BucketEvent {
   /** `ObjectCreated:Put` and the like. */
   readonly event: string;
   readonly container: Container;
@@ -16,7 +16,7 @@ export interface Notifier {
   /** Whether a target of this name is configured. */
   knows(target: string): boolean;
   /** Returns immediately. If the queue is full, the event is dropped and counted. */
-  tell(request: S3Request | undefined, happened: Happened): void;
+  tell(request: S3Request | undefined, happened: BucketEvent): void;
   close(): Promise<void>;
 }
 

@@ -3,9 +3,9 @@
 import { hash } from 'node:crypto';
 import { Gate } from '#common';
 import {
-  type Consumer,
   type Container,
-  type Destination,
+  type FeedConsumer,
+  type FeedDestination,
   isAtHome,
   type ScanPage,
   versionTimeUs,
@@ -20,14 +20,14 @@ const inFlightMax = 16;
 const storeInFlightMax = 64;
 const scanEntries = 1_000;
 
-export function replicationConsumer(input: Omit<ReplicationParts, 'quotas'>): Consumer {
+export function replicationConsumer(input: Omit<ReplicationParts, 'quotas'>): FeedConsumer {
   let quotas: Quotas | undefined;
   const gates = new Map<string, Gate>();
   const destinationOf = (
     container: Container,
     arn: string,
     rules: readonly ReplicationRule[],
-  ): Destination => {
+  ): FeedDestination => {
     const name = rules[0]?.destination.target ?? '';
     const gate =
       gates.get(name) ?? new Gate({ name, inFlightMax: storeInFlightMax, waitingMax: 10_000 });

@@ -13,7 +13,7 @@ import {
 import { mayDo, ownerId } from '../access/access.ts';
 import { accountNumber } from '../access/account-number.ts';
 import type { Action } from '../access/actions.ts';
-import type { AskedObject } from '../access/request-context.ts';
+import type { AddressedObject } from '../access/request-context.ts';
 import { lockHeaders } from '../config/object-lock.ts';
 import { invalidRequest, type ReplicationRule } from '../config/replication.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -70,7 +70,7 @@ export function checkMayReplicate(
   request: S3Request,
   target: Container,
   action: Action,
-  object: AskedObject,
+  object: AddressedObject,
 ): void {
   if (mayDo(request, target, action, object)) return;
   throw new S3Failure('AccessDenied', {

@@ -41,7 +41,7 @@ export async function preflight(
   return emptyReply(200, corsHeaders(rule, question));
 }
 
-export function asksAcross({ headers }: Exchange): boolean {
+export function isCrossOrigin({ headers }: Exchange): boolean {
   return headers.origin !== undefined;
 }
 

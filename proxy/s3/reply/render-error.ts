@@ -125,13 +125,13 @@ function codeOf(thrown: unknown): S3Code {
   return isServiceCode(thrown.code) ? ofService[thrown.code] : ofKind[thrown.kind];
 }
 
-export interface ErrorPlace {
+export interface S3ErrorContext {
   readonly resource: string;
   readonly requestId: string;
   readonly hostId: string;
 }
 
-export function errorDocument(error: RenderedError, context: ErrorPlace): string {
+export function errorDocument(error: RenderedError, context: S3ErrorContext): string {
   const details = Object.entries(error.details).map(([name, value]) => element(name, value));
   const inner =
     element('Code', error.code) +

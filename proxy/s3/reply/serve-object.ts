@@ -8,7 +8,12 @@ import { lockHeaders } from '../config/object-lock.ts';
 import { tagsOf } from '../config/tags.ts';
 import { expirationHeader } from '../lifecycle/expiration-header.ts';
 import { bytesOf, renderFields } from '../object-fields.ts';
-import { failedReadCondition, judge, rangeApplies, readConditions } from '../request/conditions.ts';
+import {
+  evaluateReadConditions,
+  failedReadCondition,
+  rangeApplies,
+  readConditions,
+} from '../request/conditions.ts';
 import { httpDate } from '../request/http-date.ts';
 import { numberParameter } from '../request/numbers.ts';
 import type { S3Request } from '../request/request.ts';
@@ -17,7 +22,7 @@ import { standardClass, storageClassOf } from '../storage-class.ts';
 import { checksumHeaders, checksumType } from './checksum-headers.ts';
 import { invalidArgument, S3Failure } from './s3-failure.ts';
 
-export interface Serving {
+export interface ReadResponsePlan {
   readonly status: 200 | 206 | 304;
   readonly headers: Readonly<Record<string, string>>;
   readonly range: ByteRange;
@@ -27,8 +32,12 @@ export interface Serving {
 const ofCaches = new Set(['cache-control', 'expires']);
 
 /** Conditions first, then the range, as RFC 9110 §13.2.2 orders them. */
-export function planServing(request: S3Request, container: Container, info: ObjectInfo): Serving {
-  const verdict = judge(readConditions(request.head), info);
+export function planReadResponse(
+  request: S3Request,
+  container: Container,
+  info: ObjectInfo,
+): ReadResponsePlan {
+  const verdict = evaluateReadConditions(readConditions(request.head), info);
   if (verdict === 'failed') throw failedReadCondition(request.head, info);
   const modified = httpDate(info.modifiedUs);
   if (verdict === 'not-modified') {

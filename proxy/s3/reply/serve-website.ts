@@ -13,7 +13,7 @@ import { element, wrap } from '../xml/write.ts';
 import { errorTable, type S3Code } from './error-table.ts';
 import { renderedError } from './render-error.ts';
 import { S3Failure } from './s3-failure.ts';
-import { planServing } from './serve-object.ts';
+import { planReadResponse } from './serve-object.ts';
 
 export async function serveWebsite(request: S3Request, services: S3Services): Promise<S3Reply> {
   const { method } = request.head;
@@ -79,7 +79,7 @@ async function serveKey(
   );
   const target = object.info.system[redirectField];
   if (target !== undefined) return redirect(target, 301);
-  const plan = planServing(request, container, object.info);
+  const plan = planReadResponse(request, container, object.info);
   if (plan.status === 304) return { status: 304, headers: plan.headers };
   const answered = status === 200 ? plan.status : status;
   const { offset, length } = plan.range;

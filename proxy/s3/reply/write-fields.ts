@@ -9,8 +9,8 @@ import {
 } from '#objects';
 import { mayTagNew, ownerId } from '../access/access.ts';
 import { aclField, encodeAcl, isPublicAcl } from '../access/acl.ts';
-import { aclOfHeaders, asksForAcl } from '../access/acl-document.ts';
-import { aclsCount, rightsOf } from '../access/bucket-rights.ts';
+import { aclOfHeaders, hasAclHeaders } from '../access/acl-document.ts';
+import { areAclsEnabled, rightsOf } from '../access/bucket-rights.ts';
 import { lockOfWrite } from '../config/object-lock.ts';
 import { parseTagQuery } from '../config/tags.ts';
 import type { S3Services } from '../context.ts';
@@ -41,7 +41,7 @@ export async function systemOfWrite(
   if (tagging !== undefined && tagging !== '' && !mayTagNew(request, container, request.key))
     throw new S3Failure('AccessDenied');
   const tags = tagging === undefined ? [] : parseTagQuery(tagging);
-  const isOwnersAlone = request.caller?.account === container.account && !asksForAcl(request);
+  const isOwnersAlone = request.caller?.account === container.account && !hasAclHeaders(request);
   return {
     ...storageClassFields(headers.get('x-amz-storage-class'), services.settings),
     ...lockOfWrite(request, container),
@@ -74,9 +74,9 @@ async function aclOfWrite(
   const canned = request.head.headers.get('x-amz-acl');
   const isForOwner = canned === 'bucket-owner-full-control';
   const taken = rights.ownership === 'BucketOwnerPreferred' && isForOwner;
-  const owner = !aclsCount(rights) || taken ? bucketOwner : writer;
+  const owner = !areAclsEnabled(rights) || taken ? bucketOwner : writer;
   const acl = await aclOfHeaders(request, services, { owner, bucketOwner });
-  if (!aclsCount(rights)) {
+  if (!areAclsEnabled(rights)) {
     if (acl !== undefined && !(isForOwner || canned === 'private'))
       throw new S3Failure('AccessControlListNotSupported');
     return {};

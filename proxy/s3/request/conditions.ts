@@ -24,7 +24,7 @@ export function readConditions(head: RequestHead, prefix = ''): ReadConditions {
   };
 }
 
-export function judge(
+export function evaluateReadConditions(
   conditions: ReadConditions,
   info: Pick<ObjectInfo, 'etag' | 'modifiedUs'>,
 ): 'go' | 'failed' | 'not-modified' {
@@ -59,7 +59,8 @@ export function failedReadCondition(
   const conditions = readConditions(head, prefix);
   const { ifMatch, ifUnmodifiedSinceS } = conditions;
   const only = { ifNoneMatch: undefined, ifModifiedSinceS: undefined };
-  const positive = judge({ ifMatch, ifUnmodifiedSinceS, ...only }, info) === 'failed';
+  const positive =
+    evaluateReadConditions({ ifMatch, ifUnmodifiedSinceS, ...only }, info) === 'failed';
   const etags = positive ? ifMatch : conditions.ifNoneMatch;
   const names = positive
     ? ['If-Match', 'If-Unmodified-Since']

@@ -1,11 +1,11 @@
 /** The source of a copy: the `x-amz-copy-source` header, its object, and its conditions. */
 import type { StoredObject } from '#objects';
 import type { S3Services } from '../context.ts';
-import { openObject, type Wanted } from '../find-object.ts';
+import { type ObjectLookup, openObject } from '../find-object.ts';
 import { invalidArgument, type S3Failure } from '../reply/s3-failure.ts';
 import { customerKeyOf } from '../sse.ts';
 import { pathAddress, type S3Address } from './address.ts';
-import { failedReadCondition, judge, readConditions } from './conditions.ts';
+import { evaluateReadConditions, failedReadCondition, readConditions } from './conditions.ts';
 import { decodePercent } from './query.ts';
 import type { S3Request } from './request.ts';
 
@@ -24,14 +24,17 @@ export async function openCopySource(
 ): Promise<OpenedSource> {
   const source = parseCopySource(request.head.headers.get('x-amz-copy-source') ?? '');
   const customerKey = customerKeyOf(request.head, 'x-amz-copy-source-');
-  const lookup: Wanted = {
+  const lookup: ObjectLookup = {
     ...source,
     action: 's3:GetObject',
     versionAction: 's3:GetObjectVersion',
     ...(customerKey === undefined ? {} : { customerKey }),
   };
   const { object } = await openObject(lookup, asReader(request, source), services);
-  const verdict = judge(readConditions(request.head, 'x-amz-copy-source-'), object.info);
+  const verdict = evaluateReadConditions(
+    readConditions(request.head, 'x-amz-copy-source-'),
+    object.info,
+  );
   if (verdict !== 'go') throw failedReadCondition(request.head, object.info, 'x-amz-copy-source-');
   return { ...source, object };
 }

@@ -33,7 +33,7 @@ for (const route of routes) {
   ofLevel.set(route.method, list);
 }
 
-export function isSubject(name: string): boolean {
+export function isSubresource(name: string): boolean {
   return subjects.has(name);
 }
 
@@ -70,7 +70,7 @@ function matchesQuery(
  * An unknown parameter without a value, which may be a newer subresource. Ignoring it could create
  * or delete a bucket, or replace an object, when only a setting was meant.
  */
-export function unknownSubject(query: ReadonlyMap<string, string>): string | undefined {
+export function unknownSubresource(query: ReadonlyMap<string, string>): string | undefined {
   for (const [name, value] of query)
     if (value === '' && !subjects.has(name) && /^[a-z][A-Za-z-]*$/.test(name) && !plain.has(name))
       return name;

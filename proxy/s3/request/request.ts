@@ -20,7 +20,7 @@ export interface S3Request {
   readonly caller: Caller | undefined;
   readonly payload: PayloadPlan;
   /** How it was signed; undefined for an unsigned request. */
-  readonly signature: SignatureFacts | undefined;
+  readonly signature: SignatureDetails | undefined;
   /** The lock in a request document, keyed by the equivalent header names. */
   readonly requestLock?: Readonly<Record<string, string>>;
   /** Tags that come in a form rather than in a header. */
@@ -44,7 +44,7 @@ export interface RequestTrace {
   container?: Container;
 }
 
-export interface SignatureFacts {
+export interface SignatureDetails {
   readonly version: 'AWS4-HMAC-SHA256' | 'AWS';
   readonly kind: 'REST-HEADER' | 'REST-QUERY-STRING' | 'POST';
   readonly ageMs: number;

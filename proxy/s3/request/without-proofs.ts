@@ -10,7 +10,7 @@ const proofs: ReadonlySet<string> = new Set([
   'temp_url_sig',
 ]);
 
-export function withoutProofs(url: string): string {
+export function withoutSignatures(url: string): string {
   const question = url.indexOf('?');
   if (question < 0) return url;
   const pieces = url

@@ -7,7 +7,7 @@ import { withHoistedHeaders } from '../request/hoisted-headers.ts';
 import type { Caller } from '../request/request.ts';
 import type { RequestHead } from '../request/request-head.ts';
 import type { Authenticated, AuthenticateOptions } from '../sigv4/authenticate.ts';
-import { anonymousPayload, checkSkew, factsOf } from '../sigv4/claims.ts';
+import { anonymousPayload, checkSkew, signatureDetailsOf } from '../sigv4/claims.ts';
 import { findKey } from '../sigv4/find-key.ts';
 import { isoTime, parseAmzDate, parseHttpDate } from '../sigv4/request-time.ts';
 import {
@@ -55,7 +55,7 @@ export async function authenticateV2(
     caller,
     payload: anonymousPayload(head),
     head: signed,
-    signature: factsOf('AWS', 'REST-QUERY-STRING', ageMs),
+    signature: signatureDetailsOf('AWS', 'REST-QUERY-STRING', ageMs),
   };
 }
 
@@ -88,7 +88,7 @@ export async function authenticateV2Header(
     caller,
     payload: anonymousPayload(head),
     head,
-    signature: factsOf('AWS', 'REST-HEADER', nowMs - ms),
+    signature: signatureDetailsOf('AWS', 'REST-HEADER', nowMs - ms),
   };
 }
 

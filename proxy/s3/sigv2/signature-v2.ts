@@ -48,7 +48,7 @@ export const subresources: ReadonlySet<string> = new Set([
   ...['response-content-language', 'response-content-type', 'response-expires'],
 ]);
 
-export interface V2Place {
+export interface V2Resource {
   /** A virtual-hosted bucket, which is part of the resource but not of the path. */
   readonly virtualBucket: string | undefined;
   /** Signs `?policy=` as `policy`, like Go clients, instead of `policy=`, like Python ones. */
@@ -58,7 +58,7 @@ export interface V2Place {
 }
 
 /** `date` is the `Date` header or a presigned URL's expiry. The result is latin1. */
-export function stringToSignV2(head: RequestHead, date: string, target: V2Place): string {
+export function stringToSignV2(head: RequestHead, date: string, target: V2Resource): string {
   const header = (name: string) => head.headers.get(name) ?? '';
   const lines = [head.method, header('content-md5'), header('content-type'), date];
   const amz = [...head.headers.keys()].filter((name) => name.startsWith('x-amz-')).sort();

@@ -2,22 +2,22 @@
 import { createHmac } from 'node:crypto';
 import { equalSignatures } from '../body/chunk-signature.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
-import type { Caller, SignatureFacts } from '../request/request.ts';
+import type { Caller, SignatureDetails } from '../request/request.ts';
 import type { AuthenticateOptions } from './authenticate.ts';
 import { parseCredential } from './credential.ts';
 import { findKey } from './find-key.ts';
 import { parseAmzDate } from './request-time.ts';
 
-export interface FormProof {
+export interface FormAuthentication {
   readonly caller: Caller;
-  readonly signature: SignatureFacts;
+  readonly signature: SignatureDetails;
 }
 
 /** Undefined for an anonymous form, which has no policy. */
 export async function authenticateForm(
   fields: ReadonlyMap<string, string>,
   options: AuthenticateOptions,
-): Promise<FormProof | undefined> {
+): Promise<FormAuthentication | undefined> {
   const policy = fields.get('policy');
   if (policy === undefined) return undefined;
   if (fields.has('x-amz-algorithm') || fields.has('x-amz-signature'))
@@ -36,7 +36,7 @@ async function proveV4(
   fields: ReadonlyMap<string, string>,
   policy: string,
   options: AuthenticateOptions,
-): Promise<FormProof> {
+): Promise<FormAuthentication> {
   const value = (name: string): string => {
     const text = fields.get(name);
     if (text === undefined) throw missing(name);
@@ -65,7 +65,7 @@ async function proveV2(
   fields: ReadonlyMap<string, string>,
   policy: string,
   options: AuthenticateOptions,
-): Promise<FormProof> {
+): Promise<FormAuthentication> {
   const accessKey = fields.get('awsaccesskeyid');
   const signature = fields.get('signature');
   if (accessKey === undefined) throw missing('AWSAccessKeyId');

@@ -13,11 +13,11 @@ import { equalSignatures } from '../body/chunk-signature.ts';
 import { type PayloadPlan, planPayload } from '../body/payload.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { withHoistedHeaders } from '../request/hoisted-headers.ts';
-import type { Caller, SignatureFacts } from '../request/request.ts';
+import type { Caller, SignatureDetails } from '../request/request.ts';
 import type { RequestHead } from '../request/request-head.ts';
 import { authenticateV2, authenticateV2Header } from '../sigv2/authenticate-v2.ts';
 import { canonicalRequest } from './canonical-request.ts';
-import { anonymousPayload, checkSkew, factsOf } from './claims.ts';
+import { anonymousPayload, checkSkew, signatureDetailsOf } from './claims.ts';
 import type { PresignedClaim, SignatureClaim } from './credential.ts';
 import {
   type CredentialScope,
@@ -27,7 +27,7 @@ import {
 } from './credential.ts';
 import { findKey, type KeySources } from './find-key.ts';
 import { amzDateOf, isoTime, parseAmzDate, parseHttpDate } from './request-time.ts';
-import type { ProvenClaim, SigningKey, SigningKeys } from './signing-key.ts';
+import type { SigningKey, SigningKeys, VerifiedClaim } from './signing-key.ts';
 
 export interface AuthenticateOptions extends KeySources {
   readonly clock: Clock;
@@ -42,7 +42,7 @@ export interface Authenticated {
   /** Undefined for an anonymous request. */
   readonly caller: Caller | undefined;
   readonly payload: PayloadPlan;
-  readonly signature: SignatureFacts | undefined;
+  readonly signature: SignatureDetails | undefined;
   /** Includes the headers that a presigner moved into the query. */
   readonly head: RequestHead;
 }
@@ -117,14 +117,14 @@ async function authenticateHeader(
       seed: claim.signature,
     }),
     head,
-    signature: factsOf('AWS4-HMAC-SHA256', 'REST-HEADER', nowMs - ms),
+    signature: signatureDetailsOf('AWS4-HMAC-SHA256', 'REST-HEADER', nowMs - ms),
   };
 }
 
 interface ReadClaim {
   readonly claim: SignatureClaim;
   /** The cached result of an earlier header with the same prefix. */
-  readonly proven?: ProvenClaim | undefined;
+  readonly proven?: VerifiedClaim | undefined;
   readonly beginning?: string;
 }
 
@@ -160,7 +160,7 @@ async function authenticatePresigned(
     caller,
     payload,
     head: withHoistedHeaders(head, query),
-    signature: factsOf('AWS4-HMAC-SHA256', 'REST-QUERY-STRING', ageMs),
+    signature: signatureDetailsOf('AWS4-HMAC-SHA256', 'REST-QUERY-STRING', ageMs),
   };
 }
 

@@ -1,6 +1,6 @@
 /** Signature Version 4's canonical request. For S3, the path is encoded once and not normalized. */
 import { trimBlanks } from '#common/http/header-text';
-import { canonicalizePath, canonicalizeQueryWord } from '#common/http/uri-encode';
+import { canonicalizePath, canonicalizeQueryComponent } from '#common/http/uri-encode';
 import type { RequestHead } from '../request/request-head.ts';
 
 export interface CanonicalOptions {
@@ -31,9 +31,9 @@ export function canonicalQuery(rawQuery: string, without?: string): string {
   for (const piece of rawQuery.split('&')) {
     if (piece === '') continue;
     const equals = piece.indexOf('=');
-    const name = canonicalizeQueryWord(equals < 0 ? piece : piece.slice(0, equals));
+    const name = canonicalizeQueryComponent(equals < 0 ? piece : piece.slice(0, equals));
     if (name === without) continue;
-    pairs.push([name, equals < 0 ? '' : canonicalizeQueryWord(piece.slice(equals + 1))]);
+    pairs.push([name, equals < 0 ? '' : canonicalizeQueryComponent(piece.slice(equals + 1))]);
   }
   if (pairs.length > 1) pairs.sort(([a, x], [b, y]) => compareAscii(a, b) || compareAscii(x, y));
   return pairs.map(([name, value]) => `${name}=${value}`).join('&');

@@ -1,7 +1,7 @@
 /** Checks and request details that both signature versions share. */
 import { type PayloadPlan, planPayload } from '../body/payload.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
-import type { SignatureFacts } from '../request/request.ts';
+import type { SignatureDetails } from '../request/request.ts';
 import type { RequestHead } from '../request/request-head.ts';
 import { isoTime } from './request-time.ts';
 
@@ -10,11 +10,11 @@ export function anonymousPayload(head: RequestHead): PayloadPlan {
   return planPayload(head.headers.get('x-amz-content-sha256') ?? 'UNSIGNED-PAYLOAD', undefined);
 }
 
-export function factsOf(
-  version: SignatureFacts['version'],
-  kind: SignatureFacts['kind'],
+export function signatureDetailsOf(
+  version: SignatureDetails['version'],
+  kind: SignatureDetails['kind'],
   ageMs: number,
-): SignatureFacts {
+): SignatureDetails {
   return { version, kind, ageMs: Math.max(0, Math.floor(ageMs)) };
 }
 

@@ -15,19 +15,19 @@ export interface KeySources {
   readonly accounts?: AccountKeys;
 }
 
-export interface FoundKey {
+export interface ResolvedKey {
   readonly secret: string;
   readonly caller: Caller;
 }
 
 /** Cached for as long as the authenticator caches the key. */
-const derived = new WeakMap<AccessKey, FoundKey>();
+const derived = new WeakMap<AccessKey, ResolvedKey>();
 
 export function findKey(
   accessKey: string,
   token: string | undefined,
   sources: KeySources,
-): FoundKey | Promise<FoundKey> {
+): ResolvedKey | Promise<ResolvedKey> {
   if (token !== undefined) return askForKey(accessKey, token, sources);
   const known = sources.authenticator.s3Secret(accessKey);
   if (known === undefined || known instanceof Promise)
@@ -45,7 +45,7 @@ async function askForKey(
   token: string | undefined,
   sources: KeySources,
   pending?: ReturnType<Authenticator['s3Secret']>,
-): Promise<FoundKey> {
+): Promise<ResolvedKey> {
   const { accounts } = sources;
   if (token !== undefined) {
     if (accounts === undefined) throw new S3Failure('InvalidToken');

@@ -65,7 +65,7 @@ export function deriveSigningKey(
 }
 
 /** A verified `Authorization` header without its signature, and the key that verified it. */
-export interface ProvenClaim extends Remembered {
+export interface VerifiedClaim extends Remembered {
   readonly claim: Omit<SignatureClaim, 'signature'>;
 }
 
@@ -73,7 +73,7 @@ const beginningMax = 1024;
 
 export class SigningKeys {
   private readonly known: LRUCache<string, Remembered>;
-  private readonly proven: LRUCache<string, ProvenClaim>;
+  private readonly proven: LRUCache<string, VerifiedClaim>;
 
   constructor(keysMax: number) {
     this.known = new LRUCache({ max: keysMax });
@@ -81,12 +81,12 @@ export class SigningKeys {
   }
 
   /** A client's headers differ only in the signature within a day, so parsing is cached. */
-  findProven(beginning: string): ProvenClaim | undefined {
+  findProven(beginning: string): VerifiedClaim | undefined {
     return this.proven.get(beginning);
   }
 
   /** Only verified headers are cached, so that an attacker cannot fill the cache. */
-  rememberProven(beginning: string, proven: ProvenClaim): void {
+  rememberProven(beginning: string, proven: VerifiedClaim): void {
     if (beginning.length <= beginningMax) this.proven.set(beginning, proven);
   }
 

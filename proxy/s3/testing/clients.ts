@@ -4,10 +4,10 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { tryTool } from '#common/system/tools';
 import { installPythonPackages } from '#common/testing/program-cache';
-import { quickly } from '../../../common/testing/python-programs.ts';
-import { blueKey, redKey, type S3World } from './s3-world.ts';
+import { preloadedClient } from '../../../common/testing/python-programs.ts';
+import { blueKey, redKey, type S3TestServer } from './s3-world.ts';
 
-export interface Ran {
+export interface ClientResult {
   readonly code: number;
   readonly out: string;
   readonly err: string;
@@ -27,7 +27,7 @@ export async function pythonWithBoto3(): Promise<string> {
   return path.join(await installPythonPackages(packages), 'bin/python');
 }
 
-export function clientEnvironment(world: S3World): NodeJS.ProcessEnv {
+export function clientEnvironment(world: S3TestServer): NodeJS.ProcessEnv {
   const {
     AWS_CA_BUNDLE: _bundle,
     AWS_PROFILE: _profile,
@@ -61,12 +61,12 @@ export function clientEnvironment(world: S3World): NodeJS.ProcessEnv {
 
 /** A nonzero exit status is returned, not thrown. */
 export async function run(
-  world: S3World,
+  world: S3TestServer,
   command: readonly [string, ...string[]],
   options: { readonly cwd?: string; readonly timeoutMs?: number } = {},
-): Promise<Ran> {
+): Promise<ClientResult> {
   const [name, ...args] = command;
-  const program = await quickly(name);
+  const program = await preloadedClient(name);
   const { cwd, timeoutMs = 540_000 } = options;
   // The locale stays the user's, because clients decode file names by it.
   const env = { LC_ALL: undefined, ...clientEnvironment(world) };

@@ -72,7 +72,7 @@ export const testAuthenticator: Authenticator = {
   onRevoked: () => () => undefined,
 };
 
-export interface S3World {
+export interface S3TestServer {
   readonly port: number;
   readonly endpoint: string;
   /** Of the Swift listener to the same objects: `…/v1/AUTH_PROJECT`. */
@@ -85,10 +85,10 @@ export interface S3World {
   close(): Promise<void>;
 }
 
-export interface WorldOptions {
+export interface S3TestServerOptions {
   readonly s3?: Partial<S3Settings>;
   readonly proxy?: Partial<ProxySettings>;
-  /** Instead of `S3World.cluster`. */
+  /** Instead of `S3TestServer.cluster`. */
   readonly store?: Pick<MemoryCluster, 'tables' | 'blobs'>;
   readonly random?: Random;
   readonly foreignStores?: ForeignStores;
@@ -97,7 +97,7 @@ export interface WorldOptions {
   readonly authenticator?: Partial<Authenticator>;
 }
 
-export async function startS3World(options: WorldOptions = {}): Promise<S3World> {
+export async function startS3TestServer(options: S3TestServerOptions = {}): Promise<S3TestServer> {
   const random = options.random ?? seededRandom(7);
   const settings: ProxySettings = { ...defaultsOf(proxySettings), ...options.proxy };
   const cluster = createMemoryCluster(seededRandom(1), systemClock);

@@ -1,7 +1,7 @@
 /** A small S3 client for tests, which signs with `aws4` and sends requests unaltered. */
 import * as http from 'node:http';
 import aws4 from 'aws4';
-import { blueKey, type S3World, type TestKey } from './s3-world.ts';
+import { blueKey, type S3TestServer, type TestKey } from './s3-world.ts';
 
 export interface Call {
   readonly method?: string;
@@ -16,7 +16,7 @@ export interface Call {
   readonly region?: string;
 }
 
-export interface Answer {
+export interface S3TestResponse {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
   readonly body: Buffer;
@@ -26,7 +26,7 @@ export interface Answer {
 }
 
 /** Signs a request without sending it. */
-export function signCall(world: S3World, call: Call) {
+export function signCall(world: S3TestServer, call: Call) {
   const { accessKey, secret } = call.key ?? blueKey;
   const host = `127.0.0.1:${world.port}`;
   const request = {
@@ -43,7 +43,7 @@ export function signCall(world: S3World, call: Call) {
   return aws4.sign(request, { accessKeyId: accessKey, secretAccessKey: secret });
 }
 
-export async function send(world: S3World, call: Call): Promise<Answer> {
+export async function send(world: S3TestServer, call: Call): Promise<S3TestResponse> {
   const signed = signCall(world, call);
   return sendRaw(world, {
     method: call.method ?? 'GET',
@@ -60,7 +60,7 @@ export interface RawCall {
   readonly body?: string | Buffer;
 }
 
-export function sendRaw(world: S3World, call: RawCall): Promise<Answer> {
+export function sendRaw(world: S3TestServer, call: RawCall): Promise<S3TestResponse> {
   return new Promise((resolve, reject) => {
     const { method, path, headers } = call;
     const request = http.request(
@@ -88,7 +88,7 @@ export function sendRaw(world: S3World, call: RawCall): Promise<Answer> {
 }
 
 /** The texts of all elements of this name. */
-export function texts(answer: Answer, name: string): string[] {
+export function texts(answer: S3TestResponse, name: string): string[] {
   return [...answer.text.matchAll(new RegExp(`<${name}>([^<]*)</${name}>`, 'g'))].map(
     (match) => match[1] ?? '',
   );

@@ -3,17 +3,17 @@
  */
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type S3World, startS3World } from '../testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from '../testing/s3-world.ts';
 import { send, texts } from '../testing/signed-client.ts';
 import { kinds, samples, tag } from '../testing/xml-samples.ts';
 import { xmlSchemas } from './documents.ts';
 
-let world: S3World;
+let world: S3TestServer;
 let uploadId = '';
 let etag = '';
 
 beforeAll(async () => {
-  world = await startS3World({ s3: { notificationTargets: 'hook=http://127.0.0.1:9/' } });
+  world = await startS3TestServer({ s3: { notificationTargets: 'hook=http://127.0.0.1:9/' } });
   const headers = { 'x-amz-bucket-object-lock-enabled': 'true' };
   await send(world, { method: 'PUT', path: '/docs', headers });
   await send(world, { method: 'PUT', path: '/docs/key', body: 'x' });

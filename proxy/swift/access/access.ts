@@ -2,7 +2,7 @@
 
 import type { Container } from '#objects';
 import type { Caller } from '../../access/caller.ts';
-import { mayByLists, type Need } from '../../access/lists.ts';
+import { isAllowedByAcls, type RequiredAccess } from '../../access/lists.ts';
 import { rightsOf } from '../../s3/access/bucket-rights.ts';
 import { refusal, type SwiftRefusal } from '../refusal.ts';
 import { isDenied } from './bucket-policy.ts';
@@ -18,21 +18,21 @@ export function authorize(
   caller: Caller,
   account: string,
   container: Container | undefined,
-  need: Need,
+  need: RequiredAccess,
   subject: Subject = {},
 ): void {
   if (container !== undefined && isDeniedByPolicy(caller, container, need, subject))
     throw denial(caller, account);
   const ignoresPublicEntries = () =>
     container !== undefined && rightsOf(container).publicAccess.ignorePublicAcls;
-  if (!mayByLists(caller, { account, container, need, ignoresPublicEntries }))
+  if (!isAllowedByAcls(caller, { account, container, need, ignoresPublicEntries }))
     throw denial(caller, account);
 }
 
 function isDeniedByPolicy(
   caller: Caller,
   container: Container,
-  need: Need,
+  need: RequiredAccess,
   { object, deletes }: Subject,
 ): boolean {
   if (need === 'listing')
@@ -51,7 +51,7 @@ export function denial(caller: Caller, account: string): SwiftRefusal {
 }
 
 /** Privileged headers, which only owners receive. */
-export const ownersHeaders: ReadonlySet<string> = new Set([
+export const privilegedHeaders: ReadonlySet<string> = new Set([
   'x-container-read',
   'x-container-write',
   'x-container-sync-key',

@@ -83,7 +83,7 @@ function rightOf(caller: Caller, account: string, acl: Acl): AccountRight | unde
 type RightServices = Pick<SwiftServices, 'objects' | 'authenticator'>;
 
 /** Loads a non-owner's right from the account ACL, once per request and account. */
-export async function learnRight(
+export async function loadAccountRight(
   caller: Caller,
   account: string,
   services: RightServices,

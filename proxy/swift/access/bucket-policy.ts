@@ -4,12 +4,12 @@ import type { Container } from '#objects';
 import type { Caller } from '../../access/caller.ts';
 import { policyField, rightsOf } from '../../s3/access/bucket-rights.ts';
 import { evaluatePolicy } from '../../s3/access/evaluate-policy.ts';
-import { effortOf } from '../../s3/access/glob.ts';
-import { type Asking, contextOf, principalOf } from '../../s3/access/request-context.ts';
+import { matchBudgetOf } from '../../s3/access/glob.ts';
+import { type ConditionSource, contextOf, principalOf } from '../../s3/access/request-context.ts';
 
 export type PolicyAction = 's3:GetObject' | 's3:PutObject' | 's3:DeleteObject' | 's3:ListBucket';
 
-export interface PolicyQuestion {
+export interface SwiftPolicyRequest {
   readonly action: PolicyAction;
   /** Absent for the bucket itself. */
   readonly object: string | undefined;
@@ -18,13 +18,13 @@ export interface PolicyQuestion {
 export function isDenied(
   caller: Caller,
   container: Container,
-  { action, object }: PolicyQuestion,
+  { action, object }: SwiftPolicyRequest,
 ): boolean {
   // The common case.
   if (container.system[policyField] === undefined) return false;
   const context = askingOf(caller, container, object);
   // The subrequests of a bulk request share its origin, and so its budget.
-  const effort = caller.origin && effortOf(caller.origin);
+  const effort = caller.origin && matchBudgetOf(caller.origin);
   const verdict = evaluatePolicy(
     rightsOf(container).policy,
     {
@@ -45,7 +45,7 @@ function askingOf(
   { identity, grant, origin }: Caller,
   { account }: Container,
   object: string | undefined,
-): Asking {
+): ConditionSource {
   const headers = new Map<string, string>();
   for (const name of sharedHeaders) {
     const value = origin?.exchange.headers[name];

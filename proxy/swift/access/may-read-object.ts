@@ -6,7 +6,7 @@ import type { Authenticator, Identity } from '../../authenticator.ts';
 import { SwiftRefusal } from '../refusal.ts';
 import type { SwiftSettings } from '../settings.ts';
 import { authorize } from './access.ts';
-import { learnRight } from './account-acl.ts';
+import { loadAccountRight } from './account-acl.ts';
 
 export interface ObjectReader {
   readonly objects: ObjectService;
@@ -29,7 +29,7 @@ export async function mayReadObject(
     namelessAccounts: new Set(),
   };
   try {
-    await learnRight(caller, account, { objects, authenticator });
+    await loadAccountRight(caller, account, { objects, authenticator });
     authorize(caller, account, container, 'object');
     return true;
   } catch (error) {

@@ -28,7 +28,10 @@ const restRatio = 1;
 const pageMax = 1_000;
 const inFlightMax = 128;
 
-export async function noteDeleted({ objects }: SwiftServices, account: Account): Promise<void> {
+export async function queueAccountForReaping(
+  { objects }: SwiftServices,
+  account: Account,
+): Promise<void> {
   const note = { key: account.name, value: account.system[deletedField] ?? '' };
   await writeNote(objects, deletedSet, note, { frees: true });
 }

@@ -5,7 +5,7 @@ import { isOwner, isReseller } from '../../access/caller.ts';
 import type { Reply } from '../../exchange.ts';
 import { authorize, denial } from '../access/access.ts';
 import { accountAclField, cleanAccountAcl, domainOf } from '../access/account-acl.ts';
-import { dropOwners } from '../containers/containers.ts';
+import { dropPrivilegedHeaders } from '../containers/containers.ts';
 import { listingReply, readFormat, readRange, renderContainers } from '../containers/listing.ts';
 import { applyChange, readMetadata, writeMetadata } from '../metadata.ts';
 import { htmlType, page, refusal } from '../refusal.ts';
@@ -18,7 +18,7 @@ import {
   type SwiftServices,
 } from '../swift-request.ts';
 import { fromHeader, timestamp, titleCase, toHeader } from '../text.ts';
-import { deletedField, noteDeleted } from './account-reaper.ts';
+import { deletedField, queueAccountForReaping } from './account-reaper.ts';
 import { applyQuotas, writeQuotas } from './quota-headers.ts';
 
 const nameBytesMax = 256;
@@ -58,7 +58,7 @@ async function accountHeaders(
   writeMetadata(headers, 'account', account.metadata);
   writeQuoting(headers, 'Account', account.system);
   if (!isOwner(caller, account.name)) {
-    dropOwners(headers);
+    dropPrivilegedHeaders(headers);
     return headers;
   }
   writeQuotas(headers, account);
@@ -177,7 +177,7 @@ export const deleteAccount: Operation<SwiftRequest> = async (request, services) 
     frees: true,
   });
   // Also when the request is repeated: the first may have failed between the two writes.
-  await noteDeleted(services, marked);
+  await queueAccountForReaping(services, marked);
   if (isDeleted(before)) throw refusal('not-found');
   return { status: 204, headers: { 'Content-Type': htmlType } };
 };

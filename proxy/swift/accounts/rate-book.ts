@@ -4,7 +4,7 @@ import type { SwiftSettings } from '../settings.ts';
 
 const keysMax = 10_000;
 
-export class RateBook {
+export class VirtualClockLimiter {
   private readonly clock: Clock;
   private readonly settings: Pick<SwiftSettings, 'rateBufferSeconds' | 'rateSleepMaxMs'>;
   private readonly dueMs = new Map<string, number>();

@@ -5,7 +5,7 @@ import type { Container, ObjectListEntry } from '#objects';
 import { regionsOf } from '#objects';
 import { isOwner } from '../../access/caller.ts';
 import type { Exchange, Reply } from '../../exchange.ts';
-import { authorize, ownersHeaders } from '../access/access.ts';
+import { authorize, privilegedHeaders } from '../access/access.ts';
 import { applyChange, type MetadataChange, readMetadata, writeMetadata } from '../metadata.ts';
 import { htmlType, page, refusal } from '../refusal.ts';
 import { writeQuoting } from '../stages/etag-quoter.ts';
@@ -27,7 +27,7 @@ import {
   renderObjects,
 } from './listing.ts';
 import { openContainer } from './open-container.ts';
-import { namesVersioning, writeVersioning } from './versions-enabled.ts';
+import { hasVersioningHeader, writeVersioning } from './versions-enabled.ts';
 import { writeLocation } from './versions-location.ts';
 
 const nameBytesMax = 256;
@@ -57,13 +57,13 @@ async function containerHeaders(
   writeVersioning(headers, container);
   writeQuoting(headers, 'Container', container.system);
   if (isOwner(request.caller, container.account)) writeFields(headers, container);
-  else dropOwners(headers);
+  else dropPrivilegedHeaders(headers);
   return headers;
 }
 
-export function dropOwners(headers: Record<string, string | number>): void {
+export function dropPrivilegedHeaders(headers: Record<string, string | number>): void {
   for (const name of Object.keys(headers))
-    if (ownersHeaders.has(name.toLowerCase())) delete headers[name];
+    if (privilegedHeaders.has(name.toLowerCase())) delete headers[name];
 }
 
 export const getContainer: Operation<ContainerRequest> = async (request, services) => {
@@ -154,7 +154,7 @@ async function checkContainerLimit(
 function readOwn({ exchange, path, caller }: ContainerRequest, kind: 'container'): MetadataChange {
   const change = readMetadata(exchange, kind);
   if (isOwner(caller, path.account)) return change;
-  const open = (name: string) => !ownersHeaders.has(`x-${kind}-meta-${name}`);
+  const open = (name: string) => !privilegedHeaders.has(`x-${kind}-meta-${name}`);
   return {
     set: new Map([...change.set].filter(([name]) => open(name))),
     removed: new Set([...change.removed].filter(open)),
@@ -177,7 +177,7 @@ async function changeContainer(
   await services.objects.containers.update(path.account, path.container, (present) => ({
     metadata: applyChange(present.metadata, change),
     system: fields(present.system),
-    setsVersioning: namesVersioning(request.exchange),
+    setsVersioning: hasVersioningHeader(request.exchange),
   }));
 }
 

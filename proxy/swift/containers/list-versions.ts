@@ -12,7 +12,7 @@ import { deleteMarkerType, html, isVersionId } from '../objects/version-id.ts';
 import { refusal } from '../refusal.ts';
 import type { ContainerRequest, SwiftServices } from '../swift-request.ts';
 import { isoTime, jsonText } from '../text.ts';
-import { bestOf, type ListingRange, listingMax } from './listing.ts';
+import { type ListingRange, listingMax, negotiateType } from './listing.ts';
 
 /** A reversed listing is read forward first, and is rejected beyond this size. */
 const reversedMax = 100_000;
@@ -30,7 +30,7 @@ export async function versionsReply(
   const format = request.query.get('format');
   const isRefused =
     format === undefined
-      ? accept !== undefined && bestOf(accept, ['application/json']) === undefined
+      ? accept !== undefined && negotiateType(accept, ['application/json']) === undefined
       : format.toLowerCase() !== 'json';
   if (isRefused) throw refusal('not-acceptable');
   const { container, range, headers } = listed;

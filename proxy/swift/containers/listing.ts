@@ -79,7 +79,7 @@ export function readFormat(exchange: Exchange, query: Query): ListingFormat {
   const format = query.get('format');
   if (format !== undefined) return formats[format.toLowerCase()] ?? 'text/plain';
   const { accept } = exchange.headers;
-  const best = accept === undefined ? 'text/plain' : bestOf(accept, offered);
+  const best = accept === undefined ? 'text/plain' : negotiateType(accept, offered);
   if (best === undefined) throw refusal('not-acceptable');
   return best;
 }
@@ -87,7 +87,10 @@ export function readFormat(exchange: Exchange, query: Query): ListingFormat {
 const acceptEntriesMax = 32;
 
 /** The first offer of the highest quality. Linear, since `Accept` is a known ReDoS vector. */
-export function bestOf<T extends string>(accept: string, offers: readonly T[]): T | undefined {
+export function negotiateType<T extends string>(
+  accept: string,
+  offers: readonly T[],
+): T | undefined {
   let best: T | undefined;
   let bestQuality = 0;
   const entries = accept.split(',', acceptEntriesMax).map((entry) => {

@@ -9,7 +9,7 @@ import {
   type StepOutcome,
   startWorker,
 } from '#common';
-import type { Container, Destination, ScanPage } from '#objects';
+import type { Container, FeedDestination, ScanPage } from '#objects';
 import { isAtHome } from '#objects';
 import { allNotes, finishNote, listNotes } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
@@ -37,7 +37,7 @@ export function startSyncWorker(
   const { clock, log, offers, swift, objects } = services;
   if (!offers.has('container-sync') || swift.syncRealms.trim() === '') return undefined;
   const gates = new Map<string, Gate>();
-  const destinations = (container: Container): Destination[] => {
+  const destinations = (container: Container): FeedDestination[] => {
     const job = jobOf(services, random, container);
     if (job === undefined) return [];
     const { origin } = new URL(job.target.url);

@@ -11,7 +11,7 @@ import { locationField } from './versions-location.ts';
 
 const enabledHeader = 'x-versions-enabled';
 
-export const namesVersioning = (exchange: Exchange): boolean =>
+export const hasVersioningHeader = (exchange: Exchange): boolean =>
   headerOf(exchange, enabledHeader) !== undefined;
 
 /** Applies the request's versioning headers to the system fields, and rejects conflicts. */

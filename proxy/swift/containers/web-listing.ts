@@ -1,7 +1,7 @@
 /** Renders a static web listing in Swift's markup, so that existing style sheets work. */
 import { encodePercent } from '../text.ts';
 
-export interface ListingAbout {
+export interface WebListingOptions {
   readonly label: string;
   /** The folder: empty, or with a slash at its end. */
   readonly prefix: string;
@@ -9,7 +9,7 @@ export interface ListingAbout {
   readonly index: string;
 }
 
-export interface ListingPage extends ListingAbout {
+export interface ListingPage extends WebListingOptions {
   readonly entries: readonly Readonly<Record<string, unknown>>[];
   /** Appended to every link: empty, or starting with `?`. */
   readonly query: string;
@@ -39,7 +39,7 @@ const plainStyle = `  <style type="text/css">
    a {text-decoration: none;}
   </style>`;
 
-function head({ label, css, prefix }: ListingAbout): string {
+function head({ label, css, prefix }: WebListingOptions): string {
   const style =
     css === ''
       ? plainStyle
@@ -53,7 +53,7 @@ function cssPath(css: string, prefix: string): string {
   return '../'.repeat(prefix.split('/').length - 1) + encodePercent(css);
 }
 
-export function refusedListingPage(about: ListingAbout): string {
+export function refusedListingPage(about: WebListingOptions): string {
   const missing =
     about.index === ''
       ? ''

@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { trimBlanks } from '#common/http/header-text';
 import type { Reply } from '../../exchange.ts';
-import { isSuccess, refusal, renderFailure, settled, statusLine } from '../refusal.ts';
+import { isSuccess, refusal, renderFailure, renderingFailures, statusLine } from '../refusal.ts';
 import { subRequest } from '../sub-request.ts';
 import type { Query, SwiftPath } from '../swift-path.ts';
 import type { SwiftHandler, SwiftRequest } from '../swift-request.ts';
@@ -170,7 +170,7 @@ async function deleteOne(
     ...(query === undefined ? {} : { query }),
     ...(ifMatch === undefined ? {} : { internal: { ifMatch } }),
   };
-  const reply = await settled(() => next(subRequest(request, sub)));
+  const reply = await renderingFailures(() => next(subRequest(request, sub)));
   if (isSuccess(reply)) tally.count(true);
   else if (reply.status === 404 || (reply.status === 412 && ifMatch !== undefined))
     tally.count(false);

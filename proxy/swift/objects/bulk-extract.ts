@@ -9,7 +9,7 @@ import { extract, type Header as TarHeader } from 'tar-stream';
 import unbzip2 from 'unbzip2-stream';
 import { isFailure, messageOf } from '#common';
 import type { Reply } from '../../exchange.ts';
-import { isSuccess, refusal, renderFailure, settled, statusLine } from '../refusal.ts';
+import { isSuccess, refusal, renderFailure, renderingFailures, statusLine } from '../refusal.ts';
 import { headersOf, subRequest } from '../sub-request.ts';
 import type { SwiftPath } from '../swift-path.ts';
 import type { SwiftHandler, SwiftRequest, SwiftServices } from '../swift-request.ts';
@@ -160,7 +160,7 @@ class Extraction {
     const { size = 0 } = header;
     const headers = fileHeaders(this.request, header);
     const sub = { method: 'PUT', path, headers, body, length: size };
-    return await settled(() => this.next(subRequest(this.request, sub)));
+    return await renderingFailures(() => this.next(subRequest(this.request, sub)));
   }
 
   /** Creates the container if needed. Returns the error to report if that fails. */
@@ -171,7 +171,9 @@ class Extraction {
     if (container === undefined || this.seen.has(container)) return undefined;
     this.seen.add(container);
     const send = (method: string) =>
-      settled(() => this.next(subRequest(this.request, { method, path: { account, container } })));
+      renderingFailures(() =>
+        this.next(subRequest(this.request, { method, path: { account, container } })),
+      );
     const existing = await send('HEAD');
     if (isSuccess(existing)) return undefined;
     const created = existing.status === 404 ? await send('PUT') : existing;

@@ -1,6 +1,6 @@
 /** The report of a bulk request: text, JSON or XML, according to `Accept`. */
 import type { Exchange } from '../../exchange.ts';
-import { bestOf, xmlText } from '../containers/listing.ts';
+import { negotiateType, xmlText } from '../containers/listing.ts';
 
 export type ReportFormat = 'text/plain' | 'application/json' | 'application/xml' | 'text/xml';
 
@@ -13,7 +13,7 @@ const offered: readonly ReportFormat[] = [
 
 export function reportFormat(exchange: Exchange): ReportFormat {
   const { accept } = exchange.headers;
-  return (accept === undefined ? undefined : bestOf(accept, offered)) ?? 'text/plain';
+  return (accept === undefined ? undefined : negotiateType(accept, offered)) ?? 'text/plain';
 }
 
 export type ReportFields = Readonly<Record<string, string | number>>;

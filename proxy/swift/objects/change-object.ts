@@ -13,7 +13,7 @@ import {
   type SwiftServices,
 } from '../swift-request.ts';
 import { encodePercent, fromHeader } from '../text.ts';
-import { readDeleteAt, readKept, readManifest } from './object-fields.ts';
+import { readDeleteAt, readManifest, readStoredHeaders } from './object-fields.ts';
 import { locationOf } from './object-path.ts';
 import { readVersionId, refuseVersion } from './version-id.ts';
 
@@ -26,7 +26,7 @@ export const postObject: Operation<ObjectRequest> = async (request, services) =>
   if (headerOf(exchange, 'x-symlink-target') !== undefined)
     throw refusal('bad-request', 'A PUT request is required to set a symlink target');
   const metadata = toFields(readMetadata(exchange, 'object').set);
-  const headers = readKept(exchange);
+  const headers = readStoredHeaders(exchange);
   const deleteAtS = readDeleteAt(exchange, services.clock.nowUs());
   const type = headerOf(exchange, 'content-type');
   const contentType = type ? fromHeader(type) : undefined;

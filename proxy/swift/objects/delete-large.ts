@@ -9,7 +9,7 @@ import { subRequest } from '../sub-request.ts';
 import type { ObjectRequest, SwiftHandler, SwiftServices } from '../swift-request.ts';
 import { encodePercent } from '../text.ts';
 import { DeleteTally, deleteAll, inFlightMax, splitPath, type Target } from './bulk-delete.ts';
-import { noteExpiry } from './expirer.ts';
+import { queueExpiry } from './expirer.ts';
 
 const segmentsBufferedMax = 10_000;
 /** A symlink's own ETag. The manifest has that of its target. */
@@ -86,7 +86,7 @@ async function deleteLater(
         paths.slice(at, at + inFlightMax).map(async (path) => {
           const { object = '', ifMatch } = path;
           const ref = { container: holder, name: object };
-          await noteExpiry(services, { account, container: name, object }, nowS, { frees: true });
+          await queueExpiry(services, { account, container: name, object }, nowS, { frees: true });
           await services.objects.objects
             .update(
               ref,

@@ -3,7 +3,7 @@ import { defaultsOf, seededRandom, silentLogger, VirtualClock } from '#common';
 import { createObjectService, objectSettings } from '#objects';
 import { createMemoryCluster } from '../../../objects/testing/memory-cluster.ts';
 import { readNote } from '../notes.ts';
-import { Expirer, noteExpiry } from './expirer.ts';
+import { Expirer, queueExpiry } from './expirer.ts';
 
 test('a round resumes after a restart, and advances past an empty hour', async () => {
   const [clock, random] = [new VirtualClock(), seededRandom(1)];
@@ -17,7 +17,7 @@ test('a round resumes after a restart, and advances past an empty hour', async (
   const { container } = await objects.containers.create({ account: 'a', name: 'c' });
   const hour = Math.floor(clock.nowUs() / 3_600_000_000) + 1;
   const add = async (object: string, deleteAtS: number) => {
-    await noteExpiry({ objects }, { account: 'a', container: 'c', object }, deleteAtS, {
+    await queueExpiry({ objects }, { account: 'a', container: 'c', object }, deleteAtS, {
       frees: false,
     });
     await objects.objects.put({ container, name: object, body: Buffer.alloc(1), deleteAtS });

@@ -53,7 +53,7 @@ function hourSet(hour: number): string {
 }
 
 /** Call this before the write. `frees`: the write adds no data, so full devices must accept it. */
-export async function noteExpiry(
+export async function queueExpiry(
   { objects }: Pick<SwiftServices, 'objects'>,
   { account, container, object }: ExpiringObject,
   deleteAtS: number,
@@ -197,7 +197,7 @@ export class Expirer implements BackgroundWork {
       // A write that failed may have replaced the note of the object's own time.
       const { deleteAtS } = await objects.head(ref);
       if (deleteAtS !== undefined)
-        await noteExpiry(this.services, noted, deleteAtS, { frees: true });
+        await queueExpiry(this.services, noted, deleteAtS, { frees: true });
     }
   }
 }

@@ -5,11 +5,11 @@ import {
   type Container,
   type FollowedObject,
   followLinks,
-  type ObjectPlace,
+  type ObjectAddress,
   type StoredObject,
 } from '#objects';
 import { authorize } from '../access/access.ts';
-import { learnRight } from '../access/account-acl.ts';
+import { loadAccountRight } from '../access/account-acl.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { RenderedFailure, refusal, renderFailure } from '../refusal.ts';
 import type { ObjectRequest, SwiftServices } from '../swift-request.ts';
@@ -54,7 +54,11 @@ export async function follow(
   { caller, path }: Pick<ObjectRequest, 'caller' | 'path'>,
   services: SwiftServices,
   stored: StoredObject,
-  only: { readonly etag?: string; readonly staticOnly?: boolean; readonly from?: ObjectPlace } = {},
+  only: {
+    readonly etag?: string;
+    readonly staticOnly?: boolean;
+    readonly from?: ObjectAddress;
+  } = {},
 ): Promise<FollowedObject> {
   let last = only.from;
   try {
@@ -62,7 +66,7 @@ export async function follow(
       {
         service: services.objects,
         mayRead: async (container, object) => {
-          await learnRight(caller, container.account, services);
+          await loadAccountRight(caller, container.account, services);
           authorize(caller, container.account, container, 'object', { object });
         },
         hopsMax: services.swift.symlinkHopsMax,

@@ -16,7 +16,7 @@ import {
 } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { authorize } from '../access/access.ts';
-import { learnRight } from '../access/account-acl.ts';
+import { loadAccountRight } from '../access/account-acl.ts';
 import { writeMetadata } from '../metadata.ts';
 import { page, refusal } from '../refusal.ts';
 import type { ObjectRequest, Operation, SwiftServices } from '../swift-request.ts';
@@ -141,7 +141,7 @@ export async function assembleFor(
       service: services.objects,
       account,
       mayRead: async (container, object) => {
-        await learnRight(caller, container.account, services);
+        await loadAccountRight(caller, container.account, services);
         authorize(caller, container.account, container, 'object', { object });
       },
     },

@@ -80,13 +80,13 @@ export function readFields(exchange: Exchange, name: string, nowUs: number): Obj
   return {
     contentType: readContentType(exchange, name),
     metadata: toFields(metadata.set),
-    headers: readKept(exchange),
+    headers: readStoredHeaders(exchange),
     ...(manifest === undefined ? {} : { system: manifest }),
     ...(deleteAtS === undefined ? {} : { deleteAtS }),
   };
 }
 
-export function readKept(exchange: Exchange): Readonly<Record<string, string>> {
+export function readStoredHeaders(exchange: Exchange): Readonly<Record<string, string>> {
   let stored: Record<string, string> | undefined;
   for (const name of storedHeaders) {
     const value = headerOf(exchange, name);

@@ -1,5 +1,5 @@
 /** `container/object` paths in headers: percent-encoded, with an optional leading slash. */
-import type { ObjectPlace } from '#objects';
+import type { ObjectAddress } from '#objects';
 import { htmlType, refusal } from '../refusal.ts';
 import { decodePercent, encodePercent } from '../text.ts';
 
@@ -21,6 +21,6 @@ export function parseObjectPath(header: string, value: string): ContainerPath {
 }
 
 /** `front` is the path prefix if one address serves several APIs. */
-export function locationOf({ account, container, object }: ObjectPlace, front = ''): string {
+export function locationOf({ account, container, object }: ObjectAddress, front = ''): string {
   return `${front}/v1/${encodePercent(`${account}/${container}/${object}`)}`;
 }

@@ -29,7 +29,7 @@ import {
   readPutConditions,
   requireLength,
 } from './object-fields.ts';
-import { parseManifest, resolveRange, type WantedSegment } from './slo-manifest.ts';
+import { type DeclaredSegment, parseManifest, resolveRange } from './slo-manifest.ts';
 
 const headsInFlightMax = 16;
 
@@ -55,7 +55,7 @@ export async function putManifest(
 
 interface CheckedManifest {
   readonly container: Container;
-  readonly wanted: readonly WantedSegment[];
+  readonly wanted: readonly DeclaredSegment[];
 }
 
 async function storeManifest(
@@ -132,7 +132,7 @@ interface ResolvedSegment {
 async function findSegments(
   request: ObjectRequest,
   services: SwiftServices,
-  declared: readonly WantedSegment[],
+  declared: readonly DeclaredSegment[],
 ): Promise<readonly ResolvedSegment[]> {
   const resolved: ResolvedSegment[] = [];
   const pacer = new Pacer(services.clock);
@@ -150,7 +150,7 @@ async function findSegments(
 async function findSegment(
   request: ObjectRequest,
   services: SwiftServices,
-  declared: WantedSegment,
+  declared: DeclaredSegment,
   isLast: boolean,
 ): Promise<ResolvedSegment> {
   if (declared.path === undefined) {
@@ -183,7 +183,7 @@ async function headSegment(
 }
 
 function checkSegment(
-  declared: Extract<WantedSegment, { readonly path: string }>,
+  declared: Extract<DeclaredSegment, { readonly path: string }>,
   info: ObjectInfo,
   isLast: boolean,
 ): ResolvedSegment {

@@ -8,11 +8,11 @@ import {
   linkBytesField,
   linkEtagField,
   linkTargetField,
-  type ObjectPlace,
+  type ObjectAddress,
 } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { authorize } from '../access/access.ts';
-import { learnRight } from '../access/account-acl.ts';
+import { loadAccountRight } from '../access/account-acl.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { writtenAt } from '../containers/synced-writes.ts';
 import { htmlType, refusal } from '../refusal.ts';
@@ -108,13 +108,13 @@ interface ResolvedTarget {
 async function findTarget(
   request: ObjectRequest,
   services: SwiftServices,
-  at: ObjectPlace,
+  at: ObjectAddress,
   etag: string,
 ): Promise<ResolvedTarget> {
   const { caller } = request;
   let resolved: FollowedObject;
   try {
-    await learnRight(caller, at.account, services);
+    await loadAccountRight(caller, at.account, services);
     const container = await openContainer(request, services, at.account, at.container);
     authorize(caller, at.account, container, 'object', at);
     const stored = await services.objects.objects.get({ container, name: at.object });

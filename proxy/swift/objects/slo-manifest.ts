@@ -8,7 +8,7 @@ import { textOfBody } from '../text-of-body.ts';
 
 export const segmentsMax = 1_000;
 
-export type WantedSegment =
+export type DeclaredSegment =
   | {
       /** `container/object`. */
       readonly path: string;
@@ -28,7 +28,7 @@ const base64Form = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}={0,2}|[A-Za-z0-9+/
 export const segmentRangeForm = /^(?:(\d+)-(\d+)?|-(\d+))$/;
 
 /** Throws one refusal that names every problem. `own` is the manifest's own `container/object`. */
-export function parseManifest(body: Buffer, own: string): readonly WantedSegment[] {
+export function parseManifest(body: Buffer, own: string): readonly DeclaredSegment[] {
   const text = textOfBody(body, 'The manifest');
   let parsed: unknown;
   try {
@@ -44,7 +44,7 @@ export function parseManifest(body: Buffer, own: string): readonly WantedSegment
       `A segment of the manifest has the key ${JSON.stringify(repeated)} twice. Remove one.\n`,
     );
   const problems: string[] = [];
-  const segments: WantedSegment[] = [];
+  const segments: DeclaredSegment[] = [];
   for (const [index, entry] of parsed.entries()) {
     const checked = parseEntry(entry, own, index === parsed.length - 1);
     if (typeof checked === 'string') problems.push(`Index ${index}: ${checked}`);
@@ -60,7 +60,7 @@ export function parseManifest(body: Buffer, own: string): readonly WantedSegment
   return segments;
 }
 
-function parseEntry(entry: unknown, own: string, isLast: boolean): WantedSegment | string {
+function parseEntry(entry: unknown, own: string, isLast: boolean): DeclaredSegment | string {
   if (typeof entry !== 'object' || entry === null || Array.isArray(entry))
     return 'not a JSON object';
   const values: Readonly<Record<string, unknown>> = { ...entry };
@@ -76,7 +76,7 @@ function parseEntry(entry: unknown, own: string, isLast: boolean): WantedSegment
   return isData ? parseData(values.data) : parseReference(values, own, isLast);
 }
 
-function parseData(data: unknown): WantedSegment | string {
+function parseData(data: unknown): DeclaredSegment | string {
   if (typeof data !== 'string' || !base64Form.test(data)) return 'data must be valid base64';
   const bytes = Buffer.from(data, 'base64');
   if (bytes.length < 1) return 'too small; each segment must be at least 1 byte.';
@@ -87,7 +87,7 @@ function parseReference(
   values: Readonly<Record<string, unknown>>,
   own: string,
   isLast: boolean,
-): WantedSegment | string {
+): DeclaredSegment | string {
   const { path, etag = null, range = null } = values;
   if (typeof path !== 'string') return '"path" must be a string';
   if (etag !== null && typeof etag !== 'string')

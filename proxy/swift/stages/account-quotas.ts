@@ -1,7 +1,7 @@
 /** Enforces account quotas, which only reseller admins can set. */
 
 import { isReseller } from '../../access/caller.ts';
-import { fits, quotasOf } from '../../access/quotas.ts';
+import { fitsQuota, quotasOf } from '../../access/quotas.ts';
 import { authorize } from '../access/access.ts';
 import { quotaHeaders } from '../accounts/quota-headers.ts';
 import { openContainer } from '../containers/open-container.ts';
@@ -39,7 +39,7 @@ async function checkQuotas(request: ObjectRequest, services: SwiftServices): Pro
   const container = await openContainer(request, services, path.account, path.container);
   const usage = await accounts.recentUsage(path.account, container);
   const object = { bytes: exchange.body.length ?? 0, policy: container.policy };
-  if (quotas.every((quota) => fits(quota, usage, object))) return;
+  if (quotas.every((quota) => fitsQuota(quota, usage, object))) return;
   // A caller without write access gets that error, and learns nothing about the quota.
   authorize(caller, path.account, container, 'write', path);
   throw refusal('too-large', 'Upload exceeds quota.', { 'Content-Type': htmlType });

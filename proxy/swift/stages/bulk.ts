@@ -1,6 +1,6 @@
 /** Bulk operations: archive extraction and bulk delete. */
 import type { Reply } from '../../exchange.ts';
-import { replyOrBlanks } from '../heartbeat.ts';
+import { replyOrHeartbeat } from '../heartbeat.ts';
 import { bulkDelete } from '../objects/bulk-delete.ts';
 import { reportFormat } from '../objects/bulk-report.ts';
 import { deleteLarge } from '../objects/delete-large.ts';
@@ -29,7 +29,7 @@ export function createBulk(services: SwiftServices): SwiftStage {
 
 /** Long deletions send heartbeats. */
 function reported(services: SwiftServices, { exchange }: SwiftRequest, work: Promise<Reply>) {
-  return replyOrBlanks(services, reportFormat(exchange), work);
+  return replyOrHeartbeat(services, reportFormat(exchange), work);
 }
 
 /** The archive libraries are loaded on first use. */

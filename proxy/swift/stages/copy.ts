@@ -1,12 +1,20 @@
 /** COPY and `X-Copy-From`, as GET and PUT subrequests so that quotas and versioning apply. */
 import { Buffer } from 'node:buffer';
 import type { Reply } from '../../exchange.ts';
-import { learnRight } from '../access/account-acl.ts';
+import { loadAccountRight } from '../access/account-acl.ts';
 import { withHeartbeat } from '../heartbeat.ts';
 import { renderReport, reportFormat } from '../objects/bulk-report.ts';
 import { parseObjectPath } from '../objects/object-path.ts';
 import { checkAccount } from '../objects/put-symlink.ts';
-import { htmlType, isSuccess, page, reasonOf, refusal, settled, statusLine } from '../refusal.ts';
+import {
+  htmlType,
+  isSuccess,
+  page,
+  reasonOf,
+  refusal,
+  renderingFailures,
+  statusLine,
+} from '../refusal.ts';
 import { headersOf, subRequest } from '../sub-request.ts';
 import {
   headerOf,
@@ -75,7 +83,8 @@ interface CopyContext {
 
 async function copy(context: CopyContext, source: CopyPath, target: CopyPath): Promise<Reply> {
   const { request, next, services } = context;
-  for (const { account } of [source, target]) await learnRight(request.caller, account, services);
+  for (const { account } of [source, target])
+    await loadAccountRight(request.caller, account, services);
   const read = await readSource(context, source);
   const { reply: sourceReply } = read;
   if (sourceReply.status >= 300) return sourceReply;
@@ -95,7 +104,7 @@ async function copy(context: CopyContext, source: CopyPath, target: CopyPath): P
   });
   const copiedFrom = copiedFromHeaders(source, sourceReply, headers);
   if (isTrue(request.query.get('heartbeat')))
-    return withBlanks(request, services, copiedFrom, () => settled(() => next(sink)));
+    return withBlanks(request, services, copiedFrom, () => renderingFailures(() => next(sink)));
   const stored = await next(sink);
   if (!isSuccess(stored)) return stored;
   return { ...stored, headers: { ...stored.headers, ...copiedFrom } };
@@ -134,7 +143,9 @@ async function readSource({ request, next }: CopyContext, source: CopyPath): Pro
   const headers = headersOf(request.exchange);
   for (const name of copyHeaders) delete headers[name];
   const read = (query: SwiftRequest['query']) =>
-    settled(() => next(subRequest(request, { method: 'GET', path: source, query, headers })));
+    renderingFailures(() =>
+      next(subRequest(request, { method: 'GET', path: source, query, headers })),
+    );
   if (request.query.get('multipart-manifest') !== 'get')
     return { reply: await read(request.query), isManifest: false };
   const reply = await read(new Map([...request.query, ['format', 'raw']]));

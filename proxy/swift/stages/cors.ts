@@ -2,7 +2,7 @@
 import { isFailure } from '#common';
 import type { Reply, ReplyHeaders } from '../../exchange.ts';
 import { allowedMethods } from '../allowed-methods.ts';
-import { page, settled } from '../refusal.ts';
+import { page, renderingFailures } from '../refusal.ts';
 import {
   headerOf,
   type SwiftRequest,
@@ -94,7 +94,7 @@ export function createCors(services: SwiftServices): SwiftStage {
     requestOrigin: string,
   ): Promise<Reply> => {
     if (request.exchange.method === 'OPTIONS') return await preflight(request, requestOrigin);
-    const reply = await settled(answer);
+    const reply = await renderingFailures(answer);
     const rules = await rulesOf(request, services);
     return rules === undefined ? reply : dress(reply, rules, requestOrigin);
   };

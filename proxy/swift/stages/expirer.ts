@@ -1,7 +1,7 @@
 /** Queues objects that are written with an expiry time, for `objects/expirer.ts`. */
 import { authorize } from '../access/access.ts';
 import { openContainer } from '../containers/open-container.ts';
-import { noteExpiry } from '../objects/expirer.ts';
+import { queueExpiry } from '../objects/expirer.ts';
 import { readDeleteAt } from '../objects/object-fields.ts';
 import {
   isObjectRequest,
@@ -19,11 +19,11 @@ export function createExpirer(services: SwiftServices): SwiftStage {
     // An unauthorized request must not create a queue entry.
     const container = await openContainer(request, services, path.account, path.container);
     authorize(caller, path.account, container, 'write', path);
-    await noteExpiry(services, path, deleteAtS, { frees: exchange.method === 'POST' });
+    await queueExpiry(services, path, deleteAtS, { frees: exchange.method === 'POST' });
     const reply = await next(request);
     // The upload outlasted its expiry, so the worker may have dropped the note already.
     const nowS = Math.floor(services.clock.nowUs() / 1_000_000);
-    if (nowS > deleteAtS) await noteExpiry(services, path, nowS, { frees: true });
+    if (nowS > deleteAtS) await queueExpiry(services, path, nowS, { frees: true });
     return reply;
   };
   return (request, next) => {

@@ -5,7 +5,7 @@ import type { Reply } from '../../exchange.ts';
 import { digestProblem, isSignature, readSignature } from '../access/signatures.ts';
 import { type SigningKey, signingKeys } from '../access/signing-keys.ts';
 import type { FormFile } from '../objects/form-data.ts';
-import { isSuccess, refusal, settled, statusLine } from '../refusal.ts';
+import { isSuccess, refusal, renderingFailures, statusLine } from '../refusal.ts';
 import { granted, subRequest } from '../sub-request.ts';
 import type { SwiftHandler, SwiftRequest, SwiftServices, SwiftStage } from '../swift-request.ts';
 import { encodePercent, toHeader } from '../text.ts';
@@ -121,7 +121,7 @@ class Poster {
       body,
       caller: granted(this.request.caller, grant),
     });
-    const reply = await settled(() => this.next(inner));
+    const reply = await renderingFailures(() => this.next(inner));
     if (body.isTooLarge) throw invalid('max_file_size exceeded');
     return { status: reply.status, message: '', headers: reply.headers };
   }

@@ -3,7 +3,7 @@
  * per container, by its size. A request is delayed, or rejected if the delay would be too long.
  */
 import type { Reply } from '../../exchange.ts';
-import { RateBook } from '../accounts/rate-book.ts';
+import { VirtualClockLimiter } from '../accounts/rate-book.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { textReply } from '../refusal.ts';
 import {
@@ -47,7 +47,7 @@ export function createRateLimit(services: SwiftServices): SwiftStage | undefined
   const blocked = new Set(swift.rateBlocked.split(/[\s,]+/).filter((name) => name !== ''));
   const { accountRateMax } = swift;
   if (accountRateMax === 0 && written.length + listed.length + blocked.size === 0) return undefined;
-  const book = new RateBook(clock, swift);
+  const book = new VirtualClockLimiter(clock, swift);
   const { threads } = services;
   threads?.offer('swift rate', (key: string, rate: number) => book.take(key, rate));
   const take = (key: string, rate: number) =>

@@ -7,7 +7,7 @@ import { authorize } from '../access/access.ts';
 import { xmlText } from '../containers/listing.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { listingPage, refusedListingPage } from '../containers/web-listing.ts';
-import { isSuccess, page, settled } from '../refusal.ts';
+import { isSuccess, page, renderingFailures } from '../refusal.ts';
 import { headersOf, subRequest } from '../sub-request.ts';
 import {
   type ContainerRequest,
@@ -89,7 +89,7 @@ async function serveContainer(
   const site = await findSite(request, services);
   const context: Context = { services, request, next, site };
   const { path, exchange, caller } = request;
-  const denied = await settled(async () => {
+  const denied = await renderingFailures(async () => {
     const container = await openContainer(request, services, path.account, path.container);
     // Reading pages needs object access, but a listing needs listing access.
     if (site.index === '') authorize(caller, path.account, container, 'listing');
@@ -113,7 +113,7 @@ async function serveObject(
   next: SwiftHandler,
   services: SwiftServices,
 ): Promise<Reply> {
-  const reply = await settled(() => next(request));
+  const reply = await renderingFailures(() => next(request));
   if (!isFine(reply) && reply.status !== 404) return reply;
   const site = await findSite(request, services);
   const context: Context = { services, request, next, site };
@@ -176,7 +176,7 @@ async function getObject({ request, next }: Context, object: string): Promise<Re
     query: request.query,
     headers: headersOf(exchange),
   });
-  return await settled(() => next(inner));
+  return await renderingFailures(() => next(inner));
 }
 
 async function errorReply(context: Context, reply: Reply): Promise<Reply> {
@@ -186,7 +186,7 @@ async function errorReply(context: Context, reply: Reply): Promise<Reply> {
   if (site.error === '' || !object.startsWith(grant?.prefix ?? '')) return reply;
   const { account, container } = request.path;
   const inner = subRequest(request, { method: 'GET', path: { account, container, object } });
-  const own = await settled(() => next(inner));
+  const own = await renderingFailures(() => next(inner));
   return isSuccess(own) ? { ...own, status: reply.status } : reply;
 }
 
@@ -198,7 +198,7 @@ const folderQuery = [
 async function list({ request, next }: Context, query: SwiftRequest['query']): Promise<Reply> {
   const { account, container } = request.path;
   const inner = subRequest(request, { method: 'GET', path: { account, container }, query });
-  return await settled(() => next(inner));
+  return await renderingFailures(() => next(inner));
 }
 
 function entriesOf({ body }: Reply): readonly Record<string, unknown>[] {

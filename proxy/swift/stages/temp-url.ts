@@ -10,7 +10,7 @@ import type { Reply, ReplyHeaders } from '../../exchange.ts';
 import { digestProblem, isSignature, readSignature, type Signature } from '../access/signatures.ts';
 import { signingKeys } from '../access/signing-keys.ts';
 import { headerFilter } from '../header-filter.ts';
-import { htmlType, isSuccess, page, refusal, settled, textReply } from '../refusal.ts';
+import { htmlType, isSuccess, page, refusal, renderingFailures, textReply } from '../refusal.ts';
 import { granted, headersOf, subRequest } from '../sub-request.ts';
 import {
   type ContainerRequest,
@@ -55,7 +55,7 @@ export function createTempUrl(services: SwiftServices): SwiftStage {
     const grant = await findGrant(request, signed, services);
     if (grant === undefined) return invalid(request);
     if (exchange.method !== 'GET' && exchange.method !== 'HEAD') refuseDisallowed(request);
-    const reply = await settled(() => next(narrowed(request, grant, dropIncoming)));
+    const reply = await renderingFailures(() => next(narrowed(request, grant, dropIncoming)));
     // The signature does not grant the container's own listing.
     if (!isObjectRequest(request) && isSuccess(reply) && !isFolderPage(reply))
       return invalid(request);

@@ -13,7 +13,7 @@ import { openContainer } from '../containers/open-container.ts';
 import { versionsLocation } from '../containers/versions-location.ts';
 import { stripQuotes } from '../objects/conditional.ts';
 import { deleteMarkerType } from '../objects/version-id.ts';
-import { isSuccess, refusal, settled } from '../refusal.ts';
+import { isSuccess, refusal, renderingFailures } from '../refusal.ts';
 import { granted, subRequest } from '../sub-request.ts';
 import type { SwiftPath } from '../swift-path.ts';
 import {
@@ -260,7 +260,7 @@ class VersionKeeper {
     const { request, next } = this.options;
     const caller = granted(request.caller, { account: request.path.account });
     const inner = subRequest(request, { ...sub, caller, internal: { restoring: true } });
-    return await settled(() => next(inner));
+    return await renderingFailures(() => next(inner));
   }
 }
 

@@ -1,18 +1,18 @@
 /** Finds the blobs of a partition that are missing from a primary or stored on a handoff. */
 import { isFragmentId } from '#cluster';
-import { type BlobInfo, type BlobKey, surveyEntriesMax } from '#wire';
-import type { Peer } from '../peer.ts';
+import { type BlobInfo, type BlobKey, deviceScanEntriesMax } from '#wire';
+import type { DeviceClient } from '../peer.ts';
 import { merged, paged } from './merge.ts';
-import type { RowSides } from './row-differences.ts';
+import type { RowReplicas } from './row-differences.ts';
 
 export interface BlobDifference {
   readonly blob: BlobInfo;
-  readonly behind: readonly Peer[];
-  readonly strangers: readonly Peer[];
+  readonly behind: readonly DeviceClient[];
+  readonly strangers: readonly DeviceClient[];
 }
 
 export async function* blobDifferences(
-  { owners, strangers }: RowSides,
+  { owners, strangers }: RowReplicas,
   hashes: readonly [number, number],
 ): AsyncGenerator<BlobDifference, void> {
   const lists = [...owners, ...strangers].map((peer) => paged(blobPages(peer, hashes)));
@@ -26,15 +26,15 @@ export async function* blobDifferences(
   }
 }
 
-export function blobPages(peer: Peer, [from, until]: readonly [number, number]) {
+export function blobPages(peer: DeviceClient, [from, until]: readonly [number, number]) {
   return async (last: BlobInfo | undefined) => {
     const after = last === undefined ? beforeFirst(from) : { id: last.id, hash: last.hash };
     const infos = await peer.call((service) =>
-      service.listBlobs({ until, limit: surveyEntriesMax, ...(after && { after }) }),
+      service.listBlobs({ until, limit: deviceScanEntriesMax, ...(after && { after }) }),
     );
     // Devices of older releases list beyond `until`.
     const items = infos.filter(({ hash }) => hash < until);
-    return { items, more: items.length === surveyEntriesMax };
+    return { items, more: items.length === deviceScanEntriesMax };
   };
 }
 

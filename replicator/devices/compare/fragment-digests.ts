@@ -6,10 +6,10 @@
 import { type Code, codeOfId, fragmentOf, isFragmentId } from '#cluster';
 import type { BlobInfo } from '#wire';
 import type { Layout } from '../layout.ts';
-import type { FragmentDigest, Survey, Surveyed } from '../machines/protocol.ts';
+import type { DeviceScan, DeviceScanResult, FragmentDigest } from '../machines/protocol.ts';
 import { blobPages } from './blob-differences.ts';
 import { paged } from './merge.ts';
-import { surveyDevices } from './survey-devices.ts';
+import { scanDevices } from './survey-devices.ts';
 
 /** The blobs of one code in one partition. */
 export interface StripeGroup {
@@ -33,8 +33,11 @@ export interface StripeGroup {
 
 const digestModulus = 2 ** 48;
 
-export function fragmentDigests(layout: Layout, scan: Survey): Promise<Surveyed<FragmentDigest>> {
-  return surveyDevices(layout, scan, async (peer, { first, count }) => {
+export function fragmentDigests(
+  layout: Layout,
+  scan: DeviceScan,
+): Promise<DeviceScanResult<FragmentDigest>> {
+  return scanDevices(layout, scan, async (peer, { first, count }) => {
     const hashes = [layout.hashesOf(first)[0], layout.hashesOf(first + count - 1)[1]] as const;
     const entries = new Map<string, FragmentDigest>();
     for await (const { id, hash } of paged<BlobInfo>(blobPages(peer, hashes))) {
@@ -57,7 +60,7 @@ export function fragmentDigests(layout: Layout, scan: Survey): Promise<Surveyed<
 /** The result is keyed by partition. */
 export function stripeGroupsIn(
   layout: Layout,
-  surveyed: Surveyed<FragmentDigest>,
+  surveyed: DeviceScanResult<FragmentDigest>,
 ): Map<number, StripeGroup[]> {
   const answered = new Set(surveyed.answered);
   const groups = new Map<number, StripeGroup[]>();

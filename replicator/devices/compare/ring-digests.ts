@@ -5,8 +5,8 @@
  */
 import { digestBytes } from '#wire';
 import type { Layout } from '../layout.ts';
-import type { ReplicaDigest, Survey, Surveyed } from '../machines/protocol.ts';
-import { surveyDevices } from './survey-devices.ts';
+import type { DeviceScan, DeviceScanResult, ReplicaDigest } from '../machines/protocol.ts';
+import { scanDevices } from './survey-devices.ts';
 
 export interface Difference {
   readonly partition: number;
@@ -21,8 +21,11 @@ export interface Difference {
 const step = 2 * digestBytes;
 export const emptyDigest = '0'.repeat(2 * step);
 
-export function replicaDigests(layout: Layout, scan: Survey): Promise<Surveyed<ReplicaDigest>> {
-  return surveyDevices(layout, scan, async (peer, { first, count }) => {
+export function replicaDigests(
+  layout: Layout,
+  scan: DeviceScan,
+): Promise<DeviceScanResult<ReplicaDigest>> {
+  return scanDevices(layout, scan, async (peer, { first, count }) => {
     const { digests } = await peer.survey({ what: 'digests', power: layout.power, first, count });
     const entries: ReplicaDigest[] = [];
     const view = new DataView(digests.buffer, digests.byteOffset, digests.length);
@@ -37,7 +40,10 @@ export function replicaDigests(layout: Layout, scan: Survey): Promise<Surveyed<R
   });
 }
 
-export function differencesIn(layout: Layout, surveyed: Surveyed<ReplicaDigest>): Difference[] {
+export function differencesIn(
+  layout: Layout,
+  surveyed: DeviceScanResult<ReplicaDigest>,
+): Difference[] {
   const answered = new Set(surveyed.answered);
   const entries: Difference[] = [];
   for (const [partition, held] of Map.groupBy(surveyed.entries, (one) => one.partition)) {

@@ -8,45 +8,45 @@
 import { compareUtf8 } from '#common';
 import {
   compareVersions,
+  deviceScanEntriesMax,
   digestBytes,
   type PartitionName,
   type Row,
   type RowKey,
-  type SurveyedPartition,
-  type SurveyedVersion,
-  surveyEntriesMax,
+  type ScannedPartition,
+  type ScannedVersion,
   type Version,
 } from '#wire';
-import type { Peer } from '../peer.ts';
+import type { DeviceClient } from '../peer.ts';
 import { merged, type Page, paged } from './merge.ts';
 
 export interface RowDifference {
   readonly key: RowKey;
   /** The devices with the newest version. */
-  readonly holders: readonly Peer[];
+  readonly holders: readonly DeviceClient[];
   /** The primaries that are missing the newest version. */
-  readonly behind: readonly Peer[];
+  readonly behind: readonly DeviceClient[];
   /** The versions on handoffs, which are to be deleted. */
-  readonly kept: readonly KeptRow[];
+  readonly kept: readonly HandoffRow[];
   /** The newest version and the time of the request, if the listing included row contents. */
-  readonly sent?: SentRow;
+  readonly sent?: PrefetchedRow;
 }
 
-export interface SentRow {
+export interface PrefetchedRow {
   readonly row: Row;
   readonly askedMs: number;
 }
 
-export interface KeptRow {
-  readonly peer: Peer;
+export interface HandoffRow {
+  readonly peer: DeviceClient;
   readonly version: Version;
 }
 
-export interface RowSides {
+export interface RowReplicas {
   /** The primaries, which should be identical. */
-  readonly owners: readonly Peer[];
+  readonly owners: readonly DeviceClient[];
   /** The handoffs, which may hold newer versions and should end up empty. */
-  readonly strangers: readonly Peer[];
+  readonly strangers: readonly DeviceClient[];
 }
 
 /** Larger keys are compared by hash bucket first. Smaller ones are cheaper to list. */
@@ -60,7 +60,7 @@ const bucketsMax = 1024;
 const pageContentBytes = 256 * 1024;
 
 export async function* rowDifferences(
-  sides: RowSides,
+  sides: RowReplicas,
   hashes: readonly [number, number],
 ): AsyncGenerator<RowDifference, void> {
   const { owners } = sides;
@@ -77,12 +77,12 @@ interface Counts {
   /** The row count of the fullest replica. */
   readonly most: number;
   /** The fullest replica, if a primary has less than half as many rows. */
-  readonly giver: Peer | undefined;
+  readonly giver: DeviceClient | undefined;
 }
 
 function countsOf(
-  entries: readonly (SurveyedPartition | undefined)[],
-  peers: readonly Peer[],
+  entries: readonly (ScannedPartition | undefined)[],
+  peers: readonly DeviceClient[],
   owners: number,
 ): Counts {
   // The counts exclude tombstones, so the choice of the cheapest method is a heuristic.
@@ -92,7 +92,7 @@ function countsOf(
   return { most, giver: isAnyBehind ? peers[rows.indexOf(most)] : undefined };
 }
 
-function isAgreed(entries: readonly (SurveyedPartition | undefined)[], owners: number): boolean {
+function isAgreed(entries: readonly (ScannedPartition | undefined)[], owners: number): boolean {
   const digest = entries[0]?.aggregate.digest;
   // A handoff must be emptied even if it matches the primaries.
   return entries.every((one, at) =>
@@ -100,10 +100,10 @@ function isAgreed(entries: readonly (SurveyedPartition | undefined)[], owners: n
   );
 }
 
-export function partitionPages(peer: Peer, [from, until]: readonly [number, number]) {
-  return async (last: SurveyedPartition | undefined) => {
+export function partitionPages(peer: DeviceClient, [from, until]: readonly [number, number]) {
+  return async (last: ScannedPartition | undefined) => {
     const after = last === undefined ? {} : { after: nameOf(last) };
-    const limit = surveyEntriesMax;
+    const limit = deviceScanEntriesMax;
     const reply = await peer.survey({ what: 'partitions', from, until, limit, ...after });
     return { items: reply.partitions, more: reply.next !== undefined };
   };
@@ -124,7 +124,7 @@ export function comparePartitions(a: PartitionName, b: PartitionName): number {
 }
 
 async function* differencesOf(
-  sides: RowSides,
+  sides: RowReplicas,
   name: PartitionName,
   { most, giver }: Counts,
 ): AsyncGenerator<RowDifference, void> {
@@ -144,12 +144,12 @@ async function* differencesOf(
 
 /** The buckets in which the primaries differ or a handoff has rows. */
 async function differingBuckets(
-  { owners, strangers }: RowSides,
+  { owners, strangers }: RowReplicas,
   within: PartitionName,
 ): Promise<readonly number[] | undefined> {
   const count = 2 ** bucketPower;
   const request = { what: 'digests', power: bucketPower, first: 0, count, within } as const;
-  const digestsOf = (peers: readonly Peer[]) =>
+  const digestsOf = (peers: readonly DeviceClient[]) =>
     Promise.all(peers.map(async (peer) => (await peer.survey(request)).digests));
   const [owned, handoffRows] = await Promise.all([digestsOf(owners), digestsOf(strangers)]);
   const buckets: number[] = [];
@@ -164,7 +164,7 @@ async function differingBuckets(
   return buckets.length > bucketsMax ? undefined : buckets;
 }
 
-interface ListedVersion extends SurveyedVersion {
+interface ListedVersion extends ScannedVersion {
   readonly askedMs?: number;
 }
 
@@ -174,13 +174,13 @@ interface VersionsRequest {
   readonly contentBytesMax: number | undefined;
 }
 
-function versionPages(peer: Peer, { of, buckets, contentBytesMax }: VersionsRequest) {
+function versionPages(peer: DeviceClient, { of, buckets, contentBytesMax }: VersionsRequest) {
   return async (last: ListedVersion | undefined): Promise<Page<ListedVersion>> => {
     const requestedMs = peer.nowMs();
     const reply = await peer.survey({
       what: 'versions',
       of,
-      limit: surveyEntriesMax,
+      limit: deviceScanEntriesMax,
       ...(last === undefined ? {} : { after: last.sort }),
       ...(buckets === undefined ? {} : { power: bucketPower, buckets }),
       ...(contentBytesMax === undefined ? {} : { contentBytesMax }),
@@ -192,17 +192,17 @@ function versionPages(peer: Peer, { of, buckets, contentBytesMax }: VersionsRequ
   };
 }
 
-function compareSorts(a: SurveyedVersion, b: SurveyedVersion): number {
+function compareSorts(a: ScannedVersion, b: ScannedVersion): number {
   return compareUtf8(a.sort, b.sort);
 }
 
 /** Invariant: only the newest version is copied; an older one never replaces it. */
 function judge(
-  { owners, strangers }: RowSides,
+  { owners, strangers }: RowReplicas,
   name: PartitionName,
   versions: readonly (ListedVersion | undefined)[],
 ): RowDifference | undefined {
-  let newest: SurveyedVersion | undefined;
+  let newest: ScannedVersion | undefined;
   for (const one of versions)
     if (one !== undefined && (newest === undefined || isNewer(one, newest))) newest = one;
   if (newest === undefined) return undefined;
@@ -213,7 +213,7 @@ function judge(
   };
   const all = [...owners, ...strangers];
   const behind = owners.filter((_, at) => !has(at));
-  const handoffRows = strangers.flatMap((peer, at): readonly KeptRow[] => {
+  const handoffRows = strangers.flatMap((peer, at): readonly HandoffRow[] => {
     const one = versions[owners.length + at];
     return one === undefined ? [] : [{ peer, version: one.version }];
   });
@@ -230,6 +230,6 @@ function judge(
     : { ...entries, sent: { row, askedMs } };
 }
 
-function isNewer(a: SurveyedVersion, b: SurveyedVersion): boolean {
+function isNewer(a: ScannedVersion, b: ScannedVersion): boolean {
   return compareVersions(a.version, b.version) > 0;
 }

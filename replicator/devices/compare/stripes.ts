@@ -2,7 +2,7 @@
 import { type Code, codeOfId, fragmentOf, isFragmentId } from '#cluster';
 import type { BlobInfo } from '#wire';
 import type { Layout } from '../layout.ts';
-import type { Peer } from '../peer.ts';
+import type { DeviceClient } from '../peer.ts';
 import { blobPages, compareBlobs } from './blob-differences.ts';
 import { merged, paged } from './merge.ts';
 
@@ -13,16 +13,16 @@ export interface Stripe {
   /** All fragments of a blob have the same length. */
   readonly fragmentLength: number;
   /** Keyed by fragment index. */
-  readonly holders: ReadonlyMap<number, readonly Peer[]>;
+  readonly holders: ReadonlyMap<number, readonly DeviceClient[]>;
 }
 
 /** Yields the stripes on these devices within a hash range, in listing order. */
 export async function* stripesOn(
-  peers: readonly Peer[],
+  peers: readonly DeviceClient[],
   hashes: readonly [from: number, until: number],
 ): AsyncGenerator<Stripe, void> {
   const lists = peers.map((peer) => paged<BlobInfo>(blobPages(peer, hashes)));
-  let open: { blobId: string; first: BlobInfo; holders: Map<number, Peer[]> } | undefined;
+  let open: { blobId: string; first: BlobInfo; holders: Map<number, DeviceClient[]> } | undefined;
   for await (const entries of merged(lists, compareBlobs)) {
     const fragment = entries.find((one) => one !== undefined);
     if (fragment === undefined || !isFragmentId(fragment.id)) continue;
@@ -43,7 +43,7 @@ export async function* stripesOn(
 function* stripeOf(open: {
   readonly blobId: string;
   readonly first: BlobInfo;
-  readonly holders: ReadonlyMap<number, readonly Peer[]>;
+  readonly holders: ReadonlyMap<number, readonly DeviceClient[]>;
 }): Generator<Stripe, void> {
   const code = codeOfId(open.blobId);
   if (code === undefined) return;
@@ -52,14 +52,14 @@ function* stripeOf(open: {
   yield { blobId, hash, code, fragmentLength: length, holders };
 }
 
-export interface Amiss {
+export interface StripeDefects {
   /** Fragments that are missing from a reachable primary. */
   readonly lacking: readonly number[];
   /** Fragments that are stored on a handoff. */
   readonly strange: readonly number[];
 }
 
-export function amissIn(layout: Layout, { hash, code, holders }: Stripe): Amiss {
+export function stripeDefects(layout: Layout, { hash, code, holders }: Stripe): StripeDefects {
   const owners = layout.fragmentOwners(code, hash);
   const indexes = [...owners.keys()];
   return {

@@ -1,16 +1,16 @@
 /** Scans devices concurrently, with one range of partitions at a time on each. */
 import { isFailure } from '#common';
 import type { Layout } from '../layout.ts';
-import type { Chunk, Survey, Surveyed } from '../machines/protocol.ts';
-import type { Peer } from '../peer.ts';
+import type { DeviceScan, DeviceScanResult, PartitionRange } from '../machines/protocol.ts';
+import type { DeviceClient } from '../peer.ts';
 
-export async function surveyDevices<Entry>(
+export async function scanDevices<Entry>(
   layout: Layout,
-  scan: Survey,
-  entriesOf: (peer: Peer, chunk: Chunk) => Promise<Entry[]>,
-): Promise<Surveyed<Entry>> {
+  scan: DeviceScan,
+  entriesOf: (peer: DeviceClient, chunk: PartitionRange) => Promise<Entry[]>,
+): Promise<DeviceScanResult<Entry>> {
   const answered: number[] = [];
-  const request = async ({ device, chunks }: Survey[number]) => {
+  const request = async ({ device, chunks }: DeviceScan[number]) => {
     const [peer] = layout.peersOf([device]);
     if (peer === undefined || peer.isSilent) return [];
     const entries: Entry[][] = [];

@@ -2,25 +2,25 @@ import { expect, test } from 'vitest';
 import { Failure, systemClock } from '#common';
 import { createMemoryDevice } from '#storage-node';
 import { blobReadBytesMax, type DeviceService } from '#wire';
-import { Peer } from '../peer.ts';
-import { copyBlob, holdingOf } from './blob-copy.ts';
+import { DeviceClient } from '../peer.ts';
+import { blobReplicaState, copyBlob } from './blob-copy.ts';
 
 const blob = { id: 'b'.repeat(32), hash: 3, length: 100 };
 const peerOf = (service: DeviceService, timeoutMs = 600_000) =>
-  new Peer({ device: 1, service, clock: systemClock, timeoutMs });
+  new DeviceClient({ device: 1, service, clock: systemClock, timeoutMs });
 
 test('a device counts as holding a blob only if the blob is readable', async () => {
   const device = createMemoryDevice();
-  expect(await holdingOf(peerOf(device), blob)).toBe('missing');
+  expect(await blobReplicaState(peerOf(device), blob)).toBe('missing');
   await device.putBlob(blob, [Buffer.alloc(blob.length)], {});
-  expect(await holdingOf(peerOf(device), blob)).toBe('good');
+  expect(await blobReplicaState(peerOf(device), blob)).toBe('good');
   // A device of an earlier release that has the index entry but has lost the file.
   const readBlob: DeviceService['readBlob'] = async (_, offset, length) => {
     if (offset < blob.length && length > 0)
       throw new Failure('missing', 'file-missing', 'There is no such file or directory');
     return Buffer.alloc(0);
   };
-  expect(await holdingOf(peerOf({ ...device, readBlob }), blob)).toBe('missing');
+  expect(await blobReplicaState(peerOf({ ...device, readBlob }), blob)).toBe('missing');
 });
 
 test('a copy to a device that hangs in its commit fails at the deadline', async () => {

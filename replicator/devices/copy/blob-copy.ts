@@ -1,13 +1,13 @@
 /** Copies a blob from the first device with an intact replica, in chunks of up to 1 MiB. */
 import { giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax } from '#wire';
-import { nearFirst, type Peer } from '../peer.ts';
+import { type DeviceClient, nearFirst } from '../peer.ts';
 import type { CopyOutcome } from './row-copy.ts';
 
 export async function copyBlob(
   { id, hash, length }: BlobInfo,
-  sources: readonly Peer[],
-  target: Peer,
+  sources: readonly DeviceClient[],
+  target: DeviceClient,
   wait: (bytes: number) => Promise<void>,
 ): Promise<CopyOutcome> {
   const key = { id, hash };
@@ -33,8 +33,8 @@ export async function copyBlob(
 
 async function stream(
   { key, length }: { readonly key: BlobKey; readonly length: number },
-  source: Peer,
-  target: Peer,
+  source: DeviceClient,
+  target: DeviceClient,
   wait: (bytes: number) => Promise<void>,
 ): Promise<void> {
   if (length <= blobReadBytesMax) {
@@ -60,16 +60,16 @@ async function stream(
   }
 }
 
-export type Holding = 'good' | 'bad' | 'missing' | 'unknown';
+export type BlobReplicaState = 'good' | 'bad' | 'missing' | 'unknown';
 
 /**
  * Whether a device can serve the blob: `bad` means quarantined, and `unknown` that the call failed.
  * Reads the last byte, because an index entry may have outlived its file.
  */
-export async function holdingOf(
-  peer: Peer,
+export async function blobReplicaState(
+  peer: DeviceClient,
   { id, hash, length = 1 }: BlobKey & { readonly length?: number },
-): Promise<Holding> {
+): Promise<BlobReplicaState> {
   try {
     const last = Math.max(0, length - 1);
     giveBack(await peer.call((service) => service.readBlob({ id, hash }, last, 1)));

@@ -1,8 +1,8 @@
 /** Copies all active fences to new or replaced devices. Each source is read once. */
 import { isFailure } from '#common';
-import { type Fence, surveyEntriesMax } from '#wire';
+import { deviceScanEntriesMax, type Fence } from '#wire';
 import { paged } from '../compare/merge.ts';
-import type { Peer } from '../peer.ts';
+import type { DeviceClient } from '../peer.ts';
 import { copySlots } from './copy-slots.ts';
 import { inWindow } from './window.ts';
 
@@ -18,17 +18,17 @@ const readsMax = 16;
 const raisesMax = 128;
 
 /** Fails unless every device of `from` responds. */
-export async function copyFences(from: readonly Peer[], to: Peer): Promise<void> {
+export async function copyFences(from: readonly DeviceClient[], to: DeviceClient): Promise<void> {
   const { fences, heard, failure } = await readFences(from);
   if (heard.size < from.length) throw failure;
   await raiseFences(fences, [to]);
 }
 
-export async function readFences(from: readonly Peer[]): Promise<FencesRead> {
+export async function readFences(from: readonly DeviceClient[]): Promise<FencesRead> {
   const fences = new Map<string, number>();
   const responded = new Set<number>();
   let failure: unknown;
-  const read = async (peer: Peer) => {
+  const read = async (peer: DeviceClient) => {
     try {
       for await (const { scope, epoch } of fencesOf(peer))
         fences.set(scope, Math.max(epoch, fences.get(scope) ?? 0));
@@ -44,9 +44,12 @@ export async function readFences(from: readonly Peer[]): Promise<FencesRead> {
   return { fences, heard: responded, failure };
 }
 
-export function raiseFences(fences: FencesRead['fences'], to: readonly Peer[]): Promise<void> {
+export function raiseFences(
+  fences: FencesRead['fences'],
+  to: readonly DeviceClient[],
+): Promise<void> {
   let hasFailed = false;
-  const raise = async (peer: Peer, fence: Fence) => {
+  const raise = async (peer: DeviceClient, fence: Fence) => {
     try {
       await peer.call((service) => service.raiseFence(fence));
     } catch (error) {
@@ -63,10 +66,10 @@ export function raiseFences(fences: FencesRead['fences'], to: readonly Peer[]): 
   });
 }
 
-function fencesOf(peer: Peer): AsyncGenerator<Fence, void> {
+function fencesOf(peer: DeviceClient): AsyncGenerator<Fence, void> {
   return paged<Fence>(async (last) => {
     const after = last === undefined ? {} : { after: last.scope };
-    const reply = await peer.survey({ what: 'fences', limit: surveyEntriesMax, ...after });
-    return { items: reply.fences, more: reply.fences.length === surveyEntriesMax };
+    const reply = await peer.survey({ what: 'fences', limit: deviceScanEntriesMax, ...after });
+    return { items: reply.fences, more: reply.fences.length === deviceScanEntriesMax };
   });
 }

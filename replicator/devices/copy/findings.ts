@@ -1,13 +1,13 @@
 /** Collects the result of one task. */
 import { isFailure, messageOf } from '#common';
 import type { Irreparable } from '../irreparable.ts';
-import { isLasting } from '../lasting-error.ts';
+import { needsOperator } from '../lasting-error.ts';
 import type { TaskResult } from '../machines/protocol.ts';
 
 /** A task stops copying to a device after this many consecutive copies without a response. */
 const unreachableMax = 16;
 
-export class Findings {
+export class TaskResultBuilder {
   readonly behind = new Set<number>();
   lacking = 0;
   unsettled = 0;
@@ -33,7 +33,7 @@ export class Findings {
 
   /** Records a failure of one of these devices, or of a source. */
   failed(devices: readonly number[], error: unknown): void {
-    if (isLasting(error)) this.error = messageOf(error);
+    if (needsOperator(error)) this.error = messageOf(error);
     const isUnreachable = isFailure(error, 'unreachable') && error.code !== 'disk-error';
     this.needsCoordinator ||= isUnreachable;
     for (const device of devices) this.behind.add(device);

@@ -14,14 +14,14 @@ import {
 } from '#cluster';
 import { giveBack, isFailure } from '#common';
 import type { BlobKey } from '#wire';
-import type { Peer } from '../peer.ts';
+import type { DeviceClient } from '../peer.ts';
 import type { CopyOutcome } from './row-copy.ts';
 
 const stepBytes = 262_144;
 
 export interface FragmentSource {
   readonly index: number;
-  readonly peer: Peer;
+  readonly peer: DeviceClient;
 }
 
 export interface FragmentWork {
@@ -29,11 +29,11 @@ export interface FragmentWork {
   readonly key: BlobKey;
   readonly length: number;
   readonly sources: readonly FragmentSource[];
-  readonly target: Peer;
+  readonly target: DeviceClient;
   readonly wait: (bytes: number) => Promise<void>;
 }
 
-export async function makeFragment(work: FragmentWork): Promise<CopyOutcome> {
+export async function reconstructFragment(work: FragmentWork): Promise<CopyOutcome> {
   const { blobId, index } = fragmentOf(work.key.id);
   const code = codeOfId(blobId);
   if (code === undefined) return { outcome: 'irreparable', reason: 'no fragment' };

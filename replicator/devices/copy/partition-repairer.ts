@@ -4,28 +4,28 @@ import { type BlobInfo, compareVersions, type Row, type RowKey, type Version } f
 import type { ReplicatorSettings } from '../../settings.ts';
 import { type BlobDifference, blobDifferences } from '../compare/blob-differences.ts';
 import {
-  type KeptRow,
+  type HandoffRow,
+  type PrefetchedRow,
   type RowDifference,
-  type RowSides,
+  type RowReplicas,
   rowDifferences,
-  type SentRow,
 } from '../compare/row-differences.ts';
 import { rowName } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
 import type { ReplicaTask, TaskResult } from '../machines/protocol.ts';
 import type { Throttle } from '../machines/throttle.ts';
-import { nearFirst, type Peer } from '../peer.ts';
-import type { Tally } from '../tally.ts';
-import { copyBlob, holdingOf } from './blob-copy.ts';
+import { type DeviceClient, nearFirst } from '../peer.ts';
+import type { RepairCounters } from '../tally.ts';
+import { blobReplicaState, copyBlob } from './blob-copy.ts';
 import { slotsOf } from './copy-slots.ts';
-import { Findings } from './findings.ts';
+import { TaskResultBuilder } from './findings.ts';
 import { type CopyOutcome, copyRow, type RenewRow } from './row-copy.ts';
-import { inWindow, type Window } from './window.ts';
+import { inWindow, type TaskWindow } from './window.ts';
 
 export interface PartitionRepairerParts {
   readonly layout: Layout;
   readonly throttle: Throttle;
-  readonly tally: Tally;
+  readonly tally: RepairCounters;
   readonly log: Logger;
   /** Shared by all copies of this machine. */
   readonly slots: Gate;
@@ -35,8 +35,8 @@ export interface PartitionRepairerParts {
 }
 
 interface Run {
-  readonly window: Window;
-  readonly findings: Findings;
+  readonly window: TaskWindow;
+  readonly findings: TaskResultBuilder;
   readonly signal: AbortSignal;
 }
 
@@ -51,12 +51,12 @@ export class PartitionRepairer {
 
   async repair(task: ReplicaTask, signal: AbortSignal): Promise<TaskResult> {
     const { layout, slots, settings } = this.parts;
-    const sides: RowSides = {
+    const sides: RowReplicas = {
       owners: nearFirst(layout.peersOf(task.owners)),
       strangers: layout.peersOf(task.strangers),
     };
     const hashes = layout.hashesOf(task.partition);
-    const findings = new Findings(settings.irreparableMax);
+    const findings = new TaskResultBuilder(settings.irreparableMax);
     const strange = task.strangers.length > 0;
     try {
       if (task.rows || strange)
@@ -111,7 +111,7 @@ export class PartitionRepairer {
   /** Invariant: a handoff's row is deleted only when every primary has it or a newer version. */
   private async handBackRow(
     key: RowKey,
-    handoffRows: readonly KeptRow[],
+    handoffRows: readonly HandoffRow[],
     signal: AbortSignal,
   ): Promise<void> {
     const { layout, tally, throttle } = this.parts;
@@ -131,7 +131,7 @@ export class PartitionRepairer {
 
   private async repairBlobs(
     differences: AsyncIterable<BlobDifference>,
-    owners: readonly Peer[],
+    owners: readonly DeviceClient[],
     { window, findings, signal }: Run,
   ): Promise<void> {
     const wait = (bytes: number) => this.parts.throttle.wait(bytes, signal);
@@ -157,14 +157,14 @@ export class PartitionRepairer {
   /** Invariant: a handoff's blob is deleted only when every primary has an intact copy. */
   private async handBack(
     blob: BlobInfo,
-    strangers: readonly Peer[],
+    strangers: readonly DeviceClient[],
     signal: AbortSignal,
   ): Promise<void> {
     const { layout, tally } = this.parts;
     const devices = layout.primariesOfHash(blob.hash);
     const owners = layout.peersOf(devices);
     if (owners.length < devices.length) return;
-    for (const owner of owners) if ((await holdingOf(owner, blob)) !== 'good') return;
+    for (const owner of owners) if ((await blobReplicaState(owner, blob)) !== 'good') return;
     for (const handoff of strangers) {
       const key = { id: blob.id, hash: blob.hash };
       await layout.commit(signal, () => handoff.call((service) => service.deleteBlob(key)));
@@ -209,24 +209,30 @@ export class PartitionRepairer {
  * A row that the throttle delayed for long is read again: it may have been deleted, and its
  * tombstone purged, in the meantime (`tombstoneSettleMs`).
  */
-function stillFresh(sent: SentRow | undefined, [target]: readonly Peer[]): Row | undefined {
+function stillFresh(
+  sent: PrefetchedRow | undefined,
+  [target]: readonly DeviceClient[],
+): Row | undefined {
   if (sent === undefined || target === undefined) return undefined;
   return target.nowMs() - sent.askedMs < sentMsMax ? sent.row : undefined;
 }
 
-async function withoutGood(owners: readonly Peer[], blob: BlobInfo): Promise<Peer[]> {
-  const held = await Promise.all(owners.map((owner) => holdingOf(owner, blob)));
+async function withoutGood(
+  owners: readonly DeviceClient[],
+  blob: BlobInfo,
+): Promise<DeviceClient[]> {
+  const held = await Promise.all(owners.map((owner) => blobReplicaState(owner, blob)));
   return owners.filter((_, at) => held[at] !== 'good');
 }
 
 interface Copied {
-  readonly targets: readonly Peer[];
+  readonly targets: readonly DeviceClient[];
   readonly outcome: CopyOutcome;
-  readonly findings: Findings;
+  readonly findings: TaskResultBuilder;
 }
 
 /** Undefined if the row is missing or corrupt, or the device is unreachable. */
-async function versionAt(owner: Peer, key: RowKey): Promise<Version | undefined> {
+async function versionAt(owner: DeviceClient, key: RowKey): Promise<Version | undefined> {
   try {
     const row = await owner.call((service) => service.readRow(key, { body: false }));
     return row?.version;

@@ -8,7 +8,7 @@ import {
   type RowKey,
   type RowWrite,
 } from '#wire';
-import type { Peer } from '../peer.ts';
+import type { DeviceClient } from '../peer.ts';
 
 export type CopyOutcome =
   /** `written` counts the targets that accepted the row; the others have a newer version. */
@@ -21,20 +21,20 @@ export type CopyOutcome =
 /** The signature of `Cluster.renew`. */
 export type RenewRow = (key: RowKey & { readonly epoch: number }, held: Row) => Promise<void>;
 
-export interface RowCopying {
+export interface RowCopyOptions {
   readonly wait: (bytes: number) => Promise<void>;
   /** The row, if it was just read from one of the holders. */
   readonly held?: Row | undefined;
   readonly renew?: RenewRow | undefined;
   /** Whether the partition is moving to this device. The move waits until it has the row. */
-  readonly isNewcomer?: (peer: Peer) => boolean;
+  readonly isNewcomer?: (peer: DeviceClient) => boolean;
 }
 
 export async function copyRow(
   key: RowKey,
-  holders: readonly Peer[],
-  behind: readonly Peer[],
-  { wait, held, renew, isNewcomer = () => false }: RowCopying,
+  holders: readonly DeviceClient[],
+  behind: readonly DeviceClient[],
+  { wait, held, renew, isNewcomer = () => false }: RowCopyOptions,
 ): Promise<CopyOutcome> {
   const found = held === undefined ? await readFirst(key, holders) : { row: held };
   if ('outcome' in found) return found;
@@ -86,7 +86,7 @@ function refusingEpoch(answer: PromiseSettledResult<AcceptOutcome>): number {
  * promise makes a device refuse a copy; a purged tombstone does not.
  */
 async function heldBy(
-  peer: Peer,
+  peer: DeviceClient,
   key: RowKey,
   { version }: Row,
 ): Promise<'older' | 'newer' | 'unknown'> {
@@ -109,7 +109,7 @@ function heldUp(key: RowKey): Failure {
 
 async function readFirst(
   key: RowKey,
-  holders: readonly Peer[],
+  holders: readonly DeviceClient[],
 ): Promise<{ readonly row: Row } | CopyOutcome> {
   let failed: unknown;
   let corrupt: unknown;

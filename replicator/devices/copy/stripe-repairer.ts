@@ -12,23 +12,23 @@ import { codeOfId, fragmentId, fragmentOf, fragmentsToWrite } from '#cluster';
 import { type Clock, type Gate, isFailure } from '#common';
 import type { BlobKey } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
-import { amissIn, type Stripe, stripesOn } from '../compare/stripes.ts';
+import { type Stripe, stripeDefects, stripesOn } from '../compare/stripes.ts';
 import type { Layout } from '../layout.ts';
 import type { FragmentTask, TaskResult } from '../machines/protocol.ts';
 import type { Throttle } from '../machines/throttle.ts';
-import { nearFirst, type Peer } from '../peer.ts';
-import type { Tally } from '../tally.ts';
-import { copyBlob, holdingOf } from './blob-copy.ts';
+import { type DeviceClient, nearFirst } from '../peer.ts';
+import type { RepairCounters } from '../tally.ts';
+import { blobReplicaState, copyBlob } from './blob-copy.ts';
 import { slotsOf } from './copy-slots.ts';
-import { Findings } from './findings.ts';
-import { makeFragment } from './fragment-copy.ts';
+import { TaskResultBuilder } from './findings.ts';
+import { reconstructFragment } from './fragment-copy.ts';
 import type { CopyOutcome } from './row-copy.ts';
 import { inWindow } from './window.ts';
 
 export interface StripeRepairerParts {
   readonly layout: Layout;
   readonly throttle: Throttle;
-  readonly tally: Tally;
+  readonly tally: RepairCounters;
   readonly clock: Clock;
   /** Shared by all copies of this machine. */
   readonly slots: Gate;
@@ -37,8 +37,8 @@ export interface StripeRepairerParts {
 
 interface Run {
   readonly task: FragmentTask;
-  readonly peers: readonly Peer[];
-  readonly findings: Findings;
+  readonly peers: readonly DeviceClient[];
+  readonly findings: TaskResultBuilder;
   readonly signal: AbortSignal;
 }
 
@@ -54,12 +54,12 @@ export class StripeRepairer {
   async repair(task: FragmentTask, signal: AbortSignal): Promise<TaskResult> {
     const { layout, settings } = this.parts;
     const peers = nearFirst(layout.peersOf(task.devices));
-    const run = { task, peers, signal, findings: new Findings(settings.irreparableMax) };
+    const run = { task, peers, signal, findings: new TaskResultBuilder(settings.irreparableMax) };
     try {
       let batch: Stripe[] = [];
       for await (const stripe of stripesOn(peers, layout.hashesOf(task.partition))) {
         signal.throwIfAborted();
-        const { lacking, strange } = amissIn(layout, stripe);
+        const { lacking, strange } = stripeDefects(layout, stripe);
         if (lacking.length > 0 || (strange.length > 0 && !layout.isJoint)) batch.push(stripe);
         if (batch.length < batchMax) continue;
         await this.repairBatch(batch, run);
@@ -75,11 +75,11 @@ export class StripeRepairer {
   }
 
   /** Replaces a corrupt fragment. Handoffs are searched only if the primaries have too few. */
-  async heal(target: Peer, fragment: BlobKey, signal: AbortSignal): Promise<CopyOutcome> {
+  async heal(target: DeviceClient, fragment: BlobKey, signal: AbortSignal): Promise<CopyOutcome> {
     const { layout } = this.parts;
     const code = codeOfId(fragment.id);
     const owners = code === undefined ? [] : layout.fragmentOwners(code, fragment.hash);
-    const from = async (peers: readonly Peer[]): Promise<CopyOutcome> => {
+    const from = async (peers: readonly DeviceClient[]): Promise<CopyOutcome> => {
       const hashes = [fragment.hash, fragment.hash + 1] as const;
       for await (const stripe of stripesOn(await answering(peers), hashes))
         if (fragment.id.startsWith(stripe.blobId))
@@ -123,7 +123,7 @@ export class StripeRepairer {
     const { layout } = this.parts;
     const { findings, peers, signal } = run;
     const owners = layout.fragmentOwners(stripe.code, stripe.hash);
-    const { lacking, strange } = amissIn(layout, stripe);
+    const { lacking, strange } = stripeDefects(layout, stripe);
     const ownerOf = (index: number) => peers.find((peer) => peer === owners[index]);
     let isSettled = true;
     let isHopeless: boolean | undefined;
@@ -178,7 +178,7 @@ export class StripeRepairer {
   private async bring(
     stripe: Stripe,
     index: number,
-    owner: Peer,
+    owner: DeviceClient,
     signal: AbortSignal,
   ): Promise<CopyOutcome> {
     const { layout, tally, throttle } = this.parts;
@@ -205,13 +205,13 @@ export class StripeRepairer {
   private async make(
     stripe: Stripe,
     index: number,
-    target: Peer,
+    target: DeviceClient,
     signal: AbortSignal,
   ): Promise<CopyOutcome> {
     const sources = [...stripe.holders].flatMap(([at, peers]) =>
       at === index ? [] : peers.map((peer) => ({ index: at, peer })),
     );
-    const outcome = await makeFragment({
+    const outcome = await reconstructFragment({
       key: keyOf(stripe, index),
       length: stripe.fragmentLength,
       sources: sources.sort((one, other) => one.peer.remoteness - other.peer.remoteness),
@@ -226,13 +226,13 @@ export class StripeRepairer {
   private async handBack(
     stripe: Stripe,
     index: number,
-    owner: Peer | undefined,
+    owner: DeviceClient | undefined,
     signal: AbortSignal,
   ): Promise<void> {
     const { layout, tally, throttle } = this.parts;
     const key = keyOf(stripe, index);
     await throttle.wait(0, signal);
-    if (owner === undefined || (await holdingOf(owner, key)) !== 'good') return;
+    if (owner === undefined || (await blobReplicaState(owner, key)) !== 'good') return;
     for (const handoff of stripe.holders.get(index) ?? []) {
       if (handoff === owner) continue;
       try {
@@ -250,7 +250,7 @@ function keyOf({ blobId, hash }: Stripe, index: number): BlobKey {
   return { id: fragmentId(blobId, index), hash };
 }
 
-async function answering(peers: readonly Peer[]): Promise<Peer[]> {
+async function answering(peers: readonly DeviceClient[]): Promise<DeviceClient[]> {
   const statuses = await Promise.all(peers.map((peer) => peer.findStatus()));
   return peers.filter((_, at) => statuses[at] !== undefined);
 }

@@ -1,21 +1,21 @@
 /** Runs tasks concurrently: `run` waits for a free slot, not for the task. */
 import type { Gate } from '#common';
 
-export interface Window {
+export interface TaskWindow {
   run(work: () => Promise<void>, weight?: number): Promise<void>;
 }
 
 /** Waits for `feed` and all its tasks, then throws the first failure. Windows may share a gate. */
 export async function inWindow(
   slots: Gate,
-  feed: (window: Window) => Promise<void>,
+  feed: (window: TaskWindow) => Promise<void>,
 ): Promise<void> {
   const running = new Set<Promise<void>>();
   let failure: { readonly error: unknown } | undefined;
   const fail = (error: unknown) => {
     failure ??= { error };
   };
-  const run: Window['run'] = async (work, weight = 1) => {
+  const run: TaskWindow['run'] = async (work, weight = 1) => {
     await slots.enter(weight);
     const done: Promise<void> = work()
       .catch(fail)

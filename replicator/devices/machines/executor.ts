@@ -6,14 +6,14 @@ import type { PartitionRepairer } from '../copy/partition-repairer.ts';
 import type { StripeRepairer } from '../copy/stripe-repairer.ts';
 import type { IrreparableList } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
-import type { Tally } from '../tally.ts';
+import type { RepairCounters } from '../tally.ts';
 import { devicesOf, type RepairService, type TaskRequest, type TaskResult } from './protocol.ts';
 import type { Throttle } from './throttle.ts';
 
 export interface ExecutorParts {
   readonly layout: Layout;
   readonly clock: Clock;
-  readonly tally: Tally;
+  readonly tally: RepairCounters;
   readonly throttle: Throttle;
   /** The list that this machine's `Heal` maintains. */
   readonly irreparable: IrreparableList;

@@ -5,14 +5,14 @@
 import { type Clock, Failure, isFailure, type Logger, type Timer } from '#common';
 import type { Irreparable } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
-import { Tally } from '../tally.ts';
+import { RepairCounters } from '../tally.ts';
 import type {
-  Limits,
+  CopyLimits,
+  DeviceScan,
+  DeviceScanResult,
   RepairMachine,
   RepairService,
   Report,
-  Survey,
-  Surveyed,
   Task,
   TaskResult,
 } from './protocol.ts';
@@ -51,7 +51,7 @@ const pollMs = 1000;
 export class Machines {
   readonly self: Machine;
   /** The sum of the other machines' counters. */
-  readonly tally = new Tally();
+  readonly tally = new RepairCounters();
   private readonly parts: MachinesParts;
   private readonly sources: (() => readonly RepairMachine[])[] = [];
   private readonly idPrefix: string;
@@ -131,12 +131,15 @@ export class Machines {
 
   /** Each machine scans its own devices. The coordinator scans those of a machine that fails. */
   async survey<Entry>(
-    scan: Survey,
-    call: (service: RepairService, part: Survey) => Promise<Surveyed<Entry>>,
+    scan: DeviceScan,
+    call: (service: RepairService, part: DeviceScan) => Promise<DeviceScanResult<Entry>>,
     signal: AbortSignal,
-  ): Promise<Surveyed<Entry>> {
+  ): Promise<DeviceScanResult<Entry>> {
     const groups = Map.groupBy(scan, ({ device }) => this.find(device) ?? this.self);
-    const scanOne = async (machine: Machine, part: Survey): Promise<Surveyed<Entry>> => {
+    const scanOne = async (
+      machine: Machine,
+      part: DeviceScan,
+    ): Promise<DeviceScanResult<Entry>> => {
       try {
         return await this.call(machine, (service) => call(service, part), signal);
       } catch (error) {
@@ -177,7 +180,7 @@ export class Machines {
     return isAnswering && report?.epoch === this.parts.layout.epoch;
   }
 
-  private limits(): Limits {
+  private limits(): CopyLimits {
     const { throttle, bytesPerSecond } = this.parts;
     let share = throttle.ownShare;
     let busy = Number(this.self.tasks > 0);
@@ -214,7 +217,7 @@ export class Machines {
     });
   }
 
-  private pollOne(machine: Machine, limits: Limits | undefined): Promise<void> {
+  private pollOne(machine: Machine, limits: CopyLimits | undefined): Promise<void> {
     const { clock, layout, log, timeoutMs } = this.parts;
     if (machine.polling !== undefined) return machine.polling;
     const late = new AbortController();

@@ -7,7 +7,7 @@ import { type Static, Type } from 'typebox';
 const Whole = Type.Integer({ minimum: 0 });
 const Devices = Type.Array(Whole);
 
-const Limits = Type.Object({
+const CopyLimits = Type.Object({
   /** The part of each second in which copies may start. */
   share: Type.Number({ minimum: 0, maximum: 1 }),
   /** The coordinator's position within that second, so that all machines pause together. */
@@ -15,7 +15,7 @@ const Limits = Type.Object({
   /** This machine's part of `copyBytesPerSecond`; 0 for no limit. */
   bytesPerSecond: Type.Number({ minimum: 0 }),
 });
-export type Limits = Static<typeof Limits>;
+export type CopyLimits = Static<typeof CopyLimits>;
 
 const Irreparable = Type.Object({
   what: Type.Union([Type.Literal('row'), Type.Literal('blob')]),
@@ -26,7 +26,7 @@ const Irreparable = Type.Object({
 });
 
 /** `limits` is present while the cluster is being repaired. */
-const ReportRequest = Type.Object({ epoch: Whole, limits: Type.Optional(Limits) });
+const ReportRequest = Type.Object({ epoch: Whole, limits: Type.Optional(CopyLimits) });
 export type ReportRequest = Static<typeof ReportRequest>;
 
 const Report = Type.Object({
@@ -42,12 +42,12 @@ const Report = Type.Object({
 });
 export type Report = Static<typeof Report>;
 
-const Chunk = Type.Object({ first: Whole, count: Whole });
+const PartitionRange = Type.Object({ first: Whole, count: Whole });
 /** A range of ring partitions. */
-export type Chunk = Static<typeof Chunk>;
+export type PartitionRange = Static<typeof PartitionRange>;
 
-const Survey = Type.Array(Type.Object({ device: Whole, chunks: Type.Array(Chunk) }));
-export type Survey = Static<typeof Survey>;
+const DeviceScan = Type.Array(Type.Object({ device: Whole, chunks: Type.Array(PartitionRange) }));
+export type DeviceScan = Static<typeof DeviceScan>;
 
 /** The row and blob digests, in hex, of a partition that is not empty on a device. */
 const ReplicaDigest = Type.Object({ device: Whole, partition: Whole, digest: Type.String() });
@@ -65,7 +65,7 @@ const FragmentDigest = Type.Object({
 });
 export type FragmentDigest = Static<typeof FragmentDigest>;
 
-export interface Surveyed<Entry> {
+export interface DeviceScanResult<Entry> {
   readonly entries: readonly Entry[];
   /** The devices that responded. Only for these does a missing entry mean an empty partition. */
   readonly answered: readonly number[];
@@ -101,7 +101,7 @@ export const devicesOf = (task: Task): readonly number[] =>
 const TaskRequest = Type.Object({
   id: Type.String(),
   epoch: Whole,
-  limits: Limits,
+  limits: CopyLimits,
   task: Type.Union([ReplicaTask, FragmentTask]),
 });
 export type TaskRequest = Static<typeof TaskRequest>;
@@ -126,8 +126,8 @@ export type TaskResult = Static<typeof TaskResult>;
 export interface RepairService {
   /** Waits briefly for the map of this epoch. */
   report(request: ReportRequest): Promise<Report>;
-  replicaDigests(scan: Survey): Promise<Surveyed<ReplicaDigest>>;
-  fragmentDigests(scan: Survey): Promise<Surveyed<FragmentDigest>>;
+  replicaDigests(scan: DeviceScan): Promise<DeviceScanResult<ReplicaDigest>>;
+  fragmentDigests(scan: DeviceScan): Promise<DeviceScanResult<FragmentDigest>>;
   /** Repairs one partition, without a deadline. Fails if the epoch differs. */
   run(request: TaskRequest): Promise<TaskResult>;
   cancel(request: { readonly id: string }): Promise<null>;
@@ -148,11 +148,11 @@ export interface RepairMachine {
 export const repairSchemas = {
   report: { request: ReportRequest, reply: Report },
   replicaDigests: {
-    request: Survey,
+    request: DeviceScan,
     reply: Type.Object({ entries: Type.Array(ReplicaDigest), answered: Devices }),
   },
   fragmentDigests: {
-    request: Survey,
+    request: DeviceScan,
     reply: Type.Object({ entries: Type.Array(FragmentDigest), answered: Devices }),
   },
   run: { request: TaskRequest, reply: TaskResult },

@@ -7,7 +7,7 @@
  * set so that they lose `lossTarget` of their rate. Without clients the share is 1.
  */
 import type { Clock, Timer } from '#common';
-import type { Limits } from './protocol.ts';
+import type { CopyLimits } from './protocol.ts';
 
 export interface ThrottleParts {
   readonly clock: Clock;
@@ -41,7 +41,7 @@ const sleepMsMin = 5;
 
 export class Throttle {
   private readonly parts: ThrottleParts;
-  private given: (Limits & { readonly atMs: number }) | undefined;
+  private given: (CopyLimits & { readonly atMs: number }) | undefined;
   private dueMs = 0;
   private usedMs = Number.NEGATIVE_INFINITY;
   private timer: Timer | undefined;
@@ -70,7 +70,7 @@ export class Throttle {
     return (this.parts.clock.monotonicMs() - atMs + phaseMs) % periodMs;
   }
 
-  follow(limits: Limits): void {
+  follow(limits: CopyLimits): void {
     this.given = { ...limits, atMs: this.parts.clock.monotonicMs() };
     this.measure();
   }
@@ -92,7 +92,7 @@ export class Throttle {
     this.timer?.cancel();
   }
 
-  private get limits(): Limits | undefined {
+  private get limits(): CopyLimits | undefined {
     const { given } = this;
     return given && this.parts.clock.monotonicMs() - given.atMs < expiryMs ? given : undefined;
   }

@@ -3,7 +3,7 @@ import { codeOfId, fragmentId, fragmentOf, isFragmentId } from '#cluster';
 import type { BlobKey } from '#wire';
 import { compareBlobs } from '../compare/blob-differences.ts';
 import type { Layout } from '../layout.ts';
-import type { Peer } from '../peer.ts';
+import type { DeviceClient } from '../peer.ts';
 import { mergeBatches, pageEntriesFor, prefetched } from './merge-batches.ts';
 
 /** A replica or a fragment on a device. */
@@ -43,7 +43,7 @@ export function primaryCopies(layout: Layout, { id, hash }: BlobKey): Copy[] {
     .flatMap((peer, index) => (peer ? { device: peer.device, id: fragmentId(id, index) } : []));
 }
 
-function blobPages(peer: Peer, limit: number, first: BlobKey | undefined) {
+function blobPages(peer: DeviceClient, limit: number, first: BlobKey | undefined) {
   return prefetched<BlobKey>(async (last = first) => {
     const after = last && { after: { id: last.id, hash: last.hash } };
     const items = await peer.call((service) => service.listBlobs({ limit, ...after }));

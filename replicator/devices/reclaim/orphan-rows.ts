@@ -1,11 +1,11 @@
 /** Finds orphaned rows: those whose owner was missing in two consecutive passes (`RowSweep`). */
-import type { OwnerNotes } from '#cluster';
+import type { OwnerRecorder } from '#cluster';
 import { type LineSorter, mergeLines } from './line-sorter.ts';
 import type { Scratch } from './scratch.ts';
 import type { PassState } from './state.ts';
 
 /** Lines sort in the order `KEY found`, `KEY missing` (in the previous pass), `KEY named`. */
-export function ownerNotes(sorter: LineSorter): OwnerNotes {
+export function ownerNotes(sorter: LineSorter): OwnerRecorder {
   let lastNamed: string | undefined;
   return {
     found: (key) => sorter.add(`${encodeURIComponent(key)} found`),
@@ -19,7 +19,7 @@ export function ownerNotes(sorter: LineSorter): OwnerNotes {
 export const ownerKeyOf = (line: string): string => decodeURIComponent(line);
 
 /** Replaces `missingOwners` of the state, and sets `goneOwners` of the pass. */
-export async function judgeOwners(
+export async function findDeletedOwners(
   scratch: Scratch,
   pass: PassState,
   rest: () => Promise<void>,

@@ -1,15 +1,15 @@
 /** Lists partition keys with the devices that hold rows of them. */
-import type { PartitionName, SurveyedPartition } from '#wire';
+import type { PartitionName, ScannedPartition } from '#wire';
 import { comparePartitions } from '../compare/row-differences.ts';
 import type { Layout } from '../layout.ts';
-import type { Peer } from '../peer.ts';
+import type { DeviceClient } from '../peer.ts';
 import { mergeBatches, pageEntriesFor, prefetched } from './merge-batches.ts';
 
 export interface HeldPartition {
   readonly name: PartitionName;
   readonly primaries: readonly number[];
   /** In the ring's order, which spreads reads evenly over the devices. */
-  readonly holders: readonly Peer[];
+  readonly holders: readonly DeviceClient[];
   /** All primaries hold the same rows, and no other device holds any. */
   readonly agreed: boolean;
   /** The digest of one of the holders. */
@@ -27,13 +27,13 @@ export async function* listPartitionKeys(
   const { peers } = layout;
   const limit = pageEntriesFor(peers.length);
   const lists = peers.map((peer) =>
-    prefetched<SurveyedPartition>(async (last) => {
+    prefetched<ScannedPartition>(async (last) => {
       const after = last && { after: nameOf(last) };
       const reply = await peer.survey({ what: 'partitions', ...range, limit, ...after });
       return { items: reply.partitions, more: reply.next !== undefined };
     }),
   );
-  for await (const { items } of mergeBatches<SurveyedPartition>(lists, comparePartitions)) {
+  for await (const { items } of mergeBatches<ScannedPartition>(lists, comparePartitions)) {
     const copies = peers.flatMap((peer, at) => (items[at] ?? []).map((one) => ({ peer, one })));
     const byName = Map.groupBy(copies, ({ one }) => nameKey(one));
     yield [...byName.values()]
@@ -46,7 +46,7 @@ const nameOf = ({ table, partition, hash }: PartitionName) => ({ table, partitio
 
 function heldOf(
   layout: Layout,
-  copies: readonly { readonly peer: Peer; readonly one: SurveyedPartition }[],
+  copies: readonly { readonly peer: DeviceClient; readonly one: ScannedPartition }[],
 ): HeldPartition[] {
   const first = copies[0]?.one;
   if (first === undefined) return [];

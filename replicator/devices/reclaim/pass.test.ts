@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Referrers, RowSweep } from '#cluster';
 import { Failure } from '#common';
 import type { RowKey, Version } from '#wire';
-import { World } from '../testing/world.ts';
+import { ReplicatorFixture } from '../testing/world.ts';
 
 const nothing = Buffer.alloc(0);
 
@@ -12,7 +12,7 @@ function rowWrite(key: RowKey, timeUs: number, text = `v${timeUs}`) {
   return { key, version, deleted: false, meta: Buffer.from(text), bytes: 1, body: nothing };
 }
 
-function keyIn(world: World, partition: string, sort: string): RowKey {
+function keyIn(world: ReplicatorFixture, partition: string, sort: string): RowKey {
   return { table: 't', partition, sort, hash: world.hasher.ofPartition('t', partition) };
 }
 
@@ -26,7 +26,7 @@ describe('garbage collection', () => {
     },
   };
 
-  async function filled(world: World) {
+  async function filled(world: ReplicatorFixture) {
     const cluster = world.cluster();
     const kept: string[] = [];
     for (let at = 0; at < 20; at++) {
@@ -41,7 +41,7 @@ describe('garbage collection', () => {
     return { cluster, kept, orphans };
   }
 
-  const copies = async (world: World, ids: readonly string[]) => {
+  const copies = async (world: ReplicatorFixture, ids: readonly string[]) => {
     let count = 0;
     for (const id of ids)
       for (const device of [0, 1, 2, 3])
@@ -57,7 +57,7 @@ describe('garbage collection', () => {
   };
 
   test('deletes the rows of an owner only after two complete passes have missed it', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const { cluster } = await filled(world);
     const swept: string[] = [];
     const sweep: RowSweep = {
@@ -80,7 +80,7 @@ describe('garbage collection', () => {
   });
 
   test('frees exactly the unreferenced blobs after three complete passes', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const { kept, orphans } = await filled(world);
     const replicator = world.replicator(quick, referrers);
     await replicator.reclaimOnce();
@@ -93,7 +93,7 @@ describe('garbage collection', () => {
   });
 
   test('checks all blobs in each pass, however few fit in memory', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const { kept, orphans } = await filled(world);
     const replicator = world.replicator({ ...quick, reclaimCandidatesMax: 7 }, referrers);
     for (let pass = 0; pass < 3; pass++) await replicator.reclaimOnce();
@@ -102,7 +102,7 @@ describe('garbage collection', () => {
   });
 
   test('keeps a blob whose row arrives within the grace period', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const { cluster, orphans } = await filled(world);
     const replicator = world.replicator(quick, referrers);
     await replicator.reclaimOnce();
@@ -116,39 +116,39 @@ describe('garbage collection', () => {
   });
 
   test.each([
-    ['a device is away', (world: World) => void world.away.add(1)],
-    ['a device is being refilled', (world: World) => world.replace(1)],
+    ['a device is away', (world: ReplicatorFixture) => void world.away.add(1)],
+    ['a device is being refilled', (world: ReplicatorFixture) => world.replace(1)],
     [
       'a row cannot be read',
-      (world: World) => {
+      (world: ReplicatorFixture) => {
         const key = keyIn(world, 'p0', 's0');
         for (const device of [0, 1, 2, 3]) world.memory(device).damageRow(key);
       },
     ],
     [
       'a row is not understood',
-      async (world: World) => {
+      async (world: ReplicatorFixture) => {
         const value = { meta: Buffer.from('cannot be read'), bytes: 1, body: nothing };
         await world.cluster().tables.put({ table: 't', partition: 'q', sort: 's' }, value);
       },
     ],
     [
       'a table is not registered',
-      async (world: World) => {
+      async (world: ReplicatorFixture) => {
         const value = { meta: nothing, bytes: 1, body: nothing };
         await world.cluster().tables.put({ table: 'new', partition: 'q', sort: 's' }, value);
       },
     ],
     [
       'a row that one device alone holds refers to it',
-      async (world: World, orphan: string) => {
+      async (world: ReplicatorFixture, orphan: string) => {
         const key = keyIn(world, 'alone', 's');
         const [owner = 0] = world.primariesOf(key.hash);
         await world.memory(owner).acceptRow(rowWrite(key, 5, orphan));
       },
     ],
   ] as const)('frees nothing when %s', async (_, spoil) => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const { orphans } = await filled(world);
     const [orphan = ''] = orphans;
     const replicator = world.replicator(quick, referrers);
@@ -164,7 +164,7 @@ describe('garbage collection', () => {
   });
 
   test('deletes nothing in report mode, and scans nothing when it is off', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const { orphans } = await filled(world);
     const report = world.replicator({ ...quick, reclaim: 'report' }, referrers);
     for (let pass = 0; pass < 5; pass++) await report.reclaimOnce();
@@ -177,7 +177,7 @@ describe('garbage collection', () => {
   });
 
   test('refuses to delete more than reclaimShareMax of all blobs at once', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const cluster = world.cluster();
     const orphans: string[] = [];
     while (orphans.length < 1100) {
@@ -195,7 +195,7 @@ describe('garbage collection', () => {
   });
 
   test('keeps a blob that stillNeeded reports as referenced', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const { orphans } = await filled(world);
     const [needed = ''] = orphans;
     const replicator = world.replicator(quick, referrers, async (id) => id === needed);
@@ -205,7 +205,7 @@ describe('garbage collection', () => {
   });
 
   test('purges tombstones that all primaries have, and rejects an older write afterwards', async () => {
-    const world = new World();
+    const world = new ReplicatorFixture();
     const { cluster } = await filled(world);
     const ref = { table: 't', partition: 'p0', sort: 's0' };
     const { version } = await cluster.tables.delete(ref);

@@ -13,21 +13,21 @@ import type { Referrers, RowSweep } from '#cluster';
 import { type Clock, Failure, type Logger } from '#common';
 import type { ReplicatorSettings } from '../../settings.ts';
 import type { Layout } from '../layout.ts';
-import type { Tally } from '../tally.ts';
+import type { RepairCounters } from '../tally.ts';
 import { listBlobs, primaryCopies } from './blob-listing.ts';
 import { checkDevices, checkPrimaries, readEpoch, ringChanged, writeEpoch } from './devices.ts';
 import { LineSorter } from './line-sorter.ts';
-import { judgeOwners, ownerKeyOf, ownerNotes } from './orphan-rows.ts';
+import { findDeletedOwners, ownerKeyOf, ownerNotes } from './orphan-rows.ts';
 import { markReferences, readRoots } from './roots.ts';
 import type { Scratch } from './scratch.ts';
 import type { PassState } from './state.ts';
-import { blobIdPattern, type DueBlob, judgeBlobs, parseDue } from './suspects.ts';
+import { blobIdPattern, type DueBlob, findOrphanBlobs, parseDue } from './suspects.ts';
 import { Tombstones } from './tombstones.ts';
 
 export interface PassParts {
   readonly layout: Layout;
   readonly clock: Clock;
-  readonly tally: Tally;
+  readonly tally: RepairCounters;
   readonly log: Logger;
   readonly settings: ReplicatorSettings;
   readonly referrers: Referrers;
@@ -113,8 +113,8 @@ class Pass {
     if (pass.phase === 'list') yield* this.list();
     if (pass.phase === 'mark') yield* this.mark();
     if (pass.phase === 'judge') {
-      await judgeBlobs(scratch, pass, { graceMs: settings.orphanGraceMs, rest });
-      await judgeOwners(scratch, pass, rest);
+      await findOrphanBlobs(scratch, pass, { graceMs: settings.orphanGraceMs, rest });
+      await findDeletedOwners(scratch, pass, rest);
       pass.phase = 'sweep';
       yield* this.checkpoint();
     }

@@ -16,8 +16,8 @@ import {
 import { type ReplicatorSettings, replicatorSettings } from '../../settings.ts';
 import { memoryCursors } from '../cursor.ts';
 import { Layout } from '../layout.ts';
-import { Tally } from '../tally.ts';
-import { World } from '../testing/world.ts';
+import { RepairCounters } from '../tally.ts';
+import { ReplicatorFixture } from '../testing/world.ts';
 import { Reclaim } from '../workers/reclaim.ts';
 
 const { signal } = new AbortController();
@@ -28,10 +28,10 @@ const idOf = (n: number) =>
   (Math.imul(n, 0x9e3779b1) >>> 0).toString(16).padStart(8, '0').repeat(4);
 
 class Scene {
-  readonly world = new World();
+  readonly world = new ReplicatorFixture();
   readonly clock = new VirtualClock();
   readonly cursors = memoryCursors();
-  readonly tally = new Tally();
+  readonly tally = new RepairCounters();
   disk = new MemoryDisk();
   folder: { disk: Disk; path: string } | undefined;
   orphanRows: RowSweep | undefined;

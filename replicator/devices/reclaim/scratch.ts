@@ -15,7 +15,7 @@ import {
   readLineFile,
   type WorkFolder,
 } from '#common/work/line-file';
-import { dropFile, emptyState, filesOf, type ScratchFile, State } from './state.ts';
+import { CollectorState, dropFile, emptyState, filesOf, type ScratchFile } from './state.ts';
 
 export type AddLines = (lines: readonly string[]) => Promise<void>;
 
@@ -155,12 +155,12 @@ export class Scratch {
     return join(this.folder.path, name);
   }
 
-  private async readState(): Promise<State | undefined> {
+  private async readState(): Promise<CollectorState | undefined> {
     const path = this.pathOf(stateName);
     try {
       for await (const [line = ''] of readLineFile(this.folder.disk, path)) {
         const state: unknown = JSON.parse(line);
-        if (Value.Check(State, state)) return state;
+        if (Value.Check(CollectorState, state)) return state;
       }
       throw corruptLineFile(path);
     } catch (err) {

@@ -47,7 +47,7 @@ const PassState = Type.Object({
 });
 export type PassState = Static<typeof PassState>;
 
-export const State = Type.Object({
+export const CollectorState = Type.Object({
   /** Identifies the last pass that began. The devices store it too. */
   epoch: Type.Number(),
   runningMs: Type.Number(),
@@ -61,11 +61,16 @@ export const State = Type.Object({
   tombstones: Type.Array(Type.Object({ file: File, count: Type.Number(), seenMs: Type.Number() })),
   pass: Type.Optional(PassState),
 });
-export type State = Static<typeof State>;
+export type CollectorState = Static<typeof CollectorState>;
 
-export const emptyState = (): State => ({ epoch: 0, runningMs: 0, isStale: false, tombstones: [] });
+export const emptyState = (): CollectorState => ({
+  epoch: 0,
+  runningMs: 0,
+  isStale: false,
+  tombstones: [],
+});
 
-export function filesOf(state: State): ScratchFile[] {
+export function filesOf(state: CollectorState): ScratchFile[] {
   const { suspects, due, missingOwners, tombstones, pass } = state;
   const listed = [...tombstones, ...(pass?.blobRuns ?? []), ...(pass?.ownerRuns ?? [])];
   const single = [suspects, due, missingOwners, pass?.goneOwners];
@@ -73,7 +78,7 @@ export function filesOf(state: State): ScratchFile[] {
 }
 
 /** Drops a damaged or lost file, and the pass if it depends on it. */
-export function dropFile(state: State, name: string): void {
+export function dropFile(state: CollectorState, name: string): void {
   const { pass } = state;
   const ofPass = pass === undefined ? [] : filesOf({ ...emptyState(), pass });
   const swept = pass?.phase === 'sweep' ? state.due : undefined;

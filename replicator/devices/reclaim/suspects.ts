@@ -35,7 +35,7 @@ export const blobIdPattern = /^[0-9a-f]{32}(?:[0-9a-f]{6})?$/;
 const confirmationsNeeded = 2;
 
 /** Replaces `suspects` and `due` of the state, and sets the counts of the pass. */
-export async function judgeBlobs(
+export async function findOrphanBlobs(
   scratch: Scratch,
   pass: PassState,
   { graceMs, rest }: { readonly graceMs: number; readonly rest: () => Promise<void> },

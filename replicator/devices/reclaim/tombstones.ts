@@ -11,17 +11,17 @@
 import { type Clock, compareUtf8, isFailure, type Logger } from '#common';
 import {
   epochOf,
-  type ForgottenRow,
-  forgottenMax,
-  forgottenScope,
   inEpoch,
   type PartitionName,
+  type PurgedRow,
+  purgedRowsMax,
+  purgeFenceScope,
   type Row,
   sameVersion,
 } from '#wire';
 import type { Layout } from '../layout.ts';
-import type { Peer } from '../peer.ts';
-import type { Tally } from '../tally.ts';
+import type { DeviceClient } from '../peer.ts';
+import type { RepairCounters } from '../tally.ts';
 import { type HeldPartition, listPartitionKeys, nameKey } from './partition-keys.ts';
 import { compareReplicas, pageRows, type RootsPage } from './roots.ts';
 import type { Scratch } from './scratch.ts';
@@ -30,7 +30,7 @@ export interface TombstoneParts {
   readonly layout: Layout;
   readonly clock: Clock;
   readonly log: Logger;
-  readonly tally: Tally;
+  readonly tally: RepairCounters;
   readonly scratch: Scratch;
   readonly rest: () => Promise<void>;
   readonly settings: {
@@ -113,7 +113,7 @@ export class Tombstones {
    */
   private async fenceAll(groups: readonly Group[]): Promise<void> {
     const times = groups.flatMap(({ rows }) => rows.map(({ version }) => version.timeUs));
-    const fence = { scope: forgottenScope, epoch: Math.max(...times) };
+    const fence = { scope: purgeFenceScope, epoch: Math.max(...times) };
     const { peers } = this.parts.layout;
     await Promise.all(peers.map((peer) => peer.call((service) => service.raiseFence(fence))));
   }
@@ -160,10 +160,10 @@ export class Tombstones {
   }
 }
 
-async function purgeOn(peer: Peer, rows: readonly ForgottenRow[]): Promise<number> {
+async function purgeOn(peer: DeviceClient, rows: readonly PurgedRow[]): Promise<number> {
   let count = 0;
-  for (let at = 0; at < rows.length; at += forgottenMax)
-    count += (await peer.survey({ what: 'forget', rows: rows.slice(at, at + forgottenMax) }))
+  for (let at = 0; at < rows.length; at += purgedRowsMax)
+    count += (await peer.survey({ what: 'forget', rows: rows.slice(at, at + purgedRowsMax) }))
       .records;
   return count;
 }
@@ -177,7 +177,7 @@ async function agreedRows(held: HeldPartition, group: Group): Promise<Group> {
 }
 
 /** Reads at least the group's rows: in one scan if dense, and skipping the gaps if sparse. */
-async function readRows(peer: Peer, { name, rows }: Group): Promise<Row[]> {
+async function readRows(peer: DeviceClient, { name, rows }: Group): Promise<Row[]> {
   const found: Row[] = [];
   for (let remaining = rows; remaining[0] !== undefined; ) {
     const limit = Math.min(pageRows, 2 * remaining.length);

@@ -6,7 +6,7 @@ import {
   type Code,
   encodeTrailer,
   fragmentId,
-  fragmentsOver,
+  fragmentPlacementOfRing,
   ownersOf,
   ReedSolomon,
 } from '#cluster';
@@ -21,7 +21,7 @@ import {
 } from '#common';
 import { buildClusterRing, parseRingSpec, type Ring, type RingView } from '#ring';
 import { createMemoryDevice, type MemoryDevice } from '#storage-node';
-import type { BlobKey, BlobWriter, DeviceService, Row, RowWrite, SurveyReply } from '#wire';
+import type { BlobKey, BlobWriter, DeviceScanReply, DeviceService, Row, RowWrite } from '#wire';
 import {
   type CursorStore,
   createReplicator,
@@ -247,7 +247,7 @@ export class Fleet {
   }
 
   private *pieces(): Generator<Piece, void> {
-    const place = fragmentsOver(this.ring);
+    const place = fragmentPlacementOfRing(this.ring);
     const placements = new Map<number, ReturnType<typeof place>>();
     for (const { id: blobId, hash, code, contents } of this.blobs) {
       if (code === undefined) {
@@ -355,7 +355,7 @@ function readBytesOf(method: string, answer: unknown): number {
   if (method === 'readBlob') return (answer as Buffer).length;
   const row = method === 'readRow' ? (answer as Row | undefined) : undefined;
   if (row?.body !== undefined) return row.meta.length;
-  const page = method === 'survey' ? (answer as SurveyReply) : undefined;
+  const page = method === 'survey' ? (answer as DeviceScanReply) : undefined;
   return page?.versions[0]?.row === undefined ? 0 : page.bytes;
 }
 

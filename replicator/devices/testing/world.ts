@@ -33,7 +33,7 @@ import {
 
 export const salt = Buffer.from('0123456789abcdef0123456789abcdef');
 
-export interface WorldRing {
+export interface FixtureRing {
   readonly partitionCount: number;
   partitionOf(hash: number): number;
   primaries(partition: number): { readonly id: number }[];
@@ -42,7 +42,7 @@ export interface WorldRing {
   readonly devices?: readonly (FragmentDevice | undefined)[];
 }
 
-export class World {
+export class ReplicatorFixture {
   readonly random: Random;
   readonly memories: MemoryDevice[];
   readonly away = new Set<number>();
@@ -57,7 +57,7 @@ export class World {
   readonly calls = new Map<string, number>();
   readonly hasher = new KeyHasher(salt);
   readonly devices: ReadonlyMap<number, DeviceService>;
-  ring: WorldRing;
+  ring: FixtureRing;
   private readonly replicas: number;
   private coordinators = 0;
 
@@ -67,7 +67,7 @@ export class World {
       devices?: number;
       replicas?: number;
       power?: number;
-      ring?: WorldRing;
+      ring?: FixtureRing;
     } = {},
   ) {
     const { seed = 1, devices = 4, replicas = 3, power = 4 } = options;

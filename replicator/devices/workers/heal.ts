@@ -3,26 +3,26 @@
 import { isFragmentId } from '#cluster';
 import { type Clock, isFailure, type StepOutcome } from '#common';
 import type { BlobKey, Quarantined } from '#wire';
-import { copyBlob, holdingOf } from '../copy/blob-copy.ts';
+import { blobReplicaState, copyBlob } from '../copy/blob-copy.ts';
 import { type CopyOutcome, copyRow } from '../copy/row-copy.ts';
 import { type Irreparable, type IrreparableList, rowName } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
 import type { Throttle } from '../machines/throttle.ts';
-import type { Peer } from '../peer.ts';
-import type { Tally } from '../tally.ts';
+import type { DeviceClient } from '../peer.ts';
+import type { RepairCounters } from '../tally.ts';
 
 export interface HealParts {
   readonly layout: Layout;
   /** The devices that this machine heals. */
-  readonly covered: () => readonly Peer[];
+  readonly covered: () => readonly DeviceClient[];
   readonly throttle: Throttle;
-  readonly tally: Tally;
+  readonly tally: RepairCounters;
   readonly irreparable: IrreparableList;
   readonly clock: Clock;
   readonly nowUs: () => number;
   /** Reconstructs a fragment of an erasure-coded blob. */
   readonly healFragment: (
-    peer: Peer,
+    peer: DeviceClient,
     fragment: BlobKey,
     signal: AbortSignal,
   ) => Promise<CopyOutcome>;
@@ -65,7 +65,7 @@ export class Heal {
     return 'idle';
   }
 
-  private async healAll(peer: Peer, signal: AbortSignal): Promise<void> {
+  private async healAll(peer: DeviceClient, signal: AbortSignal): Promise<void> {
     const { irreparable } = this.parts;
     const hopeless: Named[] = [];
     let after: string | undefined;
@@ -94,7 +94,7 @@ export class Heal {
   }
 
   private async heal(
-    peer: Peer,
+    peer: DeviceClient,
     bad: Quarantined,
     named: Named,
     signal: AbortSignal,
@@ -129,13 +129,13 @@ export class Heal {
   }
 
   private async healBlob(
-    peer: Peer,
+    peer: DeviceClient,
     blob: NonNullable<Quarantined['blob']>,
-    others: readonly Peer[],
+    others: readonly DeviceClient[],
     wait: (bytes: number) => Promise<void>,
   ): Promise<CopyOutcome> {
     for (const other of others) {
-      if ((await holdingOf(other, blob)) !== 'good') continue;
+      if ((await blobReplicaState(other, blob)) !== 'good') continue;
       const info = await other.call((service) => service.statBlob(blob));
       if (info !== undefined) return copyBlob(info, [other], peer, wait);
     }

@@ -9,12 +9,12 @@
 import { type Clock, Failure, type StepOutcome, type Timer } from '#common';
 import { type DeviceStatus, digestsMax } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
-import { CatchUp, type Returns } from '../catch-up.ts';
+import { CatchUp, type ReconnectCounts } from '../catch-up.ts';
 import type { CursorStore } from '../cursor.ts';
 import type { Irreparable } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
 import { type Machines, unlessAborted } from '../machines/machines.ts';
-import type { Chunk, Survey, TaskResult } from '../machines/protocol.ts';
+import type { DeviceScan, PartitionRange, TaskResult } from '../machines/protocol.ts';
 import type { Job, Scheduler } from '../machines/scheduler.ts';
 
 export interface PassesParts {
@@ -29,7 +29,7 @@ export interface PassesParts {
   readonly onProgress: () => void;
 }
 
-export interface Duty {
+export interface PassStrategy {
   /** The name of its cursor. */
   readonly name: string;
   /** Whether this kind of pass needs a filling pass for a reason of its own. */
@@ -37,7 +37,7 @@ export interface Duty {
   begin(pass: Pass): void;
   /** Jobs that run before the ring is scanned. */
   first?(pass: Pass, signal: AbortSignal): Promise<Job[]>;
-  survey(pass: Pass, chunk: Chunk, signal: AbortSignal): Promise<Job[]>;
+  survey(pass: Pass, chunk: PartitionRange, signal: AbortSignal): Promise<Job[]>;
   /** Evaluates the finished pass. Returns whether work is left that the next pass may finish. */
   end(pass: Pass, signal: AbortSignal): Promise<boolean>;
 }
@@ -50,7 +50,7 @@ export interface Pass {
   readonly whole: boolean;
   /** Devices that were refilling at the start of the pass. */
   readonly refilling: ReadonlySet<number>;
-  readonly returns: Returns;
+  readonly returns: ReconnectCounts;
   /**
    * A device is missing more than the writes in flight, so the usual waits and pauses are skipped.
    */
@@ -101,7 +101,7 @@ export class Passes {
   refused: readonly number[] = [];
   irreparable: readonly Irreparable[] = [];
   private readonly parts: PassesParts;
-  private readonly duty: Duty;
+  private readonly duty: PassStrategy;
   private nextPassMs = 0;
   private steppedMs = 0;
   private statesPolledMs = 0;
@@ -109,7 +109,7 @@ export class Passes {
   private isOutdated = false;
   private running: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: PassesParts, duty: Duty) {
+  constructor(parts: PassesParts, duty: PassStrategy) {
     this.parts = parts;
     this.duty = duty;
     this.catchUp = new CatchUp(parts.layout);
@@ -142,7 +142,7 @@ export class Passes {
   }
 
   /** The scan request for the devices that are still reachable. */
-  surveyOf(pass: Pass, chunk: Chunk): Survey {
+  surveyOf(pass: Pass, chunk: PartitionRange): DeviceScan {
     return [...pass.reachable].map((device) => ({ device, chunks: [chunk] }));
   }
 
@@ -153,7 +153,7 @@ export class Passes {
     pass.waitedMs += settings.settleMs;
   }
 
-  noteAnswers(pass: Pass, scan: Survey, answered: readonly number[]): void {
+  noteAnswers(pass: Pass, scan: DeviceScan, answered: readonly number[]): void {
     const responded = new Set(answered);
     for (const { device } of scan) {
       if (responded.has(device)) continue;

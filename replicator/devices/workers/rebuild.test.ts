@@ -2,17 +2,17 @@ import { describe, expect, it } from 'vitest';
 import { type Blobs, fragmentOf, isFragmentId } from '#cluster';
 import { seededRandom } from '#common';
 import type { BlobInfo } from '#wire';
-import { World } from '../testing/world.ts';
+import { ReplicatorFixture } from '../testing/world.ts';
 
 const code = { k: 4, m: 2 };
 
-async function fragmentsOn(world: World, device: number): Promise<BlobInfo[]> {
+async function fragmentsOn(world: ReplicatorFixture, device: number): Promise<BlobInfo[]> {
   const all = await world.memory(device).listBlobs({ limit: 10_000 });
   return all.filter(({ id }) => isFragmentId(id));
 }
 
 /** Counts the copies of each fragment on all devices. */
-async function census(world: World): Promise<Map<string, number>> {
+async function census(world: ReplicatorFixture): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
   for (const device of world.memories.keys())
     for (const { id } of await fragmentsOn(world, device))
@@ -39,7 +39,7 @@ async function expectAll(blobs: Blobs, bodies: ReadonlyMap<string, Buffer>): Pro
 
 describe('fragments of erasure-coded blobs', () => {
   it('are rebuilt on replaced devices', async () => {
-    const world = new World({ devices: 8 });
+    const world = new ReplicatorFixture({ devices: 8 });
     const { blobs } = world.cluster();
     const bodies = await write(blobs, 8);
     const before = await census(world);
@@ -58,7 +58,7 @@ describe('fragments of erasure-coded blobs', () => {
   });
 
   it('move from handoffs to their primaries, and leave the handoffs empty', async () => {
-    const world = new World({ devices: 8 });
+    const world = new ReplicatorFixture({ devices: 8 });
     const { blobs } = world.cluster();
     for (const device of [0, 1]) world.away.add(device);
     const bodies = await write(blobs, 6);
@@ -74,7 +74,7 @@ describe('fragments of erasure-coded blobs', () => {
   });
 
   it('that become corrupt are replaced on the same device', async () => {
-    const world = new World({ devices: 6 });
+    const world = new ReplicatorFixture({ devices: 6 });
     const { blobs } = world.cluster();
     const bodies = await write(blobs, 3);
     const replicator = world.replicator();
@@ -91,7 +91,7 @@ describe('fragments of erasure-coded blobs', () => {
   });
 
   it('are reported as lost when too few are left and all devices are reachable', async () => {
-    const world = new World({ devices: 6 });
+    const world = new ReplicatorFixture({ devices: 6 });
     const { blobs } = world.cluster();
     const bodies = await write(blobs, 1);
     const [id = ''] = bodies.keys();
@@ -112,7 +112,7 @@ describe('fragments of erasure-coded blobs', () => {
   });
 
   it('are all collected once no row refers to their blob, and never before', async () => {
-    const world = new World({ devices: 6 });
+    const world = new ReplicatorFixture({ devices: 6 });
     const { blobs, tables } = world.cluster();
     const bodies = await write(blobs, 2);
     const [kept = '', orphan = ''] = bodies.keys();

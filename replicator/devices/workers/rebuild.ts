@@ -5,9 +5,9 @@
 import type { Code } from '#cluster';
 import { digestsMax } from '#wire';
 import { type StripeGroup, stripeGroupsIn } from '../compare/fragment-digests.ts';
-import type { Chunk, Survey } from '../machines/protocol.ts';
+import type { DeviceScan, PartitionRange } from '../machines/protocol.ts';
 import type { Job } from '../machines/scheduler.ts';
-import { type Duty, type Pass, Passes, type PassesParts } from './passes.ts';
+import { type Pass, Passes, type PassesParts, type PassStrategy } from './passes.ts';
 
 export interface RebuildProgress {
   /** Since the start of the last pass that reached every device; undefined before the first. */
@@ -41,7 +41,7 @@ interface Surveyed {
 
 const noCounts = (): Counts => ({ stripes: 0, lacking: 0, unsettled: 0, codes: new Map() });
 
-export class Rebuild implements Duty {
+export class Rebuild implements PassStrategy {
   readonly name = 'rebuild';
   readonly passes: Passes;
   private readonly parts: PassesParts;
@@ -94,7 +94,7 @@ export class Rebuild implements Duty {
     this.now = noCounts();
   }
 
-  async survey(pass: Pass, chunk: Chunk, signal: AbortSignal): Promise<Job[]> {
+  async survey(pass: Pass, chunk: PartitionRange, signal: AbortSignal): Promise<Job[]> {
     const scan = this.passes.surveyOf(pass, chunk);
     const surveyed = await this.digests(scan, signal);
     signal.throwIfAborted();
@@ -125,7 +125,7 @@ export class Rebuild implements Duty {
     return !fragmentsMove || this.settledGeneration === generation;
   }
 
-  private digests(scan: Survey, signal: AbortSignal) {
+  private digests(scan: DeviceScan, signal: AbortSignal) {
     return this.parts.machines.survey(scan, (one, part) => one.fragmentDigests(part), signal);
   }
 

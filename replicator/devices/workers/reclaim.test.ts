@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { World } from '../testing/world.ts';
+import { ReplicatorFixture } from '../testing/world.ts';
 
 /** Collects on a device with a journal of 1,200 records and `orphans` unreferenced blobs. */
 async function collect(journal: 'live' | 'orphaned', orphans: number) {
-  const world = new World({ devices: 3 });
+  const world = new ReplicatorFixture({ devices: 3 });
   const ids = (digit: string, length: number) =>
     Array.from({ length }, (_, at) => digit.repeat(26) + (at + 1).toString(16).padStart(6, '0'));
   const records = ids('a', 1200);

@@ -11,10 +11,10 @@
  */
 import { type Difference, differencesIn, emptyDigest } from '../compare/ring-digests.ts';
 import { copyFences } from '../copy/fence-copy.ts';
-import type { Chunk, Survey } from '../machines/protocol.ts';
+import type { DeviceScan, PartitionRange } from '../machines/protocol.ts';
 import type { Job } from '../machines/scheduler.ts';
 import type { Moves } from './moves.ts';
-import { type Duty, type Pass, Passes, type PassesParts } from './passes.ts';
+import { type Pass, Passes, type PassesParts, type PassStrategy } from './passes.ts';
 
 export interface RepairParts extends PassesParts {
   readonly moves: Moves;
@@ -47,7 +47,7 @@ interface Refill {
 /** During a ring change the whole ring is scanned at least this often, or a tenth of the time. */
 const wholeEveryMs = 600_000;
 
-export class Repair implements Duty {
+export class Repair implements PassStrategy {
   readonly name = 'repair';
   readonly passes: Passes;
   refills = new Map<number, Refill>();
@@ -132,7 +132,7 @@ export class Repair implements Duty {
     return differences.flatMap((difference) => this.jobOf(pass, difference));
   }
 
-  async survey(pass: Pass, chunk: Chunk, signal: AbortSignal): Promise<Job[]> {
+  async survey(pass: Pass, chunk: PartitionRange, signal: AbortSignal): Promise<Job[]> {
     const { clock, layout } = this.parts;
     let differences = await this.differences(pass, this.passes.surveyOf(pass, chunk), signal);
     if (differences.length > 0 && !pass.isFilling) {
@@ -180,7 +180,7 @@ export class Repair implements Duty {
     return this.refills.size > 0 || layout.moves.size > 0 || hasCaughtUp;
   }
 
-  private async differences(pass: Pass, scan: Survey, signal: AbortSignal) {
+  private async differences(pass: Pass, scan: DeviceScan, signal: AbortSignal) {
     const { machines, layout } = this.parts;
     const surveyed = await machines.survey(scan, (one, part) => one.replicaDigests(part), signal);
     signal.throwIfAborted();

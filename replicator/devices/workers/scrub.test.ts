@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { VirtualClock } from '#common';
-import { type DeviceService, emptySurvey, type SurveyRequest } from '#wire';
+import { type DeviceScanRequest, type DeviceService, emptyDeviceScan } from '#wire';
 import { memoryCursors } from '../cursor.ts';
-import { Peer } from '../peer.ts';
-import { Tally } from '../tally.ts';
+import { DeviceClient } from '../peer.ts';
+import { RepairCounters } from '../tally.ts';
 import { ScrubDevice } from './scrub.ts';
 
 const stepBytes = 2 ** 28;
@@ -12,16 +12,16 @@ test('a scrub reports the bytes of its pass, also after a restart', async () => 
   const clock = new VirtualClock();
   const service = {
     status: async () => ({ usedBytes: 3 * stepBytes }),
-    survey: async (request: SurveyRequest) => {
+    survey: async (request: DeviceScanRequest) => {
       const next = Number(('after' in request && request.after) || 0) + 1;
-      return { ...emptySurvey, bytes: stepBytes, ...(next < 3 && { next: String(next) }) };
+      return { ...emptyDeviceScan, bytes: stepBytes, ...(next < 3 && { next: String(next) }) };
     },
   } as DeviceService;
   const parts = {
-    peer: new Peer({ device: 0, service, clock, timeoutMs: 1000 }),
+    peer: new DeviceClient({ device: 0, service, clock, timeoutMs: 1000 }),
     clock,
     cursors: memoryCursors(),
-    tally: new Tally(),
+    tally: new RepairCounters(),
     settings: { scrubBytes: stepBytes, scrubPassRestRatio: 0, scrubEveryMs: 0 },
     onBad: () => {},
   };

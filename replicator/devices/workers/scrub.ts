@@ -5,15 +5,15 @@
 import { type Clock, isFailure, type RoundProgress, type StepOutcome } from '#common';
 import type { ReplicatorSettings } from '../../settings.ts';
 import type { CursorStore } from '../cursor.ts';
-import { isLasting } from '../lasting-error.ts';
-import type { Peer } from '../peer.ts';
-import type { Tally } from '../tally.ts';
+import { needsOperator } from '../lasting-error.ts';
+import type { DeviceClient } from '../peer.ts';
+import type { RepairCounters } from '../tally.ts';
 
 export interface ScrubParts {
-  readonly peer: Peer;
+  readonly peer: DeviceClient;
   readonly clock: Clock;
   readonly cursors: CursorStore;
-  readonly tally: Tally;
+  readonly tally: RepairCounters;
   readonly settings: Pick<ReplicatorSettings, 'scrubBytes' | 'scrubPassRestRatio' | 'scrubEveryMs'>;
   /** Called when the scrub finds a corrupt record. */
   readonly onBad: () => void;
@@ -73,7 +73,7 @@ export class ScrubDevice {
     } catch (error) {
       if (!isFailure(error)) throw error;
       this.failure = error;
-      this.lastError = isLasting(error) ? error : undefined;
+      this.lastError = needsOperator(error) ? error : undefined;
       return 'throttled';
     }
     this.workedMs += clock.monotonicMs() - startedMs;

@@ -1,10 +1,10 @@
 /** Runs one scrub for each device that this machine is responsible for. */
 import type { RunningWorker } from '#common';
-import type { Peer } from '../peer.ts';
+import type { DeviceClient } from '../peer.ts';
 import type { ScrubDevice } from './scrub.ts';
 
 export interface ScrubsParts {
-  readonly make: (peer: Peer) => ScrubDevice;
+  readonly make: (peer: DeviceClient) => ScrubDevice;
   /** Returns undefined if background work is disabled. */
   readonly start: (scrub: ScrubDevice) => RunningWorker | undefined;
 }
@@ -16,7 +16,7 @@ interface Running {
 
 export class Scrubs {
   private readonly parts: ScrubsParts;
-  private readonly running = new Map<Peer, Running>();
+  private readonly running = new Map<DeviceClient, Running>();
 
   private isClosed = false;
 
@@ -28,7 +28,7 @@ export class Scrubs {
     return [...this.running.values()].map(({ scrub }) => scrub);
   }
 
-  async follow(peers: readonly Peer[]): Promise<void> {
+  async follow(peers: readonly DeviceClient[]): Promise<void> {
     if (this.isClosed) return;
     for (const peer of peers) {
       if (this.running.has(peer)) continue;
@@ -43,7 +43,7 @@ export class Scrubs {
     return this.stop([...this.running.keys()]);
   }
 
-  private async stop(peers: readonly Peer[]): Promise<void> {
+  private async stop(peers: readonly DeviceClient[]): Promise<void> {
     const removed = peers.flatMap((peer) => this.running.get(peer) ?? []);
     for (const peer of peers) this.running.delete(peer);
     await Promise.all(removed.map(({ worker }) => worker?.stop()));

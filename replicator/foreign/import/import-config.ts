@@ -3,8 +3,8 @@ import { randomHex } from '#common';
 import {
   type Container,
   type ContainerChange,
+  type ContainerName,
   type ContainerService,
-  type DutyPlace,
   type Fields,
   hasImport,
   importField,
@@ -15,7 +15,7 @@ import {
   type ObjectContext,
   regionsOf,
   type SourceBucket,
-  type StartImport,
+  type StartImportRequest,
   versioningOf,
   withVersioning,
 } from '#objects';
@@ -33,7 +33,7 @@ function withConfig({ [importingField]: _, ...system }: Fields, config: ImportCo
 export function planStart(
   { random }: ObjectContext,
   present: Container,
-  request: StartImport & { readonly found: SourceBucket },
+  request: StartImportRequest & { readonly found: SourceBucket },
 ): ContainerChange {
   const { name, source, bucket, found } = request;
   const last = hasImport(present) ? configOf(present) : undefined;
@@ -73,7 +73,7 @@ export function planStart(
 
 export function changeConfig(
   containers: ContainerService,
-  { account, name }: DutyPlace,
+  { account, name }: ContainerName,
   change: (config: ImportConfig) => ImportConfig,
 ): Promise<Container> {
   const apply = (present: Container) => {

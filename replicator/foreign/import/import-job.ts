@@ -19,12 +19,17 @@ import {
   reportSuccess,
   trackJob,
 } from '#common';
-import { Pace } from '#common/shares/pace';
-import { type Container, type ContainerService, type DutyPlace, importingField } from '#objects';
+import { BandwidthLimiter } from '#common/shares/pace';
+import {
+  type Container,
+  type ContainerName,
+  type ContainerService,
+  importingField,
+} from '#objects';
 import {
   ActiveImport,
   configOf,
-  emptyTally,
+  emptyPassCounts,
   type ImportParts,
   type ImportProgress,
   progressOf,
@@ -45,7 +50,7 @@ interface JobParts extends ImportParts {
   readonly slots: Gate;
 }
 
-export const workOf = ({ account, name }: DutyPlace) => ({
+export const workOf = ({ account, name }: ContainerName) => ({
   name: 'container import',
   subject: `${account}/${name}`,
   remedy: 'Run `pileus container import status`',
@@ -56,7 +61,7 @@ export class ImportJob {
   private readonly lease: RowLease<ImportProgress>;
   private container: Container;
   private progress: ImportProgress;
-  private pace: Pace;
+  private pace: BandwidthLimiter;
 
   constructor(parts: JobParts, container: Container) {
     const { tables, clock, processId: holder } = parts.context;
@@ -120,8 +125,11 @@ export class ImportJob {
     return true;
   }
 
-  private newPace(): Pace {
-    return new Pace(this.parts.context.clock, configOf(this.container).bytesPerSecond || Infinity);
+  private newPace(): BandwidthLimiter {
+    return new BandwidthLimiter(
+      this.parts.context.clock,
+      configOf(this.container).bytesPerSecond || Infinity,
+    );
   }
 
   /** False when the lease is lost. */
@@ -157,7 +165,7 @@ export class ImportJob {
       const isEqual = pass.differences + pass.failed === 0 && !follows;
       progress.phase = nextPhase(progress, follows);
       progress.failedPasses = pass.failed > 0 ? progress.failedPasses + 1 : 0;
-      Object.assign(progress, { cursor: '', lastPass: pass, pass: emptyTally() });
+      Object.assign(progress, { cursor: '', lastPass: pass, pass: emptyPassCounts() });
       if (phase === 'verifying' && isEqual) return await this.complete();
       if (!isEqual && phase !== 'counting' && phase !== 'copying')
         await this.pause(clock.monotonicMs() - startedMs, signal);

@@ -2,17 +2,17 @@
 import { Failure, Gate, reportFailure, reportSuccess } from '#common';
 import {
   type Container,
+  type ContainerName,
   type ContainerService,
-  createDuties,
-  type DutyPlace,
+  createWorkIndex,
   hasImport,
   type ImportOptions,
   type ImportStatus,
-  importDuty,
   importRefused,
+  importWorkKind,
   isImporting,
   type SourceBucket,
-  type StartImport,
+  type StartImportRequest,
 } from '#objects';
 import {
   configOf,
@@ -20,7 +20,7 @@ import {
   holdsObject,
   type ImportParts,
   listAll,
-  maybeMarker,
+  possibleDeleteMarker,
   progressOf,
   progressRef,
   progressRow,
@@ -53,7 +53,7 @@ export class Imports {
   }
 
   /** Also imports the bucket's segment containers. On return, every API node reads through. */
-  async start(request: StartImport): Promise<ImportStatus[]> {
+  async start(request: StartImportRequest): Promise<ImportStatus[]> {
     const { context, host } = this.parts;
     const { account, source, bucket } = request;
     const open = (name: string) =>
@@ -80,32 +80,39 @@ export class Imports {
     return await Promise.all(started.map((container) => this.show(container)));
   }
 
-  private async activate(request: StartImport, sourceBucket: SourceBucket): Promise<Container> {
+  private async activate(
+    request: StartImportRequest,
+    sourceBucket: SourceBucket,
+  ): Promise<Container> {
     const { context } = this.parts;
     const { account, name } = request;
     await this.containers.create({ account, name });
     // Indexed before the update in case of a crash, and again after it, because an entry without an
     // import is dropped.
-    await createDuties(context).ensure(importDuty, { account, name });
+    await createWorkIndex(context).ensure(importWorkKind, { account, name });
     const container = await this.containers.update(account, name, (present) =>
       planStart(context, present, { ...request, found: sourceBucket }),
     );
     await context.tables.update(progressRef(container), (row) =>
       progressRow.encode(progressOf(container, row)),
     );
-    await createDuties(context).ensure(importDuty, container);
+    await createWorkIndex(context).ensure(importWorkKind, container);
     // Delete markers from before the import hide the source's objects too.
     for await (const row of listAll(context.tables, {
       table: versionTable,
       partition: container.id,
       skip: holdsObject,
     }))
-      await recordImportDeletion({ context, container }, decodeSummary(row).name, maybeMarker);
+      await recordImportDeletion(
+        { context, container },
+        decodeSummary(row).name,
+        possibleDeleteMarker,
+      );
     return container;
   }
 
   async change(
-    target: DutyPlace,
+    target: ContainerName,
     options: ImportOptions & { readonly state?: 'cancelled' },
   ): Promise<ImportStatus> {
     return await this.statusOf(
@@ -113,7 +120,7 @@ export class Imports {
     );
   }
 
-  async show(target: DutyPlace): Promise<ImportStatus> {
+  async show(target: ContainerName): Promise<ImportStatus> {
     const container = await readContainer(this.parts.context, target);
     if (container !== undefined && hasImport(container)) return await this.statusOf(container);
     throw new Failure(
@@ -143,7 +150,7 @@ export class Imports {
   }
 
   /** Runs the container's job here, or stands by while another process does. */
-  resume(target: DutyPlace): void {
+  resume(target: ContainerName): void {
     const { log } = this.parts.context;
     const work = workOf(target);
     if (this.jobs.has(work.subject)) return;
@@ -160,18 +167,18 @@ export class Imports {
     this.jobs.set(work.subject, job);
   }
 
-  private async run(target: DutyPlace): Promise<void> {
+  private async run(target: ContainerName): Promise<void> {
     const { parts, containers, slots } = this;
     const container = await readContainer(parts.context, target);
     if (container !== undefined && isImporting(container))
       return await new ImportJob({ ...parts, containers, slots }, container).run(
         this.closing.signal,
       );
-    const workIndex = createDuties(parts.context);
-    await workIndex.drop(importDuty, target);
+    const workIndex = createWorkIndex(parts.context);
+    await workIndex.drop(importWorkKind, target);
     // Another import may have started meanwhile.
     const now = await readContainer(parts.context, target);
-    if (now !== undefined && isImporting(now)) await workIndex.ensure(importDuty, target);
+    if (now !== undefined && isImporting(now)) await workIndex.ensure(importWorkKind, target);
   }
 
   async close(): Promise<void> {

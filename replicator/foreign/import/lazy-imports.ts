@@ -1,6 +1,6 @@
 /** Resumes imports that no process runs, and loads the rest of this folder lazily. */
 import { type StepOutcome, startWorker } from '#common';
-import { allPlaces, importDuty, type ObjectService } from '#objects';
+import { importWorkKind, indexedContainers, type ObjectService } from '#objects';
 import type { Imports } from './imports.ts';
 
 export interface LazyImports {
@@ -22,7 +22,8 @@ export function startImports({ internals, containers, duties }: ObjectService): 
   const step = async (): Promise<StepOutcome> => {
     // Under a sole coordinator, every later import is started through `load`.
     if (!hasListed || loaded !== undefined || !context.sole.isActive)
-      for await (const container of allPlaces(duties, importDuty)) (await load()).resume(container);
+      for await (const container of indexedContainers(duties, importWorkKind))
+        (await load()).resume(container);
     hasListed = true;
     return 'idle';
   };

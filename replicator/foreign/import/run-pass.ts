@@ -6,10 +6,10 @@ import {
   type ActiveImport,
   type ImportProgress,
   listVersions,
+  type PassCounts,
   reconcileKey,
   type SourceKey,
   sourceKeys,
-  type Tally,
   type Throttle,
 } from '#objects/for-replicator';
 
@@ -82,7 +82,7 @@ async function* onlyLocal(
 async function reconcileInto(
   { active, progress, throttle, signal }: Pass,
   key: SourceKey,
-  tally: Tally,
+  tally: PassCounts,
 ): Promise<void> {
   signal.throwIfAborted();
   try {

@@ -18,7 +18,7 @@ import {
   linkBytesField,
   linkEtagField,
   linkTargetField,
-  type OpenSource,
+  type OpenSourceRequest,
   type SourceBucket,
   type SourceEntry,
   type SourceObject,
@@ -64,9 +64,9 @@ export class SwiftSource implements ImportSource {
   readonly companions: readonly string[];
   private readonly http: SourceHttp;
   private readonly session: SwiftSession;
-  private readonly opened: OpenSource;
+  private readonly opened: OpenSourceRequest;
 
-  constructor(http: SourceHttp, session: SwiftSession, opened: OpenSource) {
+  constructor(http: SourceHttp, session: SwiftSession, opened: OpenSourceRequest) {
     this.http = http;
     this.session = session;
     this.opened = opened;

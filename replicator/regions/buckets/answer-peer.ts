@@ -2,24 +2,24 @@
 import { type Gate, isFailure } from '#common';
 import { type Container, isAtHome, regionsOf } from '#objects';
 import {
-  type Copy,
   checkName,
   compareRevisions,
   compareWrites,
   copyOf,
   decodeStamp,
+  deferredFailure,
   getRegions,
-  notYet,
+  type RegionCopy,
   readContainer,
 } from '#objects/for-replicator';
 import type {
   BucketCalls,
   BucketRef,
+  BucketSite,
   MergeMode,
   Offer,
+  OfferVerdict,
   Region,
-  Site,
-  Verdict,
 } from './bucket-calls.ts';
 import { deleteAtHome, isEmptyHere, setRegions } from './bucket-copies.ts';
 import {
@@ -29,7 +29,7 @@ import {
   reviseRegions,
   settingsOf,
 } from './bucket-settings.ts';
-import { askHome } from './bucket-upkeep.ts';
+import { refreshFromHome } from './bucket-upkeep.ts';
 import type { HomeDecisions } from './home-decisions.ts';
 import type { RegionPolicies } from './region-policies.ts';
 import { compareRange } from './shipping/compare-copies.ts';
@@ -38,8 +38,8 @@ import { readName } from './shipping/name-state.ts';
 import { endTransfer, stagedPieces, stagePiece } from './shipping/receive-content.ts';
 import type { Shipper } from './shipping/shipper.ts';
 
-export interface AnswerParts {
-  readonly site: Site;
+export interface ServePeerParts {
+  readonly site: BucketSite;
   readonly shipper: Shipper;
   readonly home: HomeDecisions;
   readonly policies: RegionPolicies;
@@ -47,7 +47,7 @@ export interface AnswerParts {
   readonly merges: Gate;
 }
 
-type Opened = { readonly container: Container; readonly to: Copy };
+type Opened = { readonly container: Container; readonly to: RegionCopy };
 type HomeCall =
   | 'propose'
   | 'deleteObject'
@@ -57,7 +57,7 @@ type HomeCall =
   | 'deleteBucket'
   | 'drained';
 
-export function answerPeer(parts: AnswerParts, from: Region): BucketCalls {
+export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
   const { site, shipper, policies, merges } = parts;
   const { context } = site;
   const open = (bucket: BucketRef) => openForPeer(site, bucket, from);
@@ -108,7 +108,7 @@ export function answerPeer(parts: AnswerParts, from: Region): BucketCalls {
     isEmpty: async (bucket) => isEmptyHere(site, await containerOf(bucket)),
     refresh: async (named) => {
       const container = await readContainer(context, named);
-      if (container !== undefined && !isAtHome(container)) await askHome(site, container);
+      if (container !== undefined && !isAtHome(container)) await refreshFromHome(site, container);
     },
     setPolicy: (policy) => policies.store(policy),
   };
@@ -116,11 +116,11 @@ export function answerPeer(parts: AnswerParts, from: Region): BucketCalls {
 
 /** One object's failure is its verdict, so that the others of its batch succeed. */
 async function receive(
-  { context, link }: Site,
+  { context, link }: BucketSite,
   { container, to }: Opened,
   offer: Offer,
   mode: MergeMode,
-): Promise<Verdict> {
+): Promise<OfferVerdict> {
   const { name, versionId, stamp } = offer;
   const isStillHeld = () =>
     link.call(to.region, true).holds(bucketRef(container), { name, versionId, stamp });
@@ -144,11 +144,11 @@ async function receive(
   }
 }
 
-function answerAtHome({ site, home }: AnswerParts, from: Region): Pick<BucketCalls, HomeCall> {
+function answerAtHome({ site, home }: ServePeerParts, from: Region): Pick<BucketCalls, HomeCall> {
   const open = async (bucket: BucketRef, name = '') => {
     const opened = await openForPeer(site, bucket, from);
     if (!isAtHome(opened.container))
-      throw notYet(`The home of container ${bucket.name} is moving. Retry the request`);
+      throw deferredFailure(`The home of container ${bucket.name} is moving. Retry the request`);
     return { ...opened, name };
   };
   return {
@@ -162,7 +162,7 @@ function answerAtHome({ site, home }: AnswerParts, from: Region): Pick<BucketCal
       return await home.answer(request, home.setLock(request, version, lock));
     },
     changeSettings: async (bucket, { metadata, system }) => {
-      const stale = notYet('The settings have changed');
+      const stale = deferredFailure('The settings have changed');
       const changing = changeSettings(site, (await open(bucket)).container, (present) => {
         if (compareRevisions(getRegions(present), bucket) !== 0) throw stale;
         return { metadata, system };
@@ -178,7 +178,7 @@ function answerAtHome({ site, home }: AnswerParts, from: Region): Pick<BucketCal
       const { container, to } = await open(bucket);
       await reviseRegions(site, container, (regions) => {
         if (regions.term !== bucket.term || copyOf(regions, to.tag)?.isLeaving !== isLeaving)
-          throw notYet('The copies have changed');
+          throw deferredFailure('The copies have changed');
         const awaited = regions.awaited.filter((tag) => tag !== to.tag);
         return {
           awaited,

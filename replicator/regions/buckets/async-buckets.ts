@@ -2,19 +2,19 @@
 
 import { Gate, KeyedLocks, type RunningWorker, type StepOutcome, startWorker } from '#common';
 import {
-  allPlaces,
   type Container,
-  createDuties,
-  type DutyPlace,
+  type ContainerName,
+  createWorkIndex,
+  type FeedProgress,
+  indexedContainers,
   type ObjectRef,
   type ObjectService,
   type Page,
-  type Progress,
 } from '#objects';
 import { defaultPolicy, deleteRows, deletionsOf } from '#objects/for-replicator';
-import { type AnswerParts, answerPeer } from './answer-peer.ts';
-import type { BucketCalls, Region, RegionOptions, Site } from './bucket-calls.ts';
-import { cleanupDuty, createBucket, deleteBucket, setRegions } from './bucket-copies.ts';
+import { type ServePeerParts, servePeer } from './answer-peer.ts';
+import type { BucketCalls, BucketSite, Region, RegionOptions } from './bucket-calls.ts';
+import { cleanupWorkKind, createBucket, deleteBucket, setRegions } from './bucket-copies.ts';
 import { type BucketLag, bucketLags, objectStatus } from './bucket-lag.ts';
 import { changeSettings } from './bucket-settings.ts';
 import { HomeDecisions } from './home-decisions.ts';
@@ -34,12 +34,12 @@ const sweepPolls = 600;
 
 export class AsyncBuckets {
   readonly policies: RegionPolicies;
-  private readonly site: Site;
-  private readonly parts: AnswerParts;
+  private readonly site: BucketSite;
+  private readonly parts: ServePeerParts;
   private readonly workers: readonly RunningWorker[];
   private readonly changes = new KeyedLocks();
   private sending: { readonly regions: string; stop(): Promise<void> } | undefined;
-  private progress: Progress | undefined;
+  private progress: FeedProgress | undefined;
 
   constructor({ internals, replication }: ObjectService, options: RegionOptions) {
     const { context, localContainers: containers } = internals;
@@ -78,7 +78,7 @@ export class AsyncBuckets {
   }
 
   calls(from: Region): BucketCalls {
-    return answerPeer(this.parts, from);
+    return servePeer(this.parts, from);
   }
 
   /** Call when the sender or the regions change. A removal restarts every bucket's upkeep. */
@@ -108,7 +108,7 @@ export class AsyncBuckets {
   }
 
   conflicts(
-    container: DutyPlace,
+    container: ContainerName,
     page: { readonly prefix: string; readonly limit: number },
   ): Promise<Page<Conflict>> {
     return listConflicts(this.site.context, container, page);
@@ -135,12 +135,12 @@ export class AsyncBuckets {
   private async sweep(signal: AbortSignal): Promise<StepOutcome> {
     if (this.sending === undefined) return 'idle';
     const { context } = this.site;
-    const workIndex = createDuties(context);
+    const workIndex = createWorkIndex(context);
     await expireHeldRows(context, signal);
-    for await (const entry of allPlaces(workIndex, cleanupDuty)) {
+    for await (const entry of indexedContainers(workIndex, cleanupWorkKind)) {
       const records = deletionsOf({ self: entry.name });
       await deleteRows(context.tables, records, { signal });
-      await workIndex.drop(cleanupDuty, entry);
+      await workIndex.drop(cleanupWorkKind, entry);
     }
     return 'idle';
   }

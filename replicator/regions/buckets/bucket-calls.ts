@@ -1,15 +1,15 @@
 /** The calls that asynchronous buckets make between regions, and the link that carries them. */
 import type {
+  ContainerName,
   ContainerService,
   DeleteOptions,
   DeleteOutcome,
-  DutyPlace,
   Fields,
   ObjectContext,
   Replication,
   WriteConditions,
 } from '#objects';
-import type { Slot } from '#objects/for-replicator';
+import type { VersionSlot } from '#objects/for-replicator';
 
 export interface Region {
   readonly name: string;
@@ -35,7 +35,7 @@ export interface RegionOptions {
   readonly pieceBytes?: number;
 }
 
-export interface Site extends Required<RegionOptions> {
+export interface BucketSite extends Required<RegionOptions> {
   readonly context: ObjectContext;
   /** Acts on this region alone. */
   readonly containers: ContainerService;
@@ -43,7 +43,7 @@ export interface Site extends Required<RegionOptions> {
 }
 
 /** A bucket with the caller's revision of its settings, which the callee fetches first. */
-export interface BucketRef extends DutyPlace {
+export interface BucketRef extends ContainerName {
   readonly uid: string;
   readonly term: number;
   readonly revision: number;
@@ -55,7 +55,7 @@ export interface BucketSettings {
   readonly system: Fields;
 }
 
-export interface Content {
+export interface OfferContent {
   /** An object row without blobs, with its key in plaintext. */
   readonly meta: Buffer;
   /** The bytes as they are stored, encrypted or not. */
@@ -65,7 +65,7 @@ export interface Content {
 }
 
 /** A version, delete marker or deletion. Without content it queries whether the peer needs it. */
-export interface Offer extends Slot, Partial<Content> {
+export interface Offer extends VersionSlot, Partial<OfferContent> {
   readonly stamp: string;
   readonly isDeleted?: true;
 }
@@ -76,7 +76,7 @@ export interface Offer extends Slot, Partial<Content> {
  * - `later`: the peer expects the bytes from another region.
  * - `deleted`: the peer has this newer deletion.
  */
-export type Verdict =
+export type OfferVerdict =
   | 'held'
   | 'fields'
   | 'body'
@@ -101,13 +101,13 @@ export interface RowRange {
   readonly digest: string;
 }
 
-export interface Proposed extends Content {
+export interface ProposedWrite extends OfferContent {
   readonly name: string;
   readonly id: string;
   readonly conditions: WriteConditions;
 }
 
-export interface Accepted {
+export interface AcceptedWrite {
   readonly versionId: string | undefined;
   readonly replaced: boolean;
   /** Without its bytes, which the proposer has. Undefined if it has been replaced already. */
@@ -120,7 +120,11 @@ export interface RegionPolicy {
 }
 
 export interface BucketCalls {
-  merge(bucket: BucketRef, offers: readonly Offer[], mode: MergeMode): Promise<readonly Verdict[]>;
+  merge(
+    bucket: BucketRef,
+    offers: readonly Offer[],
+    mode: MergeMode,
+  ): Promise<readonly OfferVerdict[]>;
   /** The indexes of the pieces that have arrived. */
   staged(bucket: BucketRef, transfer: string): Promise<readonly number[]>;
   stage(bucket: BucketRef, piece: Piece): Promise<void>;
@@ -129,16 +133,16 @@ export interface BucketCalls {
   compare(bucket: BucketRef, range: RowRange): Promise<readonly string[] | undefined>;
   /** Sends one name to the caller. */
   flush(bucket: BucketRef, name: string): Promise<void>;
-  settings(container: DutyPlace): Promise<BucketSettings | undefined>;
-  isNameFree(container: DutyPlace, isGlobal: boolean): Promise<boolean>;
+  settings(container: ContainerName): Promise<BucketSettings | undefined>;
+  isNameFree(container: ContainerName, isGlobal: boolean): Promise<boolean>;
   isEmpty(bucket: BucketRef): Promise<boolean>;
   /** Makes the callee fetch the settings from the bucket's home. */
-  refresh(container: DutyPlace): Promise<void>;
+  refresh(container: ContainerName): Promise<void>;
   /** A policy without regions is removed. */
   setPolicy(policy: RegionPolicy): Promise<void>;
 
   // Only the home serves the following calls.
-  propose(bucket: BucketRef, proposed: Proposed): Promise<Accepted>;
+  propose(bucket: BucketRef, proposed: ProposedWrite): Promise<AcceptedWrite>;
   deleteObject(bucket: BucketRef, name: string, options: DeleteOptions): Promise<DeleteOutcome>;
   /** False if the version no longer has the stamp. */
   setLock(bucket: BucketRef, version: Offer, lock: Fields): Promise<boolean>;

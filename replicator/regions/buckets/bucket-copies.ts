@@ -3,52 +3,56 @@
 import { Failure, isFailure, pollUntil, randomHex } from '#common';
 import {
   type Container,
+  type ContainerName,
   type ContainerService,
   type CreateContainer,
-  createDuties,
-  type DutyPlace,
+  containerNameOf,
+  createWorkIndex,
   importRefused,
   isAtHome,
   isImporting,
-  placeOf,
   regionsOf,
 } from '#objects';
 import { objectFailure } from '#objects/failures';
 import {
   type BucketRegions,
-  type Copy,
   checkCreated,
   countContainer,
   getRegions,
   isBeingCreated,
   isEmpty,
   peersOf,
+  type RegionCopy,
   readContainer,
   withRegions,
 } from '#objects/for-replicator';
-import type { Region, RegionPolicy, Site } from './bucket-calls.ts';
+import type { BucketSite, Region, RegionPolicy } from './bucket-calls.ts';
 import {
   announce,
   bucketRef,
   callHome,
   isNameTaken,
   nameTaken,
-  outwaitWriters,
   reviseRegions,
   updateBucket,
+  waitForStaleWriters,
 } from './bucket-settings.ts';
 
 /** The work index of former copies whose deletion records are still to be removed. */
-export const cleanupDuty = 'region-cleanup';
+export const cleanupWorkKind = 'region-cleanup';
 /** How long a deletion waits for the last deletions of objects to arrive everywhere. */
 const emptyPolls = 10;
 
-function newCopy({ context }: Site, { name, id }: Region): Copy {
+function newCopy({ context }: BucketSite, { name, id }: Region): RegionCopy {
   const tag = `${encodeURIComponent(name)}.${randomHex(context.random, 6)}`;
   return { tag, region: name, regionId: id, isLeaving: false };
 }
 
-function newRegions(site: Site, policy: string, others: readonly Copy[]): BucketRegions {
+function newRegions(
+  site: BucketSite,
+  policy: string,
+  others: readonly RegionCopy[],
+): BucketRegions {
   const self = newCopy(site, site.link.self());
   const shared = {
     uid: randomHex(site.context.random, 8),
@@ -70,10 +74,10 @@ function newRegions(site: Site, policy: string, others: readonly Copy[]): Bucket
 
 /** Regions that have been removed since the policy was declared are left out. */
 async function newCopies(
-  site: Site,
-  { account, name, globalName = false }: DutyPlace & { readonly globalName?: boolean },
+  site: BucketSite,
+  { account, name, globalName = false }: ContainerName & { readonly globalName?: boolean },
   names: readonly string[],
-): Promise<Copy[]> {
+): Promise<RegionCopy[]> {
   const peers = site.link.peers().filter((peer) => names.includes(peer.name));
   return await Promise.all(
     peers.map(async (peer) => {
@@ -85,7 +89,7 @@ async function newCopies(
 }
 
 export async function createBucket(
-  site: Site,
+  site: BucketSite,
   request: CreateContainer,
   policy: RegionPolicy,
 ): ReturnType<ContainerService['create']> {
@@ -114,7 +118,7 @@ export async function createBucket(
  * if another region has created the same name meanwhile. After any other failure, the bucket's
  * upkeep tries again.
  */
-export async function finishCreation(site: Site, container: Container): Promise<Container> {
+export async function finishCreation(site: BucketSite, container: Container): Promise<Container> {
   const failures = await announce(site, container);
   const taken = failures.find(isNameTaken);
   if (taken !== undefined) await endEverywhere(site, container);
@@ -128,7 +132,7 @@ export async function finishCreation(site: Site, container: Container): Promise<
 
 /** A policy without regions leaves only the home's copy. */
 export async function setRegions(
-  site: Site,
+  site: BucketSite,
   initial: Container,
   policy: RegionPolicy,
 ): Promise<void> {
@@ -174,7 +178,7 @@ export async function setRegions(
 
 /** All writers must stamp before anything is shipped. */
 async function stampWrites(
-  site: Site,
+  site: BucketSite,
   { account, name }: Container,
   policy: string,
 ): Promise<Container> {
@@ -185,23 +189,23 @@ async function stampWrites(
       throw importRefused(`Container ${name} is being imported. Wait until the import has ended`);
     return { system: withRegions(present.system, regionsOf(present) ?? fresh) };
   });
-  await outwaitWriters(site, container);
+  await waitForStaleWriters(site, container);
   return container;
 }
 
-export async function isEmptyHere(site: Site, container: Container): Promise<boolean> {
-  if (getRegions(container).isClosing) await outwaitWriters(site, container);
+export async function isEmptyHere(site: BucketSite, container: Container): Promise<boolean> {
+  if (getRegions(container).isClosing) await waitForStaleWriters(site, container);
   return await isEmpty(site.context, container, await countContainer(site.context, container));
 }
 
-export async function deleteBucket(site: Site, container: Container): Promise<void> {
+export async function deleteBucket(site: BucketSite, container: Container): Promise<void> {
   if (!(await isEmptyHere(site, container))) throw notEmpty(container, site.link.self().name);
   if (isAtHome(container)) await deleteAtHome(site, container);
   else await callHome(site, container).deleteBucket(bucketRef(container));
 }
 
 /** Blocks writers everywhere, checks that all copies are empty, and deletes the home's first. */
-export async function deleteAtHome(site: Site, container: Container): Promise<void> {
+export async function deleteAtHome(site: BucketSite, container: Container): Promise<void> {
   checkCreated(container);
   const polling = {
     clock: site.context.clock,
@@ -226,7 +230,7 @@ export async function deleteAtHome(site: Site, container: Container): Promise<vo
   await endEverywhere(site, closing);
 }
 
-async function findNotEmpty(site: Site, container: Container): Promise<string | undefined> {
+async function findNotEmpty(site: BucketSite, container: Container): Promise<string | undefined> {
   const { copies, self } = getRegions(container);
   const hasNoCopy = (error: unknown) => isNameTaken(error) || Promise.reject(error);
   const answers = await Promise.all(
@@ -247,17 +251,17 @@ const notEmpty = ({ name }: Container, region: string): Error =>
   );
 
 /** A peer that misses the call checks with the home later. */
-async function endEverywhere(site: Site, container: Container): Promise<void> {
+async function endEverywhere(site: BucketSite, container: Container): Promise<void> {
   await endCopy(site, container);
   await Promise.allSettled(
     peersOf(getRegions(container)).map(({ region }) =>
-      site.link.call(region, true).refresh(placeOf(container)),
+      site.link.call(region, true).refresh(containerNameOf(container)),
     ),
   );
 }
 
 /** Deletes this region's copy. One that holds objects after all becomes an ordinary container. */
-export async function endCopy(site: Site, container: Container): Promise<void> {
+export async function endCopy(site: BucketSite, container: Container): Promise<void> {
   try {
     if ((await readContainer(site.context, container))?.id === container.id)
       await site.containers.delete(container.account, container.name);
@@ -269,18 +273,21 @@ export async function endCopy(site: Site, container: Container): Promise<void> {
   await cleanUpLater(site, container);
 }
 
-export async function detach(site: Site, container: Container): Promise<void> {
+export async function detach(site: BucketSite, container: Container): Promise<void> {
   const { revision } = getRegions(container);
   const left = await updateBucket(site, container, (regions, { system }) =>
     regions.revision === revision ? { system: withRegions(system, undefined) } : {},
   );
   if (regionsOf(left) !== undefined) return;
-  site.context.log.info(placeOf(container), 'a container no longer has copies in other regions');
+  site.context.log.info(
+    containerNameOf(container),
+    'a container no longer has copies in other regions',
+  );
   await cleanUpLater(site, container);
 }
 
-const cleanUpLater = ({ context }: Site, container: Container): Promise<void> =>
-  createDuties(context).ensure(cleanupDuty, {
+const cleanUpLater = ({ context }: BucketSite, container: Container): Promise<void> =>
+  createWorkIndex(context).ensure(cleanupWorkKind, {
     account: container.account,
     name: getRegions(container).self,
   });

@@ -1,15 +1,15 @@
 /** The replication lag of each bucket to each peer. */
 import {
   type Container,
-  createDuties,
+  createWorkIndex,
+  type FeedProgress,
   jobIdOf,
   type ObjectInfo,
-  type Progress,
   regionsOf,
-  replicationDuty,
+  replicationWorkKind,
 } from '#objects';
-import { type Copy, getRegions, peersOf, stampOf } from '#objects/for-replicator';
-import type { Site } from './bucket-calls.ts';
+import { getRegions, peersOf, type RegionCopy, stampOf } from '#objects/for-replicator';
+import type { BucketSite } from './bucket-calls.ts';
 
 export interface BucketLag {
   readonly region: string;
@@ -25,12 +25,16 @@ export const consumerName = 'region replication';
 /** An object is stamped before it is acknowledged. */
 const writeUsMax = 1_500_000;
 
-function jobOf({ behind }: Progress, container: Container, { tag }: Copy) {
+function jobOf({ behind }: FeedProgress, container: Container, { tag }: RegionCopy) {
   const jobId = jobIdOf(container, consumerName, tag);
   return behind.find(({ id }) => id === jobId);
 }
 
-export const throughUsOf = (progress: Progress, container: Container, peer: Copy): number =>
+export const throughUsOf = (
+  progress: FeedProgress,
+  container: Container,
+  peer: RegionCopy,
+): number =>
   progress.consumers.includes(consumerName)
     ? (jobOf(progress, container, peer) ?? progress).throughUs
     : 0;
@@ -39,12 +43,12 @@ export async function bucketLags({
   context,
   link,
   replication,
-}: Site): Promise<readonly BucketLag[]> {
+}: BucketSite): Promise<readonly BucketLag[]> {
   const progress = await replication.progress();
   const { containers, behind, throughUs } = progress;
   if (
     containers === undefined &&
-    (await createDuties(context).list(replicationDuty, undefined, 1)).entries.length === 0
+    (await createWorkIndex(context).list(replicationWorkKind, undefined, 1)).entries.length === 0
   )
     return [];
   const lags = (containers ?? []).flatMap((container) => {
@@ -68,7 +72,7 @@ export async function bucketLags({
   ];
 }
 
-function lagOf(progress: Progress, container: Container, peer: Copy): BucketLag {
+function lagOf(progress: FeedProgress, container: Container, peer: RegionCopy): BucketLag {
   const {
     pendingObjects = 0,
     pendingBytes = 0,
@@ -85,7 +89,7 @@ function lagOf(progress: Progress, container: Container, peer: Copy): BucketLag 
 }
 
 export function objectStatus(
-  progress: Progress | undefined,
+  progress: FeedProgress | undefined,
   container: Container,
   info: ObjectInfo,
 ): 'PENDING' | 'COMPLETED' | 'REPLICA' {
@@ -97,7 +101,7 @@ export function objectStatus(
     Math.max(timeUs, revisedUs) + writeUsMax,
     progress && progress.throughUs < container.modifiedUs ? container.modifiedUs : 0,
   );
-  const hasArrived = (peer: Copy) =>
+  const hasArrived = (peer: RegionCopy) =>
     progress !== undefined && throughUsOf(progress, container, peer) > writtenUs;
   return peersOf(regions).every(hasArrived) ? 'COMPLETED' : 'PENDING';
 }

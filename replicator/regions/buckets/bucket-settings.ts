@@ -7,33 +7,33 @@ import { Failure, isFailure } from '#common';
 import {
   type Container,
   type ContainerChange,
-  createDuties,
-  type DutyPlace,
+  type ContainerName,
+  containerNameOf,
+  createWorkIndex,
   isAtHome,
-  placeOf,
   regionsOf,
 } from '#objects';
 import { objectFailure } from '#objects/failures';
 import {
   type BucketRegions,
   type ContainerUpdate,
-  type Copy,
   checkCreated,
   compareRevisions,
   containerMissing,
   copyOf,
+  deferredFailure,
   getRegions,
   leaseWaitMs,
   localField,
-  notYet,
   peersOf,
+  type RegionCopy,
   readContainer,
-  type Shared,
+  type SharedRegionState,
   sharedField,
   sharedOf,
   withRegions,
 } from '#objects/for-replicator';
-import type { BucketCalls, BucketRef, BucketSettings, Region, Site } from './bucket-calls.ts';
+import type { BucketCalls, BucketRef, BucketSettings, BucketSite, Region } from './bucket-calls.ts';
 
 /** These workers find buckets in the work index, and drop those without rules. */
 const ruleWorkKinds = ['lifecycle', 'inventory'];
@@ -41,7 +41,7 @@ const attemptsMax = 10;
 
 export function bucketRef(container: Container): BucketRef {
   const { uid, term, revision } = getRegions(container);
-  return { ...placeOf(container), uid, term, revision };
+  return { ...containerNameOf(container), uid, term, revision };
 }
 
 export function settingsOf({
@@ -52,17 +52,17 @@ export function settingsOf({
   return { policy, metadata: { ...metadata }, system };
 }
 
-export function homeOf(regions: Shared): Copy {
+export function homeOf(regions: SharedRegionState): RegionCopy {
   const home = copyOf(regions, regions.home);
   if (home === undefined)
     throw new Failure('bug', 'invariant-broken', 'A bucket has no home. Report this as a bug');
   return home;
 }
 
-export const callHome = ({ link }: Site, container: Container, urgent = true): BucketCalls =>
+export const callHome = ({ link }: BucketSite, container: Container, urgent = true): BucketCalls =>
   link.call(homeOf(getRegions(container)).region, urgent);
 
-export const isLost = ({ link }: Site, { regionId }: Copy): boolean =>
+export const isLost = ({ link }: BucketSite, { regionId }: RegionCopy): boolean =>
   link.removed().some(({ id }) => id === regionId);
 
 export const nameTaken = (name: string, region: string): Error =>
@@ -76,10 +76,10 @@ export const isNameTaken = (error: unknown): boolean =>
 
 /** The bucket that a peer's call is about, and the peer's copy. */
 export async function openForPeer(
-  site: Site,
+  site: BucketSite,
   ref: BucketRef,
   from: Region,
-): Promise<{ readonly container: Container; readonly to: Copy }> {
+): Promise<{ readonly container: Container; readonly to: RegionCopy }> {
   const current = (container: Container | undefined) => {
     const regions = container && regionsOf(container);
     return regions?.uid === ref.uid && compareRevisions(regions, ref) >= 0 ? container : undefined;
@@ -101,7 +101,7 @@ export async function openForPeer(
   const regions = getRegions(container);
   const to = regions.copies.find(({ regionId }) => regionId === from.id);
   if (to === undefined || copyOf(regions, regions.self) === undefined)
-    throw notYet(
+    throw deferredFailure(
       `Regions ${from.name} and ${site.link.self().name} do not both have a copy of ${ref.name}`,
     );
   return { container, to };
@@ -109,7 +109,7 @@ export async function openForPeer(
 
 /** Undefined if that region does not have the bucket. */
 export async function fetchSettings(
-  site: Site,
+  site: BucketSite,
   { account, name, uid }: BucketRef,
   region: string,
 ): Promise<Container | undefined> {
@@ -137,15 +137,15 @@ export async function fetchSettings(
 
 /** Only with the home's confirmation: another copy may have missed the bucket's deletion. */
 async function createCopy(
-  site: Site,
-  bucket: DutyPlace & BucketSettings,
+  site: BucketSite,
+  bucket: ContainerName & BucketSettings,
   region: string,
 ): Promise<Container> {
   const shared = sharedOf(bucket.system);
   const self = shared.copies.find(({ regionId }) => regionId === site.link.self().id);
   const home = homeOf(shared);
   if (self === undefined || (home.region !== region && !isLost(site, home)))
-    throw notYet(`Region ${site.link.self().name} has no copy of ${bucket.name}`);
+    throw deferredFailure(`Region ${site.link.self().name} has no copy of ${bucket.name}`);
   await site.replication.follow(bucket);
   const system = withRegions(bucket.system, {
     ...shared,
@@ -156,14 +156,14 @@ async function createCopy(
   return (await site.containers.create({ ...bucket, system })).container;
 }
 
-export async function ensureRuleDuties({ context }: Site, container: Container): Promise<void> {
+export async function indexRuleWork({ context }: BucketSite, container: Container): Promise<void> {
   for (const kind of ruleWorkKinds)
     if (Object.keys(container.system).some((field) => field.startsWith(`s3-${kind}`)))
-      await createDuties(context).ensure(kind, placeOf(container));
+      await createWorkIndex(context).ensure(kind, containerNameOf(container));
 }
 
 export function updateBucket(
-  { containers }: Site,
+  { containers }: BucketSite,
   container: Container,
   change: (regions: BucketRegions, present: Container) => ContainerChange,
 ): Promise<Container> {
@@ -177,7 +177,7 @@ export function updateBucket(
 }
 
 export const changeRegions = (
-  site: Site,
+  site: BucketSite,
   container: Container,
   change: (regions: BucketRegions) => Partial<BucketRegions>,
 ): Promise<Container> =>
@@ -187,9 +187,9 @@ export const changeRegions = (
 
 /** Runs at the home. */
 export const reviseRegions = (
-  site: Site,
+  site: BucketSite,
   container: Container,
-  change: (regions: BucketRegions) => Partial<Shared>,
+  change: (regions: BucketRegions) => Partial<SharedRegionState>,
 ): Promise<Container> =>
   changeRegions(site, container, (regions) => ({
     ...change(regions),
@@ -197,15 +197,18 @@ export const reviseRegions = (
   }));
 
 /** Notifies the peers at once. Failures are only returned, because each peer's job retries. */
-export async function announce({ link }: Site, container: Container): Promise<readonly unknown[]> {
-  const notify = ({ region }: Copy) =>
+export async function announce(
+  { link }: BucketSite,
+  container: Container,
+): Promise<readonly unknown[]> {
+  const notify = ({ region }: RegionCopy) =>
     link.call(region, true).merge(bucketRef(container), [], 'forced');
   const outcomes = await Promise.allSettled(peersOf(getRegions(container)).map(notify));
   return outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));
 }
 
 export async function changeSettings(
-  site: Site,
+  site: BucketSite,
   container: Container,
   change: ContainerUpdate,
 ): Promise<Container> {
@@ -244,11 +247,16 @@ export async function changeSettings(
     if (await callHome(site, present).changeSettings(bucketRef(present), requested))
       return await fetch();
   }
-  throw notYet(`Too many concurrent changes to container ${container.name}. Retry the request`);
+  throw deferredFailure(
+    `Too many concurrent changes to container ${container.name}. Retry the request`,
+  );
 }
 
 /** On return, no write in this region uses an earlier row of the container. */
-export async function outwaitWriters({ context }: Site, container: Container): Promise<void> {
+export async function waitForStaleWriters(
+  { context }: BucketSite,
+  container: Container,
+): Promise<void> {
   if (!context.sole.isActive) await context.fences.raise(container.id);
   await context.clock.sleep(context.sole.isActive ? 0 : leaseWaitMs);
 }

@@ -3,19 +3,19 @@ import { inParallel, pollUntil } from '#common';
 import { type Container, isAtHome, regionsOf } from '#objects';
 import {
   type BucketRegions,
-  type Copy,
   copyOf,
-  dropPrevious,
+  deferredFailure,
+  discardReplaced,
   getRegions,
   isBeingCreated,
-  notYet,
   objectRef,
   objectTable,
   peersOf,
+  type RegionCopy,
   readContainer,
   versionTable,
 } from '#objects/for-replicator';
-import type { Site } from './bucket-calls.ts';
+import type { BucketSite } from './bucket-calls.ts';
 import { detach, endCopy, finishCreation } from './bucket-copies.ts';
 import { throughUsOf } from './bucket-lag.ts';
 import {
@@ -23,12 +23,12 @@ import {
   bucketRef,
   callHome,
   changeRegions,
-  ensureRuleDuties,
   fetchSettings,
   homeOf,
+  indexRuleWork,
   isLost,
-  outwaitWriters,
   reviseRegions,
+  waitForStaleWriters,
 } from './bucket-settings.ts';
 import { scanDifferences } from './shipping/compare-copies.ts';
 import type { Shipper } from './shipping/shipper.ts';
@@ -39,12 +39,12 @@ const catchUpPolls = 60;
 const inFlightMax = 32;
 
 interface Upkeep {
-  readonly site: Site;
+  readonly site: BucketSite;
   readonly shipper: Shipper;
   readonly signal: AbortSignal;
 }
 
-export async function keepBucket(upkeep: Upkeep, known: Container): Promise<void> {
+export async function reconcileBucket(upkeep: Upkeep, known: Container): Promise<void> {
   const { site } = upkeep;
   const container = await readContainer(site.context, known);
   const regions = container && regionsOf(container);
@@ -54,19 +54,23 @@ export async function keepBucket(upkeep: Upkeep, known: Container): Promise<void
   // This region was removed. It keeps its data, including unsent writes.
   if (self?.regionId !== site.link.self().id || isLost(site, self))
     return await detach(site, container);
-  await ensureRuleDuties(site, container);
+  await indexRuleWork(site, container);
   if (isAtHome(container)) return await keepAtHome(site, container);
   if (isLost(site, homeOf(regions))) return await inherit(site, container);
-  if (!site.link.isReachable(homeOf(regions).region)) throw notYet('The home is unreachable');
-  const fetched = await askHome(site, container);
+  if (!site.link.isReachable(homeOf(regions).region))
+    throw deferredFailure('The home is unreachable');
+  const fetched = await refreshFromHome(site, container);
   if (fetched === undefined) return;
   const { awaited, isClosing } = getRegions(fetched);
   if (awaited.includes(self.tag)) await drain(upkeep, fetched);
-  if (isClosing || self.isLeaving) throw notYet('Waiting for the home');
+  if (isClosing || self.isLeaving) throw deferredFailure('Waiting for the home');
 }
 
 /** Undefined if the home has deleted the bucket. */
-export async function askHome(site: Site, container: Container): Promise<Container | undefined> {
+export async function refreshFromHome(
+  site: BucketSite,
+  container: Container,
+): Promise<Container | undefined> {
   const fetched = await fetchSettings(
     site,
     bucketRef(container),
@@ -80,7 +84,7 @@ export async function askHome(site: Site, container: Container): Promise<Contain
   return undefined;
 }
 
-async function keepAtHome(site: Site, container: Container): Promise<void> {
+async function keepAtHome(site: BucketSite, container: Container): Promise<void> {
   const { copies, isClosing } = getRegions(container);
   if (copies.some((copy) => isLost(site, copy))) {
     await reviseRegions(site, container, (regions) => {
@@ -94,13 +98,13 @@ async function keepAtHome(site: Site, container: Container): Promise<void> {
   }
   if (!isClosing && copies.length > 1) return;
   const idleMs = Math.abs(site.context.clock.nowUs() - container.modifiedUs) / 1000;
-  if (idleMs < abandonedPolls * site.pollMs) throw notYet('The bucket is being changed');
+  if (idleMs < abandonedPolls * site.pollMs) throw deferredFailure('The bucket is being changed');
   if (isBeingCreated(getRegions(container))) await finishCreation(site, container);
   else if (isClosing) await reviseRegions(site, container, () => ({ isClosing: false }));
   else await detach(site, container);
 }
 
-function heirOf(site: Site, regions: BucketRegions): Copy | undefined {
+function heirOf(site: BucketSite, regions: BucketRegions): RegionCopy | undefined {
   const successor = site.link
     .removed()
     .find(({ id }) => id === homeOf(regions).regionId)?.successor;
@@ -110,15 +114,15 @@ function heirOf(site: Site, regions: BucketRegions): Copy | undefined {
 }
 
 /** A new home first takes the newest settings of any surviving region. */
-async function inherit(site: Site, container: Container): Promise<void> {
+async function inherit(site: BucketSite, container: Container): Promise<void> {
   const known = getRegions(container);
   for (const peer of peersOf(known))
     if (!isLost(site, peer)) await fetchSettings(site, bucketRef(container), peer.region);
-  if (heirOf(site, known)?.tag !== known.self) throw notYet('Waiting for the new home');
+  if (heirOf(site, known)?.tag !== known.self) throw deferredFailure('Waiting for the new home');
   const inherited = await reviseRegions(site, container, (regions) => {
     const { self, term, revision } = regions;
     if (revision !== known.revision || term !== known.term)
-      throw notYet('The settings have changed');
+      throw deferredFailure('The settings have changed');
     const copies = regions.copies
       .filter((copy) => !isLost(site, copy))
       .map((copy) => ({ ...copy, isLeaving: copy.isLeaving && copy.tag !== self }));
@@ -133,12 +137,12 @@ async function drain({ site, shipper, signal }: Upkeep, container: Container): P
   const { clock } = site.context;
   const regions = getRegions(container);
   const to = homeOf(regions);
-  await outwaitWriters(site, container);
+  await waitForStaleWriters(site, container);
   const sinceUs = clock.nowUs();
   const polling = { clock, signal, everyMs: site.pollMs, limitMs: catchUpPolls * site.pollMs };
   const hasCaughtUp = async () =>
     throughUsOf(await site.replication.progress(), container, to) > sinceUs;
-  if (!(await pollUntil(polling, hasCaughtUp))) throw notYet('The home has not caught up');
+  if (!(await pollUntil(polling, hasCaughtUp))) throw deferredFailure('The home has not caught up');
   for (let position: string | undefined = ''; position !== undefined; ) {
     signal.throwIfAborted();
     const { names, next } = await scanDifferences(site, { container, to }, position);
@@ -156,7 +160,7 @@ async function drain({ site, shipper, signal }: Upkeep, container: Container): P
 /** Deletes the rows of a copy that has left. No deletion is recorded, and none is shipped. */
 async function erase({ site, signal }: Upkeep, container: Container): Promise<void> {
   const { context } = site;
-  await outwaitWriters(site, container);
+  await waitForStaleWriters(site, container);
   for (const table of [versionTable, objectTable])
     for (let marker: string | undefined = ''; marker !== undefined; ) {
       signal.throwIfAborted();
@@ -170,7 +174,7 @@ async function erase({ site, signal }: Upkeep, container: Container): Promise<vo
       await inParallel(keys, inFlightMax, async (sort) => {
         const ref = { ...objectRef(container, sort), table };
         const { previous } = await context.tables.update(ref, () => 'delete', { wasRead: true });
-        if (table === objectTable) dropPrevious(context, ref, previous);
+        if (table === objectTable) discardReplaced(context, ref, previous);
       });
       marker = page.more ? keys.at(-1) : undefined;
     }

@@ -12,31 +12,31 @@ import {
   type Fields,
   isAtHome,
   lockFields,
-  notJustified,
   type ObjectFields,
   type ObjectInfo,
   type ObjectRef,
   type PutOutcome,
+  ruleNoLongerApplies,
   type UpdateOptions,
 } from '#objects';
 import { isRefusal } from '#objects/failures';
 import {
-  type Copy,
   checkName,
   createObjects,
+  deferredFailure,
   deleteObject,
   encodeStamp,
   getRegions,
-  notYet,
   type Proposal,
   peersOf,
   proposalField,
+  type RegionCopy,
   stampOf,
   updateObject,
   writableRegions,
-  writeRowHere,
+  writeRowLocally,
 } from '#objects/for-replicator';
-import type { Accepted, Offer, Proposed, Site } from './bucket-calls.ts';
+import type { AcceptedWrite, BucketSite, Offer, ProposedWrite } from './bucket-calls.ts';
 import { bucketRef, callHome, homeOf } from './bucket-settings.ts';
 import { mergeOffer } from './shipping/merge-offer.ts';
 import { endTransfer, receiveBytes, receiveFields } from './shipping/receive-content.ts';
@@ -44,15 +44,15 @@ import { metaOf } from './shipping/send-content.ts';
 import { offerOf, type Shipper, urgentBytesMax } from './shipping/shipper.ts';
 
 /** An object at the home, and the copy that sent the request. */
-type PeerRequest = ObjectRef & { readonly to: Copy };
+type PeerRequest = ObjectRef & { readonly to: RegionCopy };
 
 const attemptsMax = 10;
 
 export class HomeDecisions {
-  private readonly site: Site;
+  private readonly site: BucketSite;
   private readonly shipper: Shipper;
 
-  constructor(site: Site, shipper: Shipper) {
+  constructor(site: BucketSite, shipper: Shipper) {
     this.site = site;
     this.shipper = shipper;
   }
@@ -61,7 +61,7 @@ export class HomeDecisions {
     const { site } = this;
     const { container, name, conditions, row, inline: body } = proposal;
     await this.gather(proposal);
-    if (isAtHome(container)) return await writeRowHere(site.context, proposal, row, body);
+    if (isAtHome(container)) return await writeRowLocally(site.context, proposal, row, body);
     const regions = getRegions(container);
     const id = `${regions.self}:${randomHex(site.context.random, 6)}`;
     const bucket = bucketRef(container);
@@ -90,14 +90,15 @@ export class HomeDecisions {
     return { info: versionId === undefined ? info : { ...info, versionId }, replaced };
   }
 
-  async accept(request: PeerRequest, proposed: Proposed): Promise<Accepted> {
+  async accept(request: PeerRequest, proposed: ProposedWrite): Promise<AcceptedWrite> {
     const { context } = this.site;
     const { container } = request;
     const { id, conditions } = proposed;
     const received = (await receiveFields(context, request.name, proposed.meta)).info;
     const info = { ...received, system: { ...received.system, [proposalField]: id } };
     const bytes = await receiveBytes(context, container, { ...proposed, info });
-    if (bytes === undefined) throw notYet(`Object ${request.name} was proposed without its bytes`);
+    if (bytes === undefined)
+      throw deferredFailure(`Object ${request.name} was proposed without its bytes`);
     const write = this.propose({
       ...request,
       conditions,
@@ -115,7 +116,7 @@ export class HomeDecisions {
 
   async delete(ref: ObjectRef, options: DeleteOptions): Promise<DeleteOutcome> {
     const { container, name } = ref;
-    if (options.onlyIf !== undefined && !isAtHome(container)) throw notJustified();
+    if (options.onlyIf !== undefined && !isAtHome(container)) throw ruleNoLongerApplies();
     await this.gather(ref);
     if (!isAtHome(container))
       return await callHome(this.site, container).deleteObject(bucketRef(container), name, options);
@@ -157,7 +158,7 @@ export class HomeDecisions {
         return { ...info, system };
       await this.gather(ref);
     }
-    throw notYet(`Too many concurrent changes to object ${name}. Retry the request`);
+    throw deferredFailure(`Too many concurrent changes to object ${name}. Retry the request`);
   }
 
   /** False if the version has changed. */
@@ -165,7 +166,7 @@ export class HomeDecisions {
     // A region with settings from before versioning could still replace the `null` version.
     await this.gather(ref, versionId === 'null');
     const change = (present: ObjectInfo): ObjectFields => {
-      if (encodeStamp(stampOf(present)) !== stamp) throw notJustified();
+      if (encodeStamp(stampOf(present)) !== stamp) throw ruleNoLongerApplies();
       const others = Object.entries(present.system).filter(
         ([field]) => !lockFields.includes(field),
       );

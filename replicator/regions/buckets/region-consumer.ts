@@ -1,11 +1,11 @@
 /** Asynchronous buckets as a feed consumer: one job per peer's copy, and one for upkeep. */
 import { Failure, isFailure } from '#common';
-import { type Consumer, type Container, type Destination, regionsOf } from '#objects';
-import { type Copy, copyOf, getRegions, peersOf } from '#objects/for-replicator';
-import type { Site } from './bucket-calls.ts';
+import { type Container, type FeedConsumer, type FeedDestination, regionsOf } from '#objects';
+import { copyOf, getRegions, peersOf, type RegionCopy } from '#objects/for-replicator';
+import type { BucketSite } from './bucket-calls.ts';
 import { consumerName } from './bucket-lag.ts';
 import { bucketRef } from './bucket-settings.ts';
-import { keepBucket } from './bucket-upkeep.ts';
+import { reconcileBucket } from './bucket-upkeep.ts';
 import { scanDifferences } from './shipping/compare-copies.ts';
 import { purgeAfterMs, purgeDeletions } from './shipping/purge-deletions.ts';
 import type { Shipper } from './shipping/shipper.ts';
@@ -14,7 +14,7 @@ import type { Shipper } from './shipping/shipper.ts';
 const inFlightMax = 256;
 const auditMs = 86_400_000;
 
-export function regionConsumer(site: Site, shipper: Shipper): Consumer {
+export function regionConsumer(site: BucketSite, shipper: Shipper): FeedConsumer {
   return {
     name: consumerName,
     remedy: 'see `pileus region status` here, and `pileus status` in the other region',
@@ -31,10 +31,10 @@ export function regionConsumer(site: Site, shipper: Shipper): Consumer {
 }
 
 function peerOf(
-  site: Site,
+  site: BucketSite,
   shipper: Shipper,
-  job: { readonly container: Container; readonly to: Copy },
-): Destination {
+  job: { readonly container: Container; readonly to: RegionCopy },
+): FeedDestination {
   const { link, pollMs } = site;
   const { container, to } = job;
   const pausing = <T>(work: Promise<T>) =>
@@ -59,12 +59,12 @@ function peerOf(
   };
 }
 
-function upkeepOf(site: Site, shipper: Shipper, container: Container): Destination {
+function upkeepOf(site: BucketSite, shipper: Shipper, container: Container): FeedDestination {
   return {
     key: getRegions(container).self,
     inFlightMax: 1,
     auditMs: purgeAfterMs,
-    sendSettings: (signal) => keepBucket({ site, shipper, signal }, container),
+    sendSettings: (signal) => reconcileBucket({ site, shipper, signal }, container),
     scan: async (after) => ({ names: [], next: await purgeDeletions(site, container, after) }),
   };
 }

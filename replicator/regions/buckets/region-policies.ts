@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import { createRecords } from '#objects';
 import { defaultPolicy } from '#objects/for-replicator';
-import type { RegionPolicy, Site } from './bucket-calls.ts';
+import type { BucketSite, RegionPolicy } from './bucket-calls.ts';
 
 const recordKey = { kind: 'region-policy', owner: '' };
 const policiesMax = 100;
@@ -12,9 +12,9 @@ const invalid = (message: string) => new Failure('invalid', 'bad-policy', messag
 export class RegionPolicies {
   /** As of the last `list`, which runs at every poll. */
   cached: readonly RegionPolicy[] = [];
-  private readonly site: Site;
+  private readonly site: BucketSite;
 
-  constructor(site: Site) {
+  constructor(site: BucketSite) {
     this.site = site;
   }
 

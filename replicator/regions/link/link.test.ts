@@ -11,7 +11,7 @@ import {
   systemRandom,
   Undo,
 } from '#common';
-import { type CertificateAndKey, createAuthority } from '#wire';
+import { type CertificateAndKey, createCa } from '#wire';
 import { Bandwidth } from './bandwidth.ts';
 import { Connection, type DialOptions } from './connection.ts';
 import { listenForRegions } from './listener.ts';
@@ -19,7 +19,7 @@ import { tlsTransport } from './tls-transport.ts';
 
 const transport = tlsTransport({ clock: systemClock, net: systemNet, log: silentLogger });
 const opened = new Undo();
-const newKey = () => createAuthority({ cluster: 'test', clock: systemClock, random: systemRandom });
+const newKey = () => createCa({ cluster: 'test', clock: systemClock, random: systemRandom });
 const fingerprintOf = ({ certificate }: CertificateAndKey) =>
   new X509Certificate(certificate).fingerprint256;
 let options: DialOptions;

@@ -9,7 +9,7 @@ import { invoke } from './remote-calls.ts';
 import type { IncomingRequest, RegionListener, Transport } from './transport.ts';
 
 /** The services and bandwidth that an authenticated caller may use. */
-export interface Access {
+export interface CallerAccess {
   readonly bandwidth?: Bandwidth | undefined;
   findService(name: string): object | undefined;
 }
@@ -21,7 +21,7 @@ export interface ListenerParts {
   readonly clock: Clock;
   readonly log: Logger;
   /** Throws if the caller is refused. */
-  authenticate(fingerprint: string, invitation: string | undefined): Promise<Access>;
+  authenticate(fingerprint: string, invitation: string | undefined): Promise<CallerAccess>;
 }
 
 export function listenForRegions(parts: ListenerParts): Promise<RegionListener> {

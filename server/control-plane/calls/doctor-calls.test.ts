@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { type DoubtfulSource, VirtualClock } from '#common';
-import { doctorCalls, doubtfulDocumentsMax, scanMsMax } from './doctor-calls.ts';
+import { type SuspectDocumentSource, VirtualClock } from '#common';
+import { doctorCalls, invalidDocumentsMax, scanMsMax } from './doctor-calls.ts';
 
 const document = { resource: 'price book 1', cause: 'unknown fact', remedy: 'replace it' };
 
 test('each scan is limited in count and time, and a failing one does not hide the others', async () => {
   const clock = new VirtualClock();
-  const sources: Record<string, DoubtfulSource> = {
+  const sources: Record<string, SuspectDocumentSource> = {
     whole: async function* () {
       yield document;
     },
@@ -28,7 +28,7 @@ test('each scan is limited in count and time, and a failing one does not hide th
     { kind: 'whole', documents: [document] },
     {
       kind: 'endless',
-      documents: Array(doubtfulDocumentsMax).fill(document),
+      documents: Array(invalidDocumentsMax).fill(document),
       incomplete: 'only the first 100 are listed',
     },
     { kind: 'failing', documents: [document], incomplete: 'no quorum' },

@@ -1,25 +1,25 @@
 /** The operator call with which `pileus doctor` scans the services for invalid stored documents. */
 import {
   type Clock,
-  type DoubtfulDocument,
-  type DoubtfulSource,
   messageOf,
+  type SuspectDocument,
+  type SuspectDocumentSource,
   unlessLate,
 } from '#common';
-import type { DoubtfulDocuments } from '../../operator/answers.ts';
+import type { InvalidDocumentReport } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
 /** Per source. */
-export const doubtfulDocumentsMax = 100;
+export const invalidDocumentsMax = 100;
 export const scanMsMax = 60_000;
 
 /** `sources` are keyed by what they scan, in the plural: `price books`. */
 export function doctorCalls(
-  sources: Readonly<Record<string, DoubtfulSource>>,
+  sources: Readonly<Record<string, SuspectDocumentSource>>,
   clock: Clock,
 ): Handlers<'doubtful-'> {
   return {
-    'doubtful-documents': (): Promise<readonly DoubtfulDocuments[]> =>
+    'doubtful-documents': (): Promise<readonly InvalidDocumentReport[]> =>
       Promise.all(Object.entries(sources).map(([kind, source]) => scan(kind, source, clock))),
   };
 }
@@ -27,15 +27,15 @@ export function doctorCalls(
 /** A source that fails or hangs still reports its partial results. */
 async function scan(
   kind: string,
-  source: DoubtfulSource,
+  source: SuspectDocumentSource,
   clock: Clock,
-): Promise<DoubtfulDocuments> {
+): Promise<InvalidDocumentReport> {
   const stop = new AbortController();
-  const documents: DoubtfulDocument[] = [];
+  const documents: SuspectDocument[] = [];
   const collect = async (): Promise<string | undefined> => {
     for await (const document of source(stop.signal)) {
-      if (documents.length === doubtfulDocumentsMax)
-        return `only the first ${doubtfulDocumentsMax} are listed`;
+      if (documents.length === invalidDocumentsMax)
+        return `only the first ${invalidDocumentsMax} are listed`;
       if (stop.signal.aborted) break;
       documents.push(document);
     }

@@ -7,11 +7,11 @@ import { Failure } from '#common';
 import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { VolumeLine } from '../../operator/answers.ts';
+import type { VolumeSummary } from '../../operator/answers.ts';
 
 /** The command line accepts a name in place of an ID, so names must be unique. */
 export async function checkNameFree(parts: VolumeCallParts, name: string): Promise<void> {
-  if ((await parts.gateway.volumes.find(await projectOf(parts), name)) === undefined) return;
+  if ((await parts.gateway.volumes.find(await adminProjectOf(parts), name)) === undefined) return;
   throw new Failure(
     'conflict',
     'volume-exists',
@@ -20,7 +20,7 @@ export async function checkNameFree(parts: VolumeCallParts, name: string): Promi
 }
 
 export async function findVolume(parts: VolumeCallParts, idOrName: string): Promise<VolumeInfo> {
-  const volume = await parts.gateway.volumes.find(await projectOf(parts), idOrName);
+  const volume = await parts.gateway.volumes.find(await adminProjectOf(parts), idOrName);
   if (volume !== undefined) return volume;
   throw new Failure(
     'missing',
@@ -29,7 +29,10 @@ export async function findVolume(parts: VolumeCallParts, idOrName: string): Prom
   );
 }
 
-export async function lineOf(parts: VolumeCallParts, info: VolumeInfo): Promise<VolumeLine> {
+export async function volumeSummaryOf(
+  parts: VolumeCallParts,
+  info: VolumeInfo,
+): Promise<VolumeSummary> {
   const { volumes, socketPath } = parts.gateway;
   const volume = info.id;
   const { exportName } = await volumes.attach({ volume, id: operatorAttachment });
@@ -48,7 +51,7 @@ export async function lineOf(parts: VolumeCallParts, info: VolumeInfo): Promise<
 }
 
 /** Volumes created on the command line belong to the administrator's project. */
-export async function projectOf(parts: VolumeCallParts): Promise<string> {
+export async function adminProjectOf(parts: VolumeCallParts): Promise<string> {
   const access = await parts.identity.s3Secret(parts.admin.accessKey);
   if (access?.scope.kind === 'project') return access.scope.id;
   // The first key finds a renamed project, but it may have been deleted.

@@ -3,7 +3,7 @@
 import * as os from 'node:os';
 import type { Networks } from '#cloud/network';
 import { Failure, type Random, systemClock } from '#common';
-import type { Members } from '#compute-hooks';
+import type { EnrolledHosts } from '#compute-hooks';
 import type { DataFolder } from '#membership/folder/data-folder';
 import {
   clusterTag,
@@ -16,13 +16,13 @@ import {
 import { ensureCa, fingerprintOf } from '#membership/tls/certificates';
 import { issueCertificate } from '#wire';
 import type { GatewayCalls } from '../../interfaces/storage-calls.ts';
-import type { HostAdded, HostLine } from '../../operator/answers.ts';
+import type { ComputeHostSummary, HostAdded } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
 export interface HostCallsParts {
   readonly folder: DataFolder;
   /** Fails while the service is not running, as does `networks`. */
-  members(): Members;
+  members(): EnrolledHosts;
   readonly clusterId: string;
   readonly random: Random;
   networks(): Networks;
@@ -43,7 +43,7 @@ export function hostCalls(parts: HostCallsParts): Handlers<'host-'> {
   const { members } = parts;
   return {
     'host-add': async (args) => add(parts, args.name),
-    'host-list': async (): Promise<HostLine[]> =>
+    'host-list': async (): Promise<ComputeHostSummary[]> =>
       (await members().list()).map(({ name, tunnel }) => {
         const since = parts.sinceUs(name);
         return {
@@ -67,7 +67,7 @@ export function hostCalls(parts: HostCallsParts): Handlers<'host-'> {
   };
 }
 
-async function refuseMember(members: Members, name: string): Promise<void> {
+async function refuseMember(members: EnrolledHosts, name: string): Promise<void> {
   const known = (await members.list()).find((host) => host.name === name);
   if (known === undefined || memberIdOf(known.fingerprint) === undefined) return;
   throw new Failure(

@@ -6,7 +6,7 @@ import { guestName } from '#cloud/image/guest-image';
 import type { Operations } from '#cloud/operations';
 import { Failure } from '#common';
 import type { Progress } from '#wire/operator/protocol';
-import type { ImageLine } from '../../operator/answers.ts';
+import type { ImageSummary } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
 export interface ImageCallParts {
@@ -63,7 +63,7 @@ async function* counted(
 async function unregistered(
   images: LocalImages,
   operations: Operations,
-): Promise<ImageLine | undefined> {
+): Promise<ImageSummary | undefined> {
   const operation = await operations.findLatest({ type: 'guest-image', id: guestName });
   if (operation === undefined || operation.state === 'succeeded') return undefined;
   if ((await images.list()).some(({ name }) => name === guestName)) return undefined;
@@ -76,7 +76,7 @@ async function unregistered(
   };
 }
 
-function lineOf(image: LocalImage): ImageLine {
+function lineOf(image: LocalImage): ImageSummary {
   const { id, name, status, size, diskFormat, visibility, reason } = image;
   return {
     id,

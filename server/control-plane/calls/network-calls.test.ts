@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { networkBar } from '#cloud/network/machine/requirements';
+import { findNetworkObstacle } from '#cloud/network/machine/requirements';
 import { networkProblems, networkRepairs, networkStatus } from './network-calls.ts';
 
 const drift = {
@@ -45,14 +45,16 @@ test('the status names missing privileges before the first port is created', () 
   const all = 'Name:\tnode\nCapEff:\t000001ffffffffff\n';
   // The default capabilities of root in a container.
   const few = 'Name:\tnode\nCapEff:\t00000000a80425fb\n';
-  expect(networkStatus(off, networkBar(0, all, '/dev/null'))).toEqual({ state: 'off' });
+  expect(networkStatus(off, findNetworkObstacle(0, all, '/dev/null'))).toEqual({ state: 'off' });
   const missing = (reason: string, advice: string) => ({
     state: 'missing',
     reason: expect.stringContaining(reason),
     advice: expect.stringContaining(advice),
   });
-  expect(networkStatus(off, networkBar(1000, all))).toEqual(missing('root', 'as root'));
-  expect(networkStatus(off, networkBar(0, few))).toEqual(missing('container', 'NET_ADMIN'));
-  const noDevice = networkStatus(off, networkBar(0, all, '/dev/null/tun'));
+  expect(networkStatus(off, findNetworkObstacle(1000, all))).toEqual(missing('root', 'as root'));
+  expect(networkStatus(off, findNetworkObstacle(0, few))).toEqual(
+    missing('container', 'NET_ADMIN'),
+  );
+  const noDevice = networkStatus(off, findNetworkObstacle(0, all, '/dev/null/tun'));
   expect(noDevice).toEqual(missing('cannot be opened', '--device /dev/net/tun'));
 });

@@ -1,8 +1,8 @@
 /** The state of networks, for `pileus network status`, `pileus status` and the metrics. */
 import type { Networks } from '#cloud/network';
-import { networkBar } from '#cloud/network/machine/requirements';
+import { findNetworkObstacle } from '#cloud/network/machine/requirements';
 import { Counter, Gauge, type Metrics } from '#common';
-import { comingPackages } from '#common/system/packages';
+import { installProgress } from '#common/system/packages';
 import type { NetworkStatus } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { Settings } from '../../settings.ts';
@@ -11,18 +11,18 @@ export function networkCalls(
   networks: Networks,
   { backend }: Settings['network'],
 ): Handlers<'network-'> {
-  const bar = backend === 'auto' ? networkBar() : undefined;
+  const bar = backend === 'auto' ? findNetworkObstacle() : undefined;
   return { 'network-status': async () => networkStatus(networks, bar) };
 }
 
 /** `bar` is the reason why this process cannot start OVN, if there is one. */
 export function networkStatus(
   networks: Pick<Networks, 'status'>,
-  bar: ReturnType<typeof networkBar>,
+  bar: ReturnType<typeof findNetworkObstacle>,
 ): NetworkStatus {
   const { drift, functions = [], ...status } = networks.status();
   if (status.state === 'off' && bar !== undefined) return { state: 'missing', ...bar };
-  const packages = comingPackages();
+  const packages = installProgress();
   if (status.state === 'starting' && packages !== undefined)
     return { state: 'starting', reason: packages };
   if (drift === undefined) return status;

@@ -1,12 +1,12 @@
 import { auditView, eventView, operationView, timeOf } from '#cloud/control';
 import { Failure } from '#common';
 import type { Handlers } from '../../operator/call-table.ts';
-import type { Controller } from '../controller.ts';
+import type { ControlCore } from '../controller.ts';
 
 const usual = 100;
 
 export function operationCalls(
-  core: Pick<Controller, 'operations' | 'events' | 'audit'>,
+  core: Pick<ControlCore, 'operations' | 'events' | 'audit'>,
 ): Handlers<'operation-' | 'event-' | 'audit-'> {
   const { operations, events, audit } = core;
   return {

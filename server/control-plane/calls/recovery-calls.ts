@@ -1,11 +1,11 @@
 import type { Recovery } from '#cloud/recovery/recovery';
 import { Failure } from '#common';
 import type { Handlers } from '../../operator/call-table.ts';
-import type { Controller } from '../controller.ts';
+import type { ControlCore } from '../controller.ts';
 
 export function recoveryCalls(
   recovery: Recovery,
-  { identity }: Pick<Controller, 'identity'>,
+  { identity }: Pick<ControlCore, 'identity'>,
 ): Handlers<'recovery-'> {
   const projectIdOf = async (idOrName: string): Promise<string> => {
     const id = (await identity.hasProject(idOrName))

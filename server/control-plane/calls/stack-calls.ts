@@ -1,4 +1,4 @@
-import { harmView, type StackOperators } from '#cloud/orchestration';
+import { dataLossView, type StackOperators } from '#cloud/orchestration';
 import type { StackExplanation } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
@@ -10,7 +10,7 @@ export const stackCalls = (stacks: StackOperators): Handlers<'stack-'> => ({
         type,
         effect,
         reason: reason ?? null,
-        ...harmView(harm),
+        ...dataLossView(harm),
         changes: changes.map(({ property, before, after, replaces }) => ({
           property,
           before,

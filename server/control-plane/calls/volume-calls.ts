@@ -4,20 +4,20 @@ import { pipeline } from 'node:stream/promises';
 import type { StoredBytes } from '#block-gateway';
 import type { StoredContent } from '#cloud/image';
 import { Failure, randomHex, systemRandom } from '#common';
-import { markBytes, refuseCompressed, refuseNoDisk } from '#common/system/disk-files';
+import { checkDiskFile, magicNumberBytes, refuseCompressed } from '#common/system/disk-files';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
-import type { VolumeLine } from '../../operator/answers.ts';
+import type { VolumeSummary } from '../../operator/answers.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import { findOwnObject, openObject } from '../images/image-objects.ts';
 import { serviceProject } from '../service-project.ts';
 import { storedBytes } from '../volumes/volume-objects.ts';
 import {
+  adminProjectOf,
   checkNameFree,
   findVolume,
-  lineOf,
-  projectOf,
   type VolumeCallParts,
+  volumeSummaryOf,
 } from './find-volume.ts';
 import { volumePointCalls } from './volume-point-calls.ts';
 
@@ -28,7 +28,7 @@ export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
   const { volumes } = parts.gateway;
   return {
     'volume-create': async (request, report) => {
-      const project = await projectOf(parts);
+      const project = await adminProjectOf(parts);
       await checkNameFree(parts, request.name);
       const { size, encrypt, retentionS, durability } = request;
       if (encrypt !== undefined) await parts.gateway.keys.ensure(encrypt);
@@ -42,12 +42,12 @@ export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
       };
       return await withSource(parts, request, report, async (source) => {
         const created = await volumes.create({ name: request.name, project, ...more, ...source });
-        return await lineOf(parts, created);
+        return await volumeSummaryOf(parts, created);
       });
     },
     'volume-list': async () => {
-      const project = await projectOf(parts);
-      const lines: VolumeLine[] = [];
+      const project = await adminProjectOf(parts);
+      const lines: VolumeSummary[] = [];
       for (let marker: string | undefined; ; ) {
         const page = await volumes.list(project, {
           limit: listPage,
@@ -60,7 +60,7 @@ export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
         if (page.entries.length < listPage || marker === undefined) return lines;
       }
     },
-    'volume-show': async (args) => lineOf(parts, await findVolume(parts, args.volume)),
+    'volume-show': async (args) => volumeSummaryOf(parts, await findVolume(parts, args.volume)),
     'volume-delete': async ({ volume, cascade = false }) => {
       await volumes.delete((await findVolume(parts, volume)).id, { cascade });
     },
@@ -91,7 +91,7 @@ async function withSource<T>(
     if (request.image !== undefined)
       return await use({ from: { volume: (await parts.images.volumeOf(request.image)).volumeId } });
     if (request.file === undefined) return await use({});
-    await refuseNoDisk(request.file);
+    await checkDiskFile(request.file);
     return await use({ from: { file: request.file } });
   } finally {
     clearInterval(working);
@@ -112,7 +112,7 @@ async function withObject<T>(
       'bad-object',
       `The source ${path} is not CONTAINER/OBJECT. Specify an object, an existing file or image:NAME`,
     );
-  const account = accountOf(await projectOf(parts));
+  const account = accountOf(await adminProjectOf(parts));
   const location = { container: path.slice(0, slash), object: path.slice(slash + 1) };
   const { objects, identity } = parts;
   const source = await findOwnObject(objects, account, location);
@@ -127,7 +127,7 @@ async function withObject<T>(
 /** qcow2 is the only other format from which volumes are created. */
 async function isRaw({ read, sizeBytes }: StoredContent): Promise<boolean> {
   const chunks: Buffer[] = [];
-  for await (const chunk of read(0, Math.min(markBytes, sizeBytes)))
+  for await (const chunk of read(0, Math.min(magicNumberBytes, sizeBytes)))
     chunks.push(Buffer.from(chunk));
   const mark = Buffer.concat(chunks);
   refuseCompressed(mark);

@@ -11,15 +11,15 @@ import {
 import { Failure, isFailure, systemClock } from '#common';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
-import type { ExportLine, VolumeLine } from '../../operator/answers.ts';
+import type { VolumeExportInfo, VolumeSummary } from '../../operator/answers.ts';
 import type { CallArguments, Handlers } from '../../operator/call-table.ts';
 import { containerBackups } from '../volumes/container-backups.ts';
 import {
+  adminProjectOf,
   checkNameFree,
   findVolume,
-  lineOf,
-  projectOf,
   type VolumeCallParts,
+  volumeSummaryOf,
 } from './find-volume.ts';
 
 export function volumePointCalls(
@@ -55,21 +55,21 @@ export function volumePointCalls(
         from: { volume: id, ...point },
         ...(size === undefined ? {} : { sizeBytes: size }),
       });
-      return lineOf(parts, created);
+      return volumeSummaryOf(parts, created);
     }),
     'volume-revert': on(async ({ id }, request) => {
       const { snapshot } = request;
       if (snapshot !== undefined)
-        return lineOf(
+        return volumeSummaryOf(
           parts,
           await volumes.revert(id, { snapshot: await snapshotId(parts, id, snapshot) }),
         );
-      return lineOf(parts, await volumes.revert(id, { atMs: request.atMs ?? 0 }));
+      return volumeSummaryOf(parts, await volumes.revert(id, { atMs: request.atMs ?? 0 }));
     }),
     'volume-extend': on(async ({ id }, { size, reconnect }) => {
       const larger = await volumes.extend(id, size);
       if (reconnect === true) await volumes.reconnect(id);
-      return await lineOf(parts, larger);
+      return await volumeSummaryOf(parts, larger);
     }),
     'volume-set': on(async ({ id, qos }, request) => {
       const { volume: _named, iops, bytesPerS, burstS, unlimited, ...change } = request;
@@ -77,7 +77,7 @@ export function volumePointCalls(
         ...(unlimited === true ? {} : qos),
         ...defined({ iops, bytesPerS, burstS }),
       };
-      return lineOf(parts, await volumes.change(id, { ...change, qos: limits }));
+      return volumeSummaryOf(parts, await volumes.change(id, { ...change, qos: limits }));
     }),
     'volume-attach': on(({ id }, request) =>
       volumes.attach({
@@ -99,7 +99,7 @@ export function volumePointCalls(
 async function exportVolume(
   { gateway, endpoints }: VolumeCallParts,
   { volume, iscsi, readOnly, id }: CallArguments<'volume-export'>,
-): Promise<ExportLine> {
+): Promise<VolumeExportInfo> {
   const mode = readOnly === true ? 'ro' : 'rw';
   const attachment = id ?? `${iscsi === true ? 'iscsi' : 'nbd'}${mode === 'ro' ? '-ro' : ''}`;
   const attached = await gateway.volumes.attach({ volume, mode, id: attachment });
@@ -144,7 +144,7 @@ async function storeOf(
       'no-target',
       'The backup has no target. Specify a folder or a container',
     );
-  const account = accountOf(await projectOf(parts));
+  const account = accountOf(await adminProjectOf(parts));
   const { container } = await parts.objects.containers.create({ account, name: target.container });
   return containerBackups(parts.objects, container);
 }
@@ -202,7 +202,7 @@ async function restore(
   parts: VolumeCallParts,
   request: CallArguments<'volume-restore'>,
   report: (progress: Progress) => void,
-): Promise<VolumeLine> {
+): Promise<VolumeSummary> {
   await checkNameFree(parts, request.name);
   const store = await storeOf(parts, request);
   const location = request.backup.includes('/')
@@ -213,9 +213,9 @@ async function restore(
     record,
     store,
     name: request.name,
-    project: await projectOf(parts),
+    project: await adminProjectOf(parts),
     onProgress: ({ doneBytes, totalBytes }) =>
       report({ what: 'Restoring', done: doneBytes, total: totalBytes, unit: 'bytes' }),
   });
-  return lineOf(parts, created);
+  return volumeSummaryOf(parts, created);
 }

@@ -8,26 +8,26 @@ import {
   type Compute,
   type ComputeHost,
   createCompute,
-  type DeploymentsFor,
+  type DeploymentSource,
   type Hypervisor,
   type ServerVolumes,
   type ServiceCalls,
-  type TakeSignal,
+  type SignalHandler,
 } from '#compute-hooks';
 import { type DataFolder, guestsFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { openHypervisor } from '../../host/hypervisor.ts';
 import type { GatewayCalls } from '../../interfaces/storage-calls.ts';
-import type { RoleContext } from '../../process/context.ts';
-import type { Controller } from '../controller.ts';
+import type { ServerContext } from '../../process/context.ts';
+import type { ControlCore } from '../controller.ts';
 import { usableSpace } from '../usable-space.ts';
 
 export interface ComputeParts
-  extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'identity'> {
+  extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'identity'> {
   /** The hosts that run in this process. */
   readonly localHosts: readonly string[];
-  readonly takeSignal: TakeSignal;
-  readonly deploymentsFor: DeploymentsFor;
+  readonly takeSignal: SignalHandler;
+  readonly deploymentsFor: DeploymentSource;
   readonly folder: DataFolder;
   readonly gateway: GatewayCalls;
   readonly images: Images;
@@ -41,7 +41,7 @@ export interface ComputeParts
 
 export async function openCompute(
   parts: ComputeParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<Compute & { readonly localHypervisors: readonly Hypervisor[] }> {
   const { state, operations, quotas, identity, gateway } = parts;

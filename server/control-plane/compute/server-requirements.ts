@@ -10,7 +10,7 @@ import {
   isGuestBuilt,
 } from '#cloud/image/guest-image';
 import type { Networks } from '#cloud/network';
-import { hasNetworkPrograms, networkBar } from '#cloud/network/machine/requirements';
+import { findNetworkObstacle, hasNetworkPrograms } from '#cloud/network/machine/requirements';
 import type { Operation, Operations } from '#cloud/operations';
 import type { State } from '#cloud/state';
 import { installAdvice } from '#common/system/distribution';
@@ -47,7 +47,7 @@ export async function missingRequirementsOf({
   else if (isQemuMissing(settings))
     missing.push({
       what: 'servers',
-      ...preparation({
+      ...describePreparation({
         reason: 'QEMU is not installed',
         verb: 'installed',
         last: mayInstall() ? await operations.findLatest(packagesResource) : undefined,
@@ -55,7 +55,7 @@ export async function missingRequirementsOf({
         byHand: installAdvice('servers'),
       }),
     });
-  const bar = settings.network.backend === 'auto' ? networkBar() : undefined;
+  const bar = settings.network.backend === 'auto' ? findNetworkObstacle() : undefined;
   if (bar !== undefined) missing.push({ what: 'networks', ...bar, coming: false });
   else if (settings.network.backend === 'auto' && !mayInstall() && !hasNetworkPrograms())
     missing.push({
@@ -64,11 +64,11 @@ export async function missingRequirementsOf({
       advice: installAdvice('networks'),
       coming: false,
     });
-  else missing.push(...refusedNetworks(networks));
+  else missing.push(...missingNetworkRequirements(networks));
   if (settings.image.guest && !isGuestBuilt() && (await images.find(guestId))?.status !== 'active')
     missing.push({
       what: `image ${guestName}`,
-      ...preparation({
+      ...describePreparation({
         reason: canBuildGuest()
           ? 'it is not built yet'
           : 'building it requires root on Debian or Ubuntu (x86-64)',
@@ -82,7 +82,9 @@ export async function missingRequirementsOf({
 }
 
 /** Networking that was needed and failed to start, with the network service's reason. */
-export function refusedNetworks(networks: RequirementParts['networks']): MissingRequirement[] {
+export function missingNetworkRequirements(
+  networks: RequirementParts['networks'],
+): MissingRequirement[] {
   const status = networks.status();
   if (status.state !== 'missing') return [];
   const { reason, advice } = status;
@@ -113,7 +115,7 @@ interface Preparation {
   readonly byHand: string;
 }
 
-export function preparation({
+export function describePreparation({
   reason,
   verb,
   last,

@@ -1,11 +1,11 @@
 /** Compute's calls to the image, volume and network APIs, with the caller's token. */
-import type { AskNeighbour } from '#cloud/api';
+import type { InProcessCall } from '#cloud/api';
 import type { ServiceCalls } from '#compute-hooks';
 import type { Endpoints } from '#membership/endpoints';
 
 export function serviceCalls(
   endpoints: Pick<Endpoints, 'image' | 'volume' | 'network'>,
-  ask: AskNeighbour,
+  ask: InProcessCall,
 ): ServiceCalls {
   return {
     call: async ({ token, service, method, path, body, type, version }) => {

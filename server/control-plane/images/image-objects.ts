@@ -97,7 +97,7 @@ async function readable(
   if (isManifest(stored) && !(await objects.mayRead(identity, location.account, undefined)))
     throw notThere();
   const etag = publicEtag(stored.info);
-  const { size } = await assemble(within(objects, location.account), stored);
+  const { size } = await assemble(assembleInAccount(objects, location.account), stored);
   return { ...location, etag, sizeBytes: size, isManifest: isManifest(stored) };
 }
 
@@ -114,7 +114,7 @@ async function openContainer(
 }
 
 /** Limits a manifest's segments to its own account, for which the caller was authorized. */
-export function within(service: ObjectStore, account: string): AssembleOptions {
+export function assembleInAccount(service: ObjectStore, account: string): AssembleOptions {
   const mayRead = (container: Container) => {
     if (container.account !== account) throw notThere();
   };
@@ -129,7 +129,7 @@ export async function findOwnObject(
 ): Promise<SourceObject> {
   const container = await objects.containers.open(account, name);
   const stored = await objects.objects.get({ container, name: object });
-  const { size } = await assemble(within(objects, account), stored);
+  const { size } = await assemble(assembleInAccount(objects, account), stored);
   const location = { account, container: name, object };
   return {
     ...location,
@@ -144,7 +144,7 @@ export async function openObject(
   source: SourceObject,
 ): Promise<StoredContent> {
   const stored = await openSource(objects, source);
-  const { size, read } = await assemble(within(objects, source.account), stored);
+  const { size, read } = await assemble(assembleInAccount(objects, source.account), stored);
   return { sizeBytes: size, read };
 }
 
@@ -179,7 +179,8 @@ export async function piecesOf(
   source: SourceObject,
   stored: StoredObject,
 ): Promise<readonly ObjectRef[] | undefined> {
-  if (isManifest(stored)) return await wholeSegments(within(objects, source.account), stored);
+  if (isManifest(stored))
+    return await wholeSegments(assembleInAccount(objects, source.account), stored);
   const container = await objects.containers.open(source.account, source.container);
   return [{ container, name: source.object }];
 }

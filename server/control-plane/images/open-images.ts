@@ -11,14 +11,14 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { accountOf } from '#proxy/authenticator';
 import { hostPackagesWorkflow } from '../../host/host-packages.ts';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { RoleContext } from '../../process/context.ts';
-import type { Controller } from '../controller.ts';
+import type { ServerContext } from '../../process/context.ts';
+import type { ControlCore } from '../controller.ts';
 import { serviceProject } from '../service-project.ts';
 import { userObjects } from './image-objects.ts';
 import { imageContainer, imageStore } from './image-store.ts';
 
 export interface ImagesParts
-  extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'events' | 'policies'> {
+  extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'events' | 'policies'> {
   readonly folder: DataFolder;
   readonly identity: Identity;
   readonly objects: ObjectStore;
@@ -28,7 +28,7 @@ export interface ImagesParts
 
 export async function openImages(
   parts: ImagesParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<Images> {
   const { settings, random } = context;

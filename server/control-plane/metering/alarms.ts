@@ -1,24 +1,24 @@
 /** Opens the alarm service, which reads measures in this process and runs the alarms' actions. */
-import { type Alarms, type CallAction, createAlarms, type Readings } from '#cloud/alarm';
+import { type AlarmMeasures, type Alarms, type CallAction, createAlarms } from '#cloud/alarm';
 import { authenticatorFor } from '#cloud/identity';
-import { postOut } from '#cloud/image';
+import { postToAllowedHost } from '#cloud/image';
 import type { Readings as Measures } from '#cloud/metering';
 import { metadataAddress } from '#cloud/orchestration';
 import { Failure, isFailure, messageOf, systemClock, type Undo } from '#common';
 import { isTransientStatus } from '#common/http/retry-after';
-import type { TakeSignal } from '#compute-hooks';
+import type { SignalHandler } from '#compute-hooks';
 import type { Endpoints } from '#membership/endpoints';
-import type { RoleContext } from '../../process/context.ts';
-import type { Controller } from '../controller.ts';
+import type { ServerContext } from '../../process/context.ts';
+import type { ControlCore } from '../controller.ts';
 
 export interface AlarmParts
-  extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'events' | 'identity' | 'ask'> {
-  readonly takeSignal: TakeSignal;
+  extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'events' | 'identity' | 'ask'> {
+  readonly takeSignal: SignalHandler;
   readonly endpoints: Endpoints;
   readonly readings: Measures;
 }
 
-export function openAlarms(parts: AlarmParts, context: RoleContext, opened: Undo): Alarms {
+export function openAlarms(parts: AlarmParts, context: ServerContext, opened: Undo): Alarms {
   const { state, operations, quotas, events, identity, readings } = parts;
   const alarms = createAlarms({
     state,
@@ -38,7 +38,7 @@ export function openAlarms(parts: AlarmParts, context: RoleContext, opened: Undo
   return alarms;
 }
 
-const readingsOf = (measures: Measures): Readings => ({
+const readingsOf = (measures: Measures): AlarmMeasures => ({
   methods: measures.methods,
   checkSearch: (search) => measures.checkSearch(search),
   read: async (projectId, { of, ...span }) => {
@@ -57,7 +57,7 @@ const signals = `${metadataAddress}/signals/`;
 /** This cloud's URLs are called in-process. Others must be public or allowed by the operator. */
 function actionsBy(
   { endpoints, ask, takeSignal }: AlarmParts,
-  { settings }: RoleContext,
+  { settings }: ServerContext,
 ): CallAction {
   const guard = {
     webDownloadHosts: settings.alarm.actionHosts,
@@ -70,7 +70,7 @@ function actionsBy(
     token,
     body,
     signal,
-  }: Parameters<CallAction>[0]): ReturnType<typeof postOut> => {
+  }: Parameters<CallAction>[0]): ReturnType<typeof postToAllowedHost> => {
     const { origin, pathname, search } = new URL(url);
     if (origin !== new URL(endpoints.api).origin) return await sent(guard, url, { body, signal });
     const headers = {
@@ -99,12 +99,12 @@ function actionsBy(
 }
 
 async function sent(
-  guard: Parameters<typeof postOut>[0],
+  guard: Parameters<typeof postToAllowedHost>[0],
   url: string,
-  message: Parameters<typeof postOut>[2],
-): ReturnType<typeof postOut> {
+  message: Parameters<typeof postToAllowedHost>[2],
+): ReturnType<typeof postToAllowedHost> {
   try {
-    return await postOut(guard, url, message);
+    return await postToAllowedHost(guard, url, message);
   } catch (error) {
     if (isFailure(error)) throw error;
     const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;

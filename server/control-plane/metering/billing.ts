@@ -4,26 +4,32 @@ import {
   BillingCore,
   billingService,
   budgetWatch,
-  doubtfulPriceBooks,
   hourlyPrice,
+  invalidPriceBooks,
 } from '#cloud/billing';
 import { authenticatorFor } from '#cloud/identity';
 import type { HourlyPrice } from '#cloud/orchestration';
-import { type DoubtfulSource, startWorker, systemClock, threadPool, type Undo } from '#common';
-import type { RoleContext } from '../../process/context.ts';
-import type { Controller } from '../controller.ts';
+import {
+  type SuspectDocumentSource,
+  startWorker,
+  systemClock,
+  threadPool,
+  type Undo,
+} from '#common';
+import type { ServerContext } from '../../process/context.ts';
+import type { ControlCore } from '../controller.ts';
 
 const budgetCheckEveryMs = 900_000;
 
 export interface Billing {
   readonly service: MountableService;
   readonly hourlyPrice: HourlyPrice;
-  readonly doubtfulPriceBooks: DoubtfulSource;
+  readonly doubtfulPriceBooks: SuspectDocumentSource;
 }
 
 export function openBilling(
-  { state, events, identity }: Pick<Controller, 'state' | 'events' | 'identity'>,
-  { log, random }: Pick<RoleContext, 'log' | 'random'>,
+  { state, events, identity }: Pick<ControlCore, 'state' | 'events' | 'identity'>,
+  { log, random }: Pick<ServerContext, 'log' | 'random'>,
   opened: Undo,
 ): Billing {
   const common = { clock: systemClock, log: log.child({ room: 'billing' }) };
@@ -34,6 +40,6 @@ export function openBilling(
   return {
     service: billingService(core, authenticatorFor(identity, 'rating')),
     hourlyPrice: (ids) => hourlyPrice(core, ids),
-    doubtfulPriceBooks: (signal) => doubtfulPriceBooks(core, signal),
+    doubtfulPriceBooks: (signal) => invalidPriceBooks(core, signal),
   };
 }

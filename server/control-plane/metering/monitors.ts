@@ -2,7 +2,7 @@
 
 import type { Identity } from '#cloud/identity';
 import type { Meter, Monitor, Sample } from '#cloud/metering';
-import type { OutsideWatch } from '#cloud/network';
+import type { ExternalTrafficMeter } from '#cloud/network';
 import type { State } from '#cloud/state';
 import { listUsage, type UsageKind, type UsageSpan } from '#cloud/usage';
 import type { Clock } from '#common';
@@ -10,7 +10,7 @@ import type { Compute, MeasuredServer } from '#compute-hooks';
 import { accountOf } from '#proxy/authenticator';
 import type { Traffic } from '#proxy/traffic';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
-import { type ObjectTraffic, sumOf } from './traffic.ts';
+import { type ObjectTraffic, sumTraffic } from './traffic.ts';
 
 export interface MonitorParts {
   readonly state: State;
@@ -19,7 +19,7 @@ export interface MonitorParts {
   readonly compute: Pick<Compute, 'measured'> | undefined;
   readonly objects: { readonly accounts: Pick<ObjectStore['accounts'], 'listContainers'> };
   readonly traffic: Pick<ObjectTraffic, 'take'>;
-  readonly outside: Pick<OutsideWatch, 'take'> | undefined;
+  readonly outside: Pick<ExternalTrafficMeter, 'take'> | undefined;
   readonly clock: Clock;
   /** The polling interval for servers. */
   readonly seconds: number;
@@ -192,7 +192,7 @@ function* partsOf({ id, projectId, userId, load, ports }: MeasuredServer): Itera
 /** Floating IPs and routers, with their external traffic. */
 async function* externalTraffic(
   parts: MonitorParts,
-  outside: Pick<OutsideWatch, 'take'>,
+  outside: Pick<ExternalTrafficMeter, 'take'>,
 ): AsyncIterable<Sample> {
   const crossed = new Map(outside.take());
   const meters = (id: string): Meter[] => {
@@ -258,7 +258,7 @@ async function* stored({ identity, objects, traffic }: MonitorParts): AsyncItera
           meter('storage.objects', 'object', total.objects),
           meter('storage.objects.size', 'B', total.bytes),
           meter('storage.objects.containers', 'container', total.containers),
-          ...trafficMeters('storage', containers && sumOf(containers.values())),
+          ...trafficMeters('storage', containers && sumTraffic(containers.values())),
         ],
       };
   }

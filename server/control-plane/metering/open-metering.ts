@@ -4,16 +4,16 @@ import { authenticatorFor, type Identity } from '#cloud/identity';
 import { createMetering, type Metering, type Monitor, tokensByCredential } from '#cloud/metering';
 import type { Rows } from '#cluster';
 import { systemClock, threadPool, type Undo } from '#common';
-import type { RoleContext } from '../../process/context.ts';
-import type { Controller } from '../controller.ts';
+import type { ServerContext } from '../../process/context.ts';
+import type { ControlCore } from '../controller.ts';
 import { cloudMonitors, type MonitorParts } from './monitors.ts';
 
 export interface MeteringParts
-  extends Pick<Controller, 'state' | 'quotas' | 'identity' | 'askFor' | 'operations'> {
+  extends Pick<ControlCore, 'state' | 'quotas' | 'identity' | 'askFor' | 'operations'> {
   readonly tables: Rows;
 }
 
-export function openMetering(parts: MeteringParts, context: RoleContext, opened: Undo): Metering {
+export function openMetering(parts: MeteringParts, context: ServerContext, opened: Undo): Metering {
   const { state, quotas, identity, tables, askFor } = parts;
   const tokenFor = tokensByCredential(askFor);
   const authenticate = authenticatorOf(identity);
@@ -45,7 +45,7 @@ export interface MeasuringParts extends Omit<MonitorParts, 'clock' | 'seconds'> 
 /** The cloud's own monitors, and those that operators have added. */
 export function startMeasuring(
   { metering, added, ...parts }: MeasuringParts,
-  { settings }: RoleContext,
+  { settings }: ServerContext,
 ): void {
   const seconds = settings.metering.sweepSeconds;
   const own = seconds === 0 ? [] : cloudMonitors({ ...parts, clock: systemClock, seconds });

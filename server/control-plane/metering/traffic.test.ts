@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { OutsideWatch } from '#cloud/network';
+import { ExternalTrafficMeter } from '#cloud/network';
 import { listUsage, usageMigrations } from '#cloud/usage';
 import { silentLogger, systemClock } from '#common';
 import { TrafficCounts } from '#proxy';
@@ -45,7 +45,7 @@ it('traffic is added to the daily usage of its project, floating IP or router', 
     expect(traffic.take().size).toBe(0);
 
     let seen: [id: string, incomingBytes: number][] = [['r', 1_000]];
-    const outside = new OutsideWatch({
+    const outside = new ExternalTrafficMeter({
       isMeasured: true,
       ...parts,
       networks: {

@@ -87,12 +87,12 @@ export class ObjectTraffic {
 function useOf([account, containers]: readonly [string, Containers]): readonly CountedUse[] {
   if (!account.startsWith(prefix)) return [];
   const projectId = account.slice(prefix.length);
-  const { requests, incomingBytes, outgoingBytes } = sumOf(containers.values());
+  const { requests, incomingBytes, outgoingBytes } = sumTraffic(containers.values());
   const amounts = { requests, incoming_bytes: incomingBytes, outgoing_bytes: outgoingBytes };
   return [{ kind: 'object-traffic', id: projectId, projectId, amounts }];
 }
 
-export function sumOf(all: Iterable<Traffic>): Traffic {
+export function sumTraffic(all: Iterable<Traffic>): Traffic {
   const sum = { requests: 0, incomingBytes: 0, outgoingBytes: 0 };
   for (const one of all) {
     sum.requests += one.requests;

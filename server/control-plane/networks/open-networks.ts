@@ -11,39 +11,39 @@ import {
 import { chooseRange, rangeTaken, refuseTakenRange } from '#cloud/network/machine/external-range';
 import { linkNamespaces } from '#cloud/network/machine/link-namespaces';
 import { claimRange } from '#cloud/network/machine/range-claims';
-import { networkBar, prepareNetworkHost } from '#cloud/network/machine/requirements';
+import { findNetworkObstacle, prepareNetworkHost } from '#cloud/network/machine/requirements';
 import { type MasterKeys, PayloadCipher } from '#cloud/secret';
 import { systemClock, systemNet, type Undo } from '#common';
 import { installPackages } from '#common/system/packages';
-import type { Members } from '#compute-hooks';
+import type { EnrolledHosts } from '#compute-hooks';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { ipOf } from '#membership/hosts/members/member-addresses';
 import type { MemberHosts } from '#membership/hosts/members/member-hosts';
 import {
   clusterTag,
   hostNames,
-  playedTag,
+  localHostTag,
   tunnelAddress,
   uplinkOf,
 } from '#membership/hosts/registry';
-import type { Place } from '#membership/ports';
+import type { BaseAddress } from '#membership/ports';
 import { guestPortsOf } from '../../host/guest-ports.ts';
-import type { RoleContext } from '../../process/context.ts';
+import type { ServerContext } from '../../process/context.ts';
 import { meterNetworks } from '../calls/network-calls.ts';
-import type { Controller } from '../controller.ts';
+import type { ControlCore } from '../controller.ts';
 
-export interface NetworkParts extends Pick<Controller, 'state' | 'quotas' | 'events'> {
-  readonly members: Members;
+export interface NetworkParts extends Pick<ControlCore, 'state' | 'quotas' | 'events'> {
+  readonly members: EnrolledHosts;
   readonly memberHosts: MemberHosts | undefined;
   readonly folder: DataFolder;
   readonly identity: Identity;
-  readonly place: Place;
+  readonly place: BaseAddress;
   readonly masterKeys: MasterKeys;
 }
 
 export async function openNetworks(
   parts: NetworkParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<Networks> {
   const { state, quotas, events, memberHosts } = parts;
@@ -68,7 +68,8 @@ export async function openNetworks(
   const admin = await parts.identity.projectId('admin');
   if (settings.externalNetwork && admin !== undefined) {
     // A process that cannot run networks must not take a range from one that can.
-    const claims = settings.backend === 'auto' && networkBar() === undefined ? opened : undefined;
+    const claims =
+      settings.backend === 'auto' && findNetworkObstacle() === undefined ? opened : undefined;
     const leg = await networks.hostAddress();
     if (leg === undefined)
       await networks.ensurePublic(admin, await chooseRange(settings.externalRange, claims));
@@ -112,7 +113,7 @@ async function connectMembers(
 async function connect(
   networks: Networks,
   { folder, members, place: { portBase } }: NetworkParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const tag = clusterTag(context.clusterId);
@@ -133,11 +134,11 @@ async function connect(
     hosts: names.map((hostname, at) => ({
       folder: `${root}/h${at === 0 ? '' : at + 1}`,
       hostname,
-      tag: playedTag(tag, at),
+      tag: localHostTag(tag, at),
       physical,
       install: installPackages,
       ...(at === 0 ? { external, guestPorts } : {}),
-      namespace: `pn-${playedTag(tag, at)}`,
+      namespace: `pn-${localHostTag(tag, at)}`,
       ownNamespace: true,
       userspace: context.settings.network.datapath === 'userspace',
       ...(alone
@@ -159,7 +160,7 @@ async function connect(
           throw rangeTaken(range);
         carried = range;
       }
-      if (!alone) await linkNamespaces(`pn-${playedTag(tag, 0)}`, `pn-${playedTag(tag, 1)}`);
+      if (!alone) await linkNamespaces(`pn-${localHostTag(tag, 0)}`, `pn-${localHostTag(tag, 1)}`);
     },
   });
 }

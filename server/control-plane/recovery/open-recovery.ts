@@ -7,14 +7,14 @@ import { Recovery } from '#cloud/recovery/recovery';
 import { StoredProjects } from '#cloud/recovery/stored-projects';
 import { type BackgroundWork, isFailure, startWorker, systemClock, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { markerPathIn } from '#membership/folder/restore-marker';
-import type { RoleContext } from '../../process/context.ts';
-import type { Controller } from '../controller.ts';
+import { restoreMarkerPath } from '#membership/folder/restore-marker';
+import type { ServerContext } from '../../process/context.ts';
+import type { ControlCore } from '../controller.ts';
 import { type CompareSources, compareAll } from './compare.ts';
 
 export interface OpenRecoveryParts
   extends CompareSources,
-    Pick<Controller, 'state' | 'events' | 'onAnswered' | 'onOperation'> {
+    Pick<ControlCore, 'state' | 'events' | 'onAnswered' | 'onOperation'> {
   readonly folder: DataFolder;
   /** The key manager's work; undefined while it is not running. */
   readonly copying: BackgroundWork | undefined;
@@ -28,7 +28,7 @@ const startWaitMs = 20_000;
 /** Must be called after every service has registered its workflows. */
 export async function openRecovery(
   parts: OpenRecoveryParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<Recovery> {
   const { tables } = parts;
@@ -39,7 +39,7 @@ export async function openRecovery(
     tables,
     restore,
     database,
-    markerPath: markerPathIn(parts.folder),
+    markerPath: restoreMarkerPath(parts.folder),
   });
   const projects = new StoredProjects(tables);
   const recovery = new Recovery({

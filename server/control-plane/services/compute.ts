@@ -1,7 +1,7 @@
 /** The compute service (Nova and Placement), with the consoles of servers. */
 import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
-import { serversNow } from '#compute-hooks';
+import { currentServerUsage } from '#compute-hooks';
 import { startRecovery } from '#membership/hosts/members/recovery-work';
 import { prepareHost } from '../../host/host-packages.ts';
 import { guestCalls } from '../../host/stop-guests.ts';
@@ -20,7 +20,7 @@ export const open: OpenService<'compute'> = async (parts) => {
   const volumes = services.get('volume');
   const { networks } = services.get('network');
   const { localHosts, memberHosts: hosts, members: registry } = services.get('host-registry');
-  await beginUsage(core.state, 'server', systemClock.nowUs(), serversNow);
+  await beginUsage(core.state, 'server', systemClock.nowUs(), currentServerUsage);
   const compute = await openCompute(
     {
       ...core,

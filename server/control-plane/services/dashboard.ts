@@ -1,17 +1,17 @@
 /** The dashboard's listener. */
 
-import { Live } from '#cloud/dashboard/live';
+import { LiveUpdates } from '#cloud/dashboard/live';
 import { systemClock } from '#common';
 import { socketsOf } from '#membership/folder/sockets';
 import { addressOf } from '#membership/ports';
-import { dashboardOf } from '../dashboard.ts';
+import { openDashboard } from '../dashboard.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'dashboard'> = async (parts) => {
   const { core, data, folder, place, salt, context } = parts;
   const { events, authenticate } = core;
   const log = context.log.child({ room: 'dashboard' });
-  const live = new Live({ events, authenticate, clock: systemClock, log });
+  const live = new LiveUpdates({ events, authenticate, clock: systemClock, log });
   core.onAnswered((record) => live.answered(record));
   return {
     provides: { stored: (account) => live.stored(account) },
@@ -19,7 +19,7 @@ export const open: OpenService<'dashboard'> = async (parts) => {
       afterApi: async (opened, api) => {
         // The port is part of the cookie's name, which must not change in a failover.
         const [first = place] = (await parts.member?.members()) ?? [];
-        const dashboard = await dashboardOf(
+        const dashboard = await openDashboard(
           core,
           { ...context, log },
           {

@@ -1,15 +1,15 @@
 /** The registry of compute hosts and guest disks, which must work while compute is down. */
-import { membersOf, serverDisksOf } from '#compute-hooks';
+import { enrolledHostsOf, serverDisksOf } from '#compute-hooks';
 import { MemberHosts } from '#membership/hosts/members/member-hosts';
-import { hostNames, memberIdOf, takeOverList } from '#membership/hosts/registry';
+import { hostNames, importHostList, memberIdOf } from '#membership/hosts/registry';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'host-registry'> = async (parts) => {
   const { core, data, folder, context, member } = parts;
-  const members = membersOf(core.state);
+  const members = enrolledHostsOf(core.state);
   const localHosts = member === undefined ? hostNames(context.settings.compute.hosts) : [];
   for (const name of localHosts) await data.gateway.admit(name);
-  await takeOverList(folder, members, context.clock);
+  await importHostList(folder, members, context.clock);
   const memberHosts = member && new MemberHosts(member, members, context);
   if (member !== undefined) await memberHosts?.ensure(member.self.id);
   else {

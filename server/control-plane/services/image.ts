@@ -1,5 +1,5 @@
 /** The image service (Glance), with the guest image that a new cloud starts with. */
-import { imagesNow } from '#cloud/image';
+import { currentImageUsage } from '#cloud/image';
 import { registerGuest } from '#cloud/image/guest-image';
 import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
@@ -11,7 +11,7 @@ export const open: OpenService<'image'> = async (parts) => {
   const { core, data, folder, context, opened } = parts;
   const { objects, gateway, endpoints } = data;
   const stores = { folder, objects, gateway, endpoints };
-  await beginUsage(core.state, 'image', systemClock.nowUs(), imagesNow);
+  await beginUsage(core.state, 'image', systemClock.nowUs(), currentImageUsage);
   const images = await openImages({ ...core, ...stores }, context, opened);
   return {
     provides: images,

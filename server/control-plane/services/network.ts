@@ -1,10 +1,10 @@
 /** The network service (Neutron). */
-import { floatingNow, OutsideWatch } from '#cloud/network';
-import { networkBar } from '#cloud/network/machine/requirements';
+import { currentFloatingUsage, ExternalTrafficMeter } from '#cloud/network';
+import { findNetworkObstacle } from '#cloud/network/machine/requirements';
 import { beginUsage } from '#cloud/usage';
 import { systemClock } from '#common';
 import { networkCalls, networkProblems, networkRepairs } from '../calls/network-calls.ts';
-import { refusedNetworks } from '../compute/server-requirements.ts';
+import { missingNetworkRequirements } from '../compute/server-requirements.ts';
 import { openNetworks } from '../networks/open-networks.ts';
 import type { OpenService } from './service.ts';
 
@@ -12,13 +12,13 @@ export const open: OpenService<'network'> = async (parts) => {
   const { core, folder, place, context, opened } = parts;
   const { settings, log } = context;
   const { members, memberHosts } = parts.services.get('host-registry');
-  await beginUsage(core.state, 'floating-ip', systemClock.nowUs(), floatingNow);
+  await beginUsage(core.state, 'floating-ip', systemClock.nowUs(), currentFloatingUsage);
   const networks = await openNetworks(
     { ...core, folder, place, members, memberHosts, masterKeys: parts.data.objects.keys },
     context,
     opened,
   );
-  const outside = new OutsideWatch({
+  const outside = new ExternalTrafficMeter({
     state: core.state,
     clock: systemClock,
     log,
@@ -40,11 +40,11 @@ export const open: OpenService<'network'> = async (parts) => {
     status: async () => ({
       // The cause and the remedy are among the missing requirements.
       faults:
-        networkBar() === undefined && refusedNetworks(networks).length > 0
+        findNetworkObstacle() === undefined && missingNetworkRequirements(networks).length > 0
           ? ['networking is required but not running']
           : [],
       problems: [...networkProblems(networks), ...(await foreignProblems())],
-      datapaths: networkBar() === undefined ? await networks.hosts.datapaths() : {},
+      datapaths: findNetworkObstacle() === undefined ? await networks.hosts.datapaths() : {},
       repaired: networkRepairs(networks),
     }),
   };

@@ -3,10 +3,10 @@
 import { printable } from '#common/documents/printable';
 import { Failure, isFailure, messageOf } from '#common/failure';
 import { commandName } from '#common/system/environment';
-import type { ServiceLine } from '#membership/status/cloud-status';
+import type { CloudServiceStatus } from '#membership/status/cloud-status';
 import { outageText } from '#membership/status/service-problems';
 
-export type Outage = ServiceLine & { readonly cause: string; readonly remedy: string };
+export type Outage = CloudServiceStatus & { readonly cause: string; readonly remedy: string };
 
 const remedies: Readonly<Record<string, string>> = {
   'address-in-use': 'stop that program or choose other ports with --port-base',

@@ -1,5 +1,5 @@
 /** The control plane's services, described without loading their code. */
-import type { Only } from '#membership/endpoints';
+import type { ServiceSet } from '#membership/endpoints';
 import type { OpenService, ServiceName } from './service.ts';
 
 export interface ServiceEntry<Name extends ServiceName = ServiceName> {
@@ -112,5 +112,5 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
 
 export const serviceNames = Object.keys(serviceTable) as ServiceName[];
 
-export const isEnabled = (name: ServiceName, only: Only): boolean =>
+export const isEnabled = (name: ServiceName, only: ServiceSet): boolean =>
   only === 'all' || serviceTable[name].inStorage === true;

@@ -4,35 +4,35 @@ import type { BareMetal } from '#cloud/baremetal';
 import type { ApiServer } from '#cloud/identity';
 import type { Images } from '#cloud/image';
 import type { Metering, Monitor } from '#cloud/metering';
-import type { Networks, OutsideWatch } from '#cloud/network';
+import type { ExternalTrafficMeter, Networks } from '#cloud/network';
 import type { Orchestration } from '#cloud/orchestration';
 import type { Secrets } from '#cloud/secret';
 import type { StoredKeys } from '#cloud/secret/stored-keys';
 import type { BlockStorage } from '#cloud/volume';
-import type { DoubtfulSource, Undo } from '#common';
-import type { Compute, Members, ServerDisks } from '#compute-hooks';
+import type { SuspectDocumentSource, Undo } from '#common';
+import type { Compute, EnrolledHosts, ServerDisks } from '#compute-hooks';
 import type { MemberHosts } from '#membership/hosts/members/member-hosts';
 import type { HostSessions } from '#membership/hosts/sessions';
 import type { ControlStatus } from '#membership/status/status-parts';
 import type { ControlCalls, DataPlane, ObjectApi } from '../../interfaces/plane-interfaces.ts';
-import type { RoleContext } from '../../process/context.ts';
+import type { ServerContext } from '../../process/context.ts';
 import type { ControlPlaneParts } from '../control-plane.ts';
-import type { Controller } from '../controller.ts';
+import type { ControlCore } from '../controller.ts';
 import type { Billing } from '../metering/billing.ts';
 import type { ObjectTraffic } from '../metering/traffic.ts';
 
 /** What each service offers to those that are opened after it. */
-export interface Provided {
+export interface ServiceExports {
   readonly 'key-manager': Secrets & { readonly keyCopies: StoredKeys };
   readonly image: Images;
   readonly 'host-registry': {
-    readonly members: Members;
+    readonly members: EnrolledHosts;
     /** The hosts that run in the control plane: none in a cluster. */
     readonly localHosts: readonly string[];
     readonly memberHosts: MemberHosts | undefined;
     readonly disks: ServerDisks;
   };
-  readonly network: { readonly networks: Networks; readonly outside: OutsideWatch };
+  readonly network: { readonly networks: Networks; readonly outside: ExternalTrafficMeter };
   readonly volume: BlockStorage;
   readonly compute: Compute;
   readonly baremetal: BareMetal;
@@ -47,35 +47,35 @@ export interface Provided {
   readonly dashboard: { stored(account: string): void };
 }
 
-export type ServiceName = keyof Provided;
+export type ServiceName = keyof ServiceExports;
 
 export interface OtherServices {
   /** False for those that `--only storage` leaves out. */
   isEnabled(name: ServiceName): boolean;
-  find<Name extends ServiceName>(name: Name): Provided[Name] | undefined;
+  find<Name extends ServiceName>(name: Name): ServiceExports[Name] | undefined;
   /** Fails with the cause and the remedy when the service is not running. */
-  get<Name extends ServiceName>(name: Name): Provided[Name];
+  get<Name extends ServiceName>(name: Name): ServiceExports[Name];
 }
 
 export interface ServiceParts extends ControlPlaneParts {
-  readonly core: Controller;
+  readonly core: ControlCore;
   readonly data: DataPlane;
   readonly objectApi: ObjectApi;
   readonly traffic: ObjectTraffic;
-  readonly context: RoleContext;
+  readonly context: ServerContext;
   readonly services: OtherServices;
   readonly opened: Undo;
 }
 
 export interface OpenedService<Name extends ServiceName> {
-  readonly provides: Provided[Name];
+  readonly provides: ServiceExports[Name];
   /** By path prefix on the API port, as are `rawHandlers` and `upgrades`. */
   readonly apis?: Readonly<Record<string, MountableService>>;
   readonly rawHandlers?: Readonly<Record<string, RawHandler>>;
   readonly upgrades?: Readonly<Record<string, UpgradeHandler>>;
   readonly calls?: ControlCalls;
   /** The sources that `doctor` scans for invalid stored documents. */
-  readonly doubtful?: Readonly<Record<string, DoubtfulSource>>;
+  readonly doubtful?: Readonly<Record<string, SuspectDocumentSource>>;
   status?(): Promise<Partial<ControlStatus>>;
   /** Opens its own port: before operations continue and the API listens, or after that. */
   readonly listen?: {

@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import type { UnavailableService } from '#cloud/api';
 import type { ApiServer } from '#cloud/identity';
 import { Failure, isFailure, messageOf, Undo } from '#common';
-import type { ServiceLine } from '#membership/status/cloud-status';
+import type { CloudServiceStatus } from '#membership/status/cloud-status';
 import { outageText, publicOutageText } from '#membership/status/service-problems';
 import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
 import type { ControlHandler } from '#wire/operator/protocol';
@@ -24,7 +24,7 @@ import {
 import type {
   OpenedService,
   OtherServices,
-  Provided,
+  ServiceExports,
   ServiceName,
   ServiceParts,
 } from './service.ts';
@@ -128,12 +128,12 @@ export class Services implements OtherServices {
     return isEnabled(name, this.parts.only);
   }
 
-  find<Name extends ServiceName>(name: Name): Provided[Name] | undefined {
-    return this.running.get(name)?.provides as Provided[Name] | undefined;
+  find<Name extends ServiceName>(name: Name): ServiceExports[Name] | undefined {
+    return this.running.get(name)?.provides as ServiceExports[Name] | undefined;
   }
 
-  get<Name extends ServiceName>(name: Name): Provided[Name] {
-    return this.runningOne(name).provides as Provided[Name];
+  get<Name extends ServiceName>(name: Name): ServiceExports[Name] {
+    return this.runningOne(name).provides as ServiceExports[Name];
   }
 
   private runningOne(name: ServiceName): OpenedService<ServiceName> {
@@ -179,7 +179,7 @@ export class Services implements OtherServices {
     return all;
   }
 
-  lines(): ServiceLine[] {
+  lines(): CloudServiceStatus[] {
     return serviceNames.map((name) => this.outages.get(name) ?? { name, state: 'running' });
   }
 

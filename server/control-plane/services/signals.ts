@@ -1,5 +1,5 @@
 /** The route of signals from the compute and alarm services to orchestration. */
-import type { TakeSignal } from '#compute-hooks';
+import type { SignalHandler } from '#compute-hooks';
 import { signalRouter } from '#compute-hooks/signal-router';
 import type { ServiceParts } from './service.ts';
 
@@ -7,7 +7,7 @@ import type { ServiceParts } from './service.ts';
  * Stacks create servers and servers signal stacks, so orchestration is looked up for each signal.
  * While it is not running the signal is refused, so that the sender retries.
  */
-export const signalsToStacks = ({ core, services }: ServiceParts): TakeSignal =>
+export const signalsToStacks = ({ core, services }: ServiceParts): SignalHandler =>
   signalRouter({
     state: core.state,
     events: core.events,

@@ -1,6 +1,11 @@
 /** The volume service (Cinder), and the `pileus volume` commands. */
 import { beginUsage } from '#cloud/usage';
-import { type MirrorPeer, type VolumeImages, type VolumeKeys, volumesNow } from '#cloud/volume';
+import {
+  currentVolumeUsage,
+  type MirrorPeer,
+  type VolumeImages,
+  type VolumeKeys,
+} from '#cloud/volume';
 import { systemClock } from '#common';
 import { readBackupTargets } from '#common/http/s3-targets';
 import { volumeCalls } from '../calls/volume-calls.ts';
@@ -13,7 +18,7 @@ export const open: OpenService<'volume'> = async (parts) => {
   const { core, data, folder, services, context } = parts;
   const { objects, gateway, endpoints } = data;
   for (const kind of ['volume', 'snapshot', 'backup'] as const)
-    await beginUsage(core.state, kind, systemClock.nowUs(), volumesNow(kind));
+    await beginUsage(core.state, kind, systemClock.nowUs(), currentVolumeUsage(kind));
   const blockStorage = await openBlockStorage(
     {
       ...core,

@@ -1,6 +1,6 @@
 /** Opens the orchestration service, which calls other services in-process as the stack's author. */
 
-import type { AskNeighbour, RawHandler } from '#cloud/api';
+import type { InProcessCall, RawHandler } from '#cloud/api';
 import { authenticatorFor, regionId } from '#cloud/identity';
 import type { Readings } from '#cloud/metering';
 import {
@@ -12,13 +12,13 @@ import {
 import { startWorker, systemClock, threadPool, type Undo } from '#common';
 import type { Endpoints } from '#membership/endpoints';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { RoleContext } from '../../process/context.ts';
-import type { Controller } from '../controller.ts';
+import type { ServerContext } from '../../process/context.ts';
+import type { ControlCore } from '../controller.ts';
 import type { Billing } from '../metering/billing.ts';
 import { objectStoreCalls } from './object-store-calls.ts';
 import { templateStore } from './template-store.ts';
 
-type Parts = Pick<Controller, 'state' | 'operations' | 'identity' | 'sealer' | 'ask'> & {
+type Parts = Pick<ControlCore, 'state' | 'operations' | 'identity' | 'sealer' | 'ask'> & {
   readonly objects: ObjectStore;
   readonly billing: Pick<Billing, 'hourlyPrice'>;
   readonly readings: Readings;
@@ -31,7 +31,7 @@ const schedulesEveryMs = 20_000;
 
 export function openStacks(
   parts: Parts,
-  context: RoleContext,
+  context: ServerContext,
   endpoints: Endpoints,
   opened: Undo,
 ): Orchestration {
@@ -79,7 +79,7 @@ const loadIn =
     }));
   };
 
-function callsTo(endpoints: Endpoints, ask: AskNeighbour, objectStore: CallService): CallService {
+function callsTo(endpoints: Endpoints, ask: InProcessCall, objectStore: CallService): CallService {
   return async (call) => {
     const { token, service, method, path, headers, body } = call;
     if (service === 'object_store') return await objectStore(call);

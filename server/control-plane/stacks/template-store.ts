@@ -7,7 +7,7 @@ import { Failure, isFailure } from '#common';
 import type { Endpoints } from '#membership/endpoints';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { RoleContext } from '../../process/context.ts';
+import type { ServerContext } from '../../process/context.ts';
 import { userObjects } from '../images/image-objects.ts';
 import { imageContainer } from '../images/image-store.ts';
 import { serviceProject } from '../service-project.ts';
@@ -23,7 +23,7 @@ const downloadTimeoutMs = 30_000;
 
 export function templateStore(
   { objects, identity, endpoints }: TemplateStoreParts,
-  { settings }: Pick<RoleContext, 'settings'>,
+  { settings }: Pick<ServerContext, 'settings'>,
 ): TemplateStore {
   const find = async (url: string, reader: TemplateReader) => {
     const imageAccount = accountOf(await serviceProject(identity));

@@ -1,6 +1,6 @@
 /** Opens the volume service over the block gateway. Backups are objects of the volume's project. */
 
-import { checkPlace, findPlace } from '#block-gateway/backup-stores/backup-targets';
+import { checkBackupBucket, findBackupBucket } from '#block-gateway/backup-stores/backup-targets';
 import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
 import { checkChain, deleteBackup } from '#block-gateway/backups';
 import { authenticatorFor } from '#cloud/identity';
@@ -21,8 +21,8 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import type { Container } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { RoleContext } from '../../process/context.ts';
-import type { Controller } from '../controller.ts';
+import type { ServerContext } from '../../process/context.ts';
+import type { ControlCore } from '../controller.ts';
 import { imageContainer } from '../images/image-store.ts';
 import { serviceProject } from '../service-project.ts';
 import { usableSpace } from '../usable-space.ts';
@@ -30,7 +30,7 @@ import { isFound } from './container-backups.ts';
 import { volumeObjects } from './volume-objects.ts';
 
 export interface BlockStorageParts
-  extends Pick<Controller, 'state' | 'operations' | 'quotas' | 'identity'> {
+  extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'identity'> {
   readonly objects: ObjectStore;
   readonly gateway: GatewayCalls;
   readonly images: VolumeImages;
@@ -47,7 +47,7 @@ export interface BlockStorageParts
 
 export async function openBlockStorage(
   parts: BlockStorageParts,
-  context: RoleContext,
+  context: ServerContext,
 ): Promise<BlockStorage> {
   const { state, operations, quotas, identity, gateway } = parts;
   const nbd = new URL(parts.nbd);
@@ -85,9 +85,9 @@ export async function openBlockStorage(
 /** `TARGET:BUCKET` is an external bucket; any other name is a container of the project. */
 function backupStores(objects: ObjectStore, targets: BackupTargets): BackupStores {
   return {
-    check: (project, container) => checkPlace(targets, project, container),
+    check: (project, container) => checkBackupBucket(targets, project, container),
     open: (project, container) => {
-      const location = findPlace(targets, container);
+      const location = findBackupBucket(targets, container);
       return location === undefined
         ? backupStore(objects, accountOf(project), container)
         : s3Backups(location, { clock: systemClock, random: systemRandom });

@@ -1,7 +1,7 @@
 /** The operator's calls about asynchronous buckets. */
 import { Failure, isoSeconds } from '#common';
 import { type ObjectService, regionsOf } from '#objects';
-import type { BucketCopies } from '#replicator/regions/bucket-lines';
+import type { BucketRegionsStatus } from '#replicator/regions/bucket-lines';
 import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import type { Handlers } from '../../operator/call-table.ts';
 
@@ -23,7 +23,7 @@ export function policyCalls(
   const show = async ({
     account,
     container,
-  }: Pick<BucketCopies, 'account' | 'container'>): Promise<BucketCopies> => {
+  }: Pick<BucketRegionsStatus, 'account' | 'container'>): Promise<BucketRegionsStatus> => {
     containers.forget(account, container);
     const opened = await containers.open(account, container);
     const { policy = opened.policy, home, copies = [] } = regionsOf(opened) ?? {};

@@ -9,12 +9,12 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
 import { capacityOf } from '#membership/status/capacity';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { deviceLines } from '#membership/status/device-status';
+import { deviceStatuses } from '#membership/status/device-status';
 import type { CodingPolicy, ObjectService } from '#objects';
 import type { TrafficCounts } from '#proxy/traffic';
 import { expectedBytesPerSecond, type Replicator } from '#replicator';
 import type { Handlers } from '../../operator/call-table.ts';
-import type { RoleContext } from '../../process/context.ts';
+import type { ServerContext } from '../../process/context.ts';
 import { replicationBacklog } from './replication-backlog.ts';
 
 export interface OverviewParts {
@@ -36,7 +36,7 @@ export interface Overview {
 
 export async function openOverview(
   parts: OverviewParts,
-  { metrics, random, log, settings }: RoleContext,
+  { metrics, random, log, settings }: ServerContext,
   opened: Undo,
 ): Promise<Overview> {
   const { folder, membership, traffic } = parts;
@@ -60,7 +60,8 @@ export async function openOverview(
     clock,
     log,
     reading: async () => ({ run, counts: await readCounters(await parts.allMetrics()) }),
-    usedBytes: async () => capacityOf(membership.map.ring, await deviceLines(parts), []).usedBytes,
+    usedBytes: async () =>
+      capacityOf(membership.map.ring, await deviceStatuses(parts), []).usedBytes,
   });
   await recorder.load();
   const worker = startWorker(

@@ -1,14 +1,14 @@
 /** Connects the link between regions to this data plane's storage, network and control plane. */
 import { hostname, networkInterfaces } from 'node:os';
 import { renderAddress, type Undo } from '#common';
-import type { Place } from '#membership/ports';
+import type { BaseAddress } from '#membership/ports';
 import { addressOf } from '#membership/ports';
 import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import { invoke } from '#replicator/regions/link/remote-calls';
 import { tlsTransport } from '#replicator/regions/link/tls-transport';
 import { openLinkEndpoint } from '#replicator/regions/link-endpoint';
-import type { RegionLine } from '#replicator/regions/region-lines';
-import { meterRegions, regionLines, regionProblems } from '#replicator/regions/region-report';
+import type { JoinedRegionStatus } from '#replicator/regions/region-lines';
+import { meterRegions, regionProblems, regionStatuses } from '#replicator/regions/region-report';
 import {
   controlService,
   type IdentityControl,
@@ -20,14 +20,17 @@ import { openBuckets } from './open-buckets.ts';
 import type { RegionContext } from './region-context.ts';
 
 export interface RegionParts extends Omit<RegionContext, 'regions'> {
-  readonly place: Place;
+  readonly place: BaseAddress;
 }
 
 export interface OpenedRegions {
   readonly calls: Handlers<'region-' | 'to-regions'>;
   /** Undefined until the region has joined another. */
   buckets(): AsyncBuckets | undefined;
-  status(): { readonly regions: readonly RegionLine[]; readonly problems: readonly string[] };
+  status(): {
+    readonly regions: readonly JoinedRegionStatus[];
+    readonly problems: readonly string[];
+  };
   /** Fails the calls in flight, so that the roles close without waiting for them. */
   disconnect(): Promise<void>;
 }
@@ -63,7 +66,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
     calls: { ...link.commands, 'to-regions': (call) => invoke(linkCalls, call) },
     buckets: () => buckets,
     status: () => {
-      const regions = regionLines(report);
+      const regions = regionStatuses(report);
       return { regions, problems: regionProblems(regions) };
     },
     disconnect: link.disconnect,

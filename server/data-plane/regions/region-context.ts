@@ -6,7 +6,7 @@ import type { ObjectService } from '#objects';
 import type { Regions } from '#replicator/regions/region-interfaces';
 import type { Gateway } from '../../interfaces/gateway.ts';
 import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';
-import type { RoleContext } from '../../process/context.ts';
+import type { ServerContext } from '../../process/context.ts';
 
 export interface RegionContext {
   readonly regions: Regions;
@@ -17,5 +17,5 @@ export interface RegionContext {
   readonly gateway: Gateway;
   readonly endpoints: Endpoints;
   readonly control: ControlPlane;
-  readonly context: RoleContext;
+  readonly context: ServerContext;
 }

@@ -3,7 +3,7 @@ import type { ClusterTraits } from '#block-gateway';
 import type { Membership } from '#membership/membership';
 import { machineOf } from '#ring';
 
-export function clusterTraits(membership: Pick<Membership, 'map'>): ClusterTraits {
+export function gatewayClusterTraits(membership: Pick<Membership, 'map'>): ClusterTraits {
   return {
     hasSeveralMachines: () => {
       const { ring, next = ring } = membership.map;

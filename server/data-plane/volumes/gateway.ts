@@ -19,9 +19,9 @@ import { findMemberId } from '#membership/folder/member-id';
 import { type KeySources, volumeKeys } from '#membership/folder/volume-keys';
 import { addressOf } from '#membership/ports';
 import type { TlsIdentity } from '#wire';
-import { hostSocketOf, letGuestsIn } from '../../host/guest-sockets.ts';
+import { allowGuestAccess, hostSocketOf } from '../../host/guest-sockets.ts';
 import type { FindMember, Gateway } from '../../interfaces/gateway.ts';
-import type { RoleContext } from '../../process/context.ts';
+import type { ServerContext } from '../../process/context.ts';
 
 export interface GatewayParts {
   readonly folder: DataFolder;
@@ -46,7 +46,7 @@ function memoryBytes(): number {
 
 export async function openGateway(
   { folder, cluster, keySources, holds, traits, isDiskAt, certificates }: GatewayParts,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<Gateway> {
   const { random, metrics } = context;
@@ -114,7 +114,7 @@ export async function openGateway(
       if (admitted.has(host)) return;
       admitted.add(host);
       await listenAt(socketOf(host), { host });
-      letGuestsIn(socketOf(host));
+      allowGuestAccess(socketOf(host));
     },
     accept,
     serveHost: (host, stream) => accept(stream, { local: false, remote: true, host }),

@@ -5,17 +5,17 @@ import { isFailure, type Undo } from '#common';
 import type { KeySources } from '#membership/folder/volume-keys';
 import type { Gateway } from '../../interfaces/gateway.ts';
 import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';
-import type { RoleContext } from '../../process/context.ts';
+import type { ServerContext } from '../../process/context.ts';
 import type { Objects } from '../objects.ts';
 import type { DataPlaneParts } from '../parts.ts';
 import type { Storage } from '../storage.ts';
 import { blobHolds } from './blob-holds.ts';
-import { clusterTraits } from './cluster-traits.ts';
+import { gatewayClusterTraits } from './cluster-traits.ts';
 import { openGateway } from './gateway.ts';
 
 export async function openVolumes(
   parts: DataPlaneParts & Storage & Objects,
-  context: RoleContext,
+  context: ServerContext,
   opened: Undo,
 ): Promise<Gateway> {
   const { folder, membership, control, cluster, workers, replicator } = parts;
@@ -26,7 +26,7 @@ export async function openVolumes(
     certificates: parts.certificates,
     keySources: keySourcesOf(store, control),
     holds: blobHolds(parts.objects, control.serviceProject),
-    traits: clusterTraits(membership),
+    traits: gatewayClusterTraits(membership),
     isDiskAt: control.isDiskAt,
   };
   const gateway = await openGateway(gatewayParts, context, opened);

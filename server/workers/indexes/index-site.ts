@@ -4,16 +4,16 @@ import { resolve } from 'node:path';
 import { diskFailure, type Logger, type Random, systemClock, type ThreadCalls } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
-import type { IndexSite, StorePlace } from '#storage-node';
+import type { IndexLocator, StoreOpenSpec } from '#storage-node';
 import { locateIndex } from './index-folder.ts';
 import { IndexProcesses } from './index-processes.ts';
 
 export interface IndexSiteParts {
   readonly threads: ThreadCalls;
   readonly folder: DataFolder;
-  readonly place: StorePlace;
+  readonly place: StoreOpenSpec;
   readonly indexFolder: string;
-  readonly watch: IndexSite['watch'];
+  readonly watch: IndexLocator['watch'];
   readonly random: Random;
   readonly log: Logger;
 }
@@ -23,7 +23,7 @@ const ensureCall = 'ensure index process';
 /** By data folder, so that a device that is opened again finds the process of its disk. */
 const processesOf = new Map<string, IndexProcesses>();
 
-export function indexSiteOf(parts: IndexSiteParts): IndexSite {
+export function indexSiteOf(parts: IndexSiteParts): IndexLocator {
   const { threads, folder, place, watch, random, log } = parts;
   if (threads.self === 0) offerProcesses(parts);
   const indexFolder = parts.indexFolder === '' ? '' : resolve(folder.root, parts.indexFolder);

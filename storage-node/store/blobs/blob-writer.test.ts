@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
-import { DeviceWorld } from '../../testing/device-world.ts';
+import { SimulatedDevice } from '../../testing/device-world.ts';
 
 // A caller aborts the writer of a slow device, and may reuse the chunks once that returns.
 test.each([100, 13_398, 300_000])(
   'a blob of %i bytes that is aborted at any point of its commit is complete or absent',
   async (length) => {
-    const device = await new DeviceWorld().open(seededRandom(1));
+    const device = await new SimulatedDevice().open(seededRandom(1));
     let stored = 0;
     for (let turns = 0; turns < 100; turns++) {
       const key = { id: turns.toString(16).padStart(32, '0'), hash: 1 };

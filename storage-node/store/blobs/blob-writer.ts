@@ -3,7 +3,7 @@ import { assert, type DiskFile, directBlockBytes } from '#common';
 import { type BlobKey, type BlobWriteOptions, type BlobWriter, blobBytesMax } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockSums } from '../../blobs/block-sums.ts';
-import type { DirectWrites, Stretch } from '../../blobs/direct-writes.ts';
+import type { BlobFileExtent, DirectWrites } from '../../blobs/direct-writes.ts';
 import type { FreeSlot } from '../../blobs/slots.ts';
 import { badRequest } from '../../failures.ts';
 import type { BlobContent } from './blobs.ts';
@@ -83,7 +83,10 @@ export class StreamedBlob implements BlobWriter {
     for (const release of releases) release();
   }
 
-  private async write(stretch: Stretch, how: { readonly isSynced: boolean }): Promise<number> {
+  private async write(
+    stretch: BlobFileExtent,
+    how: { readonly isSynced: boolean },
+  ): Promise<number> {
     const ready = this.how.direct.prepare(stretch);
     try {
       this.slot ??= await this.sink.takeSlot(stretch.blobBytes);

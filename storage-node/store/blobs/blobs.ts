@@ -3,8 +3,8 @@ import { type DiskFile, type Gate, giveBack, isFailure, type Logger } from '#com
 import type { BlobInfo, BlobKey, BlobListRequest, BlobWriteOptions, BlobWriter } from '#wire';
 import { blobHeaderBytes, encodeBlobHeader } from '../../blobs/blob-file.ts';
 import { BlockReader } from '../../blobs/block-reader.ts';
-import { blockBytes, blocksMatch, sumOfWhole, sumsOf } from '../../blobs/block-sums.ts';
-import type { DirectWrites, Ready } from '../../blobs/direct-writes.ts';
+import { blockBytes, blocksMatch, combineBlockSums, sumsOf } from '../../blobs/block-sums.ts';
+import type { DirectWrites, PreparedWrite } from '../../blobs/direct-writes.ts';
 import type { ReadCache } from '../../blobs/read-cache.ts';
 import { narrowLoan, type ReadMemory } from '../../blobs/read-memory.ts';
 import type { FreeSlot, Slots } from '../../blobs/slots.ts';
@@ -17,13 +17,13 @@ import { flagLost, type RecordFields, recordTypes } from '../../log/record.ts';
 import type { RecordHeads } from '../../log/record-heads.ts';
 import type { Committer } from '../committer.ts';
 import type { Fences } from '../fences.ts';
-import type { BlobChange, Holdings } from '../holdings.ts';
+import type { BlobChange, BlobStates } from '../holdings.ts';
 import { type BlobState, encodeDescriptor, lengthOf } from './blob-state.ts';
 import { type BlobSink, StreamedBlob } from './blob-writer.ts';
 import type { RecordBatcher } from './record-batcher.ts';
 
 export interface BlobsOptions {
-  readonly holdings: Holdings;
+  readonly holdings: BlobStates;
   readonly fences: Fences;
   readonly committer: Committer;
   readonly log: Log;
@@ -132,7 +132,7 @@ export class Blobs implements BlobSink {
     await this.name(key, { length, table, chunks: [], slot }, options);
   }
 
-  private async fillSlot(length: number, ready: Ready): Promise<FreeSlot> {
+  private async fillSlot(length: number, ready: PreparedWrite): Promise<FreeSlot> {
     const slot = await this.takeSlot(length);
     try {
       await this.writeSlot(slot.slot, (file) => ready.write(file, { isSynced: true }));
@@ -207,7 +207,7 @@ export class Blobs implements BlobSink {
     const type = slot === undefined ? recordTypes.blobInline : recordTypes.blobFile;
     const meta = encodeDescriptor(length, slot?.slot ?? 0, table);
     const fields = fieldsOf(key, type, meta, chunks);
-    if (slot === undefined) fields.bodyCrc = sumOfWhole(table, length);
+    if (slot === undefined) fields.bodyCrc = combineBlockSums(table, length);
     return this.append(key, fields, { length, table, lost: false });
   }
 

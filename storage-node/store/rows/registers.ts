@@ -5,7 +5,7 @@ import { count, type Sums } from '../../digest.ts';
 import { rowCorrupt } from '../../failures.ts';
 import { decodeAggregate } from '../../index/aggregate-entry.ts';
 import type { DeviceFeed } from '../../index/change-feed.ts';
-import type { GatheredIndex } from '../../index/gathered-index.ts';
+import type { BufferedIndex } from '../../index/gathered-index.ts';
 import { aggregateKey, promiseKey, quarantineKey } from '../../index/keys.ts';
 import type { Decided, LookupQueue } from '../../index/lookups.ts';
 import { append, begin, finish, numberAt } from '../../index/text-numbers.ts';
@@ -44,7 +44,7 @@ export interface NamedKey {
 export type RecordPart = 'row' | 'promise' | 'forget' | 'none';
 
 export interface RegisterParts {
-  readonly index: GatheredIndex;
+  readonly index: BufferedIndex;
   readonly ledger: Ledger;
   readonly cache: RowCache;
   readonly feed: DeviceFeed;
@@ -269,7 +269,7 @@ export class RegisterChange implements Effect {
 }
 
 /** A purge record that changes no row: it was carried forward, or is superseded. */
-export class ForgottenRecord implements Effect {
+export class PurgeRecord implements Effect {
   private readonly ledger: Ledger;
   private readonly key: RowKey;
 

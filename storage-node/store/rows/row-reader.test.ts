@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { alignedPool, giveBack, seededRandom } from '#common';
-import { DeviceWorld } from '../../testing/device-world.ts';
+import { SimulatedDevice } from '../../testing/device-world.ts';
 
 const key = { table: 't', partition: 'p', sort: 's', hash: 1 };
 
@@ -11,7 +11,7 @@ function writeOf(timeUs: number, bodyBytes: number) {
 }
 
 test('no request reads the log with a blocking call', async () => {
-  const world = new DeviceWorld();
+  const world = new SimulatedDevice();
   world.forbidBlockingReads();
   const device = await world.open(seededRandom(1), { rowCacheBytes: 0 });
   const first = writeOf(1, 65_536);
@@ -28,7 +28,7 @@ test('no request reads the log with a blocking call', async () => {
 test.each([100, 16_384, 16_385, 65_536])(
   'a body of %i bytes can be returned to its pool, and reads the same afterwards',
   async (bodyBytes) => {
-    const device = await new DeviceWorld().open(seededRandom(1), { rowCacheBytes: 2 ** 24 });
+    const device = await new SimulatedDevice().open(seededRandom(1), { rowCacheBytes: 2 ** 24 });
     const write = writeOf(1, bodyBytes);
     await device.acceptRow(write);
     let allocatedBytes: number | undefined;

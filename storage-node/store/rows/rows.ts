@@ -35,7 +35,7 @@ import type { RecordHeads } from '../../log/record-heads.ts';
 import {
   decideAccept,
   decidePrepare,
-  forgottenInTheWay,
+  purgeFenceConflict,
   type RegisterState,
 } from '../../register.ts';
 import type { Fences } from '../fences.ts';
@@ -125,7 +125,7 @@ export class Rows {
   }
 
   private forgottenBefore(state: RegisterState, version: Version): Version | undefined {
-    return forgottenInTheWay(state, version, this.options.fences.forgottenUs);
+    return purgeFenceConflict(state, version, this.options.fences.forgottenUs);
   }
 
   private previousOf(

@@ -4,10 +4,10 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ledgerTables } from './ledger.ts';
 import {
-  ask,
   newestVersion,
   postgresUser,
   programPath,
+  queryPostgres,
   runPostgresOk,
   withServer,
 } from './postgres-programs.ts';
@@ -75,7 +75,7 @@ export function makeDatabaseDisk(folder: string, file: string): void {
   for (const path of [folder, root]) fs.chownSync(path, uid, gid);
   const how = ['-A', 'trust', '-U', 'pileus', '--no-sync', '--no-locale', '-E', 'UTF8'];
   runPostgresOk(folder, 'initdb', '-D', data, '--data-checksums', '--wal-segsize=4', ...how);
-  withServer(folder, data, () => ask(folder, ledgerTables));
+  withServer(folder, data, () => queryPostgres(folder, ledgerTables));
   fs.appendFileSync(join(data, 'postgresql.conf'), settings);
   makeFileSystem(root, file, { mebibytes: databaseMib, label: 'ledger' });
 }

@@ -57,7 +57,7 @@ export function withServer<T>(folder: string, data: string, work: () => T): T {
   }
 }
 
-export const ask = (folder: string, sql: string): string =>
+export const queryPostgres = (folder: string, sql: string): string =>
   runPostgresOk(
     folder,
     'psql',

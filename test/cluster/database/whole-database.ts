@@ -4,10 +4,10 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { mountDisk, unmountDisk } from '../../../cli/test-cluster/disks.ts';
 import { entriesQuery, wrongAccountsQuery } from './ledger.ts';
-import { ask, postgresUser, runPostgres, withServer } from './postgres-programs.ts';
+import { postgresUser, queryPostgres, runPostgres, withServer } from './postgres-programs.ts';
 
 /** Returns the problems found. `committed` is the last commit that the guest reported. */
-export async function faultsOfDatabase(
+export async function checkDatabase(
   folder: string,
   uri: string,
   committed: number,
@@ -38,10 +38,10 @@ function faultsOfLedger(work: string, data: string, committed: number): string[]
     const where = ['-h', work, '-U', 'pileus', '-d', 'postgres'];
     const checked = runPostgres(work, 'pg_amcheck', ...thorough, ...where);
     if (checked.status !== 0) faults.push(`pg_amcheck: ${checked.output}`);
-    const [count, last] = ask(work, entriesQuery).split(' ').map(Number);
+    const [count, last] = queryPostgres(work, entriesQuery).split(' ').map(Number);
     if (count !== last || Number(last) < committed)
       faults.push(`${count} entries up to ${last}, and ${committed} were committed`);
-    const wrong = ask(work, wrongAccountsQuery);
+    const wrong = queryPostgres(work, wrongAccountsQuery);
     if (wrong !== '0') faults.push(`${wrong} accounts do not hold what was entered`);
   });
   return faults;

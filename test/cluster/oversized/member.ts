@@ -6,23 +6,23 @@ import type { TestCloud } from '../../support/cloud.ts';
 import { Keystone } from '../../support/keystone.ts';
 
 /** Its path begins with the service. */
-export interface Sent extends MeteringRequest {
+export interface OversizedCall extends MeteringRequest {
   readonly token?: string;
 }
 
-export const toMetering = (request: MeteringRequest): Sent => ({
+export const toMetering = (request: MeteringRequest): OversizedCall => ({
   ...request,
   path: `/metric${request.path}`,
 });
 
-const json = (path: string, body: unknown): Sent => ({
+const json = (path: string, body: unknown): OversizedCall => ({
   method: 'POST',
   path,
   type: 'application/json',
   body: JSON.stringify(body),
 });
 
-export async function openMember(cloud: TestCloud) {
+export async function openProjectUser(cloud: TestCloud) {
   const { origin } = new URL(cloud.info.endpoints.identity);
   const user = { name: 'member', password: 'a long enough password' };
   await (await Keystone.open(cloud.info)).ensureUser({
@@ -31,7 +31,7 @@ export async function openMember(cloud: TestCloud) {
     role: 'member',
   });
   let own = '';
-  const send = async ({ method, path, type, body, token = own }: Sent) => {
+  const send = async ({ method, path, type, body, token = own }: OversizedCall) => {
     const response = await fetch(origin + path, {
       method,
       body: typeof body === 'object' ? new Uint8Array(body) : (body ?? null),
@@ -55,12 +55,12 @@ export async function openMember(cloud: TestCloud) {
   own = token.id;
   return {
     send,
-    toStacks: ({ method, path, body }: OversizedRequest): Sent => {
+    toStacks: ({ method, path, body }: OversizedRequest): OversizedCall => {
       const whole = `/orchestration/v1/${token.project.id}${path}`;
       return method === 'GET' ? { method, path: whole } : json(whole, body);
     },
     /** A long path, with a credential whose access rules have many wildcards. */
-    pastAccessRules: async (): Promise<Sent> => {
+    pastAccessRules: async (): Promise<OversizedCall> => {
       const access_rules = Array.from({ length: 100 }, (_, at) => ({
         service: 'compute',
         method: 'GET',
@@ -84,4 +84,4 @@ export async function openMember(cloud: TestCloud) {
   };
 }
 
-export type Member = Awaited<ReturnType<typeof openMember>>;
+export type ProjectUser = Awaited<ReturnType<typeof openProjectUser>>;

@@ -1,6 +1,6 @@
 /** All clients of a storm. Each verifies its own reads. */
 import { seededRandom } from '#common';
-import { KeptObjects } from './kept-objects.ts';
+import { WriteOnceObjects } from './kept-objects.ts';
 import { SharedCounter } from './shared-counter.ts';
 import type { StormClient } from './storm-client.ts';
 import { StormLoad } from './storm-load.ts';
@@ -15,7 +15,7 @@ export interface ClientsOptions {
 }
 
 export class Clients {
-  readonly kept: KeptObjects;
+  readonly kept: WriteOnceObjects;
   private readonly load: StormLoad;
   private readonly versions: VersionedObjects;
   private readonly counter: SharedCounter;
@@ -24,7 +24,7 @@ export class Clients {
   constructor(client: StormClient, options: ClientsOptions) {
     this.options = options;
     this.load = new StormLoad(client, lanes, options.seed);
-    this.kept = new KeptObjects(client);
+    this.kept = new WriteOnceObjects(client);
     this.versions = new VersionedObjects(client);
     this.counter = new SharedCounter(client);
   }

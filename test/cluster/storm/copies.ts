@@ -10,19 +10,19 @@ import {
   blobReadBytesMax,
   connectNode,
   type DeviceService,
+  deviceScanEntriesMax,
   type RowKey,
-  type SurveyedPartition,
-  surveyEntriesMax,
+  type ScannedPartition,
   wireSettings,
 } from '#wire';
 import { dataOf } from '../../../cli/test-cluster/test-cluster.ts';
-import { untilWhole } from './storm.ts';
+import { untilRepaired } from './storm.ts';
 import type { StormMachines } from './storm-machines.ts';
 
 /** Each device's version of each record. */
 type Records = Map<string, { readonly hash: number; readonly by: Map<number, string> }>;
 
-export interface Copies {
+export interface ReplicaComparison {
   readonly records: number;
   readonly wrong: readonly string[];
 }
@@ -31,15 +31,15 @@ export interface Copies {
  * Unreferenced blobs are still being deleted, device by device. A difference counts only if it
  * remains after another repair round.
  */
-export async function compareCopies(machines: StormMachines): Promise<Copies> {
+export async function compareAllReplicas(machines: StormMachines): Promise<ReplicaComparison> {
   const first = await readCopies(machines);
   if (first.wrong.length === 0) return first;
-  await untilWhole(machines);
+  await untilRepaired(machines);
   const { records, wrong } = await readCopies(machines);
   return { records, wrong: wrong.filter((one) => first.wrong.includes(one)) };
 }
 
-async function readCopies(machines: StormMachines): Promise<Copies> {
+async function readCopies(machines: StormMachines): Promise<ReplicaComparison> {
   const map = loadMap(dataOf(machines.folder, machines.front));
   if (map === undefined) throw new Error('the front has no map');
   const records: Records = new Map();
@@ -99,24 +99,24 @@ function note(
 }
 
 async function readRows(device: DeviceService, id: number, records: Records): Promise<void> {
-  for (let after: SurveyedPartition | undefined, more = true; more; ) {
+  for (let after: ScannedPartition | undefined, more = true; more; ) {
     const { partitions } = await device.survey({
       what: 'partitions',
       from: 0,
       until: 2 ** 32,
-      limit: surveyEntriesMax,
+      limit: deviceScanEntriesMax,
       ...(after === undefined ? {} : { after }),
     });
     for (const partition of partitions) await readPartition(device, id, partition, records);
     after = partitions.at(-1);
-    more = partitions.length === surveyEntriesMax;
+    more = partitions.length === deviceScanEntriesMax;
   }
 }
 
 async function readPartition(
   device: DeviceService,
   id: number,
-  { table, partition, hash }: SurveyedPartition,
+  { table, partition, hash }: ScannedPartition,
   records: Records,
 ): Promise<void> {
   const of = { table, partition, hash };
@@ -124,7 +124,7 @@ async function readPartition(
     const { versions } = await device.survey({
       what: 'versions',
       of,
-      limit: surveyEntriesMax,
+      limit: deviceScanEntriesMax,
       ...(after === undefined ? {} : { after }),
     });
     for (const { sort } of versions) {
@@ -133,7 +133,7 @@ async function readPartition(
       note(records, `row ${table} ${partition} ${sort}`, hash, [id, digest]);
     }
     after = versions.at(-1)?.sort;
-    more = versions.length === surveyEntriesMax;
+    more = versions.length === deviceScanEntriesMax;
   }
 }
 
@@ -157,7 +157,7 @@ async function orBad<T>(read: () => Promise<T>): Promise<T | 'bad'> {
 async function readBlobs(device: DeviceService, id: number, records: Records): Promise<void> {
   for (let after: { id: string; hash: number } | undefined, more = true; more; ) {
     const blobs = await device.listBlobs({
-      limit: surveyEntriesMax,
+      limit: deviceScanEntriesMax,
       ...(after === undefined ? {} : { after }),
     });
     for (const blob of blobs) {
@@ -165,7 +165,7 @@ async function readBlobs(device: DeviceService, id: number, records: Records): P
       if (digest !== undefined) note(records, `blob ${blob.id}`, blob.hash, [id, digest]);
     }
     after = blobs.at(-1);
-    more = blobs.length === surveyEntriesMax;
+    more = blobs.length === deviceScanEntriesMax;
   }
 }
 

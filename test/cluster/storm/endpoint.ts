@@ -4,7 +4,7 @@ import { Agent, request } from 'undici';
 import { systemClock, unlessLate } from '#common';
 import { fetch } from '#common/testing/http';
 import type { CloudInfo } from '../../support/cloud.ts';
-import { type S3Answer, type S3Call, S3Client } from '../../support/s3-client.ts';
+import { type S3Call, S3Client, type S3ClientResponse } from '../../support/s3-client.ts';
 
 const answerMsMax = 60_000;
 
@@ -24,13 +24,13 @@ export class StormEndpoint {
     await this.agent.destroy();
   }
 
-  async askS3(call: S3Call): Promise<S3Answer> {
+  async askS3(call: S3Call): Promise<S3ClientResponse> {
     const answer = await unlessLate(systemClock, answerMsMax, this.s3.send(call));
     if (answer === undefined) throw new Error('no answer in time');
     return answer;
   }
 
-  async askSwift(call: S3Call): Promise<S3Answer> {
+  async askSwift(call: S3Call): Promise<S3ClientResponse> {
     this.session ??= this.authenticate();
     const session = await this.session.catch((error: unknown) => {
       this.session = undefined;

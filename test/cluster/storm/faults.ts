@@ -7,7 +7,7 @@ import type { Random } from '#common';
 import { kernelNameOf, unmountDisk } from '../../../cli/test-cluster/disks.ts';
 import type { Machine } from '../../../cli/test-cluster/test-cluster.ts';
 import { flipWithin } from './flips.ts';
-import type { KeptObjects } from './kept-objects.ts';
+import type { WriteOnceObjects } from './kept-objects.ts';
 import { runOn, type StormMachine, type StormMachines } from './storm-machines.ts';
 
 export interface Fault {
@@ -16,14 +16,14 @@ export interface Fault {
   end(): Promise<void>;
 }
 
-export interface Victim {
+export interface FaultContext {
   readonly machines: StormMachines;
   readonly machine: StormMachine;
   readonly random: Random;
-  readonly kept: KeptObjects;
+  readonly kept: WriteOnceObjects;
 }
 
-type Strike = (victim: Victim) => Promise<Fault>;
+type Strike = (victim: FaultContext) => Promise<Fault>;
 
 /** Free space on a full disk: enough for the file system, too little for any log to grow. */
 const spareBytes = 256 * 1024;
@@ -55,7 +55,10 @@ async function jumpClock(
   return { where: machine.name, end: async () => turn('+0') };
 }
 
-async function flipStored({ machine, kept }: Victim, folder: 'log' | 'blobs'): Promise<Fault> {
+async function flipStored(
+  { machine, kept }: FaultContext,
+  folder: 'log' | 'blobs',
+): Promise<Fault> {
   for (const marker of kept.markersFor(`${machine.name} ${folder}`)) {
     const flip = await flipWithin(join(machine.disk.place, folder), marker);
     if (flip !== undefined) return { where: flip.file, end: nothing };
@@ -68,7 +71,7 @@ function oneOf(machines: readonly Machine[], random: Random): Machine {
 }
 
 /** These faults lose data on a device, so all other replicas must be complete first. */
-export const losing: ReadonlySet<string> = new Set(['disk replaced', 'disk read-only']);
+export const dataLosingFaults: ReadonlySet<string> = new Set(['disk replaced', 'disk read-only']);
 
 export const faults: Readonly<Record<string, Strike>> = {
   'storage killed': async ({ machines, machine }) => {

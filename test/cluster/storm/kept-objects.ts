@@ -9,7 +9,7 @@ const lengths = [3000, 100_000, 1_200_000];
 const count = 45;
 const write = 1;
 
-export class KeptObjects {
+export class WriteOnceObjects {
   readonly wrong: string[] = [];
   private readonly client: StormClient;
   private readonly flipped = new Set<string>();

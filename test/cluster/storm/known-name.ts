@@ -5,7 +5,7 @@ export const absent = 0;
 const deleted = -1;
 const rememberedMax = 40;
 
-export class KnownName {
+export class ObjectModel {
   readonly name: string;
   /** The body length of each write. Negative for a deletion. */
   readonly lengths = new Map<number, number>([[absent, deleted]]);

@@ -3,7 +3,7 @@
 const labelBytes = 64;
 const blockBytes = 4096;
 /** Any range of this length contains a complete label. */
-export const stretchBytesMin = 2 * labelBytes;
+export const rangeBytesMin = 2 * labelBytes;
 
 export function bodyOf(name: string, write: number, length: number): Buffer {
   return stretchOf(name, write, 0, length);

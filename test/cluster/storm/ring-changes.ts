@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '#common';
-import type { NodeLine } from '#membership/call-table';
+import type { NodeListEntry } from '#membership/call-table';
 import type { RingProgress } from '#membership/call-types';
 import { loadMap } from '#membership/cluster-map';
 import { joinCluster } from '#membership/nodes/join';
@@ -94,8 +94,8 @@ export class RingChanges {
     await stopMachine(this.machines.folder, this.spare);
   }
 
-  private async spareNode(): Promise<NodeLine | undefined> {
-    const nodes = (await this.request('node-list')) as readonly NodeLine[];
+  private async spareNode(): Promise<NodeListEntry | undefined> {
+    const nodes = (await this.request('node-list')) as readonly NodeListEntry[];
     return nodes.find(({ name }) => name === spareName);
   }
 

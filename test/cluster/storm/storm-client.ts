@@ -1,7 +1,7 @@
 /** A Swift and S3 client that alternates between API nodes and records each response. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CloudInfo } from '../../support/cloud.ts';
-import type { S3Answer, S3Call } from '../../support/s3-client.ts';
+import type { S3Call, S3ClientResponse } from '../../support/s3-client.ts';
 import { StormEndpoint } from './endpoint.ts';
 import { type Figures, unanswered } from './figures.ts';
 
@@ -28,7 +28,7 @@ export class StormClient {
   }
 
   /** `what` is the kind of request in the figures. The next request goes to another API node. */
-  async ask(dialect: Dialect, what: string, call: S3Call): Promise<S3Answer> {
+  async ask(dialect: Dialect, what: string, call: S3Call): Promise<S3ClientResponse> {
     const endpoint = this.endpoints[this.requestCount % this.endpoints.length];
     if (endpoint === undefined) throw new Error('no fronts');
     this.requestCount += 1;

@@ -1,10 +1,10 @@
 /** Swift and S3 clients with disjoint names, checked against a model of each name's history. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '#common';
-import type { S3Answer } from '../../support/s3-client.ts';
+import type { S3ClientResponse } from '../../support/s3-client.ts';
 import { unanswered } from './figures.ts';
-import { absent, KnownName } from './known-name.ts';
-import { bodyOf, stretchBytesMin, writeOf } from './labelled-body.ts';
+import { absent, ObjectModel } from './known-name.ts';
+import { bodyOf, rangeBytesMin, writeOf } from './labelled-body.ts';
 import { listNames } from './listing.ts';
 import type { Dialect, StormClient } from './storm-client.ts';
 import { putInParts } from './upload-in-parts.ts';
@@ -16,10 +16,10 @@ export interface Lane {
   readonly dialect: Dialect;
   readonly prefix: string;
   readonly random: Random;
-  readonly names: Map<string, KnownName>;
+  readonly names: Map<string, ObjectModel>;
 }
 
-type Work = (lane: Lane, known: KnownName) => Promise<void>;
+type Work = (lane: Lane, known: ObjectModel) => Promise<void>;
 
 export class StormLoad {
   readonly wrong: string[] = [];
@@ -71,7 +71,7 @@ export class StormLoad {
 
   private async step(lane: Lane): Promise<void> {
     const name = `${lane.prefix}${lane.random.below(namesPerLane)}`;
-    const known = lane.names.get(name) ?? new KnownName(name);
+    const known = lane.names.get(name) ?? new ObjectModel(name);
     lane.names.set(name, known);
     let at = lane.random.below(100);
     for (const [share, work] of this.mixture) {
@@ -82,10 +82,10 @@ export class StormLoad {
 
   private async request(
     { dialect }: Lane,
-    known: KnownName,
+    known: ObjectModel,
     what: string,
     call: { method: string; headers?: Record<string, string>; body?: Buffer; write?: number },
-  ): Promise<S3Answer> {
+  ): Promise<S3ClientResponse> {
     const { write, ...sent } = call;
     const beganMs = performance.now() - this.startedMs;
     const path = `/${dialect}/${known.name}`;
@@ -97,14 +97,14 @@ export class StormLoad {
     return answer;
   }
 
-  private begin(lane: Lane, known: KnownName): { write: number; body: Buffer } {
+  private begin(lane: Lane, known: ObjectModel): { write: number; body: Buffer } {
     this.lastWrite += 1;
     const length = lengths[lane.random.below(lengths.length)] ?? 0;
     known.begin(this.lastWrite, length);
     return { write: this.lastWrite, body: bodyOf(known.name, this.lastWrite, length) };
   }
 
-  private settle(known: KnownName, write: number, { status, headers }: S3Answer): void {
+  private settle(known: ObjectModel, write: number, { status, headers }: S3ClientResponse): void {
     if (status === unanswered || status >= 500) return;
     if (status >= 300) {
       this.blame(known, `a write was answered ${status}`);
@@ -115,7 +115,7 @@ export class StormLoad {
     this.acknowledged += 1;
   }
 
-  private async put(lane: Lane, known: KnownName): Promise<void> {
+  private async put(lane: Lane, known: ObjectModel): Promise<void> {
     const { write, body } = this.begin(lane, known);
     this.settle(
       known,
@@ -124,7 +124,7 @@ export class StormLoad {
     );
   }
 
-  private async putIfAbsent(lane: Lane, known: KnownName): Promise<void> {
+  private async putIfAbsent(lane: Lane, known: ObjectModel): Promise<void> {
     const { isCertain, isThere } = known;
     const { write, body } = this.begin(lane, known);
     const headers = { 'if-none-match': '*' };
@@ -143,7 +143,7 @@ export class StormLoad {
     this.settle(known, write, answer);
   }
 
-  private async putParts(lane: Lane, known: KnownName): Promise<void> {
+  private async putParts(lane: Lane, known: ObjectModel): Promise<void> {
     this.lastWrite += 1;
     const write = this.lastWrite;
     const answer = await putInParts({ ...lane, client: this.client, known, write });
@@ -151,7 +151,7 @@ export class StormLoad {
     if (answer !== undefined) this.settle(known, write, answer);
   }
 
-  private async remove(lane: Lane, known: KnownName): Promise<void> {
+  private async remove(lane: Lane, known: ObjectModel): Promise<void> {
     const mayBeThere = !known.isCertain || known.isThere;
     this.lastWrite += 1;
     known.beginDeletion(this.lastWrite);
@@ -162,13 +162,13 @@ export class StormLoad {
     else if (!mayBeThere) known.acknowledge(write);
   }
 
-  private async get(lane: Lane, known: KnownName): Promise<void> {
+  private async get(lane: Lane, known: ObjectModel): Promise<void> {
     const observed = await this.read(lane, known);
     if (observed !== undefined) this.judge(lane, known, observed);
   }
 
   /** Returns the write that was read, or undefined without a response. */
-  private async read(lane: Lane, known: KnownName): Promise<number | undefined> {
+  private async read(lane: Lane, known: ObjectModel): Promise<number | undefined> {
     const { status, body } = await this.request(lane, known, 'get', { method: 'GET' });
     if (status === 404) return absent;
     if (status !== 200) return this.refused(known, status);
@@ -178,11 +178,11 @@ export class StormLoad {
     return undefined;
   }
 
-  private async getRange(lane: Lane, known: KnownName): Promise<void> {
+  private async getRange(lane: Lane, known: ObjectModel): Promise<void> {
     const length = known.lengths.get(known.settled) ?? 0;
-    if (length < stretchBytesMin) return;
-    const from = lane.random.below(length - stretchBytesMin + 1);
-    const until = from + stretchBytesMin + lane.random.below(length - from - stretchBytesMin + 1);
+    if (length < rangeBytesMin) return;
+    const from = lane.random.below(length - rangeBytesMin + 1);
+    const until = from + rangeBytesMin + lane.random.below(length - from - rangeBytesMin + 1);
     const headers = { range: `bytes=${from}-${until - 1}` };
     const answer = await this.request(lane, known, 'get range', { method: 'GET', headers });
     const { status, body } = answer;
@@ -190,13 +190,13 @@ export class StormLoad {
     // The object may be shorter than the version that was read last.
     if (status === 416 && (lane.dialect === 'swift' || !known.isCertain)) return;
     if (status !== 206) return void this.refused(known, status);
-    if (body.length < stretchBytesMin) return;
+    if (body.length < rangeBytesMin) return;
     const write = writeOf(known.name, body, from);
     if (write === undefined) this.blame(known, `wrong bytes from ${from} to ${until}`);
     else this.judge(lane, known, write);
   }
 
-  private async getIfChanged(lane: Lane, known: KnownName): Promise<void> {
+  private async getIfChanged(lane: Lane, known: ObjectModel): Promise<void> {
     const { isCertain, settled } = known;
     const etag = known.etags.get(settled);
     if (etag === undefined) return;
@@ -208,13 +208,13 @@ export class StormLoad {
       this.blame(known, `nothing has changed, and the answer is ${status} ${body.length} B`);
   }
 
-  private refused(known: KnownName, status: number): undefined {
+  private refused(known: ObjectModel, status: number): undefined {
     if (status !== unanswered && status < 500) this.blame(known, `a read was answered ${status}`);
     return undefined;
   }
 
   /** During a fault Swift may return older bytes, because its writes may be on handoffs. */
-  private judge(lane: Lane, known: KnownName, observed: number): void {
+  private judge(lane: Lane, known: ObjectModel, observed: number): void {
     if (lane.dialect === 'swift' ? known.lengths.has(observed) : admitted(known, observed)) return;
     this.blame(known, `found write ${observed}`);
   }
@@ -253,10 +253,10 @@ export class StormLoad {
     return this.wrong;
   }
 
-  private blame(known: KnownName, what: string): void {
+  private blame(known: ObjectModel, what: string): void {
     this.wrong.push(`${what}; ${known.tell()}`);
   }
 }
 
-const admitted = (known: KnownName, observed: number): boolean =>
+const admitted = (known: ObjectModel, observed: number): boolean =>
   observed === absent ? known.admitsAbsence() : known.admits(observed);

@@ -4,10 +4,10 @@ import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
-import { findRunning } from '#membership/folder/data-folder';
+import { findRunningPid } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
-import { type Disk, makeDisk, unmountDisk } from '../../../cli/test-cluster/disks.ts';
+import { createDiskImage, type DiskImage, unmountDisk } from '../../../cli/test-cluster/disks.ts';
 import {
   dataOf,
   disksOf,
@@ -19,7 +19,7 @@ import { type CloudInfo, launcher, runOk, scratchFolder } from '../../support/cl
 import { makeSecondApiNode } from './second-api-node.ts';
 
 export interface StormMachine extends Machine {
-  readonly disk: Disk;
+  readonly disk: DiskImage;
 }
 
 /** Enough for a busy host. */
@@ -72,21 +72,21 @@ export class StormMachines {
   /** Throws the last output of a machine whose process exited unexpectedly. */
   checkRunning(): void {
     for (const machine of [...this.storage, ...this.fronts]) {
-      if (findRunning(dataOf(this.folder, machine)) !== undefined) continue;
+      if (findRunningPid(dataOf(this.folder, machine)) !== undefined) continue;
       const output = fs.readFileSync(join(this.folder, `${machine.name}.log`), 'utf8');
       throw new Error(`${machine.name} has died:\n${output.slice(-4000)}`);
     }
   }
 
   signal(machine: Machine, signal: NodeJS.Signals): void {
-    const pid = findRunning(dataOf(this.folder, machine));
+    const pid = findRunningPid(dataOf(this.folder, machine));
     if (pid === undefined) throw new Error(`${machine.name} does not run`);
     process.kill(pid, signal);
   }
 
   async kill(machine: Machine): Promise<void> {
     this.signal(machine, 'SIGKILL');
-    await until(() => findRunning(dataOf(this.folder, machine)) === undefined);
+    await until(() => findRunningPid(dataOf(this.folder, machine)) === undefined);
   }
 
   start(machine: Machine, env: Record<string, string> = {}): Promise<void> {
@@ -96,12 +96,13 @@ export class StormMachines {
   /** The machine must be down. */
   async replaceDisk({ disk }: StormMachine): Promise<void> {
     await unmountDisk(disk);
-    makeDisk(disk, this.diskMib);
+    createDiskImage(disk, this.diskMib);
   }
 
   async remove(): Promise<void> {
     for (const machine of [...this.storage, ...this.fronts])
-      if (findRunning(dataOf(this.folder, machine)) !== undefined) this.signal(machine, 'SIGCONT');
+      if (findRunningPid(dataOf(this.folder, machine)) !== undefined)
+        this.signal(machine, 'SIGCONT');
     await runOk(launcher, ['cluster', 'down', this.folder]);
     fs.rmSync(join(this.folder, '..'), { recursive: true, force: true });
   }

@@ -8,15 +8,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf, type Random } from '#common';
 import { until } from '#common/testing/until';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { faults, losing } from './faults.ts';
+import { dataLosingFaults, faults } from './faults.ts';
 import type { Figures } from './figures.ts';
-import type { KeptObjects } from './kept-objects.ts';
+import type { WriteOnceObjects } from './kept-objects.ts';
 import type { StormMachines } from './storm-machines.ts';
 
 export interface StormOptions {
   readonly machines: StormMachines;
   readonly figures: Figures;
-  readonly kept: KeptObjects;
+  readonly kept: WriteOnceObjects;
   readonly random: Random;
   /** Keys of `faults`. */
   readonly kinds: readonly string[];
@@ -38,7 +38,7 @@ export async function storm(options: StormOptions): Promise<void> {
     if (beganMs > endMs || options.isOver()) break;
     const machine = machines.storage[random.below(machines.storage.length)];
     if (machine === undefined) throw new Error('no machines');
-    if (losing.has(kind) || kind.startsWith('byte')) await untilWhole(machines);
+    if (dataLosingFaults.has(kind) || kind.startsWith('byte')) await untilRepaired(machines);
     figures.fault = kind;
     const fault = await faults[kind]?.({ machines, machine, random, kept });
     await sleep(Math.max(0, everyMs / 2 - (performance.now() - beganMs)));
@@ -64,7 +64,7 @@ function* kindsInTurn(selected: readonly string[], random: Random): Generator<st
 }
 
 /** Waits for healthy devices, no unrepaired corruption, and a complete repair round. */
-export function untilWhole(machines: StormMachines): Promise<void> {
+export function untilRepaired(machines: StormMachines): Promise<void> {
   const beganMs = performance.now();
   return untilHealthy(machines, ({ copies }) => {
     const { comparedSecondsAgo = Number.POSITIVE_INFINITY } = copies;

@@ -1,7 +1,7 @@
 /** S3 multipart uploads and Swift static large objects. */
 import type { Random } from '#common';
-import type { S3Answer } from '../../support/s3-client.ts';
-import type { KnownName } from './known-name.ts';
+import type { S3ClientResponse } from '../../support/s3-client.ts';
+import type { ObjectModel } from './known-name.ts';
 import { bodyOf } from './labelled-body.ts';
 import type { Dialect, StormClient } from './storm-client.ts';
 
@@ -12,12 +12,12 @@ export interface Upload {
   readonly dialect: Dialect;
   readonly random: Random;
   readonly client: StormClient;
-  readonly known: KnownName;
+  readonly known: ObjectModel;
   readonly write: number;
 }
 
 /** Undefined if the upload failed before its final request. */
-export function putInParts(upload: Upload): Promise<S3Answer | undefined> {
+export function putInParts(upload: Upload): Promise<S3ClientResponse | undefined> {
   return upload.dialect === 's3' ? putMultipart(upload) : putStaticLarge(upload);
 }
 
@@ -26,7 +26,7 @@ async function putMultipart({
   known,
   write,
   random,
-}: Upload): Promise<S3Answer | undefined> {
+}: Upload): Promise<S3ClientResponse | undefined> {
   const path = `/s3/${known.name}`;
   const begun = await client.ask('s3', 'multipart begin', {
     method: 'POST',
@@ -63,7 +63,11 @@ async function putMultipart({
   return answer.body.includes('<Error>') ? { ...answer, status: 500 } : answer;
 }
 
-async function putStaticLarge({ client, known, write }: Upload): Promise<S3Answer | undefined> {
+async function putStaticLarge({
+  client,
+  known,
+  write,
+}: Upload): Promise<S3ClientResponse | undefined> {
   const lengths = [40_000, 30_000];
   const body = bodyOf(known.name, write, 70_000);
   const manifest: { path: string; size_bytes: number }[] = [];

@@ -1,5 +1,5 @@
 /** Commands for flavors, key pairs, server groups, hosts and aggregates. */
-import { done, gone, has, lists, listsBy, older, type Step, says } from './steps.ts';
+import { done, gone, has, lists, listsBy, older, prints, type Step } from './steps.ts';
 
 export const flavors: readonly Step[] = [
   has(
@@ -20,7 +20,7 @@ export const flavors: readonly Step[] = [
   has('flavor create f2 --id auto --private --project friends --project-domain Default --ram 64', {
     'os-flavor-access:is_public': false,
   }),
-  says('flavor create f3 --public --project friends', /--project is only allowed with --private/),
+  prints('flavor create f3 --public --project friends', /--project is only allowed with --private/),
   lists('flavor list --private', 'f2'),
   lists('flavor list --all --min-ram 512 --min-disk 3 --limit 1', 'm1.small'),
   lists('flavor list --public --min-ram 100000'),
@@ -47,10 +47,10 @@ export const keys: readonly Step[] = [
   lists('keypair list --user keeper --user-domain Default', 'k3'),
   // The client's query to the identity service matches all users.
   lists('keypair list --project friends --project-domain Default', 'k1', 'k2', 'k3'),
-  says('keypair show k1 --public-key', /^ssh-ed25519 \S+ me@here$/),
+  prints('keypair show k1 --public-key', /^ssh-ed25519 \S+ me@here$/),
   has('keypair show k3 --user keeper --user-domain Default', { name: 'k3' }),
   // The client's SDK does not send the user.
-  says('keypair delete k3 --user keeper --user-domain Default', /k3 not found/),
+  prints('keypair delete k3 --user keeper --user-domain Default', /k3 not found/),
   ...done('keypair delete k2 k1'),
 ];
 
@@ -62,17 +62,17 @@ export const groups: readonly Step[] = [
   has('server group create close --policy soft-affinity', { policy: 'soft-affinity' }),
   lists('server group list --all-projects --long', 'apart', 'close'),
   // The client's SDK rejects these parameters.
-  says('server group list --offset 1 --limit 1', /Invalid query params/),
+  prints('server group list --offset 1 --limit 1', /Invalid query params/),
   ...done('server group delete close apart'),
 ];
 
 export const hosts: readonly Step[] = [
   listsBy('State', 'hypervisor list --long', 'up', 'up'),
-  says('hypervisor list --matching none', /No hypervisor matching 'none'/),
+  prints('hypervisor list --matching none', /No hypervisor matching 'none'/),
   has('hypervisor list --limit 1', [{ State: 'up' }], 'hypervisor'),
   has('hypervisor list --marker $hypervisor', [{ State: 'up' }]),
-  says('hypervisor list --matching x --limit 1', /--matching is not compatible with/),
-  says('compute service list --service nova-compute -f value -c Host', /^(\S+)/, 'host'),
+  prints('hypervisor list --matching x --limit 1', /--matching is not compatible with/),
+  prints('compute service list --service nova-compute -f value -c Host', /^(\S+)/, 'host'),
   has('compute service list --host $host --service nova-compute --long', [
     { Host: '$host', Status: 'enabled', 'Disabled Reason': null, 'Forced Down': false },
   ]),
@@ -87,10 +87,13 @@ export const hosts: readonly Step[] = [
     listsBy('Zone', 'host list --zone nova', 'nova', 'nova'),
     listsBy('Zone', 'host list --zone none'),
     ...done('host set $host --disable', 'host set $host --enable'),
-    says('host set $host --enable-maintenance', /not implemented|Not supported|HTTP 501/i),
-    says('host set $host --disable-maintenance', /not implemented|Not supported|HTTP 501/i),
-    says('compute agent list --hypervisor xen', /could not be found/),
-    says('compute agent set 1 --agent-version 2 --url http://x --md5hash y', /could not be found/),
+    prints('host set $host --enable-maintenance', /not implemented|Not supported|HTTP 501/i),
+    prints('host set $host --disable-maintenance', /not implemented|Not supported|HTTP 501/i),
+    prints('compute agent list --hypervisor xen', /could not be found/),
+    prints(
+      'compute agent set 1 --agent-version 2 --url http://x --md5hash y',
+      /could not be found/,
+    ),
   ]),
 ];
 

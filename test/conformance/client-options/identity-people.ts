@@ -1,13 +1,13 @@
 /** `openstack …` on domains, projects, users, groups and roles. */
-import { done, gone, has, lists, type Step, says } from './steps.ts';
+import { done, gone, has, lists, prints, type Step } from './steps.ts';
 
-export const people: readonly Step[] = [
+export const identitySteps: readonly Step[] = [
   has('domain create d1 --description d --enable --immutable', {
     description: 'd',
     enabled: true,
     options: { immutable: true },
   }),
-  says('domain set d1 --description e', /immutable/i),
+  prints('domain set d1 --description e', /immutable/i),
   ...done('domain set d1 --no-immutable', 'domain set d1 --name d2 --description e --disable'),
   has('domain show d2', { description: 'e', enabled: false }),
   lists('domain list --enabled --name d2'),
@@ -34,7 +34,7 @@ export const people: readonly Step[] = [
     'project set p3 --domain d2 --no-immutable',
   ),
   has('project show p3 --domain d2 --parents', { c: 'd', tags: ['u'], description: 'e' }),
-  says('project show p1 --domain d2 --children', /\bp3\b|[0-9a-f]{32}/),
+  prints('project show p1 --domain d2 --children', /\bp3\b|[0-9a-f]{32}/),
   ...done(
     'project set p3 --domain d2 --remove-tag u',
     'project set p3 --domain d2 --tag v',
@@ -102,8 +102,8 @@ export const people: readonly Step[] = [
   ...done('group set g1 --domain d2 --name g2 --description e'),
   has('group show g2 --domain d2', { description: 'e' }),
   ...done('group add user g2 u1 --group-domain d2 --user-domain d2'),
-  says('group contains user g2 u1 --group-domain d2 --user-domain d2', /^\w+ in group/),
-  says('group contains user g2 u3 --group-domain d2 --user-domain d2', /not in group/),
+  prints('group contains user g2 u1 --group-domain d2 --user-domain d2', /^\w+ in group/),
+  prints('group contains user g2 u3 --group-domain d2 --user-domain d2', /not in group/),
   lists('group list --domain d2 --long', 'g2'),
   lists('group list --user u1 --user-domain d2', 'g2'),
   lists('user list --domain d2 --group g2', 'u1'),
@@ -137,14 +137,14 @@ export const people: readonly Step[] = [
     'role assignment list --effective --names --user u1 --user-domain d2 --project p1 --project-domain d2',
     [{ Role: 'r2' }],
   ),
-  says('role assignment list --auth-user --auth-project --names -f value -c Role', /^admin$/m),
+  prints('role assignment list --auth-user --auth-project --names -f value -c Role', /^admin$/m),
   ...done(
     'role remove r3 --role-domain d2 --user u1 --user-domain d2 --project p1 --project-domain d2',
     'role remove r2 --group g2 --group-domain d2 --domain d2 --inherited',
     'role remove r2 --user u1 --user-domain d2 --system all',
   ),
-  says('implied role create r2 --implied-role member -f value', /./),
-  says('implied role list -f value', /r2.*member/),
+  prints('implied role create r2 --implied-role member -f value', /./),
+  prints('implied role list -f value', /r2.*member/),
   ...done(
     'implied role delete r2 --implied-role member',
     'group remove user g2 u1 --group-domain d2 --user-domain d2',

@@ -1,5 +1,5 @@
 /** `openstack …` on services, endpoints, credentials, limits, trusts and federation. */
-import { done, has, lists, listsBy, type Step, says } from './steps.ts';
+import { done, has, lists, listsBy, prints, type Step } from './steps.ts';
 
 export const services: readonly Step[] = [
   has('region create r1 --description d', { region: 'r1', description: 'd' }),
@@ -12,7 +12,7 @@ export const services: readonly Step[] = [
   ...done('service set t1 --type milk --name t2 --description e --disable'),
   has('service show t2', { type: 'milk', description: 'e', enabled: false }),
   ...done('service set t2 --enable'),
-  says('service list --long -f value -c Description', /^e$/m),
+  prints('service list --long -f value -c Description', /^e$/m),
   has(
     'endpoint create t2 public http://127.0.0.1:1/a --region r1 --enable',
     { enabled: true },
@@ -41,15 +41,15 @@ export const services: readonly Step[] = [
   ),
   has('endpoint group show eh', { description: 'e', filters: { interface: 'public' } }),
   lists('endpoint group list --project friends --domain Default', 'eh'),
-  says('endpoint group list --endpointgroup eh -f value', /friends|\$friends/),
-  says('endpoint list --endpoint eh -f value', /./),
+  prints('endpoint group list --endpointgroup eh -f value', /friends|\$friends/),
+  prints('endpoint list --endpoint eh -f value', /./),
   ...done(
     'endpoint group remove project eh friends --project-domain Default',
     'endpoint group delete eh',
     'endpoint delete $endpoint $other',
   ),
-  says('catalog show identity -f value -c name', /keystone/),
-  says('catalog list -f value -c Type', /identity/),
+  prints('catalog show identity -f value -c name', /keystone/),
+  prints('catalog list -f value -c Type', /identity/),
 
   has(
     'registered limit create --description d --region r1 --service t2 --default-limit 5 cups',
@@ -90,7 +90,7 @@ export const services: readonly Step[] = [
 
 export const credentials: readonly Step[] = [
   // The password that the other steps use must not change.
-  says(
+  prints(
     'user password set --password x --original-password wrong',
     /401|[Ii]ncorrect|does not match/,
   ),
@@ -99,7 +99,7 @@ export const credentials: readonly Step[] = [
   ...done('credential set $blob --user keeper --type other --data more --project rivals'),
   has('credential show $blob', { blob: 'more', type: 'other', project_id: '$rivals' }),
   ...done('credential delete $blob'),
-  says(
+  prints(
     'ec2 credentials create --project friends --user keeper --user-domain Default --project-domain Default -f value -c access',
     /^(\S+)$/,
     'access',
@@ -119,10 +119,10 @@ export const credentials: readonly Step[] = [
   has('application credential create ad --restricted', { unrestricted: false }),
   lists('application credential list --user admin --user-domain Default', 'ac', 'ad'),
   has('application credential show ac', { description: 'd' }),
-  says('access rule list --user admin --user-domain Default -f value -c ID', /^(\S+)$/, 'rule'),
+  prints('access rule list --user admin --user-domain Default -f value -c ID', /^(\S+)$/, 'rule'),
   has('access rule show $rule', { method: 'GET', service: 'compute' }),
   ...done('application credential delete ac ad', 'access rule delete $rule'),
-  says('trust create admin keeper --project friends --role member', /Could not find role/),
+  prints('trust create admin keeper --project friends --role member', /Could not find role/),
   has(
     'trust create admin keeper --project admin --role member --impersonate --expiration 2099-01-01T00:00:00 --project-domain Default --trustor-domain Default --trustee-domain Default',
     { impersonation: true, deleted_at: null },
@@ -133,15 +133,15 @@ export const credentials: readonly Step[] = [
   ...done('trust delete $trust'),
 
   has('consumer create --description d', { description: 'd' }, 'consumer'),
-  says('consumer show $consumer -f value -c description', /^d$/),
+  prints('consumer show $consumer -f value -c description', /^d$/),
   ...done('consumer set $consumer --description e'),
   listsBy('ID', 'consumer list', '$consumer'),
-  says(
+  prints(
     'request token create --consumer-key $consumer --consumer-secret wrong --project admin --domain Default',
     /not implemented/,
   ),
-  says('request token authorize --request-key none --role member', /not implemented/),
-  says(
+  prints('request token authorize --request-key none --role member', /not implemented/),
+  prints(
     'access token create --consumer-key $consumer --consumer-secret wrong --request-key none --request-secret wrong --verifier x',
     /not implemented/,
   ),
@@ -158,7 +158,7 @@ export const federation: readonly Step[] = [
     enabled: false,
   }),
   // The client's SDK rejects this parameter.
-  says('identity provider list --id idp', /unexpected keyword argument/),
+  prints('identity provider list --id idp', /unexpected keyword argument/),
   listsBy('ID', 'identity provider list --enabled', 'idp'),
   ...done(
     'identity provider set idp --description e --remote-id c --disable',
@@ -171,13 +171,13 @@ export const federation: readonly Step[] = [
   listsBy('ID', 'mapping list', 'm'),
   has('federation protocol create saml2 --identity-provider idp --mapping m', { mapping: 'm' }),
   // The change succeeds, but the client then fails with its output as the error.
-  says('federation protocol set saml2 --identity-provider idp --mapping m', /^<zip object/),
+  prints('federation protocol set saml2 --identity-provider idp --mapping m', /^<zip object/),
   has('federation protocol show saml2 --identity-provider idp', { id: 'saml2' }),
   listsBy('id', 'federation protocol list --identity-provider idp', 'saml2'),
   ...done('federation protocol delete saml2 --identity-provider idp', 'mapping delete m'),
   ...done('identity provider delete idp idq'),
-  says('federation domain list', /./),
-  says('federation project list', /./),
+  prints('federation domain list', /./),
+  prints('federation project list', /./),
   has(
     'service provider create sp --auth-url http://127.0.0.1:1/a --service-provider-url http://127.0.0.1:1/b --description d --enable',
     { enabled: true, description: 'd' },

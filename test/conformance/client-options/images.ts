@@ -1,5 +1,5 @@
 /** `openstack image …`. */
-import { done, gone, has, lists, listsBy, reaches, type Step, says } from './steps.ts';
+import { done, gone, has, lists, listsBy, prints, reaches, type Step } from './steps.ts';
 
 const id = '5d3d4b5c-6f0f-4f0e-9c55-0a1b2c3d4e5f';
 
@@ -35,7 +35,7 @@ export const images: readonly Step[] = [
   has('volume create source --size 1', { name: 'source' }),
   reaches('volume show source', { status: 'available' }),
   // The client warns that it ignores --force.
-  says(
+  prints(
     'image create i6 --volume source --force --disk-format raw --container-format bare -f value',
     /^bare\nraw\n/,
   ),
@@ -43,7 +43,7 @@ export const images: readonly Step[] = [
   ...done('volume delete source'),
   ...[
     ...['--location', '--copy-from', '--checksum', '--store', '--size'].map((option) =>
-      says(`image create i7 ${option} 1`, /no longer supported|not supported|removed/i),
+      prints(`image create i7 ${option} 1`, /no longer supported|not supported|removed/i),
     ),
   ],
   lists('image list --community', 'i1'),

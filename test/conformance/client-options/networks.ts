@@ -1,5 +1,5 @@
 /** `openstack network …`, `subnet …`, `subnet pool …`, `address scope …` and `address group …`. */
-import { done, has, lists, listsBy, type Step, says } from './steps.ts';
+import { done, has, lists, listsBy, prints, type Step } from './steps.ts';
 
 export const networks: readonly Step[] = [
   has('network qos policy create q0', { name: 'q0' }, 'q0'),
@@ -22,15 +22,15 @@ export const networks: readonly Step[] = [
     },
     'n1',
   ),
-  says('network create n2 --external --default', /default external network already exists/),
+  prints('network create n2 --external --default', /default external network already exists/),
   has('network create n2 --no-share --enable --enable-port-security --external --no-tag', {
     shared: false,
     admin_state_up: true,
     'router:external': true,
     is_default: false,
   }),
-  says('network create n3 --transparent-vlan -f value -c name', /n3/),
-  says(
+  prints('network create n3 --transparent-vlan -f value -c name', /n3/),
+  prints(
     'network create n4 --provider-network-type flat --provider-physical-network none -f value -c name',
     /n4/,
   ),
@@ -49,7 +49,7 @@ export const networks: readonly Step[] = [
   lists('network list --any-tags t,u', 'n1'),
   lists('network list --not-tags t --name n1'),
   lists('network list --not-any-tags t --name n1'),
-  says('network list --agent none', /No Agent found/),
+  prints('network list --agent none', /No Agent found/),
   ...done(
     'network set n1 --name n9 --enable --no-share --description e --mtu 1350 --enable-port-security --no-qos-policy --tag u --dns-domain b.example. --internal --no-default',
     'network set n2 --disable --internal',
@@ -66,14 +66,14 @@ export const networks: readonly Step[] = [
     tags: ['t', 'u'],
   }),
   has('network show n2', { 'router:external': true, shared: true, qos_policy_id: '$q0' }),
-  says(
+  prints(
     'network set n2 --provider-network-type vlan --provider-physical-network p --provider-segment 5',
     /provider|physical/i,
   ),
   ...done('network set n9 --extra-property type=str,name=description,value=f'),
   ...done('network unset n9 --tag t', 'network unset n9 --all-tag'),
   ...done('network unset n9 --extra-property name=description,value=f'),
-  says('network set n2 --default', /default external network already exists/),
+  prints('network set n2 --default', /default external network already exists/),
   has('network show n9', { tags: [], description: '' }),
 
   has(
@@ -89,7 +89,7 @@ export const networks: readonly Step[] = [
   lists('address scope list --share', 's2'),
   lists('address scope list --project friends --project-domain Default', 's1'),
   ...done('address scope set s1 --name s3 --share'),
-  says('address scope set s3 --no-share', /./),
+  prints('address scope set s3 --no-share', /./),
   has(
     'address group create a1 --description d --address 10.0.0.0/8 --address 10.1.0.1 --project friends --project-domain Default',
     { description: 'd', project_id: '$friends' },
@@ -154,12 +154,12 @@ export const networks: readonly Step[] = [
     'subnet create s4 --network n3 --subnet-range 10.60.0.0/24 --allocation-pool start=10.60.0.10,end=10.60.0.20 --gateway 10.60.0.254',
     { gateway_ip: '10.60.0.254', allocation_pools: [{ start: '10.60.0.10', end: '10.60.0.20' }] },
   ),
-  says('subnet create s7 --network n9 --use-prefix-delegation True --ip-version 6', /./),
-  says('subnet create s7 --network n9 --network-segment x --subnet-range 10.61.0.0/24', /egment/),
+  prints('subnet create s7 --network n9 --use-prefix-delegation True --ip-version 6', /./),
+  prints('subnet create s7 --network n9 --network-segment x --subnet-range 10.61.0.0/24', /egment/),
   lists('subnet list --long --ip-version 6 --dhcp --network n9', 's6'),
   lists('subnet list --no-dhcp --network n9', 's1'),
   // The client's SDK rejects this parameter.
-  says('subnet list --service-type network:floatingip', /Invalid query params/),
+  prints('subnet list --service-type network:floatingip', /Invalid query params/),
   lists('subnet list --project admin --project-domain Default --network n3 --name s4', 's4'),
   lists('subnet list --gateway 10.60.0.254', 's4'),
   lists('subnet list --subnet-range 10.60.0.0/24', 's4'),
@@ -191,8 +191,8 @@ export const networks: readonly Step[] = [
     'subnet set s5 --no-allocation-pool --allocation-pool start=10.60.0.50,end=10.60.0.60 --no-dns-nameservers --no-host-route --no-tag',
   ),
   has('subnet show s5', { allocation_pools: [{ start: '10.60.0.50', end: '10.60.0.60' }] }),
-  says('subnet set s5 --network-segment none', /egment/),
-  says(
+  prints('subnet set s5 --network-segment none', /egment/),
+  prints(
     'ip availability list --ip-version 6 --project friends --project-domain Default -f value',
     /^\S+ n9 .*$/,
   ),

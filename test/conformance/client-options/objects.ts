@@ -1,11 +1,11 @@
 /** `openstack container …`, `openstack object …`, `openstack object store account …`. */
-import { done, has, lists, type Step, says } from './steps.ts';
+import { done, has, lists, prints, type Step } from './steps.ts';
 
 export const objects: readonly Step[] = [
   has('container create c1 --public --storage-policy default', [{ container: 'c1' }]),
   has('container create c2 c3', [{ container: 'c2' }, { container: 'c3' }]),
-  says('container create c4 --storage-policy none', /400|policy/i),
-  says('container show c1 -f value -c read_acl', /^\.r:\*,\.rlistings$/),
+  prints('container create c4 --storage-policy none', /400|policy/i),
+  prints('container show c1 -f value -c read_acl', /^\.r:\*,\.rlistings$/),
   lists('container list --marker c1 --end-marker c3', 'c2'),
   lists('container list --limit 1 --marker c', 'c1'),
   lists('container list --all --long --marker c1', 'c2', 'c3'),
@@ -29,7 +29,7 @@ export const objects: readonly Step[] = [
   ...done('object store account unset --property k'),
   has('object store account show', { properties: { I: 'j' } }),
   ...done('object store account unset --property i', 'object delete c1 o1'),
-  says('container delete c1', /409|Conflict/),
+  prints('container delete c1', /409|Conflict/),
   ...done('container save c1'),
   lists('container list --prefix c1', 'c1'),
   ...done('container delete --recursive c1', 'container delete c2 c3'),

@@ -1,5 +1,5 @@
 /** `openstack resource …`, `trait …`, `allocation candidate …`. */
-import { done, has, listsBy, type Step, says } from './steps.ts';
+import { done, has, listsBy, prints, type Step } from './steps.ts';
 
 const [first, second] = [
   '11111111-2222-4333-8444-000000000001',
@@ -24,12 +24,12 @@ export const placement: readonly Step[] = [
   has(`${inventory} set ${first} --amend --dry-run --resource CUSTOM_TEA:total=9`, [{ total: 9 }]),
   has(`${inventory} set ${first} --amend --resource CUSTOM_TEA:total=10`, [{ total: 10 }]),
   has(`${inventory} set ${second} --resource CUSTOM_TEA=5`, [{ total: 5 }]),
-  says(`resource provider trait set ${first} --trait CUSTOM_HOT --trait CUSTOM_OLD`, /HOT/),
-  says(
+  prints(`resource provider trait set ${first} --trait CUSTOM_HOT --trait CUSTOM_OLD`, /HOT/),
+  prints(
     `resource provider aggregate set ${first} --aggregate ${aggregate} --generation 99`,
     /409|generation/,
   ),
-  says(`resource provider show ${first} -f value -c generation`, /^(\d+)$/, 'generation'),
+  prints(`resource provider show ${first} -f value -c generation`, /^(\d+)$/, 'generation'),
   has(
     `resource provider aggregate set ${first} --aggregate ${aggregate} --generation $generation`,
     [{ uuid: aggregate }],
@@ -46,12 +46,12 @@ export const placement: readonly Step[] = [
   ].map((by) => listsBy('uuid', `resource provider list ${by}`, first)),
   listsBy('uuid', `resource provider list --in-tree ${first} --forbidden CUSTOM_HOT`, second),
   listsBy('name', 'trait list --name in:CUSTOM_HOT,CUSTOM_NONE', 'CUSTOM_HOT'),
-  says('trait list --associated -f value', /CUSTOM_HOT/),
+  prints('trait list --associated -f value', /CUSTOM_HOT/),
   has(
     `allocation candidate list --resource CUSTOM_TEA=2 --required CUSTOM_HOT --forbidden HW_CPU_X86_AVX --member-of ${aggregate} --limit 1`,
     [{ 'resource provider': first }],
   ),
-  says(
+  prints(
     'allocation candidate list --group 1 --resource CUSTOM_TEA=1 --group 2 --resource CUSTOM_TEA=1 --group-policy isolate -f value',
     new RegExp(first),
   ),
@@ -59,10 +59,10 @@ export const placement: readonly Step[] = [
     `resource provider allocation set ${consumer} --allocation rp=${first},CUSTOM_TEA=2 --allocation rp=${second},CUSTOM_TEA=1 --project-id $friends --user-id $keeper --consumer-type TEA`,
     [{}, {}],
   ),
-  says(`resource provider show ${first} --allocations -f value -c allocations`, /CUSTOM_TEA/),
-  says('resource usage show $friends --user-id $keeper -f value', /CUSTOM_TEA/),
-  says(`resource provider allocation unset ${consumer} --provider ${second}`, /./),
-  says(`resource provider allocation unset ${consumer} --resource-class CUSTOM_TEA`, /^$/),
+  prints(`resource provider show ${first} --allocations -f value -c allocations`, /CUSTOM_TEA/),
+  prints('resource usage show $friends --user-id $keeper -f value', /CUSTOM_TEA/),
+  prints(`resource provider allocation unset ${consumer} --provider ${second}`, /./),
+  prints(`resource provider allocation unset ${consumer} --resource-class CUSTOM_TEA`, /^$/),
   ...done(
     `${inventory} delete ${first} --resource-class CUSTOM_TEA`,
     `resource provider delete ${second}`,

@@ -1,5 +1,5 @@
 /** `openstack port …`, `router …`, `floating ip …`, `security group …` and subcommands. */
-import { done, has, lists, listsBy, type Step, says } from './steps.ts';
+import { done, has, lists, listsBy, prints, type Step } from './steps.ts';
 
 export const ports: readonly Step[] = [
   has('network create m1', { name: 'm1' }, 'm1'),
@@ -43,11 +43,11 @@ export const ports: readonly Step[] = [
   ),
   has('port create p3 --network m1 --numa-policy-required', { numa_affinity_policy: 'required' }),
   has('port create p4 --network m1 --numa-policy-legacy', { numa_affinity_policy: 'legacy' }),
-  says('port create p5 --network m1 --device-profile card -f value -c device_profile', /./),
+  prints('port create p5 --network m1 --device-profile card -f value -c device_profile', /./),
   lists('port list --device-owner test:me --host $host --network m1', 'p1'),
   lists('port list --device-id dev1 --mac-address fa:16:3e:00:00:01 --name p1 --long', 'p1'),
   // The client's SDK rejects this parameter.
-  says('port list --security-group sg0', /Invalid query params/),
+  prints('port list --security-group sg0', /Invalid query params/),
   lists('port list --project admin --project-domain Default --name p1', 'p1'),
   lists('port list --fixed-ip subnet=m1,ip-address=10.70.0.9', 'p1'),
   lists('port list --fixed-ip ip-substring=70.0.9', 'p1'),
@@ -55,7 +55,7 @@ export const ports: readonly Step[] = [
   lists('port list --any-tags t,u', 'p1'),
   lists('port list --network m1 --not-tags t --name p2', 'p2'),
   lists('port list --network m1 --not-any-tags t --name p1'),
-  says('port list --server none', /No server/),
+  prints('port list --server none', /No server/),
   ...done(
     'port set p1 --name p9 --description e --device dev2 --mac-address fa:16:3e:00:00:03 --device-owner test:you --vnic-type direct --dns-domain y.example. --dns-name db --numa-policy-required --enable --no-fixed-ip --fixed-ip subnet=m1,ip-address=10.70.0.10 --no-binding-profile --binding-profile c=d --no-security-group --no-allowed-address --allowed-address ip-address=10.70.0.98 --extra-dhcp-option name=42,value=10.0.0.2 --data-plane-status DOWN --tag u',
     'port set p9 --numa-policy-preferred --qos-policy q0',
@@ -112,8 +112,8 @@ export const routers: readonly Step[] = [
     admin_state_up: true,
     tags: [],
   }),
-  says('router create r3 --distributed', /distributed|not implemented|501/i),
-  says('router create r3 --ha', /\bha\b|not implemented|501/i),
+  prints('router create r3 --distributed', /distributed|not implemented|501/i),
+  prints('router create r3 --ha', /\bha\b|not implemented|501/i),
   lists('router list --name r1 --disable --long', 'r1'),
   lists('router list --name r1 --enable'),
   lists('router list --project friends --project-domain Default'),
@@ -121,7 +121,7 @@ export const routers: readonly Step[] = [
   lists('router list --any-tags t', 'r1'),
   lists('router list --name r1 --not-tags t'),
   lists('router list --name r2 --not-any-tags t', 'r2'),
-  says('router list --agent none', /No Agent found/),
+  prints('router list --agent none', /No Agent found/),
   ...done(
     'router set r1 --name r9 --description e --enable --centralized --no-ha --external-gateway public --fixed-ip ip-address=$outside.78 --enable-snat --tag u --qos-policy q0',
     'router add subnet r9 m1',
@@ -138,8 +138,8 @@ export const routers: readonly Step[] = [
       qos_policy_id: '$q0',
     },
   }),
-  says('router set r9 --distributed', /distributed|not implemented|501/i),
-  says('router set r9 --ha', /\bha\b|not implemented|501/i),
+  prints('router set r9 --distributed', /distributed|not implemented|501/i),
+  prints('router set r9 --ha', /\bha\b|not implemented|501/i),
   ...done(
     'router unset r9 --route destination=10.77.0.0/16,gateway=10.70.0.9 --qos-policy',
     'router set r9 --external-gateway public --no-qos-policy',
@@ -249,9 +249,12 @@ export const groups: readonly Step[] = [
   has('security group rule create sg3 --protocol ipv6-icmp --ethertype IPv6 --icmp-type 128', {
     ether_type: 'IPv6',
   }),
-  says('security group rule list sg3 --protocol tcp --long -f value -c ID', /^$rule\n.*deprecated/),
+  prints(
+    'security group rule list sg3 --protocol tcp --long -f value -c ID',
+    /^$rule\n.*deprecated/,
+  ),
   // The client does not send the ethertype.
-  says('security group rule list sg3 --ingress --ethertype IPv4 -f value -c ID', /$rule/),
+  prints('security group rule list sg3 --ingress --ethertype IPv4 -f value -c ID', /$rule/),
   listsBy('ID', 'security group rule list sg3 --egress --protocol icmp', '$icmp'),
   ...done('security group delete sg1 sg3 sg0'),
 ];
@@ -273,15 +276,18 @@ export const rules: readonly Step[] = [
     'limit',
   ),
   has('network qos rule create q0 --type dscp-marking --dscp-mark 26', { dscp_mark: 26 }, 'mark'),
-  says('network qos rule create q0 --type minimum-bandwidth --min-kbps 5 --egress', /501|implem/i),
-  says('network qos rule create q0 --type minimum-packet-rate --min-kpps 5 --any', /501|implem/i),
+  prints(
+    'network qos rule create q0 --type minimum-bandwidth --min-kbps 5 --egress',
+    /501|implem/i,
+  ),
+  prints('network qos rule create q0 --type minimum-packet-rate --min-kpps 5 --any', /501|implem/i),
   ...done(
     'network qos rule set q0 $limit --max-kbps 2000 --max-burst-kbits 1600 --egress',
     'network qos rule set q0 $mark --dscp-mark 28',
   ),
   has('network qos rule show q0 $limit', { max_kbps: 2000, direction: 'egress' }),
-  says('network qos rule set q0 $limit --min-kbps 5', /./),
-  says('network qos rule set q0 $limit --min-kpps 5 --any', /./),
+  prints('network qos rule set q0 $limit --min-kbps 5', /./),
+  prints('network qos rule set q0 $limit --min-kpps 5 --any', /./),
   ...done('network qos rule set q0 $limit --ingress'),
   has(
     'network rbac create m1 --type network --action access_as_shared --target-project friends --target-project-domain Default --project admin --project-domain Default',
@@ -312,11 +318,11 @@ export const rules: readonly Step[] = [
   has('network trunk create v --parent-port t1 --enable', { admin_state_up: true }),
   ...done('network trunk delete v', 'port delete t1 t2'),
   // Neither resource belongs to a project, although the client has that option.
-  says(
+  prints(
     'network flavor profile create --project admin --project-domain Default --driver ovn',
     /Unrec/,
   ),
-  says(
+  prints(
     'network flavor create fl --service-type L3_ROUTER_NAT --project admin --project-domain Default',
     /Unrecognized/,
   ),
@@ -337,12 +343,12 @@ export const rules: readonly Step[] = [
   has('network flavor profile create --enable --driver ovn', { enabled: true }, 'second'),
   has('network flavor create fn --service-type L3_ROUTER_NAT --enable', { enabled: true }),
   ...done('network flavor delete fn', 'network flavor profile delete $profile $second'),
-  says('network agent list --host $host --long -f value -c ID', /^(\S+)/, 'agent'),
-  says('network agent list --agent-type dhcp -f value -c ID', /^$/),
-  says('network agent list --network m1 -f value', /^$/),
-  says('network agent list --router none', /./),
-  says('network agent set $agent --description d --enable', /cannot be changed here/),
-  says('network auto allocated topology create --check-resources -f value -c id', /./),
+  prints('network agent list --host $host --long -f value -c ID', /^(\S+)/, 'agent'),
+  prints('network agent list --agent-type dhcp -f value -c ID', /^$/),
+  prints('network agent list --network m1 -f value', /^$/),
+  prints('network agent list --router none', /./),
+  prints('network agent set $agent --description d --enable', /cannot be changed here/),
+  prints('network auto allocated topology create --check-resources -f value -c id', /./),
   has(
     'network auto allocated topology create --project friends --project-domain Default --or-show',
     { project_id: 'friends' },

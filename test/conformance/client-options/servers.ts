@@ -1,13 +1,13 @@
 /** `openstack server …` and related commands. */
-import { done, gone, has, lists, listsBy, older, reaches, type Step, says } from './steps.ts';
+import { done, gone, has, lists, listsBy, older, prints, reaches, type Step } from './steps.ts';
 
 const at = (status: string) => ({ status, 'OS-EXT-STS:task_state': null });
 const fast = '--image blank --flavor small';
 
 /** One server with all compatible options, and further servers for the rest. */
 const creations: readonly Step[] = [
-  says('keypair create k1 --public-key $files/key.pub -f value -c name', /k1/),
-  says('compute service list --service nova-compute -f value -c Host', /^(\S+)/, 'host'),
+  prints('keypair create k1 --public-key $files/key.pub -f value -c name', /k1/),
+  prints('compute service list --service nova-compute -f value -c Host', /^(\S+)/, 'host'),
   has('security group create guards', { name: 'guards' }),
   has('flavor create roomy --ram 64 --vcpus 1 --disk 1 --swap 512 --ephemeral 2', {}),
   has(
@@ -46,8 +46,8 @@ const creations: readonly Step[] = [
     `server create nine ${fast} --nic none --block-device source_type=blank,destination_type=volume,volume_size=1,delete_on_termination=true,tag=disk`,
     { name: 'nine' },
   ),
-  says(`server create bad ${fast} --nic none --swap 10`, /Swap drive requested is larger/),
-  says(`server create bad ${fast} --nic none --trusted-image-cert c1`, /not implemented/),
+  prints(`server create bad ${fast} --nic none --swap 10`, /Swap drive requested is larger/),
+  prints(`server create bad ${fast} --nic none --trusted-image-cert c1`, /not implemented/),
   ...['old', 'six', 'seven', 'eight', 'nine'].map((name) =>
     reaches(`server show ${name}`, at('ACTIVE')),
   ),
@@ -74,8 +74,8 @@ const listed: readonly Step[] = [
     ...['--changes-since 2099-01-01T00:00:00Z', '--changes-before 2020-01-01T00:00:00Z'],
     ...['--reservation-id r-none', '--marker uno'],
   ].map((by) => lists(`server list ${by}`)),
-  says('server list --deleted -f value -c Name', /^old$/m),
-  says('server list --changes-since 2020-01-01T00:00:00Z -f value -c Name', /^old$/m),
+  prints('server list --deleted -f value -c Name', /^old$/m),
+  prints('server list --changes-since 2020-01-01T00:00:00Z -f value -c Name', /^old$/m),
 ];
 
 const changed: readonly Step[] = [
@@ -88,16 +88,16 @@ const changed: readonly Step[] = [
   has('server show uno', { 'OS-EXT-SRV-ATTR:hostname': 'host2', tags: ['u'], properties: {} }),
   has('server show uno --diagnostics', {}),
   has('server show uno --topology', {}),
-  says('server reboot uno --soft --wait', /^Complete$/),
-  says('server reboot uno --hard --wait', /^Complete$/),
-  says('console log show uno --lines 1', /./),
-  says('console url show uno --novnc', /http.*token/),
-  says('console url show uno --serial', /ws:.*token/),
+  prints('server reboot uno --soft --wait', /^Complete$/),
+  prints('server reboot uno --hard --wait', /^Complete$/),
+  prints('console log show uno --lines 1', /./),
+  prints('console url show uno --novnc', /http.*token/),
+  prints('console url show uno --serial', /ws:.*token/),
   ...['--spice', '--rdp', '--mks', '--xvpvnc'].map((kind) =>
-    says(`console url show uno ${kind}`, /Unavailable console type/),
+    prints(`console url show uno ${kind}`, /Unavailable console type/),
   ),
   has('server image create uno --name im --property os_x=y --wait', { name: 'im' }),
-  says('image show im -f value -c properties', /os_x/),
+  prints('image show im -f value -c properties', /os_x/),
   reaches('server show uno', at('ACTIVE')),
   has('server backup create uno --name ba --type weekly --rotate 1 --wait', { name: 'ba' }),
   reaches('server show uno', at('ACTIVE')),
@@ -107,9 +107,9 @@ const changed: readonly Step[] = [
     { properties: { e: 'f' }, description: 'g' },
   ),
   has('server rebuild uno --no-key-name --no-user-data --wait', {}),
-  says('server rebuild uno --preserve-ephemeral', /does not support preserving ephemeral/),
+  prints('server rebuild uno --preserve-ephemeral', /does not support preserving ephemeral/),
   has('server show uno', { key_name: null, 'OS-EXT-SRV-ATTR:hostname': 'host3' }),
-  says('server rebuild uno --trusted-image-cert c1', /not implemented/),
+  prints('server rebuild uno --trusted-image-cert c1', /not implemented/),
   has('server rebuild uno --no-trusted-image-certs --wait', {}),
   ...done('server rescue uno --image blank --password z3'),
   reaches('server show uno', at('RESCUE')),
@@ -119,9 +119,9 @@ const changed: readonly Step[] = [
 
 const parts: readonly Step[] = [
   has('server event list uno --long --limit 1', [{}], 'event'),
-  says('server event list uno --changes-since 2099-01-01T00:00:00Z -f value', /^$/),
-  says('server event list uno --changes-before 2020-01-01T00:00:00Z -f value', /^$/),
-  says('server event list uno --marker none -f value', /marker|not found/),
+  prints('server event list uno --changes-since 2099-01-01T00:00:00Z -f value', /^$/),
+  prints('server event list uno --changes-before 2020-01-01T00:00:00Z -f value', /^$/),
+  prints('server event list uno --marker none -f value', /marker|not found/),
   has('volume create data --size 1', {}, 'data'),
   reaches('volume show data', { status: 'available' }),
   has('server add volume uno data --device /dev/vdx --tag t --enable-delete-on-termination', {
@@ -139,7 +139,7 @@ const parts: readonly Step[] = [
   has('port create leg2 --network red', {}, 'leg2'),
   ...done('server add port uno leg2 --tag p'),
   has('server add fixed ip uno red --fixed-ip-address 10.9.0.88 --tag f', {}),
-  says('floating ip create public -f value -c floating_ip_address', /^(\S+)$/, 'ip'),
+  prints('floating ip create public -f value -c floating_ip_address', /^(\S+)$/, 'ip'),
   ...done('server add floating ip uno $ip --fixed-ip-address 10.9.0.88'),
   listsBy('Fixed IP Address', 'floating ip list --floating-ip-address $ip', '10.9.0.88'),
   ...done('server remove floating ip uno $ip', 'floating ip delete $ip'),
@@ -155,36 +155,39 @@ const moved: readonly Step[] = [
   reaches('server show uno', at('SHUTOFF')),
   ...done('server start uno --all-projects'),
   reaches('server show uno', at('ACTIVE')),
-  says('server resize uno --flavor more --wait', /^Complete$/),
-  says('server resize uno --revert', /deprecated/),
+  prints('server resize uno --flavor more --wait', /^Complete$/),
+  prints('server resize uno --revert', /deprecated/),
   reaches('server show uno', at('ACTIVE')),
-  says('server resize uno --flavor more --wait', /^Complete$/),
-  says('server resize uno --confirm', /deprecated/),
+  prints('server resize uno --flavor more --wait', /^Complete$/),
+  prints('server resize uno --confirm', /deprecated/),
   reaches('server show uno', at('ACTIVE')),
   // Options of older microversions. The client warns and ignores them.
-  says(
+  prints(
     'server migrate uno --live-migration --disk-overcommit --wait',
     /^Complete\n.*only supported/,
   ),
-  says('server migrate uno --live-migration --host nowhere', /Compute host nowhere could not/),
-  says(
+  prints('server migrate uno --live-migration --host nowhere', /Compute host nowhere could not/),
+  prints(
     'server migrate uno --live-migration --shared-migration --no-disk-overcommit --wait',
     /^Complete/,
   ),
-  says('server migrate uno --live-migration --block-migration', /is on shared storage/),
+  prints('server migrate uno --live-migration --block-migration', /is on shared storage/),
   reaches('server show uno', at('ACTIVE')),
   has('server migration list --server uno --type resize --status confirmed', [{}], 'move'),
-  says('server migration list --host $host -f value', /./),
-  says('server migration list --limit 1 -f value', /./),
-  says('server migration list --marker none', /marker|not found/),
-  says('server migration list --changes-since 2099-01-01T00:00:00Z -f value', /^$/),
-  says('server migration list --changes-before 2020-01-01T00:00:00Z -f value', /^$/),
-  says('server migration list --project friends --project-domain Default -f value', /^$/),
-  says('server migration list --user keeper --user-domain Default -f value', /^$/),
-  says('server evacuate uno --host nowhere --password p', /Compute host nowhere not found/),
-  ...older([says('server evacuate uno --shared-storage --wait', /is still in use/)]),
-  says('usage list --start 2020-01-01 --end 2099-01-01 -f value -c Servers', /'name': 'uno'/),
-  says('usage show --project admin --start 2020-01-01 --end 2099-01-01 -f value', /'name': 'uno'/),
+  prints('server migration list --host $host -f value', /./),
+  prints('server migration list --limit 1 -f value', /./),
+  prints('server migration list --marker none', /marker|not found/),
+  prints('server migration list --changes-since 2099-01-01T00:00:00Z -f value', /^$/),
+  prints('server migration list --changes-before 2020-01-01T00:00:00Z -f value', /^$/),
+  prints('server migration list --project friends --project-domain Default -f value', /^$/),
+  prints('server migration list --user keeper --user-domain Default -f value', /^$/),
+  prints('server evacuate uno --host nowhere --password p', /Compute host nowhere not found/),
+  ...older([prints('server evacuate uno --shared-storage --wait', /is still in use/)]),
+  prints('usage list --start 2020-01-01 --end 2099-01-01 -f value -c Servers', /'name': 'uno'/),
+  prints(
+    'usage show --project admin --start 2020-01-01 --end 2099-01-01 -f value',
+    /'name': 'uno'/,
+  ),
   ...done('server delete uno --wait'),
   gone('server show uno'),
   ...done('volume delete data', 'port delete leg2'),

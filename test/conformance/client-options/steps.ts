@@ -9,14 +9,14 @@ export type Json =
   | { readonly [name: string]: Json };
 
 /** The expected output: none, matching text, an object with these fields, or a column's values. */
-export type Says =
+export type ExpectedOutput =
   | RegExp
   | { readonly has: Json }
   | { readonly lists: readonly string[]; readonly column: string };
 
 export interface Step {
   readonly command: string;
-  readonly says: Says;
+  readonly says: ExpectedOutput;
   /** Saves the result's ID, or the pattern's first group, as `$name` for later steps. */
   readonly as?: string;
   /** Repeats the command until the output matches. */
@@ -29,7 +29,7 @@ export interface Step {
 export const done = (...commands: readonly string[]): Step[] =>
   commands.map((command) => ({ command, says: /^$/ }));
 
-export const says = (command: string, text: RegExp, as?: string): Step =>
+export const prints = (command: string, text: RegExp, as?: string): Step =>
   as === undefined ? { command, says: text } : { command, says: text, as };
 
 export const has = (command: string, fields: Json, as?: string): Step => {
@@ -63,17 +63,17 @@ export const gone = (command: string): Step => ({
 export const older = (steps: readonly Step[]): Step[] =>
   steps.map((step) => ({ ...step, older: true }));
 
-export interface Printed {
+export interface StepOutput {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-export const asked = ({ command, says }: Step): string =>
+export const commandLineOfStep = ({ command, says }: Step): string =>
   says instanceof RegExp ? command : `${command} -f json`;
 
 /** Describes how the output differs from the expectation. Empty if it matches. */
-export function mismatch({ says }: Step, { code, stdout, stderr }: Printed): string {
+export function mismatch({ says }: Step, { code, stdout, stderr }: StepOutput): string {
   const printed = `${stdout}${stderr}`.trim();
   if (/unrecognized|Traceback|HTTP 500|usage:/.test(printed)) return printed;
   if (says instanceof RegExp) return says.test(printed) ? '' : `${code}: ${printed}`;
@@ -110,7 +110,7 @@ const answerIn = (stdout: string): Json => JSON.parse(stdout.slice(stdout.search
 
 const first = (values: readonly string[]): string => values.find((text) => text !== '') ?? '';
 
-export function filled(step: Step, named: ReadonlyMap<string, string>): Step {
+export function withSavedValues(step: Step, named: ReadonlyMap<string, string>): Step {
   const fill = (text: string) =>
     text.replace(/\\?\$(\w+)/g, (all, name: string) => named.get(name) ?? all);
   const { command, says } = step;
@@ -120,12 +120,12 @@ export function filled(step: Step, named: ReadonlyMap<string, string>): Step {
     says:
       says instanceof RegExp
         ? new RegExp(fill(says.source), says.flags)
-        : (JSON.parse(fill(JSON.stringify(says))) as Says),
+        : (JSON.parse(fill(JSON.stringify(says))) as ExpectedOutput),
   };
 }
 
 /** The value to save for later steps: the result's ID, or the pattern's first group. */
-export function foundIn({ says }: Step, { code, stdout }: Printed): string {
+export function valueToSave({ says }: Step, { code, stdout }: StepOutput): string {
   if (says instanceof RegExp) return says.exec(stdout.trim())?.[1] ?? '';
   if (code !== 0) return '';
   const answer = answerIn(stdout);

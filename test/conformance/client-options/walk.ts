@@ -1,10 +1,10 @@
 /** The order of all steps, and their coverage of the client's options. */
-import { installedCommands, untried, wordsOf } from '../../support/openstack-client.ts';
+import { installedCommands, splitArguments, untried } from '../../support/openstack-client.ts';
 import { steps as networkVerbs } from '../network-verbs.ts';
 import { common } from './common.ts';
 import { aggregates, flavors, hosts, keys, groups as serverGroups } from './compute-kinds.ts';
-import { ground } from './ground.ts';
-import { people } from './identity-people.ts';
+import { setupSteps } from './ground.ts';
+import { identitySteps } from './identity-people.ts';
 import { credentials, federation, services } from './identity-services.ts';
 import { images } from './images.ts';
 import { networks } from './networks.ts';
@@ -16,9 +16,9 @@ import { servers } from './servers.ts';
 import { stacks } from './stacks.ts';
 import type { Step } from './steps.ts';
 
-export const walk: Readonly<Record<string, readonly Step[]>> = {
-  ground,
-  'domains, projects, users, groups, roles': people,
+export const allSteps: Readonly<Record<string, readonly Step[]>> = {
+  ground: setupSteps,
+  'domains, projects, users, groups, roles': identitySteps,
   'regions, services, endpoints, limits, policies': services,
   'credentials, trusts, consumers': credentials,
   federation,
@@ -42,7 +42,7 @@ export const walk: Readonly<Record<string, readonly Step[]>> = {
 };
 
 /** openstack-volume.test.ts covers every option for volumes and secrets. */
-export const groupsWalked = [
+export const testedGroups = [
   ...['common', 'compute.v2', 'identity.v3', 'image.v2', 'network.v2', 'neutronclient.v2'],
   ...['object_store.v1', 'orchestration.v1', 'placement.v1'],
 ].map((name) => `openstack.${name}`);
@@ -54,11 +54,13 @@ export interface Coverage {
 
 /** Compares the installed client's options with those that the steps use. */
 export async function coverage(): Promise<Coverage> {
-  const commands = await installedCommands(groupsWalked);
+  const commands = await installedCommands(testedGroups);
   const calls = [
-    ...Object.values(walk).flatMap((steps) => steps.map(({ command }) => wordsOf(command))),
+    ...Object.values(allSteps).flatMap((steps) =>
+      steps.map(({ command }) => splitArguments(command)),
+    ),
     // All network commands, including those that are refused.
-    ...networkVerbs.map(([command]) => wordsOf(command)),
+    ...networkVerbs.map(([command]) => splitArguments(command)),
   ];
   const left = untried(commands, calls).map((what) => ({
     what,

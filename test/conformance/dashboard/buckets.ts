@@ -5,16 +5,16 @@ import { basename, join } from 'node:path';
 import type { Request } from 'playwright-core';
 import { expect } from 'vitest';
 import { fetch } from '#common/testing/http';
-import type { Person } from './person.ts';
+import type { DashboardUser } from './person.ts';
 
 /** Opens an object of the current folder, and leaves its dialog open. */
-export async function shareLinkOf(person: Person, name: string): Promise<string> {
+export async function shareLinkOf(person: DashboardUser, name: string): Promise<string> {
   await person.link(name).click();
   await person.button('For an hour').click();
   return person.page.getByText('temp_url_sig').textContent().then(String);
 }
 
-export async function useVersions(person: Person): Promise<void> {
+export async function useVersions(person: DashboardUser): Promise<void> {
   const { page } = person;
   const name = '<b> größe 100%.html';
   const upload = (text: string) =>
@@ -56,7 +56,7 @@ export async function useVersions(person: Person): Promise<void> {
 }
 
 /** Only the part whose connection broke is sent twice, and a share link reads the result. */
-export async function uploadMultipart(person: Person, file: string): Promise<void> {
+export async function uploadMultipart(person: DashboardUser, file: string): Promise<void> {
   const { page } = person;
   const content = Buffer.alloc(17 * 1024 ** 2, 'large');
   writeFileSync(file, content);
@@ -74,7 +74,7 @@ export async function uploadMultipart(person: Person, file: string): Promise<voi
   await person.button('Close').click();
 }
 
-export async function dropFolder(person: Person, folder: string): Promise<void> {
+export async function dropFolder(person: DashboardUser, folder: string): Promise<void> {
   mkdirSync(join(folder, 'deep'), { recursive: true });
   writeFileSync(join(folder, 'deep', 'ünten.txt'), 'below');
   const session = await person.page.context().newCDPSession(person.page);

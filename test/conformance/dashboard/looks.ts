@@ -1,19 +1,19 @@
 /** Checks accessibility and overflow of every page, light and dark, wide and narrow. */
 import { expect } from 'vitest';
 import { pages } from './pages.ts';
-import type { Person } from './person.ts';
+import type { DashboardUser } from './person.ts';
 
-export async function lookAround(person: Person): Promise<void> {
+export async function checkAllPages(person: DashboardUser): Promise<void> {
   await person.page.goto(`${person.home}servers?new`);
   for (const path of pages) {
     await person.show(path);
     await person.page.getByRole('heading').first().waitFor();
-    await lookAt(person, path);
+    await checkPage(person, path);
   }
 }
 
 /** Checks the page as it is now. Also saves pictures of it, if `PILEUS_PICTURES` names a folder. */
-export async function lookAt(person: Person, name: string): Promise<void> {
+export async function checkPage(person: DashboardUser, name: string): Promise<void> {
   const { page } = person;
   const folder = process.env.PILEUS_PICTURES;
   const save = (view: string) =>

@@ -28,7 +28,7 @@ const stepsTo = new Function(
   return from < 0 ? 0 : stops.indexOf(target) - from;`,
 ) as (target: unknown) => number;
 
-export class Person {
+export class DashboardUser {
   readonly page: Page;
   /** Console errors and requests to other origins. */
   readonly faults: string[] = [];
@@ -60,7 +60,7 @@ export class Person {
       page.on(end as 'requestfinished', (request) => this.awaited.delete(request));
   }
 
-  static async before(cloud: Pick<TestCloud, 'info'>): Promise<Person> {
+  static async before(cloud: Pick<TestCloud, 'info'>): Promise<DashboardUser> {
     const browser = await chromium.launch({
       executablePath: '/usr/bin/chromium',
       args: ['--no-sandbox', '--disable-gpu', '--font-render-hinting=none', '--disable-lcd-text'],
@@ -69,7 +69,7 @@ export class Person {
     });
     // Animations are rendered on the CPU here.
     const context = await browser.newContext({ reducedMotion: 'reduce' });
-    return new Person(browser, await context.newPage(), cloud);
+    return new DashboardUser(browser, await context.newPage(), cloud);
   }
 
   get home(): string {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { root, TestCloud } from '../../support/cloud.ts';
 import { TestMachines } from '../../support/machines/test-machines.ts';
 import { loadCluster } from './cluster-load.ts';
-import { Person } from './person.ts';
+import { DashboardUser } from './person.ts';
 import { takePictures } from './sheets.ts';
 import { fillBuckets } from './showcase.ts';
 
@@ -15,7 +15,7 @@ async function takeManualPictures(machines: TestMachines): Promise<void> {
   await machines.formCluster({ cloud: { partPower: 6 } }, ['--only', 'storage']);
   const cloud = { info: await machines.get('m1').info() };
   await fillBuckets(cloud);
-  const person = await Person.before(cloud);
+  const person = await DashboardUser.before(cloud);
   const { page } = person;
   const take = async (file: string, path: string, text: string) => {
     await person.show(path);

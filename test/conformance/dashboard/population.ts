@@ -140,15 +140,15 @@ function another(resource: Json, at: number): Json {
 const isResource = (value: unknown): value is Json =>
   isObject(value) && ['id', 'name', 'keypair', 'secret_ref'].some((key) => key in value);
 
-export type Change = (resources: readonly Json[], limit: number) => readonly Json[];
+export type ListTransform = (resources: readonly Json[], limit: number) => readonly Json[];
 
-export const many: Change = (resources, limit) =>
+export const withManyItems: ListTransform = (resources, limit) =>
   Array.from({ length: Math.min(limit, 2_000) }, (_, at) => {
     const resource = resources[at % resources.length] ?? {};
     return at < resources.length ? resource : another(resource, at);
   });
 
-export const named: Change = (resources) =>
+export const withAwkwardNames: ListTransform = (resources) =>
   Array.from({ length: Math.max(names.length, resources.length) }, (_, at) => {
     const resource = resources[at % resources.length] ?? {};
     const name = () => names[at % names.length] ?? '';
@@ -156,8 +156,8 @@ export const named: Change = (resources) =>
   });
 
 /** Passes each list response through `change`, and makes its next page empty. */
-export const changedBy =
-  (change: Change) =>
+export const interceptLists =
+  (change: ListTransform) =>
   async (route: Route): Promise<void> => {
     const { searchParams: query, pathname } = new URL(route.request().url());
     if (route.request().method() !== 'GET' || /\/(auth|me|limits|quota)/.test(pathname))

@@ -8,10 +8,10 @@ import { Provider } from 'oidc-provider';
 import { expect } from 'vitest';
 import type { TestCloud } from '../../support/cloud.ts';
 import type { ProjectClient } from '../../support/project-client.ts';
-import type { Person } from './person.ts';
+import type { DashboardUser } from './person.ts';
 
 interface World {
-  readonly person: Person;
+  readonly person: DashboardUser;
   readonly cloud: Pick<TestCloud, 'data' | 'info'>;
   readonly client: Pick<ProjectClient, 'call'>;
 }

@@ -1,8 +1,8 @@
 /** Dashboard steps that store, reveal and delete a secret, and check price estimates. */
 import { expect } from 'vitest';
-import type { Person } from './person.ts';
+import type { DashboardUser } from './person.ts';
 
-export async function keepSecret(person: Person): Promise<void> {
+export async function exerciseSecret(person: DashboardUser): Promise<void> {
   const { page } = person;
   const text = 'correct horse <b>battery</b>';
   await person.link('Home').click();
@@ -33,7 +33,7 @@ export async function keepSecret(person: Person): Promise<void> {
 }
 
 /** Requires a server with the label `team: red`. */
-export async function setPrices(person: Person): Promise<void> {
+export async function setPrices(person: DashboardUser): Promise<void> {
   const { page } = person;
   await person.link('Costs').click();
   await person.link('Set prices').click();

@@ -5,7 +5,7 @@ import { type BrowserContext, chromium, type Page, type Route } from 'playwright
 import type { TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
 import { pages } from './pages.ts';
-import { changedBy, fill, many, named } from './population.ts';
+import { fill, interceptLists, withAwkwardNames, withManyItems } from './population.ts';
 
 interface View {
   readonly name: string;
@@ -48,11 +48,11 @@ const views: readonly View[] = [
   view('one-dark', [1280, 'dark', 'de']),
   view('one-arabic', [1280, 'light', 'ar']),
   view('one-narrow', [390, 'light', 'ar']),
-  view('many', [1280, 'light', 'en'], { answers: changedBy(many) }),
-  view('many-narrow', [390, 'dark', 'en'], { answers: changedBy(many) }),
-  view('names', [1280, 'dark', 'en'], { answers: changedBy(named) }),
-  view('names-arabic', [1280, 'light', 'ar'], { answers: changedBy(named) }),
-  view('names-narrow', [390, 'light', 'de'], { answers: changedBy(named) }),
+  view('many', [1280, 'light', 'en'], { answers: interceptLists(withManyItems) }),
+  view('many-narrow', [390, 'dark', 'en'], { answers: interceptLists(withManyItems) }),
+  view('names', [1280, 'dark', 'en'], { answers: interceptLists(withAwkwardNames) }),
+  view('names-arabic', [1280, 'light', 'ar'], { answers: interceptLists(withAwkwardNames) }),
+  view('names-narrow', [390, 'light', 'de'], { answers: interceptLists(withAwkwardNames) }),
   view('failing', [1280, 'light', 'en'], { answers: failing }),
   view('failing-narrow', [390, 'dark', 'ar'], { answers: failing }),
   view('slow', [1280, 'light', 'de'], { answers: slow, isWaiting: true }),

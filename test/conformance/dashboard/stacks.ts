@@ -1,6 +1,6 @@
 /** Dashboard steps that create a stack, update it after a preview, and delete it. */
 import { expect } from 'vitest';
-import type { Person } from './person.ts';
+import type { DashboardUser } from './person.ts';
 
 const template = `heat_template_version: 2021-04-16
 parameters: {called: {type: string}}
@@ -10,7 +10,7 @@ resources:
 outputs: {name: {value: {get_attr: [net, name]}}}
 `;
 
-export async function keepStack(person: Person): Promise<void> {
+export async function exerciseStack(person: DashboardUser): Promise<void> {
   const { page } = person;
   await person.link('Stacks').click();
   await person.link('Create stack').click();

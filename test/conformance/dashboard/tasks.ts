@@ -4,13 +4,13 @@ import { generateKeyPairSync } from 'node:crypto';
 import { expect } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import type { Effort, Person } from './person.ts';
+import type { DashboardUser, Effort } from './person.ts';
 
 export interface Task {
   readonly name: string;
   readonly effort: Effort;
   /** `as` is the name for the resources of this run. */
-  readonly run: (person: Person, as: string) => Promise<void>;
+  readonly run: (person: DashboardUser, as: string) => Promise<void>;
   /** Most tasks run by keyboard only, which counts the same clicks. File pickers need the mouse. */
   readonly only?: 'mouse' | 'keys';
 }
@@ -25,7 +25,7 @@ function publicKeyOf(name: string): string {
   return `ssh-ed25519 ${Buffer.concat(sized).toString('base64')} ${name}@home`;
 }
 
-const row = ({ page }: Person, name: string | RegExp) => page.getByRole('row', { name });
+const row = ({ page }: DashboardUser, name: string | RegExp) => page.getByRole('row', { name });
 
 /** Each task creates what later ones need. */
 export const userTasks: readonly Task[] = [

@@ -1,17 +1,17 @@
 /** Request bodies that have no schema: actions, and bodies that handlers parse themselves. */
 import { volumeActions } from '../../../cloud/volume/resources/volume-actions.ts';
 import { serverActions } from '../../../compute-hooks/resources/actions/index.ts';
-import { hollow } from '../../coverage/render.ts';
+import { universalStub } from '../../coverage/render.ts';
 import type { Ids } from './world.ts';
 
-export interface Asked {
+export interface SampleRequest {
   readonly body?: unknown;
   /** For a request that only some microversions accept. */
   readonly version?: string;
   readonly type?: string;
 }
 
-const each = (...names: readonly string[]): Asked[] =>
+const each = (...names: readonly string[]): SampleRequest[] =>
   names.map((name) => ({ body: { [name]: {} } }));
 const limit = () => [{ body: { bandwidth_limit_rule: { max_kbps: 1 } } }];
 const marking = () => [{ body: { dscp_marking_rule: { dscp_mark: 8 } } }];
@@ -29,7 +29,7 @@ const actions = {
       ...(until === undefined ? {} : { version: `2.${until}` }),
     })),
   'POST /volume/v3/volumes/:volume_id/action': () =>
-    each(...volumeActions(hollow()).map(({ name }) => name)),
+    each(...volumeActions(universalStub()).map(({ name }) => name)),
   'POST /volume/v3/snapshots/:snapshot_id/action': () =>
     each('os-reset_status', 'os-force_delete', 'os-unmanage', 'os-update_snapshot_status'),
   'POST /volume/v3/backups/:backup_id/action': () => each('os-reset_status', 'os-force_delete'),
@@ -154,9 +154,10 @@ const actions = {
       type: 'application/json-patch+json',
     },
   ],
-} satisfies Readonly<Record<string, (ids: Ids) => readonly Asked[]>>;
+} satisfies Readonly<Record<string, (ids: Ids) => readonly SampleRequest[]>>;
 
-const requestsByRoute: Readonly<Record<string, (ids: Ids) => readonly Asked[]>> = actions;
+const requestsByRoute: Readonly<Record<string, (ids: Ids) => readonly SampleRequest[]>> = actions;
 
 /** The volume service has each route at two paths, with and without the project. */
-export const givenAt = (name: string) => requestsByRoute[name.replace('/v3/:project_id/', '/v3/')];
+export const explicitRequestsAt = (name: string) =>
+  requestsByRoute[name.replace('/v3/:project_id/', '/v3/')];

@@ -1,6 +1,6 @@
 /** The sweep's unauthorized callers, with their credentials and the IDs that they use. */
-import { type Box, keyOf, type Signer } from './objects.ts';
-import { projectScope, type Team, type World } from './world.ts';
+import { type BucketFixture, keyOf, type Signer } from './objects.ts';
+import { projectScope, type SweepCloud, type Team } from './world.ts';
 
 export type CallerName =
   | 'nobody'
@@ -18,7 +18,7 @@ export interface Caller {
   readonly isNobody: boolean;
 }
 
-export async function callersOf(world: World, team: Team, other: Team): Promise<Caller[]> {
+export async function callersOf(world: SweepCloud, team: Team, other: Team): Promise<Caller[]> {
   const { projectId } = team;
   const elsewhere = `beside-${team.name}`;
   const domain = await world.create('/v3/domains', 'domain', { name: elsewhere });
@@ -42,20 +42,20 @@ export async function callersOf(world: World, team: Team, other: Team): Promise<
 }
 
 /** A credential restricted to one request, which the sweep does not send. */
-async function confined(world: World, team: Team): Promise<string> {
+async function confined(world: SweepCloud, team: Team): Promise<string> {
   const access_rules = [{ service: 'image', method: 'GET', path: '/v2/nothing' }];
   const { token } = await credential(world, team, { name: 'confined', access_rules });
   return token;
 }
 
-async function ended(world: World, team: Team): Promise<string> {
+async function ended(world: SweepCloud, team: Team): Promise<string> {
   const { token, id } = await credential(world, team, { name: 'ended' });
   const path = `/v3/users/${team.userId}/application_credentials/${id}`;
   await world.make({ method: 'DELETE', path, token: team.token });
   return token;
 }
 
-async function credential(world: World, { userId, token: own }: Team, fields: object) {
+async function credential(world: SweepCloud, { userId, token: own }: Team, fields: object) {
   const path = `/v3/users/${userId}/application_credentials`;
   const body = { application_credential: fields };
   const { json } = await world.make({ method: 'POST', path, token: own, body });
@@ -69,10 +69,10 @@ async function credential(world: World, { userId, token: own }: Team, fields: ob
 
 /** The same callers with S3 keys. Those without a project or with access rules have none. */
 export async function signersOf(
-  world: World,
+  world: SweepCloud,
   callers: readonly Caller[],
   team: Team,
-  { box, own }: { readonly box: Box; readonly own: Box },
+  { box, own }: { readonly box: BucketFixture; readonly own: BucketFixture },
 ): Promise<Signer[]> {
   const named = (name: CallerName): Caller => {
     const caller = callers.find((one) => one.name === name);

@@ -2,27 +2,27 @@
 import { plantedSecret } from './stack.ts';
 import type { Ids, Json } from './world.ts';
 
-export interface Making {
+export interface FixtureContext {
   readonly ids: Ids;
   readonly name: string;
   readonly projectId: string;
   readonly userId: string;
 }
 
-export interface Thing {
+export interface Fixture {
   /** `:word` is the ID of an earlier resource. */
   readonly path: string;
   /** The key that wraps the fields, or '' for none. */
   readonly member: string;
   /** The segment before its id in paths. */
   readonly key: string;
-  readonly fields: (making: Making) => Json;
+  readonly fields: (making: FixtureContext) => Json;
   /** The path to poll until the creation has finished. */
   readonly settle?: (ids: Ids) => string;
 }
 
 /** Whether this route creates the fixture. Volume routes exist with and without the project. */
-export function makes(one: Thing, path: string): boolean {
+export function isCreatedBy(one: Fixture, path: string): boolean {
   const plain = (text: string) =>
     text.replace(/^(\/volume\/v3)\/:\w+\//, '$1/').replaceAll(/:\w+/g, ':');
   return plain(one.path) === plain(path);
@@ -31,9 +31,9 @@ export function makes(one: Thing, path: string): boolean {
 const fixture = (
   path: string,
   member: string,
-  fields: Thing['fields'] = ({ name }) => ({ name }),
-  more: Partial<Thing> = {},
-): Thing => ({ path, member, fields, key: path.split('/').at(-1) ?? '', ...more });
+  fields: Fixture['fields'] = ({ name }) => ({ name }),
+  more: Partial<Fixture> = {},
+): Fixture => ({ path, member, fields, key: path.split('/').at(-1) ?? '', ...more });
 
 const network = '/network/v2.0';
 const volume = '/volume/v3/:projects';
@@ -42,9 +42,9 @@ const lbaas = '/load-balancer/v2/lbaas';
 const secret = '/key-manager/v1';
 const publicKey =
   'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINtzfvbxsenGSpEVGam9isK/tKT8Az0XhP93vXcY1mEA guards';
-const volumeNamed = ({ name }: Making): Json => ({ name, size: 1 });
+const volumeNamed = ({ name }: FixtureContext): Json => ({ name, size: 1 });
 
-export const things: readonly Thing[] = [
+export const fixtures: readonly Fixture[] = [
   fixture(`${network}/networks`, 'network'),
   fixture(`${network}/subnets`, 'subnet', ({ name, ids }) => ({
     name,

@@ -4,7 +4,14 @@ import { queryActions, s3Routes } from '../../../proxy/s3/index.ts';
 import { swiftOperations } from '../../../proxy/swift/index.ts';
 import type { Caller } from './callers.ts';
 import type { Probe } from './sweep.ts';
-import { type Answer, type Call, type Client, secretWord, type Team, type World } from './world.ts';
+import {
+  type Call,
+  type Client,
+  canaryWord,
+  type SweepCloud,
+  type SweepResponse,
+  type Team,
+} from './world.ts';
 
 export interface S3Key {
   readonly access: string;
@@ -12,7 +19,7 @@ export interface S3Key {
 }
 
 /** A bucket with an object, a pending upload, and an IAM user without permissions. */
-export interface Box {
+export interface BucketFixture {
   readonly bucket: string;
   readonly uploadId: string;
   readonly key: S3Key;
@@ -45,7 +52,7 @@ export function signed(call: Call, key: S3Key | undefined): Call {
   return { ...call, path: `/s3${path}`, headers: Object.fromEntries(sent) };
 }
 
-export async function keyOf(world: World, userId: string, projectId: string, token: string) {
+export async function keyOf(world: SweepCloud, userId: string, projectId: string, token: string) {
   const path = `/v3/users/${userId}/credentials/OS-EC2`;
   const { json } = await world.make({
     method: 'POST',
@@ -56,19 +63,23 @@ export async function keyOf(world: World, userId: string, projectId: string, tok
   return json.credential as S3Key;
 }
 
-export async function boxOf(client: Client, world: World, team: Team): Promise<Box> {
+export async function createBucketFixture(
+  client: Client,
+  world: SweepCloud,
+  team: Team,
+): Promise<BucketFixture> {
   const key = await keyOf(world, team.userId, team.projectId, team.token);
   const bucket = `box-${team.name}`;
-  const send = async (call: Call): Promise<Answer> => {
+  const send = async (call: Call): Promise<SweepResponse> => {
     const answer = await client.call(signed(call, key));
     if (answer.status >= 300) throw new Error(`${call.method} ${call.path}: ${answer.text}`);
     return answer;
   };
-  const text = ({ text: xml }: Answer, name: string) =>
+  const text = ({ text: xml }: SweepResponse, name: string) =>
     new RegExp(`<${name}>(.*?)</${name}>`).exec(xml)?.[1] ?? '';
   await send({ method: 'PUT', path: `/${bucket}` });
-  const headers = { 'x-amz-meta-word': secretWord };
-  await send({ method: 'PUT', path: `/${bucket}/${object}`, body: secretWord, headers });
+  const headers = { 'x-amz-meta-word': canaryWord };
+  await send({ method: 'PUT', path: `/${bucket}/${object}`, body: canaryWord, headers });
   const upload = await send({ method: 'POST', path: `/${bucket}/${object}?uploads=` });
   const form = (fields: Readonly<Record<string, string>>) => send(formCall(fields));
   await form({ Action: 'CreateUser', UserName: 'powerless' });
@@ -102,7 +113,7 @@ const documents: Readonly<Record<string, string>> = {
   PutObjectLegalHold: '<LegalHold><Status>ON</Status></LegalHold>',
 };
 
-export async function found(client: Client, box: Box): Promise<string> {
+export async function readBucketState(client: Client, box: BucketFixture): Promise<string> {
   const paths = [`/${box.bucket}`, `/${box.bucket}/${object}`, `/${box.bucket}?acl=`];
   const answers = await Promise.all(
     paths.map((path) => client.call(signed({ method: 'GET', path }, box.key))),
@@ -110,10 +121,14 @@ export async function found(client: Client, box: Box): Promise<string> {
   return answers.map(({ text }) => text).join('\n');
 }
 
-export function s3Probes(box: Box, own: Box, signers: readonly Signer[]): readonly Probe[] {
+export function s3Probes(
+  box: BucketFixture,
+  own: BucketFixture,
+  signers: readonly Signer[],
+): readonly Probe[] {
   const source = { 'x-amz-copy-source': `/${box.bucket}/${object}` };
   const call = (
-    at: Box,
+    at: BucketFixture,
     { method, on, query = '', header, operation }: (typeof s3Routes)[number],
   ) => {
     const path = { service: '/', bucket: `/${at.bucket}`, object: `/${at.bucket}/${object}` }[on];
@@ -177,7 +192,11 @@ function parametersOf(action: string): Readonly<Record<string, string>> {
 }
 
 /** Another team has its own IAM users, and can refer to this team's only in roles and policies. */
-export function iamProbes(team: Team, box: Box, signers: readonly Signer[]): readonly Probe[] {
+export function iamProbes(
+  team: Team,
+  box: BucketFixture,
+  signers: readonly Signer[],
+): readonly Probe[] {
   const arns = {
     RoleArn: `arn:aws:iam::${team.projectId}:role/role`,
     PolicyArn: `arn:aws:iam::${team.projectId}:policy/policy`,
@@ -206,7 +225,7 @@ const swiftQueries = ['', 'bulk-delete', 'extract-archive=tar', 'multipart-manif
 
 export function swiftProbes(
   team: Team,
-  { bucket }: Box,
+  { bucket }: BucketFixture,
   callers: readonly Caller[],
 ): readonly Probe[] {
   const levels = { account: '', container: `/${bucket}`, object: `/${bucket}/${object}` };

@@ -15,14 +15,14 @@ import { secretApiRoutes } from '../../../cloud/secret/service.ts';
 import { volumeApiRoutes } from '../../../cloud/volume/service.ts';
 import { placementRoutes } from '../../../compute-hooks/placement/routes.ts';
 import { computeApiRoutes } from '../../../compute-hooks/service.ts';
-import { hollow } from '../../coverage/render.ts';
-import { type Asked, givenAt } from './bodies.ts';
+import { universalStub } from '../../coverage/render.ts';
+import { explicitRequestsAt, type SampleRequest } from './bodies.ts';
 import { examplesOf } from './examples.ts';
-import { makes, things } from './fixtures.ts';
-import { filled, referenceTo } from './references.ts';
+import { fixtures, isCreatedBy } from './fixtures.ts';
+import { referenceTo, withPathIds } from './references.ts';
 import type { Call, Ids, Json } from './world.ts';
 
-export interface Place {
+export interface SweptRoute {
   /** `GET /network/v2.0/networks/:id` */
   readonly name: string;
   readonly service: string;
@@ -30,7 +30,7 @@ export interface Place {
   readonly path: string;
   readonly policy: string;
   /** Requests that refer to `ids`. `own` are the caller's IDs, for the rest of the body. */
-  asked(ids: Ids, references: 'all' | 'needed', own?: Ids): readonly Asked[];
+  asked(ids: Ids, references: 'all' | 'needed', own?: Ids): readonly SampleRequest[];
 }
 
 type AnyRoute = Pick<
@@ -39,23 +39,23 @@ type AnyRoute = Pick<
 >;
 
 const tables: Readonly<Record<string, readonly [prefix: string, routes: readonly AnyRoute[]]>> = {
-  identity: ['', identityRoutes(hollow())],
-  image: ['/image', imageApiRoutes(hollow())],
-  network: ['/network', networkRoutes(hollow())],
-  'key-manager': ['/key-manager', secretApiRoutes(hollow())],
-  volume: ['/volume', volumeApiRoutes(hollow())],
-  compute: ['/compute', computeApiRoutes(hollow())],
-  placement: ['/placement', placementRoutes(hollow())],
-  baremetal: ['/baremetal', bareMetalApiRoutes(hollow())],
-  metric: ['/metric', meteringApiRoutes(hollow())],
-  rating: ['/rating', billingApiRoutes(hollow())],
-  alarming: ['/alarming', alarmApiRoutes(hollow())],
-  'load-balancer': ['/load-balancer', balancerApiRoutes(hollow())],
-  orchestration: ['/orchestration', stackApiRoutes(hollow())],
-  control: ['/control', controlRoutes(hollow())],
+  identity: ['', identityRoutes(universalStub())],
+  image: ['/image', imageApiRoutes(universalStub())],
+  network: ['/network', networkRoutes(universalStub())],
+  'key-manager': ['/key-manager', secretApiRoutes(universalStub())],
+  volume: ['/volume', volumeApiRoutes(universalStub())],
+  compute: ['/compute', computeApiRoutes(universalStub())],
+  placement: ['/placement', placementRoutes(universalStub())],
+  baremetal: ['/baremetal', bareMetalApiRoutes(universalStub())],
+  metric: ['/metric', meteringApiRoutes(universalStub())],
+  rating: ['/rating', billingApiRoutes(universalStub())],
+  alarming: ['/alarming', alarmApiRoutes(universalStub())],
+  'load-balancer': ['/load-balancer', balancerApiRoutes(universalStub())],
+  orchestration: ['/orchestration', stackApiRoutes(universalStub())],
+  control: ['/control', controlRoutes(universalStub())],
 };
 
-export function placesOf(services: readonly string[]): readonly Place[] {
+export function sweptRoutesOf(services: readonly string[]): readonly SweptRoute[] {
   return Object.entries(tables)
     .filter(([service]) => services.length === 0 || services.includes(service))
     .flatMap(([service, [prefix, routes]]) =>
@@ -63,7 +63,7 @@ export function placesOf(services: readonly string[]): readonly Place[] {
     );
 }
 
-function routeOf(service: string, prefix: string, route: AnyRoute): Place {
+function routeOf(service: string, prefix: string, route: AnyRoute): SweptRoute {
   const { method, policy, schema, versions, streams, mediaTypes } = route;
   const path = prefix + route.path;
   const name = `${method} ${path}`;
@@ -72,8 +72,8 @@ function routeOf(service: string, prefix: string, route: AnyRoute): Place {
     version: versions?.until ?? 'latest',
     ...(type === undefined ? {} : { type }),
   };
-  const request: Place['asked'] = (ids, references, own = ids) => {
-    const explicit = givenAt(name)?.(ids);
+  const request: SweptRoute['asked'] = (ids, references, own = ids) => {
+    const explicit = explicitRequestsAt(name)?.(ids);
     if (explicit !== undefined) return explicit;
     if (streams) return [{ body: 'guards' }];
     if (schema === undefined) return [{}];
@@ -97,11 +97,15 @@ function routeOf(service: string, prefix: string, route: AnyRoute): Place {
   };
 }
 
-export function callOf({ method, path, service }: Place, ids: Ids, request: Asked): Call {
+export function callOf(
+  { method, path, service }: SweptRoute,
+  ids: Ids,
+  request: SampleRequest,
+): Call {
   const { body, version, type } = request;
   return {
     method,
-    path: filled(path, ids).path,
+    path: withPathIds(path, ids).path,
     headers: {
       'openstack-api-version': `${service} ${version ?? 'latest'}`,
       ...(type === undefined ? {} : { 'content-type': type }),
@@ -112,7 +116,7 @@ export function callOf({ method, path, service }: Place, ids: Ids, request: Aske
 
 /** The team's own creation request for this route, with these references. */
 function sampleAt(method: Method, path: string, ids: Ids): unknown {
-  const sample = things.find((one) => makes(one, path));
+  const sample = fixtures.find((one) => isCreatedBy(one, path));
   if (method !== 'POST' || sample === undefined) return undefined;
   const { projects: projectId = '', users: userId = '' } = ids;
   const fields = sample.fields({ ids, name: 'guards', projectId, userId });
@@ -152,4 +156,4 @@ function bodiesOfNetwork({
   return [{}, ...more].map((fields) => ({ [member]: { ...base, ...fields } }));
 }
 
-const resources = networkResources(hollow());
+const resources = networkResources(universalStub());

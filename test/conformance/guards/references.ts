@@ -46,7 +46,10 @@ function find(word: string, ids: Ids): string | undefined {
 }
 
 /** Substitutes the team's IDs for the parameters of a path such as `/v2.0/routers/:id`. */
-export function filled(path: string, ids: Ids): { readonly path: string; readonly known: boolean } {
+export function withPathIds(
+  path: string,
+  ids: Ids,
+): { readonly path: string; readonly known: boolean } {
   let known = true;
   const segments = path.split('/');
   const parts = segments.map((segment, at) => {

@@ -1,11 +1,17 @@
 /** Runs the authorization sweep on one cloud and collects the findings. */
 import type { CloudInfo } from '../../support/cloud.ts';
 import { callersOf, signersOf } from './callers.ts';
-import { boxOf, found, iamProbes, s3Probes, swiftProbes } from './objects.ts';
-import { placesOf } from './openstack.ts';
+import {
+  createBucketFixture,
+  iamProbes,
+  readBucketState,
+  s3Probes,
+  swiftProbes,
+} from './objects.ts';
+import { sweptRoutesOf } from './openstack.ts';
 import { leaks } from './secrets.ts';
-import { ask, probesOf, seen } from './sweep.ts';
-import { openClient, secretWord, World } from './world.ts';
+import { probesOf, readTeamState, sendProbes } from './sweep.ts';
+import { canaryWord, openClient, SweepCloud } from './world.ts';
 
 /** Settings for instant creation, no effect on the machine, and no background changes. */
 export const settings = [
@@ -28,16 +34,22 @@ export async function sweep(
 ): Promise<Result> {
   const client = openClient(new URL(info.endpoints.identity).origin);
   try {
-    const world = new World(client, info);
+    const world = new SweepCloud(client, info);
     await world.open();
-    const team = await world.team('first', secretWord);
+    const team = await world.team('first', canaryWord);
     const other = await world.team('second', 'plain');
     const callers = await callersOf(world, team, other);
-    const [box, own] = [await boxOf(client, world, team), await boxOf(client, world, other)];
+    const [box, own] = [
+      await createBucketFixture(client, world, team),
+      await createBucketFixture(client, world, other),
+    ];
     const signers = await signersOf(world, callers, team, { box, own });
-    const routes = only.includes('objects') ? [] : placesOf(only);
+    const routes = only.includes('objects') ? [] : sweptRoutesOf(only);
     const snapshot = async () =>
-      new Map([...(await seen(client, routes, team)), ['the bucket', await found(client, box)]]);
+      new Map([
+        ...(await readTeamState(client, routes, team)),
+        ['the bucket', await readBucketState(client, box)],
+      ]);
     // Some resources are created by their first read.
     await snapshot();
     const before = await snapshot();
@@ -51,8 +63,8 @@ export async function sweep(
             ...swiftProbes(team, box, callers),
           ]),
     ];
-    const words = Object.values(team.ids).filter((id) => id.includes(secretWord));
-    const { findings, unused } = await ask(client, probes, new RegExp(words.join('|'), 'g'));
+    const words = Object.values(team.ids).filter((id) => id.includes(canaryWord));
+    const { findings, unused } = await sendProbes(client, probes, new RegExp(words.join('|'), 'g'));
     const after = await snapshot();
     const changed = [...before].filter(([name, text]) => after.get(name) !== text);
     const reader = callers.find(({ name }) => name === 'reader')?.token ?? '';

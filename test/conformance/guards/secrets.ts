@@ -3,22 +3,22 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { WebSocket } from 'ws';
-import { callOf, type Place } from './openstack.ts';
+import { callOf, type SweptRoute } from './openstack.ts';
 import { plantedSecret } from './stack.ts';
-import { type Json, openClient, type Team, type World } from './world.ts';
+import { type Json, openClient, type SweepCloud, type Team } from './world.ts';
 
-export interface Search {
-  readonly world: World;
+export interface LeakSearch {
+  readonly world: SweepCloud;
   readonly team: Team;
   readonly reader: string;
-  readonly places: readonly Place[];
+  readonly places: readonly SweptRoute[];
   readonly dashboard: string;
   readonly data: string;
 }
 
 type Text = readonly [where: string, text: string];
 
-export async function leaks(search: Search): Promise<string[]> {
+export async function leaks(search: LeakSearch): Promise<string[]> {
   const { world, team, data } = search;
   const updates = await updatesOnSignal(search);
   const audit = await world.make({
@@ -49,7 +49,7 @@ export async function leaks(search: Search): Promise<string[]> {
 }
 
 /** Sends every GET, and those of orchestration for each nested stack too. */
-async function readBy({ world, team, reader: token, places }: Search): Promise<Text[]> {
+async function readBy({ world, team, reader: token, places }: LeakSearch): Promise<Text[]> {
   const path = `/orchestration/v1/${team.projectId}/stacks?show_nested=true`;
   const stacks = (await world.make({ method: 'GET', path, token })).json.stacks as Json[];
   const ofStacks = stacks.map(({ stack_name: name, id }) => ({
@@ -69,7 +69,7 @@ async function readBy({ world, team, reader: token, places }: Search): Promise<T
 }
 
 /** The live updates that the reader and a user without roles get when the stack is signaled. */
-async function updatesOnSignal({ world, team, dashboard }: Search): Promise<Text[]> {
+async function updatesOnSignal({ world, team, dashboard }: LeakSearch): Promise<Text[]> {
   const users = [`reader-${team.name}`, `none-${team.name}`];
   const pages = await Promise.all(users.map((user) => openPage(dashboard, user)));
   const updates = pages.map(async (page, at): Promise<Text> => {

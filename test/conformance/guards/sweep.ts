@@ -9,10 +9,10 @@
  */
 import { type Allowance, allowed, mayList } from './allowed.ts';
 import type { Caller } from './callers.ts';
-import { makes, things } from './fixtures.ts';
-import { callOf, type Place } from './openstack.ts';
-import { filled } from './references.ts';
-import { type Answer, type Call, type Client, secretWord, type Team } from './world.ts';
+import { fixtures, isCreatedBy } from './fixtures.ts';
+import { callOf, type SweptRoute } from './openstack.ts';
+import { withPathIds } from './references.ts';
+import { type Call, type Client, canaryWord, type SweepResponse, type Team } from './world.ts';
 
 export interface Finding {
   /** `other member: PUT /network/v2.0/subnets/:id` */
@@ -37,7 +37,7 @@ const inFlight = 16;
 const volatile = /simple-tenant-usage/;
 
 export function probesOf(
-  routes: readonly Place[],
+  routes: readonly SweptRoute[],
   callers: readonly Caller[],
   { team, other }: { readonly team: Team; readonly other: Team },
 ): Probe[] {
@@ -72,20 +72,20 @@ const as = ({ token }: Caller, call: Call): Call =>
   token === undefined ? call : { ...call, token };
 
 /** Readers may read their project, other teams may create resources, and some lists are public. */
-function isOpen(route: Place, caller: Caller, call: Call, team: Team): boolean {
+function isOpen(route: SweptRoute, caller: Caller, call: Call, team: Team): boolean {
   const isAbout = JSON.stringify([call.path, call.body]).match(idsOf(team)) !== null;
   if (isAbout) return reads(route, caller);
   if (route.method === 'GET') return mayList(route.path, caller.name);
-  return caller.name === 'other member' && things.some((one) => makes(one, route.path));
+  return caller.name === 'other member' && fixtures.some((one) => isCreatedBy(one, route.path));
 }
 
 /** A reader sees the project's resources, but not those of its users. */
-const reads = ({ method, path }: Place, { name }: Caller): boolean =>
+const reads = ({ method, path }: SweptRoute, { name }: Caller): boolean =>
   method === 'GET' && name === 'reader' && !/^\/v3|keypairs/.test(path);
 
 /** Requests to the caller's own path, with another team's IDs everywhere else. */
 function indirect(
-  route: Place,
+  route: SweptRoute,
   callers: readonly Caller[],
   team: Team,
   other: Team,
@@ -151,7 +151,7 @@ export interface Outcome {
 }
 
 /** `hidden` matches IDs that contain the secret word, which refusals may echo. */
-export async function ask(
+export async function sendProbes(
   client: Client,
   probes: readonly Probe[],
   hidden: RegExp,
@@ -193,10 +193,10 @@ const authorizationErrors = new RegExp(
 );
 
 /** Describes the violation, or returns undefined if the caller was refused. */
-function judge(probe: Probe, { status, text }: Answer, hidden: RegExp): string | undefined {
+function judge(probe: Probe, { status, text }: SweepResponse, hidden: RegExp): string | undefined {
   const { caller, only401, isOpen, mayKnow = false } = probe;
   const violation = `${status} ${text.slice(0, 200)}`;
-  if (!mayKnow && text.replaceAll(hidden, '').includes(secretWord)) return `tells: ${violation}`;
+  if (!mayKnow && text.replaceAll(hidden, '').includes(canaryWord)) return `tells: ${violation}`;
   if (status >= 500 && status !== 501) return violation;
   if (caller.isNobody && only401) return status === 401 ? undefined : violation;
   if (status < 400) return isOpen ? undefined : violation;
@@ -205,9 +205,9 @@ function judge(probe: Probe, { status, text }: Answer, hidden: RegExp): string |
   return isUnclear && !isOpen ? violation : undefined;
 }
 
-export async function seen(
+export async function readTeamState(
   client: Client,
-  routes: readonly Place[],
+  routes: readonly SweptRoute[],
   team: Team,
 ): Promise<ReadonlyMap<string, string>> {
   const own = routes.filter(
@@ -215,7 +215,7 @@ export async function seen(
       method === 'GET' &&
       path.includes(':') &&
       !volatile.test(path) &&
-      filled(path, team.ids).known,
+      withPathIds(path, team.ids).known,
   );
   const views = new Map<string, string>();
   for (const route of own) {

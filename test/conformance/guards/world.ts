@@ -3,12 +3,12 @@
 import { Pool } from 'undici';
 import { until } from '#common/testing/until';
 import type { CloudInfo } from '../../support/cloud.ts';
-import { things } from './fixtures.ts';
+import { fixtures } from './fixtures.ts';
 import { stackOf } from './stack.ts';
 
 export type Json = Readonly<Record<string, unknown>>;
 
-export interface Answer {
+export interface SweepResponse {
   readonly status: number;
   readonly text: string;
   readonly json: Json;
@@ -24,7 +24,7 @@ export interface Call {
 }
 
 /** A canary in the names of the first team's resources. No other caller may see it. */
-export const secretWord = 'canary-7f3a';
+export const canaryWord = 'canary-7f3a';
 
 /** A team's resource IDs, by the path segment before the ID, such as `networks`. */
 export type Ids = Readonly<Record<string, string>>;
@@ -38,7 +38,7 @@ export interface Team {
 }
 
 export interface Client {
-  call(call: Call): Promise<Answer>;
+  call(call: Call): Promise<SweepResponse>;
   close(): Promise<void>;
 }
 
@@ -85,7 +85,7 @@ function parsed(text: string): Json {
   }
 }
 
-export class World {
+export class SweepCloud {
   readonly client: Client;
   private readonly admin: CloudInfo['admin'];
   private root = '';
@@ -138,7 +138,7 @@ export class World {
   }
 
   /** Throws on an error, because a sweep with missing resources would prove nothing. */
-  async make(call: Call): Promise<Answer> {
+  async make(call: Call): Promise<SweepResponse> {
     const answer = await this.client.call({ token: this.root, ...call });
     if (answer.status >= 300)
       throw new Error(`${call.method} ${call.path}: ${answer.status} ${answer.text.slice(0, 300)}`);
@@ -197,7 +197,7 @@ export class World {
       resource: 'generic',
       ...this.shared,
     };
-    for (const { path, member, key, fields, settle } of things) {
+    for (const { path, member, key, fields, settle } of fixtures) {
       const inner = fields({ ids, name: `${word}-${key}`, projectId, userId });
       const body = member === '' ? inner : { [member]: inner };
       const at = path.replace(/:(\w+)/g, (_, param: string) => ids[param] ?? param);
@@ -210,7 +210,7 @@ export class World {
   }
 
   private async settled(path: string, member: string, token: string): Promise<void> {
-    const statusIn = ({ json }: Answer) =>
+    const statusIn = ({ json }: SweepResponse) =>
       String((json[member] as Json | undefined)?.status).toLowerCase();
     const answer = await until(
       () => this.make({ method: 'GET', path, token }),

@@ -11,7 +11,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test 
 import { parse, stringify } from 'yaml';
 import { systemClock, systemRandom } from '#common';
 import { until } from '#common/testing/until';
-import { createAuthority, issueCertificate } from '#wire';
+import { createCa, issueCertificate } from '#wire';
 import { launcher, root } from '../../support/cloud.ts';
 import {
   type IsolatedMachine,
@@ -79,7 +79,7 @@ describe.each([
   beforeAll(async () => {
     machine = await startIsolatedMachine(`${machineAddress} ${names.join(' ')}`);
     const parts = { clock: systemClock, random: systemRandom };
-    const ca = await createAuthority({ cluster: 'public', ...parts });
+    const ca = await createCa({ cluster: 'public', ...parts });
     const pair = await issueCertificate({ authority: ca, name: 'proxy', hosts: names, ...parts });
     machine.file('private/pileus.pem', `${pair.certificate}\n`);
     machine.file('private/pileus.pem.key', pair.key);

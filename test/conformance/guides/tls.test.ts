@@ -11,7 +11,7 @@ import { connectWith, request } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { writePair } from '#membership/tls/certificates';
-import { createAuthority, issueCertificate } from '#wire';
+import { createCa, issueCertificate } from '#wire';
 import { pileus, root, runOk, TestCloud } from '../../support/cloud.ts';
 import { type Pebble, startPebble } from '../../support/pebble.ts';
 import { installPrograms } from '../../support/programs.ts';
@@ -76,7 +76,7 @@ test('a missing or expired certificate is reported and stops nothing, and is rep
   retryNow();
   const clock = { ...systemClock, nowUs: () => systemClock.nowUs() - 100 * 86_400e6 };
   const past = { clock, random: systemRandom };
-  const authority = await createAuthority({ cluster: 'past', ...past });
+  const authority = await createCa({ cluster: 'past', ...past });
   const expired = await issueCertificate({
     authority,
     name: 'x',

@@ -9,8 +9,8 @@ import { until } from '#common/testing/until';
 import { freePortBase, run, TestCloud } from '../../support/cloud.ts';
 import { column, OpenStackClient } from '../../support/openstack-client.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
-import { lookAt } from '../dashboard/looks.ts';
-import { Person } from '../dashboard/person.ts';
+import { checkPage } from '../dashboard/looks.ts';
+import { DashboardUser } from '../dashboard/person.ts';
 import { Libvirtd } from './libvirtd.ts';
 import {
   enrollUncleaned,
@@ -118,7 +118,7 @@ test('the node is not reassigned before its disks are erased, despite a power lo
 });
 
 test('the dashboard lists the node and sets maintenance', async () => {
-  const person = await Person.before(cloud);
+  const person = await DashboardUser.before(cloud);
   onTestFinished(() => person.close());
   await person.logIn();
   await person.nav('Bare metal').click();
@@ -126,7 +126,7 @@ test('the dashboard lists the node and sets maintenance', async () => {
   await person.row('metal1').getByRole('button').last().click();
   await person.button('Start maintenance').click();
   await person.row('metal1').getByText('Maintenance', { exact: true }).waitFor();
-  await lookAt(person, 'bare-metal');
+  await checkPage(person, 'bare-metal');
   await client.ok('baremetal node maintenance unset metal1');
 });
 

@@ -12,7 +12,7 @@ import { memoryBytes } from '../../../compute-hooks/drivers/container/cgroups.ts
 import { activeContainers } from '../../../compute-hooks/drivers/container/layout.ts';
 import { freePortBase, runOk } from '../../support/cloud.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
-import { Person } from '../dashboard/person.ts';
+import { DashboardUser } from '../dashboard/person.ts';
 import { ContainerCloud, serversPath } from './container-cloud.ts';
 import { buildContainerImages, buildDebianImage } from './container-images.ts';
 
@@ -39,7 +39,7 @@ const slowly = { timeoutMs: 60_000 };
 test('the dashboard offers containers, with only their images and actions', async () => {
   await world.image(archives.oci, { name: 'web-container' });
   await world.image(archives.oci, { name: 'raw-disk', container_format: 'bare' });
-  const person = await Person.before(world.cloud);
+  const person = await DashboardUser.before(world.cloud);
   onTestFinished(() => person.close());
   const radio = (name: string | RegExp) => person.page.getByRole('radio', { name });
   await person.logIn();

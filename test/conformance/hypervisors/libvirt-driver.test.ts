@@ -9,7 +9,7 @@ import { defaultsOf, silentLogger, systemClock, systemNet } from '#common';
 import { signalProcess } from '#common/system/processes';
 import { until } from '#common/testing/until';
 import {
-  type DriverWorld,
+  type DriverFixture,
   driverContract,
 } from '../../../compute-hooks/drivers/driver.contract.ts';
 import { powerOffGuests } from '../../../compute-hooks/drivers/left-guests.ts';
@@ -46,8 +46,8 @@ const openDriver = (settings: Partial<ComputeSettings>) =>
 
 async function worldOf(
   settings: Partial<ComputeSettings>,
-  kill: DriverWorld['kill'],
-): Promise<DriverWorld> {
+  kill: DriverFixture['kill'],
+): Promise<DriverFixture> {
   let driver = await openDriver(settings);
   return {
     hypervisor: driver,

@@ -13,9 +13,9 @@ export interface Clients {
 }
 
 /** Call it only inside a test, when the clients exist. */
-export type Of = () => Clients;
+export type GetClients = () => Clients;
 
 /** Matches a server with this status and no pending task. */
-export const at = (status: string) => ({ status, 'OS-EXT-STS:task_state': null });
+export const idleWithStatus = (status: string) => ({ status, 'OS-EXT-STS:task_state': null });
 
 /** The time limit for one change on a busy machine. */

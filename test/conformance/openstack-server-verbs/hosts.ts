@@ -1,9 +1,9 @@
 /** Administrator commands for hypervisors, services and aggregates. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function hostVerbs(of: Of): void {
+export function hostVerbs(of: GetClients): void {
   it('hypervisor and compute service', async () => {
     const { admin, older } = of();
     const hypervisors = await admin.json('hypervisor list');

@@ -1,9 +1,9 @@
 /** Commands for flavors, key pairs and server groups. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function kindVerbs(of: Of): void {
+export function kindVerbs(of: GetClients): void {
   it('flavor', async () => {
     const { admin } = of();
     await admin.ok('project create friends');

@@ -3,12 +3,12 @@
 import { expect, it } from 'vitest';
 import { until } from '#common/testing/until';
 import { column } from '../../support/openstack-client.ts';
-import { at, type Of } from './clients.ts';
+import { type GetClients, idleWithStatus } from './clients.ts';
 
 const show = 'server show uno';
 const on = 'OS-EXT-SRV-ATTR:host';
 
-export function moveVerbs(of: Of): void {
+export function moveVerbs(of: GetClients): void {
   it('server resize and migrate, confirmed and reverted', async () => {
     const { admin } = of();
     for (const [go, end] of [
@@ -20,10 +20,10 @@ export function moveVerbs(of: Of): void {
       ['migrate', 'migration confirm'],
     ]) {
       await admin.ok(`server ${go} uno`);
-      await admin.until(show, at('VERIFY_RESIZE'));
+      await admin.until(show, idleWithStatus('VERIFY_RESIZE'));
       // Two of these commands print a deprecation warning.
       expect(await admin.run(`server ${end} uno`)).toMatchObject({ code: 0 });
-      await admin.until(show, at('ACTIVE'));
+      await admin.until(show, idleWithStatus('ACTIVE'));
     }
     const moves = await admin.json('server migration list --server uno');
     expect(column(moves, 'Status').sort()).toEqual([
@@ -54,7 +54,7 @@ export function moveVerbs(of: Of): void {
     await admin.ok(`compute service set ${before} nova-compute --down`);
     // The evacuation starts, but this client fails on the response, which is empty since 2.14.
     expect(await admin.refused('server evacuate uno')).toContain("no attribute 'to_dict'");
-    const { [on]: after } = await admin.until(show, at('ACTIVE'));
+    const { [on]: after } = await admin.until(show, idleWithStatus('ACTIVE'));
     expect(after).not.toBe(before);
     await admin.ok(`compute service set ${before} nova-compute --up`);
   });

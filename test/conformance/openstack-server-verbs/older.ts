@@ -2,9 +2,9 @@
 
 import { expect, it } from 'vitest';
 import { fetch } from '#common/testing/http';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function olderCalls(of: Of): void {
+export function olderCalls(of: GetClients): void {
   it('compute microversion 2.1 proxies the resources of other services', async () => {
     const { admin, cloud } = of();
     const { id: token } = await admin.json('token issue');

@@ -3,12 +3,12 @@
 import { expect, it } from 'vitest';
 import { until } from '#common/testing/until';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
 const show = 'server show uno';
 const disks = 'server volume list uno';
 
-export function partVerbs(of: Of): void {
+export function partVerbs(of: GetClients): void {
   it('server add, update and remove volume', async () => {
     const { admin } = of();
     await admin.ok('volume create vol --size 1');

@@ -2,9 +2,9 @@
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function placementVerbs(of: Of): void {
+export function placementVerbs(of: GetClients): void {
   it('resource class and trait', async () => {
     const { admin } = of();
     await admin.ok('resource class create CUSTOM_CARD');

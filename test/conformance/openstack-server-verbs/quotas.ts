@@ -1,9 +1,9 @@
 /** Commands for quotas, limits, usage and general information. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function quotaVerbs(of: Of): void {
+export function quotaVerbs(of: GetClients): void {
   it('quota, limits and usage', async () => {
     const { admin } = of();
     await admin.ok('project create small');

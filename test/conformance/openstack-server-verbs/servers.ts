@@ -1,7 +1,7 @@
 /** `openstack server …` on one server: attributes, power states, images and consoles. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
-import { at, type Of } from './clients.ts';
+import { type GetClients, idleWithStatus } from './clients.ts';
 
 const show = 'server show uno';
 
@@ -14,7 +14,7 @@ const states = [
   ...[['reboot --hard', 'ACTIVE'] as const, ['rebuild --image blank', 'ACTIVE'] as const],
 ];
 
-export function serverVerbs(of: Of): void {
+export function serverVerbs(of: GetClients): void {
   it('server list, set and unset', async () => {
     const { admin } = of();
     await admin.ok('server set uno --property a=b --tag t --name due --description d');
@@ -31,7 +31,7 @@ export function serverVerbs(of: Of): void {
     const { admin } = of();
     for (const [verb, status] of states) {
       await admin.ok(`server ${verb} uno`);
-      await admin.until(show, at(status));
+      await admin.until(show, idleWithStatus(status));
     }
     await admin.ok('server lock uno --reason tea');
     expect(await admin.json(show)).toMatchObject({ locked: true, locked_reason: 'tea' });
@@ -43,10 +43,10 @@ export function serverVerbs(of: Of): void {
     const { admin } = of();
     await admin.ok('server image create uno --name snap');
     await admin.until('image show snap', { status: 'active' });
-    await admin.until(show, at('ACTIVE'));
+    await admin.until(show, idleWithStatus('ACTIVE'));
     await admin.ok('server backup create uno --name back --type daily --rotate 1');
     await admin.until('image show back', { status: 'active' });
-    await admin.until(show, at('ACTIVE'));
+    await admin.until(show, idleWithStatus('ACTIVE'));
     await admin.ok('server dump create uno');
     const events = await admin.json('server event list uno');
     const actions = column(events, 'Action');
@@ -68,11 +68,11 @@ export function serverVerbs(of: Of): void {
   it('server delete and restore', async () => {
     const { admin } = of();
     await admin.ok('server create gone --image blank --flavor small --nic none');
-    const { id } = await admin.until('server show gone', at('ACTIVE'));
+    const { id } = await admin.until('server show gone', idleWithStatus('ACTIVE'));
     await admin.ok('server delete gone');
-    await admin.until(`server show ${id}`, at('SOFT_DELETED'));
+    await admin.until(`server show ${id}`, idleWithStatus('SOFT_DELETED'));
     await admin.ok(`server restore ${id}`);
-    await admin.until(`server show ${id}`, at('ACTIVE'));
+    await admin.until(`server show ${id}`, idleWithStatus('ACTIVE'));
     await admin.ok('server delete gone --force');
     await admin.gone(`server show ${id}`);
   });

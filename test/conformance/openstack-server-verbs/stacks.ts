@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { until } from '#common/testing/until';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
 const template = `heat_template_version: 2021-04-16
 description: all around a server
@@ -35,7 +35,7 @@ outputs:
   size: {value: {get_attr: [disk, size]}}
 `;
 
-export function stackVerbs(of: Of): void {
+export function stackVerbs(of: GetClients): void {
   it('stack', { timeout: 300_000 }, async () => {
     const { admin, cloud } = of();
     const file = join(cloud.data, '..', 'stack.yaml');

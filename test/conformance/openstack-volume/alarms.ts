@@ -8,7 +8,7 @@ import { expect, it } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
 const seconds = 5;
 
@@ -76,7 +76,7 @@ const named =
   '--time-constraint "name=night;start=0 23 * * *;duration=60;timezone=Europe/Ljubljana" ' +
   '--alarm-action http://a.example --ok-action http://a.example --insufficient-data-action http://a.example';
 
-export function alarmVerbs(of: Of): void {
+export function alarmVerbs(of: GetClients): void {
   it('alarm create, show, state and history, and its actions are called', async () => {
     const { admin } = of();
     const policy = 'metric archive-policy create quick -b 0 -m mean';

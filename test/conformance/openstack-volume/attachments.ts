@@ -1,9 +1,9 @@
 /** `openstack volume attachment …` and `volume transfer request …`, checked over NBD. */
 import { expect, it } from 'vitest';
 import { runOk } from '../../support/cloud.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function attachmentVerbs(of: Of): void {
+export function attachmentVerbs(of: GetClients): void {
   it('volume attachment grants and revokes NBD access', async () => {
     const { admin } = of();
     await admin.ok('volume create disk --size 1 --bootable');

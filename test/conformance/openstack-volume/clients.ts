@@ -10,4 +10,4 @@ export interface Clients {
 }
 
 /** Call it only inside a test, when the clients exist. */
-export type Of = () => Clients;
+export type GetClients = () => Clients;

@@ -1,12 +1,12 @@
 /** `openstack volume group …` and `consistency group …`, which show the same groups. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
 // This client fails on these commands regardless of the response.
 const broken = 'has no attribute';
 
-export function groupVerbs(of: Of): void {
+export function groupVerbs(of: GetClients): void {
   it('volume group type', async () => {
     const { admin } = of();
     const created = await admin.json('volume group type create pair --private --description d');

@@ -2,13 +2,13 @@
 import * as fs from 'node:fs';
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
 const minute = '2026-12-20T10:00:00+00:00';
 const next = '2026-12-20T10:01:00+00:00';
 const range = '--start 2026-12-20T09:00:00Z --stop 2026-12-20T11:00:00Z';
 
-export function metricVerbs(of: Of): void {
+export function metricVerbs(of: GetClients): void {
   it('metric archive-policy, archive-policy-rule, resource-type', async () => {
     const { admin } = of();
     const policy = 'metric archive-policy';

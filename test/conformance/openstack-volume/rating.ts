@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
 const prices = `
 currency: EUR
@@ -13,7 +13,7 @@ lines:
   - { name: Disks, kind: volume, unit: GiB, quantity: size_gib, price: 1000000, per: hour }
 `;
 
-export function ratingVerbs(of: Of): void {
+export function ratingVerbs(of: GetClients): void {
   it('rating info, module, summary, total, report, dataframes', async () => {
     const { admin, member, cloud } = of();
     const token = await admin.ok('token issue -f value -c id');

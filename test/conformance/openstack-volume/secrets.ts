@@ -4,9 +4,9 @@ import { expect, it } from 'vitest';
 import { runOk } from '../../support/cloud.ts';
 import { column } from '../../support/openstack-client.ts';
 import { VolumeApi } from '../../support/volume-api.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function secretVerbs(of: Of): void {
+export function secretVerbs(of: GetClients): void {
   it('secret store, get, update, list, delete', async () => {
     const { admin, cloud } = of();
     const from = `${cloud.data}/secret.b64`;

@@ -1,9 +1,9 @@
 /** Administrator commands: `openstack volume service|host|message …`, `block storage …`. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function serviceVerbs(of: Of): void {
+export function serviceVerbs(of: GetClients): void {
   it('volume service and volume host', async () => {
     const { admin } = of();
     const services = await admin.json('volume service list');

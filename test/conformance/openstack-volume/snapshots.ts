@@ -1,8 +1,8 @@
 /** `openstack volume snapshot …` and `openstack volume backup …`. */
 import { expect, it } from 'vitest';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function snapshotVerbs(of: Of): void {
+export function snapshotVerbs(of: GetClients): void {
   it('volume snapshot', async () => {
     const { admin } = of();
     await admin.ok('volume create disk --size 1');

@@ -1,9 +1,9 @@
 /** `openstack volume type …` and `openstack volume qos …`. */
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function typeVerbs(of: Of): void {
+export function typeVerbs(of: GetClients): void {
   it('volume type', async () => {
     const { admin, member } = of();
     const encrypted =

@@ -2,9 +2,9 @@
 import * as fs from 'node:fs';
 import { expect, it } from 'vitest';
 import { column } from '../../support/openstack-client.ts';
-import type { Of } from './clients.ts';
+import type { GetClients } from './clients.ts';
 
-export function volumeVerbs(of: Of): void {
+export function volumeVerbs(of: GetClients): void {
   it('volume create, empty and from each kind of source', async () => {
     const { admin, cloud } = of();
     const flags = '--availability-zone nova --property colour=blue --hint near=far';

@@ -12,9 +12,9 @@ import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type CloudInfo, run, scratchFolder, TestCloud } from '../../support/cloud.ts';
-import { Keystone, type WantedUser } from '../../support/keystone.ts';
+import { Keystone, type KeystoneUserSpec } from '../../support/keystone.ts';
 
-const users: readonly WantedUser[] = [
+const users: readonly KeystoneUserSpec[] = [
   { project: 'test', name: 'tester', password: 'testing', role: 'admin' },
   { project: 'test2', name: 'tester2', password: 'testing2', role: 'admin' },
   { project: 'test', name: 'tester3', password: 'testing3', role: 'nobody' },

@@ -27,7 +27,7 @@ export async function runFiles(packages: string, names: readonly string[]): Prom
   }
 }
 
-export interface Surroundings {
+export interface GabbiOptions {
   /** The service's port, for files that have only paths. */
   readonly port: number;
   /** The values of `$ENVIRON`. */
@@ -37,7 +37,7 @@ export interface Surroundings {
 export async function runGabbi(
   folder: string,
   names: readonly string[],
-  { port, env }: Surroundings,
+  { port, env }: GabbiOptions,
 ): Promise<Outcome[]> {
   const args = [join(import.meta.dirname, 'files.py'), String(port), folder, ...names];
   const ran = await run('/usr/bin/python3', args, { env, timeoutMs: 1_800_000 });

@@ -10,7 +10,7 @@ import { OpenStackClient } from '../../support/openstack-client.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
 import { guestSettings } from '../stack-lives.ts';
 import { balancerTests, changedTests, network, runHeatTests } from '../stack-tempest.ts';
-import type { Course } from './tempest.ts';
+import type { TempestOptions } from './tempest.ts';
 
 const functional = 'tests/functional/test_lbaasv2.py';
 const member = '10.60.0.201';
@@ -65,7 +65,7 @@ it('passes Heat’s six load balancer tests', { timeout: 1_800_000 }, async () =
     () => client.ok('console log show member'),
     (text) => text.includes('serving'),
   );
-  const course: Course = {
+  const course: TempestOptions = {
     pythonPath: `${tests}:${plugin}`,
     testSecondsMax: 600,
     ended: ({ name, outcome }) => process.stderr.write(`${outcome} ${name}\n`),

@@ -11,7 +11,7 @@ export interface TempestResult {
   readonly outcomes: ReadonlyMap<string, string>;
 }
 
-export interface Ended {
+export interface FinishedTest {
   readonly name: string;
   readonly outcome: 'ok' | 'FAILED' | 'SKIPPED';
   readonly seconds: number;
@@ -82,14 +82,14 @@ function configuration(info: CloudInfo, folder: string, more: Sections): string 
     .join('\n');
 }
 
-export interface Course {
+export interface TempestOptions {
   readonly testSecondsMax?: number;
   readonly secondsMax?: number;
   /** The location of plugins that are not installed. */
   readonly pythonPath?: string;
   readonly concurrency?: number;
   readonly except?: readonly string[];
-  readonly ended?: (test: Ended) => void;
+  readonly ended?: (test: FinishedTest) => void;
 }
 
 /** Runs the matching tests in a temporary workspace. */
@@ -97,7 +97,7 @@ export async function runTempest(
   info: CloudInfo,
   regex: string,
   more: Sections = {},
-  course: Course = {},
+  course: TempestOptions = {},
 ): Promise<TempestResult> {
   const { testSecondsMax = 120, secondsMax = 1_700, concurrency = 2, except = [] } = course;
   const folder = scratchFolder('tempest');
@@ -133,16 +133,16 @@ export async function runTempest(
 const endedLine =
   /^\{\d+\} (?<name>\S+)(?:.*?\[(?<seconds>[\d.]+)s\])?.* \.\.\. (?<outcome>ok|FAILED|SKIPPED)\b/;
 
-function endedIn(lines: readonly string[]): Ended[] {
+function endedIn(lines: readonly string[]): FinishedTest[] {
   return lines.flatMap((line) => {
     const { name = '', seconds = 0, outcome } = endedLine.exec(line)?.groups ?? {};
     return outcome === undefined
       ? []
-      : [{ name, seconds: Number(seconds), outcome: outcome as Ended['outcome'] }];
+      : [{ name, seconds: Number(seconds), outcome: outcome as FinishedTest['outcome'] }];
   });
 }
 
-function byLines(ended: Course['ended']): (text: string) => void {
+function byLines(ended: TempestOptions['ended']): (text: string) => void {
   let rest = '';
   return (text) => {
     const lines = (rest + text).split('\n');

@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { Person } from '../../conformance/dashboard/person.ts';
+import { DashboardUser } from '../../conformance/dashboard/person.ts';
 import { runOk, TestCloud } from '../../support/cloud.ts';
 import { addresses, Guests } from './guests.ts';
 
@@ -127,7 +127,7 @@ describe('load balancers between guests', () => {
   });
 
   test('the dashboard creates one, and shows its health in the topology', async () => {
-    const person = await Person.before(cloud);
+    const person = await DashboardUser.before(cloud);
     const { page } = person;
     try {
       await person.logIn();

@@ -3,7 +3,7 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '#common/testing/until';
-import type { Answer } from '../../../cloud/api/testing/service-cloud.ts';
+import type { ServiceResponse } from '../../../cloud/api/testing/service-cloud.ts';
 import type { TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
 
@@ -35,7 +35,7 @@ export class Guests {
   }
 
   /** Returns the body's first value. */
-  async call(...request: Parameters<ProjectClient['call']>): Promise<Answer['body']> {
+  async call(...request: Parameters<ProjectClient['call']>): Promise<ServiceResponse['body']> {
     return Object.values(await this.client.call(...request))[0];
   }
 

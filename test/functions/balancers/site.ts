@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { until } from '#common/testing/until';
-import type { Answer } from '../../../cloud/api/testing/service-cloud.ts';
+import type { ServiceResponse } from '../../../cloud/api/testing/service-cloud.ts';
 import { startBalancers, type TestBalancers } from '../../../cloud/balancer/testing/service.ts';
 import { sh } from '../../../cloud/network/testing/lab.ts';
 import { TwoHosts } from '../../../cloud/network/testing/two-hosts.ts';
@@ -149,7 +149,7 @@ export class Site {
     return names.length === 24 ? [...new Set(names)].sort().join('') : '';
   }
 
-  async create(listeners: readonly object[], more = {}): Promise<Answer['body']> {
+  async create(listeners: readonly object[], more = {}): Promise<ServiceResponse['body']> {
     const loadbalancer = { vip_subnet_id: this.hosts.id('a subnet'), listeners, ...more };
     const created = await this.api.ok('POST', 'loadbalancers', { loadbalancer });
     await this.settled(created);

@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
-import type { Answer } from '../../../cloud/api/testing/service-cloud.ts';
+import type { ServiceResponse } from '../../../cloud/api/testing/service-cloud.ts';
 import { TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
 
@@ -28,10 +28,11 @@ test('a stack creates, changes and deletes load balancers', async () => {
   );
   onTestFinished(() => cloud.remove());
   const client = new ProjectClient(cloud);
-  const call = async (...request: Parameters<ProjectClient['call']>): Promise<Answer['body']> =>
-    Object.values(await client.call(...request))[0];
+  const call = async (
+    ...request: Parameters<ProjectClient['call']>
+  ): Promise<ServiceResponse['body']> => Object.values(await client.call(...request))[0];
   const read = (path: string) => call('GET', `/load-balancer/v2/lbaas/${path}`);
-  const { projects } = await client.call<Answer['body']>('GET', '/v3/projects?name=admin');
+  const { projects } = await client.call<ServiceResponse['body']>('GET', '/v3/projects?name=admin');
   const stacks = `/orchestration/v1/${projects[0].id}/stacks`;
   const definition = {
     template: fs.readFileSync(join(import.meta.dirname, 'stack.yaml'), 'utf8'),
@@ -60,7 +61,7 @@ test('a stack creates, changes and deletes load balancers', async () => {
   await completes('DELETE');
   for (const path of ['loadbalancers', 'flavorprofiles', 'quotas'])
     expect(await read(path)).toEqual([]);
-  const { usage } = await client.call<Answer['body']>(
+  const { usage } = await client.call<ServiceResponse['body']>(
     'GET',
     '/control/v1/usage?kind=load-balancer',
   );

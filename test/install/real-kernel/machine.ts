@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
-import { type Ran, type RunOptions, run, runOk } from '../../support/cloud.ts';
+import { type RunOptions, type RunResult, run, runOk } from '../../support/cloud.ts';
 import { clientAddress, machineAddress } from './machine-disk.ts';
 
 const timeoutMs = 1_800_000;
@@ -78,7 +78,7 @@ export class Machine {
   }
 
   /** Runs a shell script on the machine, as root. */
-  run(script: string, sshOptions: readonly string[] = []): Promise<Ran> {
+  run(script: string, sshOptions: readonly string[] = []): Promise<RunResult> {
     const ssh = ['ssh', '-n', '-F', this.sshConfig, ...sshOptions, 'machine', `set -e; ${script}`];
     return run('ip', ['netns', 'exec', this.namespace, ...ssh], { timeoutMs });
   }

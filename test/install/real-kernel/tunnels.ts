@@ -1,11 +1,11 @@
 /** Runs on the emulated machine. Two hosts with one port each ping over Geneve; then the second changes from the userspace to the kernel datapath. */
 import { systemClock as clock, systemRandom } from '#common';
-import { Central } from '../../../cloud/network/host/central.ts';
+import { OvnCentral } from '../../../cloud/network/host/central.ts';
 import { attach } from '../../../cloud/network/host/host-network.ts';
 import { HostSwitch } from '../../../cloud/network/host/switch.ts';
 import { sh } from '../../../cloud/network/testing/lab.ts';
 
-const central = new Central('/run/tunnels/c', clock, systemRandom);
+const central = new OvnCentral('/run/tunnels/c', clock, systemRandom);
 const nbctl = (commands: string) =>
   sh(`ovn-nbctl --db=unix:${central.socket} --timeout=60 ${commands}`);
 

@@ -1,6 +1,6 @@
 /** A bucket, and a record of every write to it that was acknowledged. */
 import type { LoopbackMember } from '../../support/loopback-member.ts';
-import type { S3Answer, S3Call, S3Keys } from '../../support/s3-client.ts';
+import type { S3Call, S3ClientResponse, S3Keys } from '../../support/s3-client.ts';
 
 /** Stored in the row, in the device log, and in a blob file. */
 const sizes = [100, 100_000, 3_000_000];
@@ -68,7 +68,7 @@ export class RecordedBucket {
     }
   }
 
-  private async send(at: LoopbackMember, call: S3Call): Promise<S3Answer> {
+  private async send(at: LoopbackMember, call: S3Call): Promise<S3ClientResponse> {
     const path = `/${this.name}${call.path}`;
     const answer = await at.s3(this.keys, { ...call, path });
     if (answer.status < 300) return answer;

@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 import { fetch } from '#common/testing/http';
 import {
   dataOf,
-  machineCalled,
+  getMachineByName,
   readCluster,
   startMachine,
   stopMachine,
@@ -46,13 +46,13 @@ export class ReleasedCluster {
   }
 
   async stop(...names: string[]): Promise<void> {
-    for (const name of names) await stopMachine(this.folder, machineCalled(this.folder, name));
+    for (const name of names) await stopMachine(this.folder, getMachineByName(this.folder, name));
   }
 
   async start(program: 'release' | 'working tree', ...names: string[]): Promise<void> {
     const how = { program: program === 'release' ? this.program.command : [launcher] };
     for (const name of names)
-      await startMachine(this.folder, machineCalled(this.folder, name), how);
+      await startMachine(this.folder, getMachineByName(this.folder, name), how);
   }
 
   /** Runs a command on the controller, with the controller's program, whatever its exit code. */

@@ -1,12 +1,12 @@
 /** A release of this program, out of the repository's history; it runs on the packages that are installed here. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { type DataFolder, findRunning } from '#membership/folder/data-folder';
+import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
 import {
   type CloudInfo,
   launcher,
-  type Ran,
   type RunOptions,
+  type RunResult,
   root,
   run,
   runOk,
@@ -41,7 +41,7 @@ export async function releasedProgram(release: Release): Promise<ReleasedProgram
 
 /** Whether a release, and not the working tree, runs the cloud in this folder. */
 export const runsRelease = (folder: DataFolder): boolean =>
-  fs.readFileSync(`/proc/${findRunning(folder)}/cmdline`, 'utf8').includes(releasesFolder);
+  fs.readFileSync(`/proc/${findRunningPid(folder)}/cmdline`, 'utf8').includes(releasesFolder);
 
 export class ReleasedProgram {
   readonly folder: string;
@@ -57,7 +57,7 @@ export class ReleasedProgram {
   }
 
   /** The launcher is the working tree's, as if that had been installed over the running release. */
-  run(args: readonly string[], options: RunOptions = {}): Promise<Ran> {
+  run(args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
     const env = { PILEUS_LAUNCHER: launcher, ...options.env };
     return run(process.execPath, [...this.command.slice(1), ...args], { ...options, env });
   }

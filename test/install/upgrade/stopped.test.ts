@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { until } from '#common/testing/until';
-import type { NodeLine } from '#membership/call-table';
+import type { NodeListEntry } from '#membership/call-table';
 import { portOf } from '#membership/ports';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import { machineCalled } from '../../../cli/test-cluster/test-cluster.ts';
+import { getMachineByName } from '../../../cli/test-cluster/test-cluster.ts';
 import { ObjectLoad } from '../../cluster/object-load.ts';
 import { launcher, run } from '../../support/cloud.ts';
 import { previousRelease, releases } from './released.ts';
@@ -26,7 +26,7 @@ const refusalOf = (machine: string) =>
 describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (release) => {
   let cluster: ReleasedCluster;
   const loads: ObjectLoad[] = [];
-  const nodes = () => cluster.command<NodeLine[]>('node', 'list');
+  const nodes = () => cluster.command<NodeListEntry[]>('node', 'list');
   const problems = async () => (await cluster.command<CloudStatus>('status')).problems.join('\n');
   const logOf = (name: string) =>
     fs.readFileSync(join(cluster.folder, name, 'log', 'pileus.log'), 'utf8');
@@ -42,7 +42,7 @@ describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (
 
   /** The arguments of `ip` that start a second API node on the controller's machine. */
   function secondApiNode(program: readonly string[], name: string): string[] {
-    const { config, namespace, roles } = machineCalled(cluster.folder, 'front');
+    const { config, namespace, roles } = getMachineByName(cluster.folder, 'front');
     const first = parse(fs.readFileSync(config, 'utf8'));
     const secrets = join(cluster.folder, 'secrets');
     for (const suffix of ['pem', 'key'])
@@ -62,7 +62,7 @@ describe.each(releases.slice(0, releases.indexOf(previousRelease)))('from %s', (
 
   test('an upgraded storage node exits beside the old controller, which lists it as refused', async () => {
     await cluster.stop('z1n1');
-    const { namespace, config } = machineCalled(cluster.folder, 'z1n1');
+    const { namespace, config } = getMachineByName(cluster.folder, 'z1n1');
     const words = ['netns', 'exec', namespace, launcher, 'run', 'storage', '--config', config];
     const { code, stderr } = await run('ip', words);
     expect(stderr).toMatch(refusalOf('The controller'));

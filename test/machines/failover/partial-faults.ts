@@ -4,14 +4,17 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Random } from '#common';
 import { flipWithin } from '../../cluster/storm/flips.ts';
-import type { KeptObjects } from '../../cluster/storm/kept-objects.ts';
+import type { WriteOnceObjects } from '../../cluster/storm/kept-objects.ts';
 import { makeReadOnly, type TestMachine } from '../../support/machines/test-machine.ts';
 import type { MachineFault } from './machine-faults.ts';
 
 const spareBytes = 256 * 1024;
 const endsByItself = async () => undefined;
 
-export function partialFaults(kept: KeptObjects, random: Random): Record<string, MachineFault> {
+export function partialFaults(
+  kept: WriteOnceObjects,
+  random: Random,
+): Record<string, MachineFault> {
   const diskOf = ({ name, disks }: TestMachine) => {
     const disk = disks[random.below(disks.length)];
     if (disk === undefined) throw new Error(`${name} has no disk`);

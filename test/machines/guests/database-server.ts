@@ -7,7 +7,7 @@ import { until } from '#common/testing/until';
 import { files } from '../../../compute-hooks/drivers/qemu/arguments.ts';
 import { DatabaseFiles } from '../../cluster/database/database-guest.ts';
 import { programPath } from '../../cluster/database/postgres-programs.ts';
-import { faultsOfDatabase } from '../../cluster/database/whole-database.ts';
+import { checkDatabase } from '../../cluster/database/whole-database.ts';
 import { runOk } from '../../support/cloud.ts';
 import type { CloudApi } from './cloud-api.ts';
 import { createServer, type GuestCloud, TestServer } from './test-server.ts';
@@ -86,7 +86,7 @@ export class DatabaseServer extends TestServer {
       .get(await this.host())
       .pileus(['volume', 'show', volume, '--json']);
     const [uri = printed] = /nbd\+unix:[^"]+/.exec(printed) ?? [];
-    const faults = await faultsOfDatabase(machines.folder, uri, this.committed);
+    const faults = await checkDatabase(machines.folder, uri, this.committed);
     if (faults.length > 0) throw new Error(faults.join('\n'));
   }
 

@@ -2,7 +2,7 @@
 
 import * as fs from 'node:fs';
 import { until } from '#common/testing/until';
-import { unlessGone } from '../../../cli/test-cluster/simulated-machine.ts';
+import { unlessProcessExited } from '../../../cli/test-cluster/simulated-machine.ts';
 import type { TestMachines } from '../../support/machines/test-machines.ts';
 import type { CloudApi } from './cloud-api.ts';
 
@@ -61,7 +61,7 @@ export class TestServer {
   /** Its QEMU processes. A live migration has two. */
   processes(): { machine: string; pid: number; isStopped: boolean }[] {
     const read = (pid: number, file: string): string =>
-      unlessGone(() => fs.readFileSync(`/proc/${pid}/${file}`, 'utf8')) ?? '';
+      unlessProcessExited(() => fs.readFileSync(`/proc/${pid}/${file}`, 'utf8')) ?? '';
     const isOwn = (pid: number): boolean =>
       read(pid, 'comm').startsWith('qemu') && read(pid, 'cmdline').includes(`guest=${this.id},`);
     return this.cloud.machines.all.flatMap((machine) =>

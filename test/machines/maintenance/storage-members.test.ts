@@ -8,7 +8,7 @@ import aws4 from 'aws4';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import type { DrainLine } from '#membership/status/machine-types';
+import type { DrainStatus } from '#membership/status/machine-types';
 import { version } from '#membership/version';
 import { TestMachines } from '../../support/machines/test-machines.ts';
 import { startClientProbes } from '../failover/client-probes.ts';
@@ -48,7 +48,7 @@ const weights = async () => (await status()).devices.map(({ weight }) => weight)
 const pids = (file: string) =>
   machines.all.map(({ data }) => fs.readFileSync(join(data, 'run', file), 'utf8'));
 
-const untilDrain = (name: string, state: DrainLine['state'] | undefined) =>
+const untilDrain = (name: string, state: DrainStatus['state'] | undefined) =>
   until(async () => {
     const { drain } = (await lineOf(name)) ?? {};
     expect(drain?.state, drain?.text ?? `no drain of ${name}`).toBe(state);

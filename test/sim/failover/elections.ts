@@ -9,7 +9,7 @@ import {
   type Election,
   leaseMs,
 } from '#failover/election/candidate';
-import type { Scene } from './scene.ts';
+import type { SimulationRun } from './scene.ts';
 
 interface Elector {
   readonly name: string;
@@ -19,7 +19,7 @@ interface Elector {
   isBroken: boolean;
 }
 
-export async function runElections(scene: Scene): Promise<void> {
+export async function runElections(scene: SimulationRun): Promise<void> {
   const { clock, random } = scene;
   const lease = { holder: '', untilMs: 0, term: 0 };
   const members = ['m1', 'm2', 'm3'].map(

@@ -2,12 +2,12 @@
 
 import { createHash } from 'node:crypto';
 import { assert, isFailure, type Random, type VirtualClock } from '#common';
-import { World } from '../../../cluster/testing/world.ts';
+import { TestReplicas } from '../../../cluster/testing/world.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
 import { Verdicts } from '../simulation/verdicts.ts';
 
-export class Scene {
-  readonly world: World;
+export class SimulationRun {
+  readonly world: TestReplicas;
   readonly clock: VirtualClock;
   readonly random: Random;
   readonly violations = new Set<string>();
@@ -19,7 +19,7 @@ export class Scene {
 
   constructor(options: SimulationOptions) {
     this.options = options;
-    this.world = new World({ seed: options.seed });
+    this.world = new TestReplicas({ seed: options.seed });
     this.clock = this.world.clock;
     this.random = this.world.random;
   }

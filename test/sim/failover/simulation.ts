@@ -2,11 +2,11 @@
 import { drive } from '../simulation/drive.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
 import { runElections } from './elections.ts';
-import { Scene } from './scene.ts';
+import { SimulationRun } from './scene.ts';
 import { runTakeovers } from './takeovers.ts';
 
 export async function simulateFailover(options: SimulationOptions): Promise<SimulationReport> {
-  const scene = new Scene(options);
+  const scene = new SimulationRun(options);
   await drive(
     scene.clock,
     { failure: undefined },

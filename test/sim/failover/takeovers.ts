@@ -7,7 +7,7 @@ import { Failure } from '#common';
 import { LogRows } from '#failover/ring-log/log-rows';
 import { type LocalCopy, RingLog, takeLogTerm } from '#failover/ring-log/ring-log';
 import { salt } from '../../../cluster/testing/world.ts';
-import type { Scene } from './scene.ts';
+import type { SimulationRun } from './scene.ts';
 
 /** A database whose content is the list of its transaction numbers. */
 class ListCopy implements LocalCopy {
@@ -34,7 +34,7 @@ class ListCopy implements LocalCopy {
   }
 }
 
-export async function runTakeovers(scene: Scene): Promise<void> {
+export async function runTakeovers(scene: SimulationRun): Promise<void> {
   const { world, clock, random } = scene;
   const connect = () =>
     new LogRows({

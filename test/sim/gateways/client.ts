@@ -1,7 +1,7 @@
 /** An NBD client that reconnects like QEMU, seldom flushes, and verifies every read. */
 import type { Random, Timer, VirtualClock } from '#common';
 import type { Moments } from '../volumes/content.ts';
-import type { KnownVolume } from '../volumes/known-volume.ts';
+import type { VolumeModel } from '../volumes/known-volume.ts';
 import { NbdDisk, type NbdDiskParts } from '../volumes/nbd-client.ts';
 import { sectorBytes, stamped, stampsIn } from '../volumes/stamps.ts';
 
@@ -12,7 +12,7 @@ export interface ClientParts extends Pick<NbdDiskParts, 'connect' | 'exportName'
   readonly time: VirtualClock;
   readonly random: Random;
   readonly moments: Moments;
-  readonly model: KnownVolume;
+  readonly model: VolumeModel;
   /** The first of its `clientSectors` sectors. */
   readonly first: number;
   /** It reconnects after this time without a reply, as with TCP keepalive. */

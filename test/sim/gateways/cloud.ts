@@ -9,7 +9,7 @@ import { Network } from '../simulation/network.ts';
 import type { SimulationOptions } from '../simulation/simulation.ts';
 import { Content, Moments } from '../volumes/content.ts';
 import { Gateway } from '../volumes/gateway.ts';
-import { KnownVolume } from '../volumes/known-volume.ts';
+import { VolumeModel } from '../volumes/known-volume.ts';
 import { settingsOf } from '../volumes/settings.ts';
 import { sectorBytes } from '../volumes/stamps.ts';
 import { Mesh } from './mesh.ts';
@@ -99,9 +99,9 @@ export class Cloud {
     return found;
   }
 
-  newModel(sectors: number): KnownVolume {
+  newModel(sectors: number): VolumeModel {
     const { moments, gateways } = this;
-    return new KnownVolume({
+    return new VolumeModel({
       moments,
       id: '',
       number: ++this.models,
@@ -111,7 +111,7 @@ export class Cloud {
   }
 
   /** Uses the default durability. */
-  async newVolume({ sectors }: KnownVolume): Promise<string> {
+  async newVolume({ sectors }: VolumeModel): Promise<string> {
     const wanted = {
       id: randomUuid(this.random),
       name: 'v',

@@ -1,8 +1,8 @@
 /** Faults of gateways, of the links between them, and of devices. */
-import { attempt } from '../../../block-gateway/volumes/points.ts';
+import { bestEffort } from '../../../block-gateway/volumes/points.ts';
 import { fillFor } from '../simulation/full-disks.ts';
 import type { Machine } from '../simulation/machine.ts';
-import { fair } from '../simulation/network.ts';
+import { healthyNetwork } from '../simulation/network.ts';
 import { RingChanges } from '../simulation/ring-changes.ts';
 import type { Gateway } from '../volumes/gateway.ts';
 import type { Cloud } from './cloud.ts';
@@ -66,9 +66,13 @@ export class Faults {
       outage: (forMs) => this.outage(cloud.some(this.machines), forMs),
       replace: () => this.replace(),
       storm: async (forMs) => {
-        network.weather = { ...fair, loss: random.unit() * 0.1, delayMs: random.unit() * 100 };
+        network.weather = {
+          ...healthyNetwork,
+          loss: random.unit() * 0.1,
+          delayMs: random.unit() * 100,
+        };
         await time.sleep(forMs);
-        network.weather = fair;
+        network.weather = healthyNetwork;
       },
       full: (forMs) => {
         this.wasFull = true;
@@ -127,6 +131,6 @@ export class Faults {
     await machine.start();
     // As in production, the refill starts at once.
     const { front } = this.cloud.some(this.cloud.gateways);
-    await front.ask(() => attempt(() => front.pass((replicator) => replicator.repairOnce())));
+    await front.ask(() => bestEffort(() => front.pass((replicator) => replicator.repairOnce())));
   }
 }

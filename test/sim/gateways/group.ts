@@ -1,15 +1,15 @@
 /** Two volumes that are the halves of one model, to check group snapshots and multi-attach. */
-import type { KnownVolume } from '../volumes/known-volume.ts';
+import type { VolumeModel } from '../volumes/known-volume.ts';
 import { sectorBytes, stampsIn } from '../volumes/stamps.ts';
 import { Client, clientSectors } from './client.ts';
 import type { Cloud } from './cloud.ts';
-import { entrances } from './mesh.ts';
+import { nbdSockets } from './mesh.ts';
 
 export class Group {
   readonly clients: Client[] = [];
   readonly volumes: string[] = [];
   private readonly cloud: Cloud;
-  private readonly model: KnownVolume;
+  private readonly model: VolumeModel;
   private readonly hasReaders: boolean;
   private snapshots = 0;
 
@@ -42,7 +42,7 @@ export class Group {
           timeoutMs: 8000,
           onlyReads: readers.has(id),
           connect: (party) =>
-            (readers.get(id) ?? cloud.some(cloud.gateways)).connect(party, entrances.external),
+            (readers.get(id) ?? cloud.some(cloud.gateways)).connect(party, nbdSockets.external),
           report: (violation) => cloud.report(`the client "${id}": ${violation}`),
         });
         this.clients.push(client.start());

@@ -21,7 +21,7 @@ interface Exchange {
 
 type Call = (...args: unknown[]) => Promise<unknown>;
 
-export const entrances = { guest: '/run/guests.sock', external: '/run/external.sock' } as const;
+export const nbdSockets = { guest: '/run/guests.sock', external: '/run/external.sock' } as const;
 const heartbeatMs = 500;
 const silenceMsMax = 3000;
 
@@ -47,8 +47,8 @@ export class Mesh {
     const { volumes, server } = started;
     this.nodes.set(volumes.routerParts.context.gateway, node);
     PeerRouter.install(volumes, this.peersOf(node), createMetrics());
-    listen(node, entrances.guest, (socket) => server.accept(socket, { local: false, host: name }));
-    listen(node, entrances.external, (socket) =>
+    listen(node, nbdSockets.guest, (socket) => server.accept(socket, { local: false, host: name }));
+    listen(node, nbdSockets.external, (socket) =>
       server.accept(socket, { local: false, remote: true }),
     );
   }

@@ -1,9 +1,9 @@
 /** A server with one disk, which is live-migrated, or evacuated if its machine seems dead. */
 import type { Gateway } from '../volumes/gateway.ts';
-import type { KnownVolume } from '../volumes/known-volume.ts';
+import type { VolumeModel } from '../volumes/known-volume.ts';
 import { Client, clientSectors } from './client.ts';
 import type { Cloud } from './cloud.ts';
-import { entrances } from './mesh.ts';
+import { nbdSockets } from './mesh.ts';
 
 const attachment = 'root';
 
@@ -15,7 +15,7 @@ export class Server {
   /** Its machines do not lose power while this is set. */
   isMoving = false;
   private readonly cloud: Cloud;
-  private readonly model: KnownVolume;
+  private readonly model: VolumeModel;
 
   constructor(cloud: Cloud) {
     this.cloud = cloud;
@@ -81,7 +81,7 @@ export class Server {
       model,
       exportName,
       first: 0,
-      connect: (party) => host.connect(party, entrances.guest),
+      connect: (party) => host.connect(party, nbdSockets.guest),
       report: (violation) => cloud.report(`the guest on ${host.name}: ${violation}`),
     });
     this.guests.push(guest);

@@ -8,9 +8,9 @@ import {
   type HostLeases,
   recoverHost,
 } from '../../../compute-hooks/availability/host-recovery.ts';
-import type { LeaseWorld, Machine } from './machine.ts';
+import type { LeaseEnvironment, Machine } from './machine.ts';
 
-export interface Cloud extends LeaseWorld {
+export interface Cloud extends LeaseEnvironment {
   /** Server → host. Each new term works on a copy. */
   hosts: Map<string, string>;
   term: number;

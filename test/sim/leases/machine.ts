@@ -4,7 +4,7 @@ import { type GuestGuard, LeaseHolder } from '../../../compute-hooks/availabilit
 import { LeaseMonitor } from '../../../compute-hooks/availability/lease-monitor.ts';
 import type { Lease, LeaseStore } from '../../../compute-hooks/availability/lease-store.ts';
 
-export interface LeaseWorld {
+export interface LeaseEnvironment {
   readonly clock: VirtualClock;
   readonly random: Random;
   /** Modeled as linearizable. The cluster simulation checks that of real rows. */
@@ -15,7 +15,7 @@ export interface LeaseWorld {
   check(): void;
 }
 
-export type Link = 'fine' | 'slow' | 'cut' | 'deaf';
+export type LinkCondition = 'fine' | 'slow' | 'cut' | 'deaf';
 
 const timeoutMs = 5_000;
 export const delayMsMax = 50_000;
@@ -23,16 +23,16 @@ export const delayMsMax = 50_000;
 export class Machine {
   readonly name: string;
   readonly guests = new Set<string>();
-  link: Link = 'fine';
+  link: LinkCondition = 'fine';
   frozenUntilMs = 0;
   process: { readonly holder: LeaseHolder; readonly monitor: LeaseMonitor } | undefined;
-  private readonly world: LeaseWorld;
+  private readonly world: LeaseEnvironment;
   private readonly rate: number;
   /** The watchdog's deadline, which outlives the process. */
   private deadlineMs: number | undefined;
   private life = 0;
 
-  constructor(name: string, world: LeaseWorld) {
+  constructor(name: string, world: LeaseEnvironment) {
     this.name = name;
     this.world = world;
     this.rate = 0.9 + world.random.below(200) / 1_000;

@@ -7,7 +7,7 @@ import { addressOf } from '#membership/ports';
 import type { ClusterRecord, MemberEntry } from '#membership/record/cluster-record';
 import { newDevice } from '#membership/ring/ring-calls';
 import { buildClusterRing } from '#ring';
-import type { Scene } from '../failover/scene.ts';
+import type { SimulationRun } from '../failover/scene.ts';
 import { HostClock } from '../simulation/host-clock.ts';
 import { Checks } from './checks.ts';
 import { Copies } from './devices.ts';
@@ -27,7 +27,7 @@ export const machineNumber = (number: number) => ({
 });
 
 export class SimCluster {
-  readonly scene: Scene;
+  readonly scene: SimulationRun;
   readonly network: MemberNetwork;
   readonly copies: Copies;
   readonly checks: Checks;
@@ -38,7 +38,7 @@ export class SimCluster {
   private failure: unknown;
   private deviceCount = 0;
 
-  constructor(scene: Scene) {
+  constructor(scene: SimulationRun) {
     this.scene = scene;
     this.network = new MemberNetwork(scene);
     const value = firstRecord(this.newDeviceIds(3));

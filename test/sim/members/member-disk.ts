@@ -1,7 +1,7 @@
 /** A member's data folder in memory. It outlasts the process, and its writes take virtual time. */
 import { type Clock, type Random, silentLogger } from '#common';
 import { type ClusterMap, decodeMap } from '#membership/cluster-map';
-import type { KeptChange } from '#membership/folder/change-file';
+import type { RingChangeStore } from '#membership/folder/change-file';
 import { FileReplica } from '#membership/members/file-replica';
 import type { CopyVersion } from '#membership/members/identity/identity-replica';
 import type { MemberStore } from '#membership/members/member-store';
@@ -49,7 +49,7 @@ export class MemberDisk {
     this.files.set(path, Buffer.from(JSON.stringify(value)).toString('base64'));
   }
 
-  get ringChange(): KeptChange {
+  get ringChange(): RingChangeStore {
     const path = 'ring/change.json';
     return { load: () => this.readJson(path), save: (change) => this.writeJson(path, change) };
   }

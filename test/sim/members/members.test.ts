@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Scene } from '../failover/scene.ts';
+import { SimulationRun } from '../failover/scene.ts';
 import { SimCluster } from './cluster.ts';
 import { applicationOf } from './operator.ts';
 import { simulateMembers } from './simulation.ts';
@@ -20,7 +20,7 @@ test('the same seed gives the same run', async () => {
 });
 
 test('a late duplicate of a join request leaves the machine its device IDs', async () => {
-  const cluster = new SimCluster(new Scene({ seed: 1, days: 1 }));
+  const cluster = new SimCluster(new SimulationRun({ seed: 1, days: 1 }));
   const admit = async () => {
     await cluster.processes.get('m1')?.role.admit(applicationOf(3));
     return cluster.checks.record.members.at(-1)?.devices.map(({ id }) => id);

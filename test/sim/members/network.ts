@@ -3,7 +3,7 @@ import { Duplex } from 'node:stream';
 import type { Mesh } from '#membership/members/mesh/mesh';
 import { type MeshTransport, memberUnreachable } from '#membership/members/mesh/transport';
 import { readLine } from '#wire/rpc/read-line';
-import type { Scene } from '../failover/scene.ts';
+import type { SimulationRun } from '../failover/scene.ts';
 import type { HostClock } from '../simulation/host-clock.ts';
 
 /** One life of a member's process. */
@@ -22,10 +22,10 @@ export class MemberNetwork {
   readonly cuts = new Set<string>();
   /** One packet in so many is delayed by up to three seconds. */
   delayOdds = Number.POSITIVE_INFINITY;
-  readonly scene: Scene;
+  readonly scene: SimulationRun;
   private readonly servers = new Map<string, { host: NetworkHost; mesh: Mesh }>();
 
-  constructor(scene: Scene) {
+  constructor(scene: SimulationRun) {
     this.scene = scene;
   }
 

@@ -1,6 +1,6 @@
 /** What operators, elections and control planes ask of the members. Any request may fail. */
 import { unlessLate } from '#common';
-import type { Application } from '#membership/members/joining/application';
+import type { JoinRequest } from '#membership/members/joining/application';
 import { decodeRecord } from '#membership/record/cluster-record';
 import { version } from '#membership/version';
 import { markerOf } from './checks.ts';
@@ -12,7 +12,7 @@ const membersMax = 5;
 /** A request to a process that dies is never answered. */
 const requestMsMax = 20_000;
 
-export function applicationOf(number: number): Application {
+export function applicationOf(number: number): JoinRequest {
   const sizes = Array.from({ length: 1 + (number % 2) }, () => deviceBytes);
   const machine = machineNumber(number);
   return { ...machine, secret: '', version, isNameChosen: true, deviceBytes: sizes, facts: {} };

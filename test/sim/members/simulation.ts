@@ -1,4 +1,4 @@
-import { Scene } from '../failover/scene.ts';
+import { SimulationRun } from '../failover/scene.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
 import { SimCluster } from './cluster.ts';
 import { endFaults, injectFault } from './faults.ts';
@@ -9,7 +9,7 @@ const convergeMsMax = 180_000;
 const roundMs = 500;
 
 export async function simulateMembers(options: SimulationOptions): Promise<SimulationReport> {
-  const scene = new Scene(options);
+  const scene = new SimulationRun(options);
   const cluster = new SimCluster(scene);
   await cluster.drive(runEpisodes(cluster, Math.min(faultsMsMax, options.days * 86_400_000)));
   return scene.report();

@@ -6,7 +6,11 @@ import { Failure } from '#common';
 import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
 import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
 import { testKeys } from '../../../block-gateway/testing/service-world.ts';
-import { type Answer, newRemains, type VolumeCloud } from '../../../cloud/volume/testing/cloud.ts';
+import {
+  newVolumeTestStorage,
+  type ServiceResponse,
+  type VolumeCloud,
+} from '../../../cloud/volume/testing/cloud.ts';
 import { gatewayOver } from '../gateway-cloud.ts';
 import type { Scheduler } from '../volume-service/scheduler.ts';
 import { startSimulatedCloud } from '../volume-service/simulated-cloud.ts';
@@ -41,7 +45,7 @@ export class MirrorRegion {
   readonly name: string;
   readonly store: MemoryStore;
   readonly volumes: VolumesOfGateway;
-  readonly remains = newRemains();
+  readonly remains = newVolumeTestStorage();
   private readonly gateway: VolumeEngine;
   private readonly network: MirrorNetwork;
   private running: VolumeCloud | undefined;
@@ -85,11 +89,11 @@ export class MirrorRegion {
     await this.running.mirrors();
   }
 
-  call(method: string, path: string, body?: object): Promise<Answer> {
+  call(method: string, path: string, body?: object): Promise<ServiceResponse> {
     return this.cloud.call('admin', method, path, body, '3.70');
   }
 
-  async ok(method: string, path: string, body?: object): Promise<Answer['body']> {
+  async ok(method: string, path: string, body?: object): Promise<ServiceResponse['body']> {
     const answer = await this.call(method, path, body);
     expect(answer.status, answer.text).toBeLessThan(300);
     await this.cloud.settled();

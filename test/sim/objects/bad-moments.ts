@@ -2,17 +2,17 @@
 import { assert, type Random, type VirtualClock } from '#common';
 import type { RowKey } from '#wire';
 import { objectTable } from '../../../objects/rows/tables.ts';
-import type { Doubts } from '../simulation/doubts.ts';
+import type { UnknownOutcomes } from '../simulation/doubts.ts';
 import type { Network } from '../simulation/network.ts';
 import type { ObjectApiNode } from './object-api-node.ts';
 import type { ObjectClient } from './object-clients.ts';
-import type { ObjectName } from './object-name.ts';
+import type { KeyHistory } from './object-name.ts';
 
-export interface MomentParts {
+export interface InterleavingParts {
   readonly time: VirtualClock;
   readonly random: Random;
   readonly network: Network;
-  readonly doubts: Doubts;
+  readonly doubts: UnknownOutcomes;
   /** One client for each API node, which uses only that node. */
   readonly clients: readonly ObjectClient[];
   readonly fronts: readonly ObjectApiNode[];
@@ -26,11 +26,11 @@ const lateMs = 30_000;
 /** Enough for the other API node to enable versioning and to write. */
 const strandedMs = 20_000;
 
-const isHeadOf = (name: ObjectName) => (row: RowKey) =>
+const isHeadOf = (name: KeyHistory) => (row: RowKey) =>
   row.table === objectTable && row.sort === name.name;
 
 /** Stalls a writer after it reads the head, while the other API node deletes and rewrites it. */
-export async function overtakeWriter(parts: MomentParts, name: ObjectName): Promise<void> {
+export async function overtakeWriter(parts: InterleavingParts, name: KeyHistory): Promise<void> {
   const { time, random, network, clients, fronts } = parts;
   const [slow, fast] = random.below(2) === 0 ? clients : clients.toReversed();
   const front = slow && fronts[clients.indexOf(slow)]?.front;
@@ -55,8 +55,8 @@ export async function overtakeWriter(parts: MomentParts, name: ObjectName): Prom
 
 /** A write fails, and reaches the devices only after `meanwhile` and a read. */
 export async function writeLate(
-  { doubts, clients: [client] }: MomentParts,
-  name: ObjectName,
+  { doubts, clients: [client] }: InterleavingParts,
+  name: KeyHistory,
   meanwhile: () => Promise<void>,
 ): Promise<void> {
   const front = client?.parts.fronts[0];
@@ -74,8 +74,8 @@ export async function writeLate(
  * that write after the stranded one.
  */
 export async function strandWrite(
-  { time, network, clients: [stale, fresh], fronts: [first, second] }: MomentParts,
-  { name, aheadMs }: { readonly name: ObjectName; readonly aheadMs: number },
+  { time, network, clients: [stale, fresh], fronts: [first, second] }: InterleavingParts,
+  { name, aheadMs }: { readonly name: KeyHistory; readonly aheadMs: number },
   meanwhile: (by: ObjectApiNode) => Promise<void>,
 ): Promise<void> {
   assert(

@@ -2,9 +2,9 @@
 import type { ObjectRef, ObjectService } from '#objects';
 import { account, type ObjectClient } from './object-clients.ts';
 import { readObject } from './read-object.ts';
-import { quietly } from './refused-by.ts';
+import { ignoringFailures } from './refused-by.ts';
 
-export const borrowersBox = 'borrowers';
+export const borrowersContainer = 'borrowers';
 const borrowersMax = 12;
 const restMsMax = 20_000;
 
@@ -28,7 +28,7 @@ export class Borrowers {
   }
 
   private ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | undefined> {
-    return quietly(() => this.client.some(this.client.parts.fronts).ask(run));
+    return ignoringFailures(() => this.client.some(this.client.parts.fronts).ask(run));
   }
 
   /** One source in three is another borrower, which is deleted concurrently. */
@@ -38,7 +38,7 @@ export class Borrowers {
     const isChain = kept.size > 0 && client.parts.random.below(3) === 0;
     const owner = client.some(client.parts.names());
     const [box, from] = isChain
-      ? [borrowersBox, client.some([...kept.keys()])]
+      ? [borrowersContainer, client.some([...kept.keys()])]
       : [owner.box.name, owner.name];
     const write = isChain ? kept.get(from) : undefined;
     const lent = this.ask(async (service) =>
@@ -75,6 +75,10 @@ export class Borrowers {
   }
 }
 
-async function refOf(service: ObjectService, name: string, box = borrowersBox): Promise<ObjectRef> {
+async function refOf(
+  service: ObjectService,
+  name: string,
+  box = borrowersContainer,
+): Promise<ObjectRef> {
   return { container: await service.containers.open(account, box), name };
 }

@@ -1,7 +1,7 @@
 /** The containers of the object simulation, and their expected state. */
 import type { Mode } from './versions-model.ts';
 
-export interface BoxPlan {
+export interface ContainerPlan {
   readonly name: string;
   readonly mode: Mode;
   readonly names: readonly string[];
@@ -13,13 +13,13 @@ export interface BoxPlan {
   readonly rules?: string;
 }
 
-export class Box {
-  readonly plan: BoxPlan;
+export class ModelContainer {
+  readonly plan: ContainerPlan;
   mode: Mode;
   /** Each locked write's retention date, in seconds. */
   readonly locks = new Map<number, number>();
 
-  constructor(plan: BoxPlan) {
+  constructor(plan: ContainerPlan) {
     this.plan = plan;
     this.mode = plan.mode;
   }
@@ -44,7 +44,7 @@ const expireOlder =
 
 const names = ['a', 'b', '長い名前'.repeat(12)];
 
-export const boxPlans: readonly BoxPlan[] = [
+export const containerPlans: readonly ContainerPlan[] = [
   {
     name: 'plain',
     mode: 'off',

@@ -3,14 +3,14 @@ import { isFailure } from '#common';
 import type { ObjectService } from '#objects';
 import { account, type ObjectClient } from './object-clients.ts';
 import { readObject } from './read-object.ts';
-import { quietly } from './refused-by.ts';
+import { ignoringFailures } from './refused-by.ts';
 
 const restMsMax = 30_000;
 /** Longer than a deletion takes, and than a container stays cached. */
 const apartMsMax = 3_000;
 const name = 'only';
 
-export class BriefBoxes {
+export class ShortLivedContainers {
   private readonly client: ObjectClient;
   /** Container → the write that was acknowledged into it. */
   private readonly written = new Map<string, number>();
@@ -39,7 +39,8 @@ export class BriefBoxes {
         container: await service.containers.open(account, box),
         name,
       });
-    const readAll = () => Promise.all(fronts.map((front) => quietly(() => front.ask(read))));
+    const readAll = () =>
+      Promise.all(fronts.map((front) => ignoringFailures(() => front.ask(read))));
     await readAll();
     const { write, bytes } = contents.make(100);
     const outcome = await this.ask(async ({ containers, objects }) => {
@@ -55,7 +56,7 @@ export class BriefBoxes {
   }
 
   private ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | undefined> {
-    return quietly(() => this.client.some(this.client.parts.fronts).ask(run));
+    return ignoringFailures(() => this.client.some(this.client.parts.fronts).ask(run));
   }
 
   private pause(): Promise<void> {

@@ -3,7 +3,7 @@ import type { VirtualClock } from '#common';
 import type { ObjectService } from '#objects';
 import { blobBytesOn, whileFull } from '../simulation/full-disks.ts';
 import type { Machine } from '../simulation/machine.ts';
-import type { Box } from './box.ts';
+import type { ModelContainer } from './box.ts';
 import type { Contents } from './contents.ts';
 import { versionsIn } from './listings.ts';
 import { settings } from './object-api-node.ts';
@@ -23,7 +23,10 @@ export interface EmptyingParts {
 /** The blobs of multipart uploads wait for the deletion delay twice. */
 const garbageMs = 2 * settings.blobDeleteDelayMs + 60_000;
 
-export async function emptyWhileFull(parts: EmptyingParts, boxes: readonly Box[]): Promise<void> {
+export async function emptyWhileFull(
+  parts: EmptyingParts,
+  boxes: readonly ModelContainer[],
+): Promise<void> {
   const { time, machines, checks, report } = parts;
   await whileFull(parts, async () => {
     const before = await blobBytesOn(machines);
@@ -42,7 +45,7 @@ export async function emptyWhileFull(parts: EmptyingParts, boxes: readonly Box[]
 async function empty(
   { contents, report }: EmptyingParts,
   service: ObjectService,
-  { box, byName }: { readonly box: Box; readonly byName: boolean },
+  { box, byName }: { readonly box: ModelContainer; readonly byName: boolean },
 ): Promise<number> {
   const container = await service.containers.open(account, box.name);
   const list = () => versionsIn(service, container, { limit: 10 });

@@ -1,19 +1,24 @@
 /** Adds lifecycle deletions to a key's history, where the model checks them against the rule. */
 import { isFailure, type Random, type VirtualClock } from '#common';
-import { type DeleteOptions, type DeleteOutcome, notJustified, type ObjectRef } from '#objects';
+import {
+  type DeleteOptions,
+  type DeleteOutcome,
+  type ObjectRef,
+  ruleNoLongerApplies,
+} from '#objects';
 import { record } from '../simulation/record.ts';
 import { lifecycleDayMs } from './box.ts';
 import type { Contents } from './contents.ts';
-import type { ObjectName } from './object-name.ts';
+import type { KeyHistory } from './object-name.ts';
 import { expires, expiresVersion } from './versions-model.ts';
 
 export interface LifecycleDeletionsParts {
   readonly time: VirtualClock;
   readonly random: Random;
   readonly contents: Contents;
-  readonly names: () => readonly ObjectName[];
+  readonly names: () => readonly KeyHistory[];
   /** Makes a client change the key. */
-  readonly disturb: (name: ObjectName) => Promise<void>;
+  readonly disturb: (name: KeyHistory) => Promise<void>;
 }
 
 /** The maximum clock skew of API nodes. */
@@ -47,7 +52,7 @@ export class LifecycleDeletions {
     if (random.below(2) === 0) await disturb(name);
     const version = versionId === 'null' ? versionId : name.writes.get(versionId ?? '');
     if (this.isPaused || name.isFull || (versionId !== undefined && version === undefined))
-      throw notJustified();
+      throw ruleNoLongerApplies();
     const { write } = contents.make(0);
     let endMs = Number.POSITIVE_INFINITY;
     const isOld = (one: number | undefined) =>
@@ -78,7 +83,7 @@ export class LifecycleDeletions {
       () => undefined,
     );
     this.inFlight -= 1;
-    if (done === undefined || done === 'refused') throw notJustified();
+    if (done === undefined || done === 'refused') throw ruleNoLongerApplies();
     if (versionId === undefined) name.noteMarker(done.versionId, write);
     else name.writes.delete(versionId);
     return done;

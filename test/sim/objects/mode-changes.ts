@@ -3,7 +3,7 @@ import { isFailure, type Random, type VirtualClock } from '#common';
 import { withVersioning } from '#objects';
 import type { ObjectApiNode } from './object-api-node.ts';
 import { account } from './object-clients.ts';
-import type { ObjectName } from './object-name.ts';
+import type { KeyHistory } from './object-name.ts';
 import type { Mode } from './versions-model.ts';
 
 export interface ModeChangesParts {
@@ -18,7 +18,7 @@ const restMs = 5_000;
 /** Retries at random API nodes until the change is acknowledged. */
 export async function changeMode(
   { time, random, fronts, note }: ModeChangesParts,
-  names: readonly ObjectName[],
+  names: readonly KeyHistory[],
   mode: Exclude<Mode, 'off'>,
 ): Promise<void> {
   const [first] = names;

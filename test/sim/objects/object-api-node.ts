@@ -9,13 +9,13 @@ import {
   type Random,
   silentLogger,
 } from '#common';
-import { lentBlobs, type ObjectService, objectReferrers } from '#objects';
+import { type ObjectService, objectReferrers, sharedBlobCheck } from '#objects';
 import { proxySettings, s3Settings } from '#proxy';
 import { createObjectService } from '../../../objects/create-service.ts';
 import { lifecycleWork } from '../../../proxy/s3/lifecycle/worker.ts';
 import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
 import { ApiNode, type ApiNodeParts, type ApiWorker } from '../simulation/api-node.ts';
-import { paces } from '../simulation/tempo.ts';
+import { defaultIntervals } from '../simulation/tempo.ts';
 import { anyOf } from '../simulation/workers.ts';
 import { lifecycleDayMs } from './box.ts';
 import type { ClusterProfile } from './cluster-profile.ts';
@@ -34,7 +34,7 @@ export const settings = {
   blobBytesMax: 20_000,
   bodyBufferBytes: 9_000,
   partBytesMin: 1,
-  bodyDurationMsMax: paces.bodyMs,
+  bodyDurationMsMax: defaultIntervals.bodyMs,
   bodyIdleMs: 600_000,
   erasurePolicies: 'cold=2+1',
   classPolicies: 'GLACIER_IR=cold',
@@ -59,7 +59,11 @@ export class ObjectApiNode {
     this.deletions = deletions;
     this.random = parts.random;
     this.fail = (error) => parts.network.fail(error);
-    this.front = new ApiNode({ ...parts, referrers: objectReferrers, stillNeeded: lentBlobs });
+    this.front = new ApiNode({
+      ...parts,
+      referrers: objectReferrers,
+      stillNeeded: sharedBlobCheck,
+    });
     this.services = this.begin();
     this.front.onBegin = () => {
       this.services = this.begin();

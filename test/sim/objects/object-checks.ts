@@ -2,12 +2,12 @@
 import { isFailure, type VirtualClock } from '#common';
 import { type Container, type ObjectService, type VersionSummary, versioningOf } from '#objects';
 import { Verdicts } from '../simulation/verdicts.ts';
-import type { Box } from './box.ts';
+import type { ModelContainer } from './box.ts';
 import type { Contents } from './contents.ts';
 import { listAll, versionsIn } from './listings.ts';
 import type { ObjectApiNode } from './object-api-node.ts';
 import { account } from './object-clients.ts';
-import type { ObjectName } from './object-name.ts';
+import type { KeyHistory } from './object-name.ts';
 import { readObject } from './read-object.ts';
 import { currentOf, type Entry, type Mode } from './versions-model.ts';
 
@@ -33,7 +33,7 @@ export class ObjectChecks {
     this.parts = parts;
   }
 
-  async look(box: Box, names: readonly ObjectName[]): Promise<void> {
+  async look(box: ModelContainer, names: readonly KeyHistory[]): Promise<void> {
     await this.by(box.name, (service) => this.checkWith(service, box, names));
   }
 
@@ -49,8 +49,8 @@ export class ObjectChecks {
 
   private async checkWith(
     service: ObjectService,
-    box: Box,
-    names: readonly ObjectName[],
+    box: ModelContainer,
+    names: readonly KeyHistory[],
   ): Promise<void> {
     const { report, time } = this.parts;
     service.containers.forget();
@@ -72,7 +72,7 @@ export class ObjectChecks {
   private async entriesOf(
     service: ObjectService,
     container: Container,
-    name: ObjectName,
+    name: KeyHistory,
     versions: ReadonlyMap<string, readonly VersionSummary[]>,
   ): Promise<readonly Entry[]> {
     const entries: Entry[] = [];
@@ -98,7 +98,7 @@ export class ObjectChecks {
   private async checkCurrent(
     service: ObjectService,
     container: Container,
-    names: readonly ObjectName[],
+    names: readonly KeyHistory[],
   ): Promise<void> {
     const { report, contents } = this.parts;
     const present = new Set<string>();

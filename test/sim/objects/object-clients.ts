@@ -4,15 +4,15 @@ import { Failure, isFailure, type Random, type VirtualClock } from '#common';
 import type { ObjectRef, ObjectService, PutOutcome } from '#objects';
 import { lockModeField, lockUntilField, storageClassField } from '#objects';
 import { objectTable, versionTable } from '../../../objects/rows/tables.ts';
-import type { Doubts } from '../simulation/doubts.ts';
+import type { UnknownOutcomes } from '../simulation/doubts.ts';
 import { outcomeOf, type RecordedSteps, record } from '../simulation/record.ts';
-import type { Box } from './box.ts';
+import type { ModelContainer } from './box.ts';
 import type { Contents } from './contents.ts';
 import { listAll, versionsIn } from './listings.ts';
 import type { ObjectApiNode } from './object-api-node.ts';
-import type { ObjectName } from './object-name.ts';
-import { type Found, readObject } from './read-object.ts';
-import { quietly, refusedBy } from './refused-by.ts';
+import type { KeyHistory } from './object-name.ts';
+import { type ReadResult, readObject } from './read-object.ts';
+import { ignoringFailures, refusedBy } from './refused-by.ts';
 import { completeUpload } from './upload-client.ts';
 import {
   creates,
@@ -33,11 +33,11 @@ export interface ObjectClientParts {
   readonly random: Random;
   readonly fronts: readonly Pick<ObjectApiNode, 'ask' | 'name'>[];
   /** The keys that are currently in use. */
-  readonly names: () => readonly ObjectName[];
+  readonly names: () => readonly KeyHistory[];
   readonly contents: Contents;
   readonly report: (violation: string) => void;
-  readonly onDoubt: (name: ObjectName) => void;
-  readonly doubts: Pick<Doubts, 'await'>;
+  readonly onDoubt: (name: KeyHistory) => void;
+  readonly doubts: Pick<UnknownOutcomes, 'await'>;
 }
 
 const togetherMs = 10_000;
@@ -84,12 +84,12 @@ export class ObjectClient {
   }
 
   /** Reads a key after a change with an unknown outcome. */
-  look(name: ObjectName): Promise<void> {
+  look(name: KeyHistory): Promise<void> {
     return this.busy(() => this.read(name));
   }
 
   /** Writes immediately and in one piece, unless the client is busy. */
-  write(name: ObjectName): Promise<void> {
+  write(name: KeyHistory): Promise<void> {
     const { write, bytes } = this.parts.contents.make(this.length());
     return name.isFull ? Promise.resolve() : this.busy(() => this.put(name, write, bytes));
   }
@@ -130,7 +130,7 @@ export class ObjectClient {
 
   /** Opens the container and runs a request. One request in twelve is abandoned early. */
   async ask<T>(
-    { box, name }: ObjectName,
+    { box, name }: KeyHistory,
     run: (service: ObjectService, ref: ObjectRef) => Promise<T>,
     front = this.some(this.parts.fronts),
   ): Promise<T | 'died'> {
@@ -146,7 +146,7 @@ export class ObjectClient {
 
   /** Like `ask`, but may lose the replies. Other clients leave the key alone meanwhile. */
   async change<T>(
-    name: ObjectName,
+    name: KeyHistory,
     run: (service: ObjectService, ref: ObjectRef) => Promise<T>,
     kind: keyof typeof doubtEvery = 'short',
   ): Promise<T | 'died'> {
@@ -176,7 +176,7 @@ export class ObjectClient {
     }
   }
 
-  async record<T>(name: ObjectName, what: string, steps: RecordedSteps<T>): Promise<T | undefined> {
+  async record<T>(name: KeyHistory, what: string, steps: RecordedSteps<T>): Promise<T | undefined> {
     const { time, onDoubt } = this.parts;
     return await record(time, name, what, steps, () => onDoubt(name));
   }
@@ -201,27 +201,27 @@ export class ObjectClient {
     return least + random.below(more);
   }
 
-  private lockFor({ box }: ObjectName): { readonly system?: Record<string, string> } {
+  private lockFor({ box }: KeyHistory): { readonly system?: Record<string, string> } {
     const { random, time } = this.parts;
     if (box.plan.isLocking !== true || random.below(2) === 0) return {};
     const untilS = Math.floor(time.nowUs() / 1_000_000 + (random.unit() * lockedMsMax) / 1000);
     return { system: { [lockModeField]: 'COMPLIANCE', [lockUntilField]: String(untilS) } };
   }
 
-  private noteWritten(name: ObjectName, write: number, outcome: PutOutcome): void {
+  private noteWritten(name: KeyHistory, write: number, outcome: PutOutcome): void {
     const { versionId, system } = outcome.info;
     name.noteId(versionId, write);
     const untilS = Number(system[lockUntilField] ?? 0);
     if (untilS > 0) name.box.locks.set(write, untilS);
   }
 
-  private async putSlowly(name: ObjectName): Promise<void> {
+  private async putSlowly(name: KeyHistory): Promise<void> {
     const { write, bytes } = this.parts.contents.make(this.length());
     await this.put(name, write, bytes, () => this.send(bytes));
   }
 
   private async put(
-    name: ObjectName,
+    name: KeyHistory,
     write: number,
     bytes: Buffer,
     body: () => Sent = () => bytes,
@@ -241,7 +241,7 @@ export class ObjectClient {
     if (outcome !== undefined && outcome !== 'refused') this.noteWritten(name, write, outcome);
   }
 
-  async create(name: ObjectName): Promise<void> {
+  async create(name: KeyHistory): Promise<void> {
     const { write, bytes } = this.parts.contents.make(this.length());
     const outcome = await this.record(name, `create ${write}`, {
       run: () =>
@@ -257,7 +257,7 @@ export class ObjectClient {
     if (outcome !== undefined && outcome !== 'refused') this.noteWritten(name, write, outcome);
   }
 
-  private async remove(name: ObjectName): Promise<void> {
+  private async remove(name: KeyHistory): Promise<void> {
     const { write } = this.parts.contents.make(0);
     const outcome = await this.record(name, `delete ${write}`, {
       run: () => this.change(name, (service, ref) => service.objects.delete(ref)),
@@ -267,8 +267,8 @@ export class ObjectClient {
     name.noteMarker(outcome?.versionId, write);
   }
 
-  async read(name: ObjectName): Promise<void> {
-    const result = await this.record<Found>(name, 'get', {
+  async read(name: KeyHistory): Promise<void> {
+    const result = await this.record<ReadResult>(name, 'get', {
       run: () => this.ask(name, (service, ref) => readObject(service, this.parts.contents, ref)),
       apply: (seen) =>
         'wrong' in seen ? (state) => ({ next: state, isRead: true }) : reads(seen.write),
@@ -278,12 +278,12 @@ export class ObjectClient {
   }
 
   /** Changes the storage class. The content is unaffected, so the history does not record it. */
-  async move(name: ObjectName): Promise<void> {
+  async move(name: KeyHistory): Promise<void> {
     const { random } = this.parts;
     const versions = [...name.writes.keys()];
     const options =
       versions.length > 0 && random.below(2) === 0 ? { versionId: this.some(versions) } : {};
-    await quietly(() =>
+    await ignoringFailures(() =>
       this.change(
         name,
         async ({ objects }, ref) => {
@@ -300,15 +300,15 @@ export class ObjectClient {
     );
   }
 
-  private check(name: ObjectName, which: string, result: Found | undefined): void {
+  private check(name: KeyHistory, which: string, result: ReadResult | undefined): void {
     if (result !== undefined && 'wrong' in result)
       this.parts.report(`${name.box.name}/${name.name} (${which}): ${result.wrong}`);
   }
 
-  async readVersion(name: ObjectName): Promise<void> {
+  async readVersion(name: KeyHistory): Promise<void> {
     if (name.writes.size === 0) return;
     const [versionId, write] = this.some([...name.writes]);
-    const result = await this.record<Found>(name, `get version ${write}`, {
+    const result = await this.record<ReadResult>(name, `get version ${write}`, {
       run: () =>
         this.ask(name, (service, ref) =>
           readObject(service, this.parts.contents, ref, { versionId }),
@@ -327,7 +327,7 @@ export class ObjectClient {
   }
 
   /** A listing in short pages shows a version once, unless it was deleted. */
-  async listVersion(name: ObjectName): Promise<void> {
+  async listVersion(name: KeyHistory): Promise<void> {
     if (name.writes.size === 0) return;
     const [versionId, write] = this.some([...name.writes]);
     const limit = 1 + this.parts.random.below(8);
@@ -346,15 +346,15 @@ export class ObjectClient {
   }
 
   /** Immediately overwrites the key, or deletes its newest version. */
-  disturb(name: ObjectName): Promise<void> {
+  disturb(name: KeyHistory): Promise<void> {
     return this.parts.random.below(2) === 0 ? this.write(name) : this.removeNewest(name);
   }
 
-  removeNewest(name: ObjectName): Promise<void> {
+  removeNewest(name: KeyHistory): Promise<void> {
     return name.isFull ? Promise.resolve() : this.busy(() => this.removeVersion(name, true));
   }
 
-  private async removeVersion(name: ObjectName, isNewest = false): Promise<void> {
+  private async removeVersion(name: KeyHistory, isNewest = false): Promise<void> {
     if (name.writes.size === 0) return;
     const [versionId, write] = this.some([...name.writes].slice(isNewest ? -1 : 0));
     const lockedUntilMs = (name.box.locks.get(write) ?? 0) * 1000;
@@ -378,7 +378,7 @@ export class ObjectClient {
   }
 
   /** The listing must match every key that did not change while it ran. */
-  private async list(box: Box): Promise<void> {
+  private async list(box: ModelContainer): Promise<void> {
     const of = this.parts.names().filter((one) => one.box === box);
     const quiet = of.filter((one) => one.inFlight === 0 && one.openChanges === 0);
     const before = quiet.map((one) => ({ one, changes: one.changes, may: outcomeOf(one) }));

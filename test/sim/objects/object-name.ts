@@ -1,7 +1,7 @@
 /** The history of requests for one key, and its linearizability check. */
 import { findViolation, type Operation, type Value } from '../../support/linearizability.ts';
 import type { Verdicts } from '../simulation/verdicts.ts';
-import type { Box } from './box.ts';
+import type { ModelContainer } from './box.ts';
 import { type Entry, leadsTo, setsMode, shows, stateText } from './versions-model.ts';
 
 const operationsMax = 30;
@@ -12,8 +12,8 @@ const openMax = 3;
 /** The search's step limit, which takes a second or two. */
 const stepsMax = 20_000;
 
-export class ObjectName {
-  readonly box: Box;
+export class KeyHistory {
+  readonly box: ModelContainer;
   readonly name: string;
   settled: Value;
   /** Writes by the version IDs that clients received. */
@@ -26,7 +26,7 @@ export class ObjectName {
   /** Set while a client's replies are being dropped. Other clients then skip the key. */
   isInDoubt = false;
 
-  constructor(box: Box, name: string) {
+  constructor(box: ModelContainer, name: string) {
     this.box = box;
     this.name = name;
     this.settled = stateText({ mode: box.mode, entries: [] });

@@ -16,12 +16,12 @@ import {
 import { withVersioning } from '../../../objects/versions/versioning.ts';
 import { drive } from '../simulation/drive.ts';
 import { record } from '../simulation/record.ts';
-import { Box } from './box.ts';
+import { ModelContainer } from './box.ts';
 import { Contents } from './contents.ts';
 import { settings } from './object-api-node.ts';
 import { ObjectChecks } from './object-checks.ts';
 import { account, ObjectClient } from './object-clients.ts';
-import { ObjectName } from './object-name.ts';
+import { KeyHistory } from './object-name.ts';
 import { completeUpload } from './upload-client.ts';
 import { deletes, deletesVersion, puts } from './versions-model.ts';
 
@@ -43,8 +43,8 @@ class World {
   private readonly random: Random;
   private readonly cluster: MemoryCluster;
   private readonly processes: readonly [Process, Process];
-  private readonly box = new Box({ name: 'box', mode: 'off', names: ['k'] });
-  private readonly name = new ObjectName(this.box, 'k');
+  private readonly box = new ModelContainer({ name: 'box', mode: 'off', names: ['k'] });
+  private readonly name = new KeyHistory(this.box, 'k');
   private readonly contents = new Contents(this.time);
   /** Many uploads, with pauses that outlast a claim or the deletion delay of blobs. */
   private readonly isSlow: boolean;

@@ -4,7 +4,7 @@ import { isFailure } from '#common';
 import type { ObjectRef, ObjectService, StoredObject, VersionChoice } from '#objects';
 import type { Contents } from './contents.ts';
 
-export type Found =
+export type ReadResult =
   | { readonly write: number | undefined }
   /** The object exists, but its data is wrong or missing. */
   | { readonly wrong: string };
@@ -22,7 +22,7 @@ export async function readObject(
   contents: Contents,
   ref: ObjectRef,
   choice: VersionChoice = {},
-): Promise<Found> {
+): Promise<ReadResult> {
   let before: string | undefined;
   for (;;) {
     let object: StoredObject;

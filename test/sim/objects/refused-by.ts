@@ -7,7 +7,7 @@ export function refusedBy(error: unknown, code: string): 'refused' {
 }
 
 /** Undefined if the request failed or its outcome is unknown. */
-export async function quietly<T>(run: () => Promise<T | 'died'>): Promise<T | undefined> {
+export async function ignoringFailures<T>(run: () => Promise<T | 'died'>): Promise<T | undefined> {
   try {
     const answer = await run();
     return answer === 'died' ? undefined : answer;

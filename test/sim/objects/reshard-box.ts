@@ -1,14 +1,14 @@
 /** Reshards a container between requests to API nodes that have the old shard map cached. */
-import type { MomentParts } from './bad-moments.ts';
+import type { InterleavingParts } from './bad-moments.ts';
 import { account } from './object-clients.ts';
-import type { ObjectName } from './object-name.ts';
-import { quietly } from './refused-by.ts';
+import type { KeyHistory } from './object-name.ts';
+import { ignoringFailures } from './refused-by.ts';
 
 const stepsMax = 8;
 
-export async function reshardBox(
-  { random, clients, fronts }: MomentParts,
-  name: ObjectName,
+export async function reshardContainer(
+  { random, clients, fronts }: InterleavingParts,
+  name: KeyHistory,
 ): Promise<void> {
   const { signal } = new AbortController();
   const mover = fronts[random.below(fronts.length)];
@@ -18,7 +18,7 @@ export async function reshardBox(
       clients.map((client) => (random.below(2) === 0 ? client.write(name) : client.look(name))),
     );
   await use();
-  await quietly(() =>
+  await ignoringFailures(() =>
     mover.ask(async ({ containers, shards }) => {
       await shards.spread(await containers.open(account, name.box.name), 1 + random.below(3));
       for (let step = 0; step < stepsMax && (await shards.work.step(signal)) === 'busy'; step++);

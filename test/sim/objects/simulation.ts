@@ -3,22 +3,22 @@ import { createHash } from 'node:crypto';
 import { isFailure, type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { ObjectService } from '#objects';
-import { Doubts } from '../simulation/doubts.ts';
+import { UnknownOutcomes } from '../simulation/doubts.ts';
 import { drive } from '../simulation/drive.ts';
 import { Faults } from '../simulation/faults.ts';
 import { Machine } from '../simulation/machine.ts';
 import { Network } from '../simulation/network.ts';
 import {
-  named,
   type SimulationOptions,
   type SimulationReport,
   smallRing,
+  withUniqueDeviceNames,
 } from '../simulation/simulation.ts';
 import { hasSeveral, workerCountsOf } from '../simulation/workers.ts';
-import { type MomentParts, overtakeWriter, strandWrite, writeLate } from './bad-moments.ts';
-import { Borrowers, borrowersBox } from './borrowers.ts';
-import { Box, type BoxPlan, boxPlans } from './box.ts';
-import { BriefBoxes } from './brief-boxes.ts';
+import { type InterleavingParts, overtakeWriter, strandWrite, writeLate } from './bad-moments.ts';
+import { Borrowers, borrowersContainer } from './borrowers.ts';
+import { type ContainerPlan, containerPlans, ModelContainer } from './box.ts';
+import { ShortLivedContainers } from './brief-boxes.ts';
 import { type ClusterProfile, profileOf, smallSkewMs } from './cluster-profile.ts';
 import { Contents } from './contents.ts';
 import { emptyWhileFull } from './empty-boxes.ts';
@@ -27,8 +27,8 @@ import { changeMode, type ModeChangesParts } from './mode-changes.ts';
 import { ObjectApiNode } from './object-api-node.ts';
 import { ObjectChecks } from './object-checks.ts';
 import { account, ObjectClient } from './object-clients.ts';
-import { ObjectName } from './object-name.ts';
-import { reshardBox } from './reshard-box.ts';
+import { KeyHistory } from './object-name.ts';
+import { reshardContainer } from './reshard-box.ts';
 
 const minuteMs = 60_000;
 const dayMs = 1440 * minuteMs;
@@ -67,15 +67,15 @@ class ObjectSimulation {
   /** One idle client at each API node, for scripted interleavings. */
   private readonly ready: readonly ObjectClient[];
   /** Workloads that track their own expected state. */
-  private readonly others: readonly (Borrowers | BriefBoxes)[];
+  private readonly others: readonly (Borrowers | ShortLivedContainers)[];
   private readonly deletions: LifecycleDeletions;
   private readonly faults: Faults;
   private readonly checks: ObjectChecks;
   private readonly moments: Random;
   private readonly modes: ModeChangesParts;
-  private readonly arranged: MomentParts;
-  private names: readonly ObjectName[] = [];
-  private crowded: readonly ObjectName[] = [];
+  private readonly arranged: InterleavingParts;
+  private names: readonly KeyHistory[] = [];
+  private crowded: readonly KeyHistory[] = [];
   private boxes = 0;
 
   constructor(options: SimulationOptions) {
@@ -90,7 +90,7 @@ class ObjectSimulation {
     const network = new Network(time, random(), (what) => this.trace(what));
     this.network = network;
     const workers = workerCountsOf(options);
-    const ring = named(options.ring ?? smallRing());
+    const ring = withUniqueDeviceNames(options.ring ?? smallRing());
     const map: ClusterMap = { clusterId: 'simulated', epoch: 1, ring, nodes: [] };
     for (const device of ring.devices)
       if (device !== undefined) {
@@ -116,13 +116,13 @@ class ObjectSimulation {
     );
     const { fronts } = this;
     const looks = random();
-    const onDoubt = (name: ObjectName) => {
+    const onDoubt = (name: KeyHistory) => {
       const looker = this.clients[looks.below(this.clients.length)];
       time.after(looks.unit() * doubtMsMax, () => {
         looker?.look(name).catch((error: unknown) => network.fail(error));
       });
     };
-    const doubts = new Doubts({ time, random: random(), network, note });
+    const doubts = new UnknownOutcomes({ time, random: random(), network, note });
     const parts = { time, contents, report, onDoubt, doubts, names: () => this.someNames() };
     // Some clients use one API node, and others switch between them.
     this.clients = [...fronts.map((front) => [front]), fronts].flatMap((known) =>
@@ -146,7 +146,7 @@ class ObjectSimulation {
       frontSkewMs: this.profile.versionSkewMs,
     });
     const other = () => new ObjectClient({ ...parts, fronts, random: random() });
-    this.others = [new Borrowers(other()), new BriefBoxes(other())];
+    this.others = [new Borrowers(other()), new ShortLivedContainers(other())];
     const [front] = fronts;
     if (front === undefined) throw new Error('there is no front');
     this.checks = new ObjectChecks({ time, front, contents, report });
@@ -169,7 +169,7 @@ class ObjectSimulation {
   async run(): Promise<SimulationReport> {
     const { time, network, clients } = this;
     for (const machine of this.machines.values()) await drive(time, network, machine.start());
-    for (const plan of boxPlans) {
+    for (const plan of containerPlans) {
       const { rules: _, isLocking: __, ...timeless } = plan;
       await drive(
         time,
@@ -177,7 +177,7 @@ class ObjectSimulation {
         this.open(this.profile.serviceSkewMs > smallSkewMs ? timeless : plan),
       );
     }
-    await drive(time, network, this.open({ name: borrowersBox, mode: 'off', names: [] }));
+    await drive(time, network, this.open({ name: borrowersContainer, mode: 'off', names: [] }));
     for (const client of clients) this.aside(client.run());
     const endMs = this.options.days * dayMs;
     while (time.monotonicMs() < endMs && this.violations.length === 0)
@@ -200,7 +200,7 @@ class ObjectSimulation {
     work.catch((error: unknown) => this.network.fail(error));
   }
 
-  private async open(plan: BoxPlan): Promise<Box> {
+  private async open(plan: ContainerPlan): Promise<ModelContainer> {
     const { name, mode, rules } = plan;
     const system = {
       ...(mode === 'on' ? { versioning: 'enabled' } : {}),
@@ -213,8 +213,8 @@ class ObjectSimulation {
       if (isSpread) await shards.spread(await containers.open(account, name), spreadShards);
       if (rules !== undefined) await duties.ensure('lifecycle', { account, name });
     });
-    const box = new Box(plan);
-    this.names = [...this.names, ...plan.names.map((one) => new ObjectName(box, one))];
+    const box = new ModelContainer(plan);
+    this.names = [...this.names, ...plan.names.map((one) => new KeyHistory(box, one))];
     return box;
   }
 
@@ -230,11 +230,11 @@ class ObjectSimulation {
       }
   }
 
-  private namesOf(box: Box): readonly ObjectName[] {
+  private namesOf(box: ModelContainer): readonly KeyHistory[] {
     return this.names.filter((name) => name.box === box);
   }
 
-  private someNames(): readonly ObjectName[] {
+  private someNames(): readonly KeyHistory[] {
     return this.crowded.length > 0 && this.moments.below(3) > 0 ? this.crowded : this.names;
   }
 
@@ -300,11 +300,11 @@ class ObjectSimulation {
       const name = names[this.moments.below(names.length)];
       if (name === undefined) continue;
       this.event(`${name.box.name} is resharded`);
-      await reshardBox(this.arranged, name);
+      await reshardContainer(this.arranged, name);
     }
   }
 
-  private async changeNowAndThen(box: Box): Promise<void> {
+  private async changeNowAndThen(box: ModelContainer): Promise<void> {
     if (box.plan.changes !== 'now-and-then') return;
     const { time, moments, modes, ready } = this;
     for (const mode of ['suspended', 'on'] as const) {

@@ -1,7 +1,7 @@
 /** A multipart upload by a client that retries or aborts after an unknown outcome. */
 import type { ObjectClient } from './object-clients.ts';
-import type { ObjectName } from './object-name.ts';
-import { quietly, refusedBy } from './refused-by.ts';
+import type { KeyHistory } from './object-name.ts';
+import { ignoringFailures, refusedBy } from './refused-by.ts';
 import { completes } from './versions-model.ts';
 
 const partsMax = 3;
@@ -14,10 +14,10 @@ interface Part {
   readonly etag: string;
 }
 
-export async function completeUpload(client: ObjectClient, name: ObjectName): Promise<void> {
+export async function completeUpload(client: ObjectClient, name: KeyHistory): Promise<void> {
   const { random, contents, time } = client.parts;
   const { write, bytes } = contents.make(client.length());
-  const uploadId = await quietly(() =>
+  const uploadId = await ignoringFailures(() =>
     client.ask(name, async ({ uploads }, ref) => (await uploads.create(ref, {})).uploadId),
   );
   if (uploadId === undefined) return;
@@ -29,7 +29,7 @@ export async function completeUpload(client: ObjectClient, name: ObjectName): Pr
     // Some send a part twice, and only the last one counts.
     const bodies = random.below(6) === 0 ? [piece.subarray(1), piece] : [piece];
     for (const body of bodies) {
-      const part = await quietly(() =>
+      const part = await ignoringFailures(() =>
         client.ask(name, ({ uploads }, ref) => uploads.putPart({ ...ref, uploadId, number, body })),
       );
       if (part === undefined) return;
@@ -59,7 +59,7 @@ export async function completeUpload(client: ObjectClient, name: ObjectName): Pr
   }
   // SDKs abort failed uploads automatically.
   if (random.below(3) > 0)
-    await quietly(() =>
+    await ignoringFailures(() =>
       client.ask(name, ({ uploads }, ref) => uploads.abort({ ...ref, uploadId })),
     );
 }

@@ -6,14 +6,14 @@
 import { hash } from 'node:crypto';
 import { legalHoldField, type ObjectInfo, type WriteConditions, withVersioning } from '#objects';
 import { account, type History, type Key, keyText, refOf } from './history.ts';
-import type { Member, Region } from './region.ts';
+import type { BucketMember, Region } from './region.ts';
 import type { RegionsWorld } from './regions-world.ts';
 
 export interface Client {
   readonly world: RegionsWorld;
   readonly history: History;
   readonly region: Region;
-  readonly member: Member;
+  readonly member: BucketMember;
 }
 
 const keyIn = ({ world }: Client, bucket: string, names = 3): Key => ({

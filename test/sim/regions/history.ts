@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { isFailure } from '#common';
 import type { ObjectInfo, ObjectRef } from '#objects';
-import type { Member, Region } from './region.ts';
+import type { BucketMember, Region } from './region.ts';
 import type { RegionsWorld } from './regions-world.ts';
 
 export const account = 'AUTH_a';
@@ -13,7 +13,7 @@ export interface Key {
   readonly versionId?: string;
 }
 
-export interface Fact extends Key {
+export interface Expectation extends Key {
   /**
    * `gone`: replaced or deleted. `stored`: stays until a deletion. `locked`: survives deletions.
    */
@@ -28,12 +28,12 @@ export interface Fact extends Key {
 export const keyText = ({ bucket, name, versionId = '' }: Key): string =>
   `${bucket}/${name} ${versionId}`;
 
-export async function refOf({ objects }: Member, { bucket, name }: Key): Promise<ObjectRef> {
+export async function refOf({ objects }: BucketMember, { bucket, name }: Key): Promise<ObjectRef> {
   return { container: await objects.containers.open(account, bucket), name };
 }
 
 export class History {
-  readonly facts: Fact[] = [];
+  readonly facts: Expectation[] = [];
   readonly deletionsAsked = new Set<string>();
   /** Acknowledged writes of unversioned objects that can conflict. */
   readonly overwrites: (Key & { readonly etag: string; readonly origin: Region })[] = [];
@@ -56,7 +56,7 @@ export class History {
     };
   }
 
-  add(kind: Fact['kind'], origin: Region, key: Key, etag: string): void {
+  add(kind: Expectation['kind'], origin: Region, key: Key, etag: string): void {
     const { nowMs, time } = this.world;
     this.world.note(`${origin.name}: ${kind} ${keyText(key)} ${etag}`);
     this.facts.push({

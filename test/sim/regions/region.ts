@@ -30,7 +30,7 @@ import { HostClock } from '../simulation/host-clock.ts';
 import type { RegionNetwork } from './link/network.ts';
 import { type LinkHostParts, openLinkHost } from './link-host.ts';
 
-export interface Member {
+export interface BucketMember {
   readonly clock: HostClock;
   readonly cluster: Cluster;
   readonly objects: ObjectService;
@@ -38,7 +38,7 @@ export interface Member {
   readonly link: LinkEndpoint;
 }
 
-export interface Surroundings {
+export interface RegionEnvironment {
   readonly time: VirtualClock;
   readonly random: Random;
   logOf(region: string): Logger;
@@ -60,7 +60,7 @@ export class Region {
   /** The greatest skew that its clock has had. */
   skewUsMax = Number.NEGATIVE_INFINITY;
   readonly devices = [0, 1, 2].map(() => createMemoryDevice());
-  readonly members: Member[] = [];
+  readonly members: BucketMember[] = [];
   /** One for each member, including a member that is still starting. */
   readonly clocks: HostClock[] = [];
   /** The ETags of all versions that it has stored as losers of conflicts. */
@@ -72,12 +72,12 @@ export class Region {
   deviceDown: number | undefined;
   /** The probability that a device call or its response is lost. */
   loss = 0;
-  private readonly around: Surroundings;
+  private readonly around: RegionEnvironment;
   private readonly salt: Buffer;
   private readonly linkTables: Rows = new MemoryStore().tables;
   private starts = 0;
 
-  constructor(name: string, around: Surroundings) {
+  constructor(name: string, around: RegionEnvironment) {
     this.name = name;
     this.salt = Buffer.from(name.padEnd(32));
     this.around = around;
@@ -92,7 +92,7 @@ export class Region {
     }
   }
 
-  member(index = this.around.random.below(this.size)): Member {
+  member(index = this.around.random.below(this.size)): BucketMember {
     const member = this.members[index];
     if (member === undefined) throw new RangeError(`${this.name} has no member ${index}`);
     return member;

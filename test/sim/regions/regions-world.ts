@@ -13,7 +13,7 @@ import {
 import type { BucketCalls } from '#replicator/regions/buckets/bucket-calls';
 import { HostClock } from '../simulation/host-clock.ts';
 import { RegionNetwork } from './link/network.ts';
-import { Region, type Surroundings } from './region.ts';
+import { Region, type RegionEnvironment } from './region.ts';
 
 export interface Call {
   readonly from: { readonly name: string; readonly id: string };
@@ -24,7 +24,7 @@ export interface Call {
 
 export const stallMsMax = 20_000;
 
-export class RegionsWorld implements Surroundings {
+export class RegionsWorld implements RegionEnvironment {
   readonly time = new VirtualClock();
   readonly random: Random;
   readonly all: readonly Region[];

@@ -25,7 +25,7 @@ import { HostClock } from './host-clock.ts';
 import type { Machine } from './machine.ts';
 import type { Caller, Network } from './network.ts';
 import { Bodies } from './registers.ts';
-import { type Paces, paces } from './tempo.ts';
+import { defaultIntervals, type SimIntervals } from './tempo.ts';
 import { anyOf, oneWorker, startThreads, type WorkerCounts } from './workers.ts';
 
 export const salt = Buffer.alloc(16, 7);
@@ -55,7 +55,7 @@ export interface ApiNodeParts {
   /** The default handles the rows of `Register`. */
   readonly referrers?: Referrers;
   readonly stillNeeded?: (tables: Tables, clock: Clock) => (blobId: string) => Promise<boolean>;
-  readonly paces?: Paces;
+  readonly paces?: SimIntervals;
   readonly workers?: WorkerCounts;
 }
 
@@ -82,7 +82,7 @@ export class ApiNode {
   readonly name: string;
   readonly skew = { us: 0 };
   private readonly parts: ApiNodeParts;
-  private readonly paces: Paces;
+  private readonly paces: SimIntervals;
   /** The replicator's cursors, which survive restarts. */
   private readonly kept = new Map<string, string | number>();
   /** Holds the scratch files of garbage collection. It loses power at every restart. */
@@ -96,7 +96,7 @@ export class ApiNode {
 
   constructor(parts: ApiNodeParts) {
     this.parts = parts;
-    this.paces = parts.paces ?? paces;
+    this.paces = parts.paces ?? defaultIntervals;
     this.name = parts.name;
     this.map = parts.map;
     this.life = this.begin();

@@ -4,10 +4,10 @@ import { isFailure, type VirtualClock } from '#common';
 import type { RingView } from '#ring';
 import { type BlobKey, blobReadBytesMax, type DeviceService } from '#wire';
 import { type ApiNode, salt } from './api-node.ts';
-import { FragmentChecks, type Held } from './fragment-checks.ts';
+import { FragmentChecks, type StoredFragment } from './fragment-checks.ts';
 import type { Machine } from './machine.ts';
 import { Bodies, type Body, bytesOfBody, type Register } from './registers.ts';
-import type { Paces } from './tempo.ts';
+import type { SimIntervals } from './tempo.ts';
 import { Verdicts } from './verdicts.ts';
 
 export interface CheckParts {
@@ -18,7 +18,7 @@ export interface CheckParts {
   readonly registers: readonly Register[];
   readonly bodies: Bodies;
   readonly front: ApiNode;
-  readonly paces: Paces;
+  readonly paces: SimIntervals;
   readonly report: (violation: string) => void;
 }
 
@@ -158,8 +158,8 @@ export class Checks {
     return differing.map(([what, on]) => `${what} on ${on.join(' ')}`).join(', ');
   }
 
-  private async heldFragments(): Promise<Held[]> {
-    const held: Held[] = [];
+  private async heldFragments(): Promise<StoredFragment[]> {
+    const held: StoredFragment[] = [];
     for (const machine of this.parts.machines.values())
       for (const { id, hash } of await this.store(machine).listBlobs({ limit: 10_000 }))
         if (isFragmentId(id)) held.push({ id, hash, machine });

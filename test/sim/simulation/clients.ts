@@ -7,7 +7,7 @@ import type { Value } from '../../support/linearizability.ts';
 import type { ApiNode } from './api-node.ts';
 import { outcomeOf, type RecordedSteps, record } from './record.ts';
 import { Bodies, bytesOfBody, type Register } from './registers.ts';
-import type { Paces } from './tempo.ts';
+import type { SimIntervals } from './tempo.ts';
 
 export interface ClientParts {
   readonly time: VirtualClock;
@@ -17,7 +17,7 @@ export interface ClientParts {
   readonly bodies: Bodies;
   /** The erasure codes to choose from, besides replication. */
   readonly codes: readonly Code[];
-  readonly paces: Paces;
+  readonly paces: SimIntervals;
   readonly report: (violation: string) => void;
   /** Called with the ID of each acknowledged blob and the version of each acknowledged put. */
   readonly onWritten?: ((written: string | Version) => void) | undefined;

@@ -6,7 +6,7 @@ import type { Random, VirtualClock } from '#common';
 import type { RowKey } from '#wire';
 import type { Network } from './network.ts';
 
-export interface DoubtParts {
+export interface UnknownOutcomeParts {
   readonly time: VirtualClock;
   readonly random: Random;
   readonly network: Network;
@@ -19,10 +19,10 @@ const shortestMs = 6_000;
 const isSame = (a: RowKey, b: RowKey) =>
   a.table === b.table && a.partition === b.partition && a.sort === b.sort;
 
-export class Doubts {
-  private readonly parts: DoubtParts;
+export class UnknownOutcomes {
+  private readonly parts: UnknownOutcomeParts;
 
-  constructor(parts: DoubtParts) {
+  constructor(parts: UnknownOutcomeParts) {
     this.parts = parts;
   }
 

@@ -3,7 +3,7 @@ import type { Random, VirtualClock } from '#common';
 import type { ApiNode } from './api-node.ts';
 import { fillFor } from './full-disks.ts';
 import type { Machine } from './machine.ts';
-import { fair, type Network } from './network.ts';
+import { healthyNetwork, type Network } from './network.ts';
 
 export interface FaultParts {
   readonly time: VirtualClock;
@@ -104,10 +104,15 @@ export class Faults {
   private async storm(forMs: number): Promise<void> {
     const { network, random, note } = this.parts;
     const [loss, duplicates] = [random.unit() * 0.2, random.unit() * 0.2];
-    network.weather = { loss, duplicates, delayMs: random.unit() * 100, stuck: fair.stuck };
+    network.weather = {
+      loss,
+      duplicates,
+      delayMs: random.unit() * 100,
+      stuck: healthyNetwork.stuck,
+    };
     note('storm');
     await this.parts.time.sleep(forMs);
-    network.weather = fair;
+    network.weather = healthyNetwork;
   }
 
   /** Cuts a zone off from one API node or from all. */

@@ -1,12 +1,19 @@
 /** Checks that each primary has the correct fragment of every erasure-coded blob. */
-import { codeOfId, fragmentId, fragmentOf, fragmentsOver, ownersOf, trailerBytes } from '#cluster';
+import {
+  codeOfId,
+  fragmentId,
+  fragmentOf,
+  fragmentPlacementOfRing,
+  ownersOf,
+  trailerBytes,
+} from '#cluster';
 import type { RingView } from '#ring';
 import type { BlobKey } from '#wire';
 import { encodeSegment, segmentsOf } from '../../../cluster/erasure/segments.ts';
 import type { Machine } from './machine.ts';
 import { type Body, bytesOfBody } from './registers.ts';
 
-export interface Held extends BlobKey {
+export interface StoredFragment extends BlobKey {
   readonly machine: Machine;
 }
 
@@ -24,7 +31,7 @@ export class FragmentChecks {
   }
 
   /** Lists the missing and misplaced fragments of these blobs. */
-  amiss(held: readonly Held[], blobIds: ReadonlySet<string>): string[] {
+  amiss(held: readonly StoredFragment[], blobIds: ReadonlySet<string>): string[] {
     const wrong: string[] = [];
     const there = new Map<string, Set<number>>();
     for (const { id, hash, machine } of held) {
@@ -66,7 +73,7 @@ export class FragmentChecks {
     if (code === undefined) return [];
     const { ring, machines } = this.parts;
     const width = code.k + code.m;
-    const owners = fragmentsOver(ring)(width).primariesOf(hash);
+    const owners = fragmentPlacementOfRing(ring)(width).primariesOf(hash);
     return ownersOf(owners, width).map((id) => machines.get(id));
   }
 }

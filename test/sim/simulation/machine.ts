@@ -14,7 +14,7 @@ import { MemoryIndex } from '../../../storage-node/index/memory-index.ts';
 import { loseFolder } from '../../../storage-node/testing/lose-folder.ts';
 import {
   openWithWorkers,
-  throughAny,
+  viaAnyWorker,
   type WorkersDevice,
 } from '../../../storage-node/testing/open-workers.ts';
 import { HostClock } from './host-clock.ts';
@@ -123,7 +123,7 @@ export class Machine implements Callee {
       });
       if (!clock.isAlive) return;
       this.opened = opened;
-      this.device = throughAny(() => anyOf(opened.views, random));
+      this.device = viaAnyWorker(() => anyOf(opened.views, random));
     } catch (error) {
       if (clock.isAlive || !isFailure(error)) throw error;
     }

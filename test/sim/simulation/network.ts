@@ -24,7 +24,7 @@ export interface Callee {
 /** Whether and when a duplicate may arrive. `value` is `late`, for a row that is no tombstone. */
 type Duplication = 'never' | 'soon' | 'late' | 'value';
 
-export interface Weather {
+export interface NetworkConditions {
   readonly loss: number;
   readonly duplicates: number;
   /** The minimum one-way delay. The usual delay is up to twice this. */
@@ -36,7 +36,7 @@ export interface Weather {
 }
 
 /** A one-time fault trigger, which fires at a particular message. */
-export interface Trap {
+export interface FaultTrigger {
   /** The name of the caller or the callee. */
   readonly at: string;
   /** The kind of message. The default is any. */
@@ -63,20 +63,25 @@ export interface RowFilter {
   readonly reaches: (device: string) => boolean;
 }
 
-export const fair: Weather = { loss: 0, duplicates: 0, delayMs: 0.5, stuck: 0.01 };
+export const healthyNetwork: NetworkConditions = {
+  loss: 0,
+  duplicates: 0,
+  delayMs: 0.5,
+  stuck: 0.01,
+};
 const lateMs = 60_000;
 /** A call without a reply fails after this time. */
 const lostAfterMs = 30_000;
 
 export class Network {
-  weather: Weather = fair;
+  weather: NetworkConditions = healthyNetwork;
   /** The longest delay of a stuck message, which exceeds the lifetime of tombstones. */
   stuckMsMax = 5 * 3_600_000;
   /** If set, all row writes but tombstones are replayed after at least this time. */
   writesAgainMs: number | undefined;
   /** Partitioned pairs of caller and callee. */
   readonly cuts = new Set<string>();
-  readonly traps = new Set<Trap>();
+  readonly traps = new Set<FaultTrigger>();
   /** One caller's requests for these rows take effect, but get no reply. */
   readonly unheard = new Set<Unheard>();
   /** One caller's writes to these rows are delayed. */
@@ -112,7 +117,7 @@ export class Network {
 
   /** Ends all network faults. */
   heal(): void {
-    this.weather = fair;
+    this.weather = healthyNetwork;
     this.cuts.clear();
     this.unheard.clear();
     this.healings += 1;
@@ -277,7 +282,12 @@ export class Network {
     return random.unit() < this.weather.stuck ? random.unit() * stuckMsMax : undefined;
   }
 
-  private spring(at: string, what: string, when: Trap['when'], row: RowKey | undefined): void {
+  private spring(
+    at: string,
+    what: string,
+    when: FaultTrigger['when'],
+    row: RowKey | undefined,
+  ): void {
     // Iterate over a copy: a trigger may add another, which is meant for a later message.
     for (const trap of [...this.traps]) {
       if (trap.at !== at || trap.when !== when) continue;

@@ -2,8 +2,8 @@
 import { type Random, silentLogger, Undo, type VirtualClock } from '#common';
 import type { RingChangeRequest } from '#membership/call-types';
 import type { ClusterMap } from '#membership/cluster-map';
-import type { ChangeFile, KeptChange } from '#membership/folder/change-file';
-import type { Told } from '#membership/membership';
+import type { ChangeFile, RingChangeStore } from '#membership/folder/change-file';
+import type { MapPublisher } from '#membership/membership';
 import { RingChange } from '#membership/ring/ring-change';
 import { targetOf } from '#membership/ring/ring-plan';
 import { Ring, type RingDevice, type RingView } from '#ring';
@@ -27,7 +27,7 @@ const pollEveryMs = 5000;
 const partitionsMax = 6;
 const replicasMax = 4;
 
-export class RingChanges implements Told {
+export class RingChanges implements MapPublisher {
   private readonly parts: RingChangesParts;
   private file: ChangeFile | undefined;
   private change: { readonly ring: RingChange; readonly opened: Undo } | undefined;
@@ -167,7 +167,7 @@ export class RingChanges implements Told {
   private open(): void {
     const { membership, replicator } = this.parts.controller;
     membership.tells([this]);
-    const kept: KeptChange = {
+    const kept: RingChangeStore = {
       load: () => this.file,
       save: (file) => {
         this.file = file;

@@ -18,7 +18,7 @@ import { Network } from './network.ts';
 import { RefillCheck } from './refill-check.ts';
 import { Bodies, Register } from './registers.ts';
 import { RingChanges } from './ring-changes.ts';
-import { type Tempo, tempoOf } from './tempo.ts';
+import { type TimingProfile, timingProfileOf } from './tempo.ts';
 import type { Verdicts } from './verdicts.ts';
 import { hasSeveral, workerCountsOf } from './workers.ts';
 
@@ -91,7 +91,7 @@ class Simulation {
   private readonly hash = createHash('sha256');
   private readonly violations: string[] = [];
   private readonly moments: Random;
-  private readonly tempo: Tempo;
+  private readonly tempo: TimingProfile;
   private readonly machines = new Map<number, Machine>();
   private readonly network: Network;
   private readonly clients: Client[] = [];
@@ -104,13 +104,13 @@ class Simulation {
   constructor(options: SimulationOptions, checkWrite?: typeof checkMachineLoss) {
     this.options = options;
     const { time } = this;
-    const ring = named(options.ring ?? smallRing());
+    const ring = withUniqueDeviceNames(options.ring ?? smallRing());
     const map: ClusterMap = { clusterId: 'simulated', epoch: 1, ring, nodes: [] };
     // Each component has its own random stream, so that its draws do not affect the others.
     const seeds = seededRandom(options.seed);
     const random = () => seededRandom(seeds.below(2 ** 32));
     this.moments = random();
-    this.tempo = tempoOf(options.seed);
+    this.tempo = timingProfileOf(options.seed);
     const workers = workerCountsOf(options);
     const report = (violation: string) => this.report(violation);
     this.network = new Network(time, random(), (what) => this.trace(what));
@@ -292,7 +292,7 @@ class Simulation {
 }
 
 /** Gives each device a unique name, which ring changes need. */
-export function named(ring: Ring): Ring {
+export function withUniqueDeviceNames(ring: Ring): Ring {
   const devices = ring.devices.map((one) => one && { ...one, device: `d${one.id + 1}` });
   return new Ring({ ...ring, devices });
 }

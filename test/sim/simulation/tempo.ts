@@ -2,7 +2,7 @@
 
 const minuteMs = 60_000;
 
-export interface Paces {
+export interface SimIntervals {
   readonly orphanGraceMs: number;
   /** The longest time from the start of a blob to the write of its row. */
   readonly bodyMs: number;
@@ -12,7 +12,7 @@ export interface Paces {
   readonly reclaimEveryMs: number;
 }
 
-export const paces: Paces = {
+export const defaultIntervals: SimIntervals = {
   orphanGraceMs: 120 * minuteMs,
   bodyMs: 55 * minuteMs,
   tombstoneAgeMs: 180 * minuteMs,
@@ -21,8 +21,8 @@ export const paces: Paces = {
   reclaimEveryMs: 20 * minuteMs,
 };
 
-export interface Tempo {
-  readonly paces: Paces;
+export interface TimingProfile {
+  readonly paces: SimIntervals;
   readonly chaosMs: number;
   readonly calmMs: number;
   /** The mean delay between a client's operations during faults. */
@@ -36,8 +36,8 @@ export interface Tempo {
   readonly keepsRing?: boolean;
 }
 
-const usual: Tempo = {
-  paces,
+const usual: TimingProfile = {
+  paces: defaultIntervals,
   chaosMs: 15 * minuteMs,
   calmMs: 240 * minuteMs,
   thinkMs: 15_000,
@@ -46,12 +46,12 @@ const usual: Tempo = {
 };
 
 /** Garbage collection runs far more often than repair, so it meets replicas that disagree. */
-const reclaimFirst: Tempo = {
+const reclaimFirst: TimingProfile = {
   chaosMs: 30 * minuteMs,
   calmMs: 60 * minuteMs,
   thinkMs: 60_000,
   paces: {
-    ...paces,
+    ...defaultIntervals,
     orphanGraceMs: 8 * minuteMs,
     bodyMs: 3 * minuteMs,
     repairEveryMs: 40 * minuteMs,
@@ -62,7 +62,7 @@ const reclaimFirst: Tempo = {
 };
 
 /** Replays writes after their tombstones are purged. A ring change would reject the replays. */
-const lateWrites: Tempo = {
+const lateWrites: TimingProfile = {
   ...usual,
   keepsRing: true,
   availableNames: 3,
@@ -70,6 +70,6 @@ const lateWrites: Tempo = {
   stuckMsMax: 240 * minuteMs,
 };
 
-export function tempoOf(seed: number): Tempo {
+export function timingProfileOf(seed: number): TimingProfile {
   return [reclaimFirst, usual, lateWrites, reclaimFirst, usual][seed % 5] ?? usual;
 }

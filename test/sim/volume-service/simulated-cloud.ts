@@ -5,19 +5,19 @@ import { createQuotas, quotaMigrations } from '#cloud/quotas';
 import { usageMigrations } from '#cloud/usage';
 import type { MirrorLink, VolumeEngine } from '#cloud/volume';
 import { createMetrics, defaultsOf, Failure, silentLogger } from '#common';
-import { personOf } from '../../../cloud/api/testing/service-cloud.ts';
+import { testUserOf } from '../../../cloud/api/testing/service-cloud.ts';
 import { ensureMigratedFile } from '../../../cloud/state/testing/migrated-file.ts';
 import { checkUsage } from '../../../cloud/usage/testing/check-usage.ts';
 import { volumeMigrations } from '../../../cloud/volume/migrations/index.ts';
 import { volumeSettings } from '../../../cloud/volume/settings.ts';
-import { volumesNow } from '../../../cloud/volume/status/usage.ts';
-import type { Remains, VolumeCloud } from '../../../cloud/volume/testing/cloud.ts';
+import { currentVolumeUsage } from '../../../cloud/volume/status/usage.ts';
+import type { VolumeCloud, VolumeTestStorage } from '../../../cloud/volume/testing/cloud.ts';
 import { createBlockStorage } from '../../../cloud/volume/volume-service.ts';
 import type { Scheduler } from './scheduler.ts';
 
 export interface SimulatedCloudOptions {
   readonly settings: Partial<Parameters<typeof createBlockStorage>[0]['settings']>;
-  readonly remains: Remains;
+  readonly remains: VolumeTestStorage;
   readonly gateway: VolumeEngine;
   readonly regions?: MirrorLink;
 }
@@ -52,7 +52,7 @@ export async function startSimulatedCloud(
     host: 'here',
     nbd: { host: '127.0.0.1', port: 10_809, socketPath: '/run/nbd.sock' },
     space: async () => ({ totalBytes: 2 ** 40, freeBytes: 2 ** 39 }),
-    authenticate: async (token) => personOf(token),
+    authenticate: async (token) => testUserOf(token),
   });
   await operations.open();
   const server = await scheduler.paused(() =>
@@ -93,7 +93,7 @@ export async function startSimulatedCloud(
       await scheduler.paused(() => server.close());
       await operations.close();
       for (const kind of ['volume', 'snapshot', 'backup'] as const)
-        await checkUsage(state, kind, volumesNow(kind));
+        await checkUsage(state, kind, currentVolumeUsage(kind));
     },
   };
 }
@@ -104,7 +104,7 @@ type Neighbours = Pick<
 >;
 
 /** Keys and backups are kept in memory. There are no images and no objects. */
-function neighboursOver({ keys, objects }: Remains): Neighbours {
+function neighboursOver({ keys, objects }: VolumeTestStorage): Neighbours {
   const missing = async () => {
     throw new Failure('missing', 'not-there', 'There is no such resource');
   };

@@ -4,18 +4,18 @@ import { segmentBlobId } from '../../../block-gateway/volume/segments/blob-names
 import { blobsOn, whileFull } from '../simulation/full-disks.ts';
 import type { Controllers } from './controllers.ts';
 import type { Gateway } from './gateway.ts';
-import type { KnownVolume } from './known-volume.ts';
+import type { VolumeModel } from './known-volume.ts';
 import { NbdDisk } from './nbd-client.ts';
 import type { Operations } from './operations.ts';
 import { sectorBytes, stamped, stampsIn } from './stamps.ts';
 import type { TenantParts } from './tenants.ts';
-import type { Visits } from './visits.ts';
+import type { SnapshotReaders } from './visits.ts';
 
 export interface FullCheckParts extends TenantParts {
   readonly controllers: Controllers;
   readonly operations: Operations;
-  readonly visits: Visits;
-  readonly volumes: readonly KnownVolume[];
+  readonly visits: SnapshotReaders;
+  readonly volumes: readonly VolumeModel[];
   /** Reports a violation if the work does not finish. */
   readonly ends: (what: string, work: Promise<unknown>) => Promise<void>;
 }
@@ -112,7 +112,7 @@ export class FullChecks {
   }
 
   /** Leaves the gateway with writes that it cannot store. */
-  private async write(volume: KnownVolume): Promise<void> {
+  private async write(volume: VolumeModel): Promise<void> {
     const { random, moments } = this.parts;
     const count = 1 + random.below(writtenSectorsMax);
     const first = random.below(volume.sectors - count);
@@ -132,7 +132,7 @@ export class FullChecks {
     }
   }
 
-  private async read(volume: KnownVolume): Promise<void> {
+  private async read(volume: VolumeModel): Promise<void> {
     const { moments, report } = this.parts;
     const disk = await this.connect(volume.id, volume.home);
     const from = moments.next();

@@ -24,7 +24,7 @@ import type { ApiNode } from '../simulation/api-node.ts';
 import { SlowDisk } from '../simulation/slow-disk.ts';
 import { checkingCheckpoints } from './checkpoint-check.ts';
 import { diskOf } from './process-disk.ts';
-import { MemoryNet, type Party } from './wire.ts';
+import { MemoryNet, type SimProcess } from './wire.ts';
 
 const socketPath = '/run/nbd.sock';
 const retryMs = 1000;
@@ -79,7 +79,7 @@ export class Gateway {
     return this.life?.volumes;
   }
 
-  connect(client: Party, path = socketPath): Socket | undefined {
+  connect(client: SimProcess, path = socketPath): Socket | undefined {
     return this.life?.volumes && this.life.net.accept(path, client);
   }
 

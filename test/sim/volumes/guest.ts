@@ -3,7 +3,7 @@ import type { Random, VirtualClock } from '#common';
 import { commandFlag } from '../../../block-gateway/nbd/protocol.ts';
 import type { Moments } from './content.ts';
 import type { Gateway } from './gateway.ts';
-import type { KnownVolume, Range } from './known-volume.ts';
+import type { Range, VolumeModel } from './known-volume.ts';
 import { NbdDisk } from './nbd-client.ts';
 import { sectorBytes, stamped, stampsIn } from './stamps.ts';
 
@@ -11,7 +11,7 @@ export interface GuestParts {
   readonly time: VirtualClock;
   readonly random: Random;
   readonly moments: Moments;
-  readonly volume: KnownVolume;
+  readonly volume: VolumeModel;
   readonly gateway: Gateway;
   readonly report: (violation: string) => void;
   /** The mean delay between two requests of one worker. */
@@ -27,7 +27,7 @@ const hotSpotBlocks = 5;
 const hotSpotEvery = 40;
 
 export class Guest {
-  readonly volume: KnownVolume;
+  readonly volume: VolumeModel;
   readonly gateway: Gateway;
   private readonly parts: GuestParts;
   private readonly disk: NbdDisk;

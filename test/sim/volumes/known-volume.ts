@@ -20,7 +20,7 @@ export interface Range {
 /** How far back points in time may be requested. */
 export const retainedMs = 60_000;
 
-export class KnownVolume {
+export class VolumeModel {
   readonly id: string;
   readonly number: number;
   readonly durability: 'local' | 'replicated';

@@ -13,13 +13,13 @@ import {
   simpleReplyMagic,
   structuredReplyMagic,
 } from '../../../block-gateway/nbd/protocol.ts';
-import type { Party } from './wire.ts';
+import type { SimProcess } from './wire.ts';
 
 export interface NbdDiskParts {
   readonly time: VirtualClock;
   readonly random: Random;
   /** Undefined if no server is listening. */
-  readonly connect: (client: Party) => Socket | undefined;
+  readonly connect: (client: SimProcess) => Socket | undefined;
   readonly exportName: string;
   /** Reports a protocol violation, which no fault excuses. */
   readonly report: (violation: string) => void;
@@ -64,7 +64,7 @@ class Incoming {
 }
 
 /** The kernel closes sockets even after their process has died. */
-const kernel: Party = { isAlive: true, run: (what) => what() };
+const kernel: SimProcess = { isAlive: true, run: (what) => what() };
 
 export class NbdDisk {
   /** False once the guest has ended. Its pending requests then never complete. */

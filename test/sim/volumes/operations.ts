@@ -4,19 +4,19 @@ import { randomUuid } from '#common';
 import { SlowBackups } from './backups.ts';
 import { Content, type Moment } from './content.ts';
 import type { Controllers } from './controllers.ts';
-import { KnownVolume, type Point, retainedMs } from './known-volume.ts';
+import { type Point, retainedMs, VolumeModel } from './known-volume.ts';
 import { sectorBytes, stamped } from './stamps.ts';
 import type { TenantParts } from './tenants.ts';
-import type { Visits } from './visits.ts';
+import type { SnapshotReaders } from './visits.ts';
 
 export interface OperationParts extends TenantParts {
   readonly controllers: Controllers;
-  readonly visits: Visits;
-  readonly volumes: KnownVolume[];
-  readonly leave: (volume: KnownVolume) => Promise<void>;
+  readonly visits: SnapshotReaders;
+  readonly volumes: VolumeModel[];
+  readonly leave: (volume: VolumeModel) => Promise<void>;
 }
 
-type Run = (volume: KnownVolume) => Promise<void>;
+type Run = (volume: VolumeModel) => Promise<void>;
 
 /** Each seed favors one group, since many bugs need several related operations on a volume. */
 const habits: readonly (readonly string[])[] = [
@@ -99,7 +99,7 @@ export class Operations {
     if (volume !== undefined) await this.delete(volume);
   }
 
-  private async make(volume: KnownVolume): Promise<void> {
+  private async make(volume: VolumeModel): Promise<void> {
     if (this.parts.volumes.length >= volumesMax) await this.delete(volume);
     else await this.create();
   }
@@ -136,13 +136,13 @@ export class Operations {
   private known(more: {
     readonly content: Content;
     readonly origin?: Point['bounds'];
-    readonly home?: KnownVolume['home'];
-  }): KnownVolume {
+    readonly home?: VolumeModel['home'];
+  }): VolumeModel {
     const { random, moments, gateways } = this.parts;
     const [first] = gateways;
     const home = more.home ?? this.one(gateways) ?? first;
     if (home === undefined) throw new Error('there are no gateways');
-    return new KnownVolume({
+    return new VolumeModel({
       id: randomUuid(random),
       number: ++this.numbers,
       moments,
@@ -162,7 +162,7 @@ export class Operations {
   }
 
   /** Snapshots the current state or a recent point in time. */
-  private async snapshot(volume: KnownVolume): Promise<Point | undefined> {
+  private async snapshot(volume: VolumeModel): Promise<Point | undefined> {
     const { random, moments, controllers, time } = this.parts;
     if (volume.points.size >= pointsMax) await this.deleteSnapshot(volume);
     const id = `s${++this.numbers}`;
@@ -189,7 +189,7 @@ export class Operations {
   }
 
   /** Half of the instants fall between two close writes to one sector, mostly in one segment. */
-  private instantOf({ content }: KnownVolume): Moment {
+  private instantOf({ content }: VolumeModel): Moment {
     const { random, moments, instantMs } = this.parts;
     const now = moments.next();
     const pauses = content.lastPauses().filter(({ from, until }) => {
@@ -201,7 +201,7 @@ export class Operations {
   }
 
   /** A group snapshot of two volumes at one gateway. */
-  private async together(volume: KnownVolume): Promise<void> {
+  private async together(volume: VolumeModel): Promise<void> {
     const { volumes, controllers } = this.parts;
     const others = volumes.filter(({ isBusy, home }) => !isBusy && home === volume.home);
     const other = this.one(others);
@@ -222,7 +222,7 @@ export class Operations {
   }
 
   /** Backs up a new snapshot, usually incrementally. */
-  private async backup(volume: KnownVolume): Promise<void> {
+  private async backup(volume: VolumeModel): Promise<void> {
     const { random, controllers } = this.parts;
     const point = await this.snapshot(volume);
     if (point === undefined) return;
@@ -274,7 +274,7 @@ export class Operations {
    * Overlapping readers, some of which leave early, so that their fetches complete after another
    * has opened the snapshot. The last one to leave releases the cache IDs.
    */
-  private async visit(volume: KnownVolume): Promise<void> {
+  private async visit(volume: VolumeModel): Promise<void> {
     const { visits, time, random, gateways } = this.parts;
     const gateway = this.one(gateways) ?? volume.home;
     const visitors = [...volume.points.values()].map(async (point) => {
@@ -286,7 +286,7 @@ export class Operations {
     await Promise.all(visitors);
   }
 
-  private async clone(volume: KnownVolume): Promise<void> {
+  private async clone(volume: VolumeModel): Promise<void> {
     const { volumes, controllers } = this.parts;
     if (volumes.length >= volumesMax) return await this.delete(volume);
     const point = this.one([undefined, ...volume.points.values()]);
@@ -311,7 +311,7 @@ export class Operations {
     volumes.push(created);
   }
 
-  private async revert(volume: KnownVolume): Promise<void> {
+  private async revert(volume: VolumeModel): Promise<void> {
     const point = this.one([...volume.points.values()]);
     if (point === undefined) return;
     await this.apart(volume, async () => {
@@ -327,7 +327,7 @@ export class Operations {
   }
 
   /** Replaces the content by a clone of a snapshot. A third of the swaps are undone. */
-  private async replace(volume: KnownVolume): Promise<void> {
+  private async replace(volume: VolumeModel): Promise<void> {
     const { random, controllers, moments } = this.parts;
     const points = [...volume.points.values()];
     const point = this.one(points);
@@ -364,7 +364,7 @@ export class Operations {
   }
 
   /** Runs while no guest is attached. */
-  private async apart(volume: KnownVolume, run: () => Promise<void>): Promise<void> {
+  private async apart(volume: VolumeModel, run: () => Promise<void>): Promise<void> {
     volume.isOpen = false;
     await this.parts.leave(volume);
     await run();
@@ -372,7 +372,7 @@ export class Operations {
   }
 
   /** Its clients are disconnected, so that they see the new size. */
-  private async extend(volume: KnownVolume): Promise<void> {
+  private async extend(volume: VolumeModel): Promise<void> {
     const sectors = volume.sectors + 8 * (1 + this.parts.random.below(16));
     const what = `extend volume ${volume.number}`;
     const at = { id: volume.id, home: volume.home, stays: true };
@@ -385,7 +385,7 @@ export class Operations {
   }
 
   /** Sometimes also disconnects the guests, whose resent requests overtake the throttled ones. */
-  private async limit(volume: KnownVolume): Promise<void> {
+  private async limit(volume: VolumeModel): Promise<void> {
     const { random, controllers } = this.parts;
     const qos =
       random.below(3) === 0 ? {} : { writeBytesPerS: 4096 * 2 ** random.below(6), burstS: 1 };
@@ -395,7 +395,7 @@ export class Operations {
     if (random.below(2) === 0) this.cut(volume);
   }
 
-  private async deleteSnapshot(volume: KnownVolume): Promise<void> {
+  private async deleteSnapshot(volume: VolumeModel): Promise<void> {
     const point = this.one([...volume.points.values()]);
     if (point === undefined) return;
     volume.points.delete(point.id);
@@ -405,7 +405,7 @@ export class Operations {
     );
   }
 
-  private async delete(volume: KnownVolume): Promise<void> {
+  private async delete(volume: VolumeModel): Promise<void> {
     const { volumes, controllers } = this.parts;
     await this.apart(volume, async () => {
       // It stays listed until here, so that a power loss also ends its remaining guests.
@@ -422,25 +422,25 @@ export class Operations {
   }
 
   /** Moves its guests to a random gateway. */
-  private async move(volume: KnownVolume): Promise<void> {
+  private async move(volume: VolumeModel): Promise<void> {
     await this.apart(volume, async () => {
       volume.home = this.one(this.parts.gateways) ?? volume.home;
       this.parts.note(`volume ${volume.number} moves to ${volume.home.name}`);
     });
   }
 
-  private async vanish(volume: KnownVolume): Promise<void> {
+  private async vanish(volume: VolumeModel): Promise<void> {
     this.parts.note(`guests of volume ${volume.number} vanish`);
     for (const guest of volume.guests) guest.vanish();
   }
 
-  private cut(volume: KnownVolume): void {
+  private cut(volume: VolumeModel): void {
     this.parts.note(`guests of volume ${volume.number} are cut off`);
     for (const guest of volume.guests) guest.cut();
   }
 }
 
 /** The model was reset during the snapshot, so its content is unknown. */
-function lost({ content }: KnownVolume): { readonly content: Content } {
+function lost({ content }: VolumeModel): { readonly content: Content } {
   return { content: content.unknown() };
 }

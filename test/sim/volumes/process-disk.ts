@@ -3,11 +3,11 @@
  * buffers only then. Writes that are pending when the process dies never happen.
  */
 import type { Disk, DiskFile, OpenMode } from '#common';
-import type { Party, WireParts } from './wire.ts';
+import type { SimProcess, WireParts } from './wire.ts';
 
 const writeMsMax = 0.3;
 
-export function diskOf(owner: Party, disk: Disk, { time, random }: WireParts): Disk {
+export function diskOf(owner: SimProcess, disk: Disk, { time, random }: WireParts): Disk {
   // A dead process's calls never complete.
   const living = <T>(run: () => Promise<T>): Promise<T> =>
     owner.isAlive ? run() : new Promise<T>(() => undefined);

@@ -15,7 +15,7 @@ import { Moments } from './content.ts';
 import { Gateway } from './gateway.ts';
 import { settingsOf } from './settings.ts';
 import { Tenants } from './tenants.ts';
-import { Troubles } from './troubles.ts';
+import { VolumeFaults } from './troubles.ts';
 
 const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;
@@ -50,7 +50,7 @@ class VolumeSimulation {
   private readonly network: Network;
   private readonly gateways: Gateway[];
   private readonly tenants: Tenants;
-  private readonly troubles: Troubles;
+  private readonly troubles: VolumeFaults;
 
   constructor(options: SimulationOptions) {
     this.options = options;
@@ -103,7 +103,7 @@ class VolumeSimulation {
       instantMs: settings.instantMs,
     });
     const { tenants } = this;
-    this.troubles = new Troubles({
+    this.troubles = new VolumeFaults({
       ...shared,
       random: random(),
       network,

@@ -6,9 +6,9 @@ import { Controllers } from './controllers.ts';
 import { FullChecks } from './full-checks.ts';
 import type { Gateway } from './gateway.ts';
 import { Guest } from './guest.ts';
-import type { KnownVolume } from './known-volume.ts';
+import type { VolumeModel } from './known-volume.ts';
 import { Operations } from './operations.ts';
-import { Visits } from './visits.ts';
+import { SnapshotReaders } from './visits.ts';
 
 export interface TenantParts {
   readonly time: VirtualClock;
@@ -27,7 +27,7 @@ export interface TenantParts {
   readonly instantMs: number;
 }
 
-export interface Pace {
+export interface WorkloadRate {
   readonly thinkMs: number;
   readonly operationMs: number;
 }
@@ -42,12 +42,12 @@ export class Tenants {
   operations = 0;
   /** Called when a gateway starts an attempt of an operation. */
   onAttempt: (gateway: Gateway, volumeId: string) => void = () => undefined;
-  readonly volumes: KnownVolume[] = [];
+  readonly volumes: VolumeModel[] = [];
   private readonly parts: TenantParts;
   private readonly all: Operations;
-  private readonly visits: Visits;
+  private readonly visits: SnapshotReaders;
   readonly fullChecks: FullChecks;
-  private pace: Pace = { thinkMs: 1000, operationMs: 1000 };
+  private pace: WorkloadRate = { thinkMs: 1000, operationMs: 1000 };
   private isWorking = false;
   private working: Promise<void>[] = [];
 
@@ -55,7 +55,7 @@ export class Tenants {
     this.parts = parts;
     const onAttempt = (gateway: Gateway, volumeId: string) => this.onAttempt(gateway, volumeId);
     const controllers = new Controllers({ ...parts, onAttempt });
-    this.visits = new Visits(parts);
+    this.visits = new SnapshotReaders(parts);
     const { visits, volumes } = this;
     this.all = new Operations({
       ...parts,
@@ -74,7 +74,7 @@ export class Tenants {
     });
   }
 
-  begin(pace: Pace): void {
+  begin(pace: WorkloadRate): void {
     this.pace = pace;
     this.isWorking = true;
     this.working = Array.from({ length: people }, () => this.live());
@@ -149,7 +149,7 @@ export class Tenants {
     }
   }
 
-  private async arrive(volume: KnownVolume): Promise<void> {
+  private async arrive(volume: VolumeModel): Promise<void> {
     const { seeds, time, moments, report } = this.parts;
     const { home: gateway } = volume;
     const { thinkMs } = this.pace;
@@ -161,7 +161,7 @@ export class Tenants {
   }
 
   /** Stops all guests, by force after a minute. */
-  private async leave(volume: KnownVolume): Promise<void> {
+  private async leave(volume: VolumeModel): Promise<void> {
     const { time } = this.parts;
     const guests = [...volume.guests];
     const done = Promise.all(guests.map((guest) => guest.leave())).then(() => true);

@@ -1,14 +1,14 @@
 /** Injects overlapping faults into the volume simulation. */
 import type { Random, VirtualClock } from '#common';
 import type { RowKey } from '#wire';
-import { Doubts } from '../simulation/doubts.ts';
+import { UnknownOutcomes } from '../simulation/doubts.ts';
 import { fillFor } from '../simulation/full-disks.ts';
 import type { Machine } from '../simulation/machine.ts';
-import { fair, type Network, type Trap } from '../simulation/network.ts';
+import { type FaultTrigger, healthyNetwork, type Network } from '../simulation/network.ts';
 import type { Gateway } from './gateway.ts';
 import type { Tenants } from './tenants.ts';
 
-export interface TroubleParts {
+export interface VolumeFaultParts {
   readonly time: VirtualClock;
   readonly random: Random;
   readonly network: Network;
@@ -44,19 +44,19 @@ const lateEvery = 6;
 const lateWritesMax = 4;
 const lateMsMax = 20_000;
 
-export class Troubles {
+export class VolumeFaults {
   count = 0;
-  private readonly parts: TroubleParts;
+  private readonly parts: VolumeFaultParts;
   private readonly tempo: Tempo;
   private readonly kinds: readonly ((forMs: number) => Promise<void>)[];
   private readonly accidents: readonly ((forMs: number, gateway: Gateway) => Promise<void>)[];
-  private readonly doubts: Doubts;
+  private readonly doubts: UnknownOutcomes;
   private ending: Promise<void>[] = [];
   private isRaging = false;
   /** Whether a fault trigger is armed. */
   private isSet = false;
 
-  constructor(parts: TroubleParts) {
+  constructor(parts: VolumeFaultParts) {
     this.parts = parts;
     this.tempo = tempos[parts.random.below(2) === 0 ? 0 : 1];
     const all: Record<string, (forMs: number) => Promise<void>> = {
@@ -83,7 +83,7 @@ export class Troubles {
         .flatMap((name) => from[name] ?? []);
     this.kinds = wanted(all);
     this.accidents = wanted(accidents);
-    this.doubts = new Doubts(parts);
+    this.doubts = new UnknownOutcomes(parts);
     parts.tenants.onAttempt = (gateway, volumeId) => {
       if (!this.isRaging) return;
       this.meet(gateway, volumeId);
@@ -116,7 +116,7 @@ export class Troubles {
     if (random.below(accidentEvery) > 0) return;
     this.isSet = true;
     const about = random.below(2) === 0 ? {} : { isAbout: isOf(volumeId) };
-    let trap: Trap | undefined;
+    let trap: FaultTrigger | undefined;
     const set = (left: number): void => {
       const spring = () => {
         if (left > 0) return set(left - 1);
@@ -210,19 +210,24 @@ export class Troubles {
   private async storm(forMs: number): Promise<void> {
     const { network, random, note } = this.parts;
     const [loss, duplicates] = [random.unit() * 0.2, random.unit() * 0.2];
-    network.weather = { loss, duplicates, delayMs: random.unit() * 50, stuck: fair.stuck };
+    network.weather = {
+      loss,
+      duplicates,
+      delayMs: random.unit() * 50,
+      stuck: healthyNetwork.stuck,
+    };
     note('storm');
     await this.parts.time.sleep(forMs);
-    network.weather = fair;
+    network.weather = healthyNetwork;
   }
 
   /** All requests take effect, but many replies are lost. */
   private async silence(forMs: number): Promise<void> {
     const { network, random, note } = this.parts;
-    network.weather = { ...fair, mute: 0.3 + random.unit() * 0.5 };
+    network.weather = { ...healthyNetwork, mute: 0.3 + random.unit() * 0.5 };
     note('silence');
     await this.parts.time.sleep(forMs / 4);
-    network.weather = fair;
+    network.weather = healthyNetwork;
   }
 
   private async partition(forMs: number): Promise<void> {

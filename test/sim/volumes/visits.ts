@@ -1,6 +1,6 @@
 /** Sequential NBD readers of snapshots, which often disconnect midway. */
 import type { Gateway } from './gateway.ts';
-import type { KnownVolume, Point } from './known-volume.ts';
+import type { Point, VolumeModel } from './known-volume.ts';
 import { NbdDisk } from './nbd-client.ts';
 import { type Stamp, sectorBytes, stampsIn } from './stamps.ts';
 import type { TenantParts } from './tenants.ts';
@@ -8,19 +8,19 @@ import type { TenantParts } from './tenants.ts';
 const stepSectors = 64;
 
 interface Visit {
-  readonly volume: KnownVolume;
+  readonly volume: VolumeModel;
   readonly point: Point;
   readonly gateway: Gateway;
 }
 
-export class Visits {
+export class SnapshotReaders {
   private readonly parts: TenantParts;
 
   constructor(parts: TenantParts) {
     this.parts = parts;
   }
 
-  async whole(volume: KnownVolume, point: Point): Promise<void> {
+  async whole(volume: VolumeModel, point: Point): Promise<void> {
     await this.read({ volume, point, gateway: volume.home }, point.content.length);
   }
 

@@ -4,7 +4,7 @@ import { nextTick } from 'node:process';
 import { type Address, type Net, type Random, renderAddress, type VirtualClock } from '#common';
 
 /** The process at one end. */
-export interface Party {
+export interface SimProcess {
   readonly isAlive: boolean;
   /** Runs a callback in the process, after any pause. */
   run(what: () => void): void;
@@ -18,11 +18,11 @@ export interface WireParts {
 /** One end of a connection: a `Socket` without a file descriptor. */
 class End extends Socket {
   private readonly parts: WireParts;
-  private readonly own: Party;
+  private readonly own: SimProcess;
   private other: End | undefined;
   private lastMs = 0;
 
-  constructor(parts: WireParts, own: Party) {
+  constructor(parts: WireParts, own: SimProcess) {
     super({ allowHalfOpen: true });
     this.parts = parts;
     this.own = own;
@@ -84,11 +84,11 @@ class End extends Socket {
 /** The listeners of one process. */
 export class MemoryNet implements Net {
   private readonly parts: WireParts;
-  private readonly own: Party;
+  private readonly own: SimProcess;
   private readonly servers = new Map<string, Server>();
   private readonly ends = new Set<End>();
 
-  constructor(parts: WireParts, own: Party) {
+  constructor(parts: WireParts, own: SimProcess) {
     this.parts = parts;
     this.own = own;
   }
@@ -102,7 +102,7 @@ export class MemoryNet implements Net {
   }
 
   /** Undefined if no server listens on the path. */
-  accept(path: string, client: Party): Socket | undefined {
+  accept(path: string, client: SimProcess): Socket | undefined {
     const server = this.servers.get(renderAddress({ path }));
     if (server === undefined || !this.own.isAlive) return undefined;
     const near = new End(this.parts, client);

@@ -6,22 +6,22 @@ import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
 import {
-  type Disk,
+  createDiskImage,
+  type DiskImage,
   kernelNameOf,
-  makeDisk,
   mountDisk,
   unmountDisk,
 } from '../../../cli/test-cluster/disks.ts';
 import {
   type MachinePlan,
   SimulatedMachine,
-  unlessGone,
+  unlessProcessExited,
 } from '../../../cli/test-cluster/simulated-machine.ts';
 import {
   type CloudInfo,
   launcher,
-  type Ran,
   type RunOptions,
+  type RunResult,
   run,
   runOk,
   testWorkers,
@@ -40,15 +40,15 @@ export class TestMachine extends SimulatedMachine {
   readonly region: number;
   /** The data folder, on its system disk. */
   readonly data: string;
-  readonly disks: readonly Disk[];
+  readonly disks: readonly DiskImage[];
   /** The launcher that `pileus` runs; another checkout's stands for another release. */
   program = launcher;
-  private readonly allDisks: readonly Disk[];
+  private readonly allDisks: readonly DiskImage[];
   private readonly diskMib: number | undefined;
 
   constructor(plan: TestMachinePlan) {
     super({ ...plan, endsWithThisProcess: true });
-    const disk = (name: string): Disk => ({
+    const disk = (name: string): DiskImage => ({
       file: join(plan.folder, `${name}.disk`),
       place: join(plan.folder, name),
     });
@@ -65,7 +65,7 @@ export class TestMachine extends SimulatedMachine {
   }
 
   /** Never fails for the exit code. */
-  run(command: readonly string[], options: RunOptions = {}): Promise<Ran> {
+  run(command: readonly string[], options: RunOptions = {}): Promise<RunResult> {
     return run('nsenter', [...this.enter, ...command], options);
   }
 
@@ -115,11 +115,11 @@ export class TestMachine extends SimulatedMachine {
   }
 
   /** Replaces disks with empty ones while the machine is off. The default is all disks. */
-  wipe(disks: readonly Disk[] = this.allDisks): void {
+  wipe(disks: readonly DiskImage[] = this.allDisks): void {
     for (const disk of disks) {
       fs.rmSync(disk.place, { recursive: true, force: true });
       fs.mkdirSync(disk.place);
-      if (this.diskMib !== undefined) makeDisk(disk, this.diskMib);
+      if (this.diskMib !== undefined) createDiskImage(disk, this.diskMib);
     }
   }
 
@@ -152,7 +152,7 @@ export class TestMachine extends SimulatedMachine {
   usage() {
     return this.processes().map((pid) => {
       const read = (file: string) =>
-        unlessGone(() => fs.readFileSync(`/proc/${pid}/${file}`, 'utf8')) ?? '';
+        unlessProcessExited(() => fs.readFileSync(`/proc/${pid}/${file}`, 'utf8')) ?? '';
       const [memory, stat] = [read('smaps_rollup'), read('stat')];
       const megabytes = (field: string) =>
         Number(new RegExp(`^${field}: +(\\d+)`, 'm').exec(memory)?.[1] ?? 0) / 1024;
@@ -165,6 +165,6 @@ export class TestMachine extends SimulatedMachine {
 }
 
 /** An error aborts ext4's journal, and nothing more reaches the disk. */
-export function makeReadOnly(disk: Disk): void {
+export function makeReadOnly(disk: DiskImage): void {
   fs.writeFileSync(`/sys/fs/ext4/${kernelNameOf(disk)}/trigger_fs_error`, '1');
 }

@@ -8,8 +8,8 @@ import {
   bridgeOf,
   claimNetwork,
   ip,
-  type Namespaces,
   removeNamespaces,
+  type SimulatedNetwork,
 } from '../../../cli/test-cluster/namespaces.ts';
 import {
   attachIsolated,
@@ -41,7 +41,7 @@ export class TestMachines {
   readonly sharedAddress: string;
   /** Where the machines reach the test's own process. */
   readonly testAddress: string;
-  private readonly network: Namespaces;
+  private readonly network: SimulatedNetwork;
   private readonly regions: number;
 
   private constructor(name: string, options: MachinesOptions) {

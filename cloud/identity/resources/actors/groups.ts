@@ -14,7 +14,7 @@ import { domainForNew } from '../projects/projects.ts';
 import { removeActor } from '../removal.ts';
 import { groupTarget } from '../roles/above-managers.ts';
 import { rowsOf, users } from '../rows.ts';
-import { found, listReply, type View } from '../views.ts';
+import { listReply, requireRow, type View } from '../views.ts';
 import { showUsers } from './users.ts';
 
 export const groups = rowsOf('identity_group', 'group');
@@ -39,7 +39,7 @@ export function groupRoutes(core: IdentityCore, directories: Directories): Route
       plural: 'groups',
       member: 'group',
       create,
-      update: fields.some({
+      update: fields.updateSchema({
         ...shared,
         name: Type.Optional(fields.name),
         domain_id: Type.Optional(fields.id),
@@ -137,7 +137,7 @@ function membershipRoutes(core: IdentityCore, directories: Directories): Route<I
       handle: async (request) => {
         const { group_id, user_id } = await theMembership(request, db);
         const row = await findRow(db, 'identity_membership', { group_id, user_id }, ['user_id']);
-        found(row, 'user in group', user_id);
+        requireRow(row, 'user in group', user_id);
         return { status: 204 };
       },
     }),
@@ -153,7 +153,7 @@ function membershipRoutes(core: IdentityCore, directories: Directories): Route<I
             .where('group_id', '=', group_id)
             .where('user_id', '=', user_id)
             .executeTakeFirst();
-          found(deleted.numDeletedRows > 0n ? deleted : undefined, 'user in group', user_id);
+          requireRow(deleted.numDeletedRows > 0n ? deleted : undefined, 'user in group', user_id);
         });
         return { status: 204 };
       },

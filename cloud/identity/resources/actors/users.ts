@@ -136,7 +136,7 @@ const create = Type.Object({
   name: fields.name,
   domain_id: Type.Optional(fields.nullable(fields.id)),
 });
-const update = fields.some({
+const update = fields.updateSchema({
   ...shared,
   name: Type.Optional(fields.name),
   domain_id: Type.Optional(fields.id),
@@ -264,8 +264,8 @@ function changedUser(core: IdentityCore, before: UserRow, input: Static<typeof u
   return {
     ...before,
     name: input.name?.trim() ?? before.name,
-    enabled: fields.changedFlag(input.enabled, before.enabled),
-    default_project_id: fields.changed(input.default_project_id, before.default_project_id),
+    enabled: fields.updatedFlag(input.enabled, before.enabled),
+    default_project_id: fields.updatedValue(input.default_project_id, before.default_project_id),
     options: mergeOptions(before.options, input.options),
     extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
     failed_count: freed ? 0 : before.failed_count,
@@ -310,7 +310,7 @@ function reachRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           .map((row) => linked(request, 'projects', projectView(row)))
           .filter((view) =>
             ['name', 'domain_id', 'enabled'].every((name) =>
-              fields.isWanted(view, request.query, name),
+              fields.matchesQuery(view, request.query, name),
             ),
           );
         return listReply(request, 'projects', views);
@@ -324,7 +324,7 @@ function reachRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         const confinedTo = domainOf(request);
         const views = groups
           .filter((view) => confinedTo === undefined || view.domain_id === confinedTo)
-          .filter((view) => fields.isWanted(view, request.query, 'name'))
+          .filter((view) => fields.matchesQuery(view, request.query, 'name'))
           .map((view) => linked(request, 'groups', view));
         return listReply(request, 'groups', views);
       },

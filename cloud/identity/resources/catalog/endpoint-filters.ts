@@ -60,7 +60,7 @@ const groupRoutes = (core: IdentityCore) =>
     member: 'endpoint_group',
     prefix: '/OS-EP-FILTER',
     create: Type.Object({ ...shared, name: fields.name, filters }),
-    update: fields.some({
+    update: fields.updateSchema({
       ...shared,
       name: Type.Optional(fields.name),
       filters: Type.Optional(filters),
@@ -82,7 +82,7 @@ const groupRoutes = (core: IdentityCore) =>
     changed: (before, input) => ({
       ...before,
       name: input.name ?? before.name,
-      description: fields.changed(input.description, before.description),
+      description: fields.updatedValue(input.description, before.description),
       filters:
         input.filters === undefined
           ? before.filters

@@ -29,7 +29,7 @@ export function endpointRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     plural: 'endpoints',
     member: 'endpoint',
     create: Type.Object({ interface: face, service_id: fields.id, url: fields.url, ...shared }),
-    update: fields.some({
+    update: fields.updateSchema({
       interface: Type.Optional(face),
       service_id: Type.Optional(fields.id),
       url: Type.Optional(fields.url),
@@ -54,9 +54,9 @@ export function endpointRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       ...before,
       service_id: input.service_id ?? before.service_id,
       interface: input.interface ?? before.interface,
-      region_id: fields.changed(await regionOf(input, transaction), before.region_id),
+      region_id: fields.updatedValue(await regionOf(input, transaction), before.region_id),
       url: input.url ?? before.url,
-      enabled: fields.changedFlag(input.enabled, before.enabled),
+      enabled: fields.updatedFlag(input.enabled, before.enabled),
       extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
     }),
     check: async (row, _before, transaction) => {

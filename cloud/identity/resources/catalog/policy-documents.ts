@@ -53,7 +53,7 @@ export function policyRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       plural: 'policies',
       member: 'policy',
       create: Type.Object({ blob, type }),
-      update: fields.some({ blob: Type.Optional(blob), type: Type.Optional(type) }),
+      update: fields.updateSchema({ blob: Type.Optional(blob), type: Type.Optional(type) }),
       listing: { filters: { type: 'text' }, sortKeys: ['id', 'type'], defaultSort: 'id' },
       view: policyView,
       fresh: (input) => ({

@@ -40,14 +40,14 @@ export function regionRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       plural: 'regions',
       member: 'region',
       create,
-      update: fields.some({ id: Type.Optional(regionId), ...shared }),
+      update: fields.updateSchema({ id: Type.Optional(regionId), ...shared }),
       listing: { filters: { parent_region_id: 'text' }, sortKeys: ['id'], defaultSort: 'id' },
       view: regionView,
       fresh,
       changed: (before, input) => ({
         ...before,
         description: input.description ?? before.description,
-        parent_region_id: fields.changed(input.parent_region_id, before.parent_region_id),
+        parent_region_id: fields.updatedValue(input.parent_region_id, before.parent_region_id),
         extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
       }),
       check: async (row, before, transaction) => {

@@ -29,7 +29,7 @@ export function serviceRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     plural: 'services',
     member: 'service',
     create: Type.Object({ type, ...shared }),
-    update: fields.some({ type: Type.Optional(type), ...shared }),
+    update: fields.updateSchema({ type: Type.Optional(type), ...shared }),
     listing: {
       filters: { name: 'text', type: 'text' },
       sortKeys: ['id', 'name', 'type'],
@@ -48,8 +48,8 @@ export function serviceRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       ...before,
       type: input.type ?? before.type,
       name: input.name ?? before.name,
-      description: fields.changed(input.description, before.description),
-      enabled: fields.changedFlag(input.enabled, before.enabled),
+      description: fields.updatedValue(input.description, before.description),
+      enabled: fields.updatedFlag(input.enabled, before.enabled),
       extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
     }),
   });

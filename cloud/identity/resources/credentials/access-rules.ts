@@ -14,7 +14,7 @@ import { linked, listReply } from '../views.ts';
 
 const rules = rowsOf('identity_access_rule', 'access rule');
 
-export interface GivenRule {
+export interface AccessRuleInput {
   readonly id?: string;
   readonly service?: string;
   readonly method?: string;
@@ -28,7 +28,7 @@ export async function ensureRules(
   core: IdentityCore,
   transaction: Tx,
   userId: string,
-  input: readonly GivenRule[],
+  input: readonly AccessRuleInput[],
 ): Promise<AccessRuleRow[]> {
   const created: AccessRuleRow[] = [];
   for (const one of input) created.push(await ensureRule(core, transaction, userId, one));
@@ -39,7 +39,7 @@ async function ensureRule(
   core: IdentityCore,
   transaction: Tx,
   userId: string,
-  input: GivenRule,
+  input: AccessRuleInput,
 ): Promise<AccessRuleRow> {
   const { id, service, method, path } = input;
   if (id !== undefined) {

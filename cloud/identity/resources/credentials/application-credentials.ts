@@ -15,7 +15,7 @@ import { findUser } from '../actors/users.ts';
 import * as fields from '../fields.ts';
 import { onDuplicate } from '../removal.ts';
 import { refuseDelegation } from '../roles/delegation.ts';
-import { found, linked, listReply, type View } from '../views.ts';
+import { linked, listReply, requireRow, type View } from '../views.ts';
 import { ensureRules } from './access-rules.ts';
 
 const createBody = Type.Object({
@@ -57,7 +57,7 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
       id,
       user_id: parameter(request, 'user_id'),
     });
-    return found(row, 'application credential', id);
+    return requireRow(row, 'application credential', id);
   };
   const show = async (request: Request, row: ApplicationCredentialRow) =>
     linked(

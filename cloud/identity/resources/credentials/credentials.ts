@@ -23,7 +23,7 @@ import { findProject } from '../projects/project-rows.ts';
 import { onDuplicate } from '../removal.ts';
 import { isDelegated } from '../roles/delegation.ts';
 import { rowsOf } from '../rows.ts';
-import { found, linked, listReply, listRows, type View } from '../views.ts';
+import { linked, listReply, listRows, requireRow, type View } from '../views.ts';
 
 const upper = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
 const alphanumeric = `${upper}abcdefghijklmnopqrstuvwxyz`;
@@ -198,9 +198,9 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           access_hash: isKeyPair ? id : null,
         };
         await core.change(async (transaction) => {
-          found(await findUser(transaction, row.user_id), 'user', row.user_id);
+          requireRow(await findUser(transaction, row.user_id), 'user', row.user_id);
           if (projectId !== null)
-            found(await findProject(transaction, projectId), 'project', projectId);
+            requireRow(await findProject(transaction, projectId), 'project', projectId);
           await onDuplicate('credential', id, () =>
             insertRows(transaction, 'identity_credential', row),
           );
@@ -243,7 +243,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           const pair = pairIn(credential.blob ?? secretOf(core, before));
           const type = credential.type ?? before.type;
           if (type === 'ec2') refuseNoKey(before, credential, pair);
-          found(await findUser(transaction, userId), 'user', userId);
+          requireRow(await findUser(transaction, userId), 'user', userId);
           const after: CredentialRow = {
             ...before,
             user_id: userId,

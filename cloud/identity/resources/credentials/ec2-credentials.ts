@@ -9,7 +9,7 @@ import type { CredentialRow } from '../../tables.ts';
 import { findUser } from '../actors/users.ts';
 import * as fields from '../fields.ts';
 import { findProject } from '../projects/project-rows.ts';
-import { found, listReply, type View } from '../views.ts';
+import { listReply, requireRow, type View } from '../views.ts';
 import {
   delegatorOf,
   findByAccessKey,
@@ -40,14 +40,14 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
   };
   const theUser = async (request: Request) => {
     const id = parameter(request, 'user_id');
-    return found(await findUser(db, id), 'user', id);
+    return requireRow(await findUser(db, id), 'user', id);
   };
   const theKey = async (request: Request, from: Db) => {
     const access = parameter(request, 'access');
     const row = await findByAccessKey(from, access);
     // Another user's key gives 404.
     const own = row?.user_id === parameter(request, 'user_id') ? row : undefined;
-    return found(own, 'credential', access);
+    return requireRow(own, 'credential', access);
   };
   return [
     route.get('/v3/users/:user_id/credentials/OS-EC2', {
@@ -75,7 +75,7 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         const user = await theUser(request);
         const projectId = request.body.tenant_id;
-        found(await findProject(db, projectId), 'project', projectId);
+        requireRow(await findProject(db, projectId), 'project', projectId);
         const delegator = delegatorOf(request, projectId);
         const row = await core.change((transaction) =>
           insertKeyPair(

@@ -33,7 +33,7 @@ export function consumerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       prefix: '/OS-OAUTH1',
       verbs: ['list', 'show', 'update', 'delete'],
       create: Type.Object(shared),
-      update: fields.some(shared),
+      update: fields.updateSchema(shared),
       listing: { filters: {}, sortKeys: ['id'], defaultSort: 'id' },
       view: consumerView,
       fresh: () => {
@@ -44,7 +44,7 @@ export function consumerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           throw identityFailure('schema-invalid', { detail: 'Cannot change consumer secret' });
         return {
           ...before,
-          description: fields.changed(input.description, before.description),
+          description: fields.updatedValue(input.description, before.description),
           extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
         };
       },

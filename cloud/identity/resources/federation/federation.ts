@@ -97,7 +97,7 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           const after = {
             ...before,
             mapping_id: input.mapping_id ?? before.mapping_id,
-            remote_id_attribute: fields.changed(
+            remote_id_attribute: fields.updatedValue(
               input.remote_id_attribute,
               before.remote_id_attribute,
             ),

@@ -76,9 +76,9 @@ export function providerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       },
       changed: (before, input) => ({
         ...before,
-        enabled: fields.changedFlag(input.enabled, before.enabled),
-        description: fields.changed(input.description, before.description),
-        authorization_ttl: fields.changed(input.authorization_ttl, before.authorization_ttl),
+        enabled: fields.updatedFlag(input.enabled, before.enabled),
+        description: fields.updatedValue(input.description, before.description),
+        authorization_ttl: fields.updatedValue(input.authorization_ttl, before.authorization_ttl),
         remote_ids:
           input.remote_ids === undefined
             ? before.remote_ids

@@ -66,9 +66,9 @@ export function serviceProviderRoutes(core: IdentityCore): Route<IdentityCaller>
         ...before,
         auth_url: input.auth_url ?? before.auth_url,
         sp_url: input.sp_url ?? before.sp_url,
-        description: fields.changed(input.description, before.description),
+        description: fields.updatedValue(input.description, before.description),
         relay_state_prefix: input.relay_state_prefix ?? before.relay_state_prefix,
-        enabled: fields.changedFlag(input.enabled, before.enabled),
+        enabled: fields.updatedFlag(input.enabled, before.enabled),
       }),
     }),
     route.put('/v3/OS-FEDERATION/service_providers/:sp_id', {

@@ -6,7 +6,7 @@ import { identityFailure } from '../../failures.ts';
 import type { FullLimit } from '../../tables.ts';
 
 /** Checks each limit against its parent and children, including those in the same request. */
-export async function refuseUnfit(
+export async function enforceLimitHierarchy(
   core: IdentityCore,
   rows: readonly FullLimit[],
   db: Db,

@@ -12,7 +12,7 @@ import { findProject } from '../projects/project-rows.ts';
 import { onDuplicate } from '../removal.ts';
 import { rowsOf } from '../rows.ts';
 import { linked, listReply, type View } from '../views.ts';
-import { refuseUnfit } from './limit-model.ts';
+import { enforceLimitHierarchy } from './limit-model.ts';
 
 export const limits = rowsOf('identity_limit', 'limit');
 
@@ -102,7 +102,7 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         const views = rows
           .filter((row) => mine(row.target_id))
           .map((row) => show(request, row))
-          .filter((view) => names.every((name) => fields.isWanted(view, request.query, name)));
+          .filter((view) => names.every((name) => fields.matchesQuery(view, request.query, name)));
         return listReply(request, 'limits', views);
       },
     }),
@@ -114,7 +114,7 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           const created: FullLimit[] = [];
           for (const input of request.body.limits)
             created.push(await limitFrom(core, input, transaction));
-          await refuseUnfit(core, created, transaction);
+          await enforceLimitHierarchy(core, created, transaction);
           for (const row of created) {
             const { service_id: _, region_id: __, resource_name: name, ...stored } = row;
             await onDuplicate('limit', name, () =>
@@ -148,9 +148,9 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           const after = {
             ...before,
             resource_limit: limit.resource_limit ?? before.resource_limit,
-            description: fields.changed(limit.description, before.description),
+            description: fields.updatedValue(limit.description, before.description),
           };
-          await refuseUnfit(core, [after], transaction);
+          await enforceLimitHierarchy(core, [after], transaction);
           await transaction
             .updateTable('identity_limit')
             .set({ resource_limit: after.resource_limit, description: after.description })

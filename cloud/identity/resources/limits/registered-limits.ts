@@ -103,7 +103,7 @@ export function registeredLimitRoutes(core: IdentityCore): Route<IdentityCaller>
             region_id: input.region_id === undefined ? before.region_id : (input.region_id ?? ''),
             resource_name: input.resource_name ?? before.resource_name,
             default_limit: input.default_limit ?? before.default_limit,
-            description: fields.changed(input.description, before.description),
+            description: fields.updatedValue(input.description, before.description),
           };
           await refuseUnknownServiceOrRegion(after, transaction);
           await rows.update(transaction, after, after.resource_name);

@@ -30,7 +30,7 @@ export function domainRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     plural: 'domains',
     member: 'domain',
     create,
-    update: fields.some({ ...shared, name: Type.Optional(fields.projectName) }),
+    update: fields.updateSchema({ ...shared, name: Type.Optional(fields.projectName) }),
     listing: {
       filters: { name: 'text', enabled: 'flag', id: 'text' },
       sortKeys: ['id', 'name', 'enabled'],
@@ -61,7 +61,7 @@ export function domainRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         ...before,
         name: input.name?.trim() ?? before.name,
         description: input.description ?? before.description,
-        enabled: fields.changedFlag(input.enabled, before.enabled),
+        enabled: fields.updatedFlag(input.enabled, before.enabled),
         tags: input.tags === undefined ? before.tags : JSON.stringify(input.tags),
         options: mergeOptions(before.options, input.options),
         extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),

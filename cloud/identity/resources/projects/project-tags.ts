@@ -6,7 +6,7 @@ import type { IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
 import * as fields from '../fields.ts';
 import { refuseImmutable } from '../options.ts';
-import { found } from '../views.ts';
+import { requireRow } from '../views.ts';
 import { projects, projectTarget, tagsOf } from './project-rows.ts';
 
 export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
@@ -67,7 +67,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         const tag = parameter(request, 'tag');
         const held = tagsOf(await theProject(request)).find((other) => other === tag);
-        found(held, 'project tag', tag);
+        requireRow(held, 'project tag', tag);
         return { status: 204 };
       },
     }),
@@ -91,7 +91,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         const tag = parameter(request, 'tag');
         await setTags(request, (tags) => {
-          found(
+          requireRow(
             tags.find((other) => other === tag),
             'project tag',
             tag,

@@ -11,7 +11,7 @@ import type { ProjectRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
 import { mergeOptions, refuseImmutable, refuseImmutableRemoval } from '../options.ts';
-import { endsRolesAbove } from '../roles/above-managers.ts';
+import { revokesProtectedRoles } from '../roles/above-managers.ts';
 import { domainRow, emptyDomain } from './domain-rows.ts';
 import { hierarchyOf } from './project-hierarchy.ts';
 import { clearProject, matchesTags, projectRow, projects, projectView } from './project-rows.ts';
@@ -24,7 +24,7 @@ async function changeTarget(
 ): Promise<PolicyTarget> {
   if (row === undefined) return { target: {} };
   const ends = method === 'DELETE' || Value.Check(disabling, body);
-  const above = row.is_domain === 1 || (ends && (await endsRolesAbove(db, row)));
+  const above = row.is_domain === 1 || (ends && (await revokesProtectedRoles(db, row)));
   return {
     target: {
       project: { id: row.id, domain_id: row.domain_id ?? row.id, above_managers: above },
@@ -44,7 +44,7 @@ const shared = {
   is_domain: Type.Optional(fields.flag),
 };
 const create = Type.Object({ ...shared, name: fields.projectName });
-const update = fields.some({ ...shared, name: Type.Optional(fields.projectName) });
+const update = fields.updateSchema({ ...shared, name: Type.Optional(fields.projectName) });
 const known = [...Object.keys(shared), 'name'];
 
 export function projectRoutes(core: IdentityCore): Route<IdentityCaller>[] {
@@ -96,7 +96,7 @@ export function projectRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         ...before,
         name: input.name?.trim() ?? before.name,
         description: input.description ?? before.description,
-        enabled: fields.changedFlag(input.enabled, before.enabled),
+        enabled: fields.updatedFlag(input.enabled, before.enabled),
         tags: input.tags === undefined ? before.tags : JSON.stringify(input.tags),
         options: mergeOptions(before.options, input.options),
         extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),

@@ -37,7 +37,7 @@ export async function groupTarget(db: Db, row: GroupRow | undefined) {
 }
 
 /** Whether removing the project would revoke a protected role. Always true for a domain. */
-export async function endsRolesAbove(db: Db, row: ProjectRow): Promise<boolean> {
+export async function revokesProtectedRoles(db: Db, row: ProjectRow): Promise<boolean> {
   const assignments = await findRows(db, 'identity_assignment', {
     target_type: 'project',
     target_id: row.id,

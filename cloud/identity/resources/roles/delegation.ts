@@ -1,12 +1,12 @@
 /** Operations that delegated and restricted tokens may not perform. */
 import { callerOf, type Request } from '../../caller.ts';
 import { identityFailure } from '../../failures.ts';
-import { isStandIn } from '../../tokens/lent-tokens.ts';
+import { isActingForUser } from '../../tokens/lent-tokens.ts';
 
 /** Whether the token comes from a trust, an EC2 signature or a service's delegation. */
 export function isDelegated(request: Request): boolean {
   const { info } = callerOf(request);
-  return info.trust !== undefined || isStandIn(info);
+  return info.trust !== undefined || isActingForUser(info);
 }
 
 /** A delegated token must not create credentials, which would outlive it. */

@@ -5,7 +5,7 @@ import { type IdentityCaller, parameter, type Request, route } from '../../calle
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
 import type { RoleRow } from '../../tables.ts';
-import { found, linked } from '../views.ts';
+import { linked, requireRow } from '../views.ts';
 import { roles } from './roles.ts';
 
 interface Pair {
@@ -37,7 +37,7 @@ const impliedBy = (db: Db, priorId: string): Promise<RoleRow[]> =>
 async function thePair(request: Request, db: Db): Promise<Pair> {
   const pair = await theRoles(request, db);
   const rows = await impliedBy(db, pair.prior.id);
-  found(
+  requireRow(
     rows.find((row) => row.id === pair.implied.id),
     'implied role',
     `${pair.prior.id} implies ${pair.implied.id}`,

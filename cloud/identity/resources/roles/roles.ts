@@ -68,7 +68,7 @@ export function roleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     plural: 'roles',
     member: 'role',
     create: Type.Object({ ...shared, name: fields.name }),
-    update: fields.some({ ...shared, name: Type.Optional(fields.name) }),
+    update: fields.updateSchema({ ...shared, name: Type.Optional(fields.name) }),
     listing: {
       filters: { name: 'text', domain_id: 'text' },
       sortKeys: ['id', 'name'],
@@ -98,7 +98,7 @@ export function roleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       return {
         ...before,
         name: input.name?.trim() ?? before.name,
-        description: fields.changed(input.description, before.description),
+        description: fields.updatedValue(input.description, before.description),
         options: mergeOptions(before.options, input.options),
         extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
       };

@@ -6,11 +6,11 @@ import type { Db, IdentityCore } from '../../core.ts';
 import type { Fact } from '../../facts/facts.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure } from '../../failures.ts';
-import { pedigreeOf, roleIdsOf } from '../../rules/trusts.ts';
+import { redelegationChainOf, roleIdsOf } from '../../rules/trusts.ts';
 import type { TrustRow } from '../../tables.ts';
 import * as fields from '../fields.ts';
 
-export const given = Type.Object({
+export const trustSchema = Type.Object({
   trustor_user_id: Type.String({ minLength: 1, maxLength: 64 }),
   trustee_user_id: Type.String({ minLength: 1, maxLength: 64 }),
   impersonation: Type.Boolean(),
@@ -29,7 +29,7 @@ export const given = Type.Object({
     ),
   ),
 });
-export type Given = Static<typeof given>;
+export type TrustInput = Static<typeof trustSchema>;
 
 export const forbid = (why: string) => identityFailure('forbidden', { why });
 
@@ -37,7 +37,7 @@ type Terms = Pick<TrustRow, 'expires_at_us' | 'remaining_uses' | 'redelegation_c
 
 export async function termsOf(
   core: IdentityCore,
-  trust: Given,
+  trust: TrustInput,
   parent: Fact<'trust'> | undefined,
   roleIds: readonly string[],
   db: Db,
@@ -62,7 +62,7 @@ export async function termsOf(
     throw forbid(
       'Modifying "redelegation_count" upon redelegation is forbidden. Omitting this parameter is advised.',
     );
-  const pedigree = await pedigreeOf(factsIn(db), parent);
+  const pedigree = await redelegationChainOf(factsIn(db), parent);
   for (const above of pedigree) refuseBeyond(above, { trust, expiresUs, roleIds, max });
   return {
     expires_at_us: expiresUs ?? earliest(pedigree),
@@ -90,7 +90,7 @@ const earliest = (pedigree: readonly Fact<'trust'>[]): number | null =>
   }, null);
 
 interface Beyond {
-  readonly trust: Given;
+  readonly trust: TrustInput;
   readonly expiresUs: number | null;
   readonly roleIds: readonly string[];
   readonly max: number;

@@ -8,18 +8,18 @@ import { callerOf, type IdentityCaller, parameter, type Request, route } from '.
 import type { Db, IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure, notFound } from '../../failures.ts';
-import { heldRoleIds, pedigreeOf, roleIdsOf } from '../../rules/trusts.ts';
+import { heldRoleIds, redelegationChainOf, roleIdsOf } from '../../rules/trusts.ts';
 import type { TrustRow } from '../../tables.ts';
-import { isStandIn } from '../../tokens/lent-tokens.ts';
+import { isActingForUser } from '../../tokens/lent-tokens.ts';
 import * as fields from '../fields.ts';
 import { projects } from '../projects/project-rows.ts';
 import { users } from '../rows.ts';
 import { linked, listReply, type View } from '../views.ts';
 import { roles, roleView } from './roles.ts';
 import { trusts } from './trust-rows.ts';
-import { forbid, type Given, given, termsOf } from './trust-terms.ts';
+import { forbid, type TrustInput, termsOf, trustSchema } from './trust-terms.ts';
 
-const known = Object.keys(given.properties);
+const known = Object.keys(trustSchema.properties);
 const forbidAction = (action: string) => identityFailure('forbidden-action', { action });
 
 function trustView(row: TrustRow): View {
@@ -79,7 +79,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     }),
     route.post(path, {
       policy: 'identity:create_trust',
-      body: Type.Object({ trust: given }),
+      body: Type.Object({ trust: trustSchema }),
       target: (request) => targetOf(request.body.trust),
       handle: async (request) => {
         refuseLimited(request);
@@ -167,14 +167,14 @@ function authorizeList(request: Request, trustor: string | null, trustee: string
 /** A restricted token cannot create trusts, except by an allowed redelegation. */
 function refuseLimited(request: Request): void {
   const { info } = callerOf(request);
-  if (info.applicationCredential !== undefined || isStandIn(info))
+  if (info.applicationCredential !== undefined || isActingForUser(info))
     throw forbidAction('Delegated tokens cannot manage trusts.');
 }
 
 async function newTrust(
   core: IdentityCore,
   request: Request,
-  trust: Given,
+  trust: TrustInput,
   db: Db,
 ): Promise<TrustRow> {
   const projectId = trust.project_id ?? null;
@@ -224,7 +224,7 @@ async function namedRoles(
 }
 
 interface TrustSpec {
-  readonly trust: Given;
+  readonly trust: TrustInput;
   readonly parent: TrustRow | undefined;
   readonly projectId: string | null;
   readonly roleIds: readonly string[];
@@ -242,7 +242,8 @@ async function refuseUnheld(core: IdentityCore, spec: TrustSpec, db: Db): Promis
     throw forbid(
       'The redelegated trust is for another project. Use the project of the original trust.',
     );
-  const first = parent === undefined ? undefined : (await pedigreeOf(factsIn(db), parent)).at(-1);
+  const first =
+    parent === undefined ? undefined : (await redelegationChainOf(factsIn(db), parent)).at(-1);
   const trustorId = first?.trustor_user_id ?? trust.trustor_user_id;
   const held = await heldRoleIds(factsIn(db), {
     userId: trustorId,

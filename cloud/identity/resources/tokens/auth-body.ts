@@ -1,6 +1,6 @@
 /** The body of a login: authentication methods and the requested scope. */
 import Type, { type Static } from 'typebox';
-import type { Proof, WantedScope } from '../../authenticate/authenticator.ts';
+import type { AuthCredential, RequestedScope } from '../../authenticate/authenticator.ts';
 import { identityFailure } from '../../failures.ts';
 
 const short = Type.String({ maxLength: 255 });
@@ -46,10 +46,10 @@ export const authBody = Type.Object({
   auth: Type.Object({ identity, scope: Type.Optional(scope) }),
 });
 
-export function proofsOf(input: Static<typeof identity>): Proof[] {
+export function authCredentialsOf(input: Static<typeof identity>): AuthCredential[] {
   const missing = (method: string) =>
     identityFailure('schema-invalid', { detail: `Expecting to find ${method} in identity.` });
-  return [...new Set(input.methods)].map((method): Proof => {
+  return [...new Set(input.methods)].map((method): AuthCredential => {
     switch (method) {
       case 'password': {
         if (input.password === undefined) throw missing(method);
@@ -83,7 +83,7 @@ export function proofsOf(input: Static<typeof identity>): Proof[] {
   });
 }
 
-export function scopeOf(input: Static<typeof scope> | undefined): WantedScope {
+export function scopeOf(input: Static<typeof scope> | undefined): RequestedScope {
   if (input === undefined) return { kind: 'default' };
   if (typeof input === 'string') {
     if (input === 'unscoped') return { kind: 'unscoped' };

@@ -3,20 +3,20 @@
 import type { ApiReply, Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import { isoMicros } from '#common';
-import type { Authenticator, Receipted } from '../../authenticate/authenticator.ts';
+import type { Authenticator, PartialLogIn } from '../../authenticate/authenticator.ts';
 import { callerOf, type IdentityCaller, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure } from '../../failures.ts';
 import { targetsOfUser } from '../../project-tree.ts';
-import { type ActorsBeside, assignmentsOfUser } from '../../rules/roles.ts';
+import { assignmentsOfUser, type EffectiveRoleOptions } from '../../rules/roles.ts';
 import type { TokenInfo } from '../../tokens/signed-tokens.ts';
 import type { Tokens } from '../../tokens/tokens.ts';
 import { catalogFor } from '../catalog/catalog.ts';
 import { domainView } from '../projects/domain-rows.ts';
 import { projectView } from '../projects/project-rows.ts';
 import { linked, listReply, type View } from '../views.ts';
-import { authBody, proofsOf, scopeOf } from './auth-body.ts';
+import { authBody, authCredentialsOf, scopeOf } from './auth-body.ts';
 import { tokenView } from './token-view.ts';
 
 export function tokenRoutes(
@@ -50,7 +50,7 @@ export function tokenRoutes(
         const { auth } = request.body;
         const receipt = request.headers['openstack-auth-receipt'];
         const result = await authenticator.authenticate(
-          proofsOf(auth.identity),
+          authCredentialsOf(auth.identity),
           scopeOf(auth.scope),
           typeof receipt === 'string' ? receipt : undefined,
         );
@@ -132,7 +132,7 @@ function subjectToken(request: Request): string {
   throw identityFailure('token-missing');
 }
 
-function groupsBeside(core: IdentityCore, request: Request): ActorsBeside {
+function groupsBeside(core: IdentityCore, request: Request): EffectiveRoleOptions {
   const { federated } = callerOf(request).info;
   return { nowUs: core.clock.nowUs(), groupIds: federated?.groupIds ?? [] };
 }
@@ -141,7 +141,7 @@ const knowsAccessRules = (request: Request): boolean =>
   Number.parseFloat(String(request.headers['openstack-identity-access-rules'] ?? '0')) >= 1;
 
 /** Keystone's auth receipt response: the completed methods and the required ones. */
-async function receiptReply(core: IdentityCore, result: Receipted): Promise<ApiReply> {
+async function receiptReply(core: IdentityCore, result: PartialLogIn): Promise<ApiReply> {
   const { receipt, user, required } = result;
   const domain = await findRow(core.db, 'identity_project', { id: user.domain_id }, ['id', 'name']);
   const view: View = {

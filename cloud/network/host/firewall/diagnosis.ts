@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { ifThere } from '#common/if-there';
 import { findProgram } from '#common/system/distribution';
 import { run } from '../commands.ts';
-import { listWires } from '../wires.ts';
+import { listBridgeVeths } from '../wires.ts';
 import { type Chain, filtersBridges, forwardChains } from './forwarding.ts';
 
 export interface FirewallProblem {
@@ -57,7 +57,7 @@ async function legacyProblems(): Promise<FirewallProblem[]> {
   const rules = await run(program, ['--wait', '-S']);
   if (!rules.includes('-P FORWARD DROP')) return [];
   const policy = `The FORWARD policy of ${program} is DROP`;
-  const bridges = new Set(listWires().flatMap(({ bridge }) => bridge ?? []));
+  const bridges = new Set(listBridgeVeths().flatMap(({ bridge }) => bridge ?? []));
   const problems = (filtersBridges() ? [...bridges] : [])
     .filter((bridge) => !rules.includes(`-i ${bridge} `))
     .map((bridge) => ({

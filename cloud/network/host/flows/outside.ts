@@ -8,7 +8,7 @@ import type { Model } from '../../ovn/model.ts';
 import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
 
-export interface Outsiders {
+export interface ExternalAddresses {
   /** The external MAC addresses of routers and distributed floating IPs. */
   readonly macs: readonly string[];
   /** Floating IPs that are associated with a port. */
@@ -16,7 +16,7 @@ export interface Outsiders {
 }
 
 /** Byte counts since the flows were installed or the switch was started. */
-export interface Crossing {
+export interface TrafficCount {
   /** A MAC address or floating IP. */
   readonly who: string;
   /** Toward the guests. */
@@ -24,9 +24,12 @@ export interface Crossing {
   readonly outgoingBytes: number;
 }
 
-export const nobody: Outsiders = { macs: [], addresses: [] };
+export const noExternalAddresses: ExternalAddresses = { macs: [], addresses: [] };
 
-export function outsidersOf(model: Model, distributesFloatingIps = false): Outsiders {
+export function externalAddressesOf(
+  model: Model,
+  distributesFloatingIps = false,
+): ExternalAddresses {
   const macs = [...model.router.values()].flatMap(
     ({ gatewayPortId }) => model.port.get(gatewayPortId ?? '')?.mac_address ?? [],
   );
@@ -42,9 +45,9 @@ export function outsidersOf(model: Model, distributesFloatingIps = false): Outsi
   return { macs: macs.sort(), addresses: addresses.sort() };
 }
 
-export class OutsideCounter {
+export class ExternalTrafficCounter {
   private readonly host: HostSwitch;
-  private desired = nobody;
+  private desired = noExternalAddresses;
   /** The flows in the bridges; undefined if they are unknown. */
   private written: Flows | undefined;
 
@@ -52,7 +55,7 @@ export class OutsideCounter {
     this.host = host;
   }
 
-  async ensure(desired: Outsiders): Promise<void> {
+  async ensure(desired: ExternalAddresses): Promise<void> {
     if (JSON.stringify(desired) === JSON.stringify(this.desired)) return;
     await this.apply(desired);
     this.desired = desired;
@@ -64,7 +67,7 @@ export class OutsideCounter {
     if (this.desired.macs.length > 0) await this.apply(this.desired);
   }
 
-  async read(): Promise<readonly Crossing[]> {
+  async read(): Promise<readonly TrafficCount[]> {
     if (this.desired.macs.length === 0) return [];
     const counters = new Map<string, { incomingBytes: number; outgoingBytes: number }>();
     for (const bridge of this.bridges) {
@@ -86,7 +89,7 @@ export class OutsideCounter {
   }
 
   /** Sends only the difference: there can be thousands of flows, and they hold the counters. */
-  private async apply(desired: Outsiders): Promise<void> {
+  private async apply(desired: ExternalAddresses): Promise<void> {
     const file = join(this.host.options.folder, 'outside.flows');
     const flows = flowsOf(desired);
     const before = this.written;
@@ -124,7 +127,7 @@ const countingFlow =
 /** A conjunctive match takes two flows for each router, instead of one for each pair. */
 const between = ['priority=30,conj_id=1', 'NORMAL'] as const;
 
-export function flowsOf({ macs, addresses }: Outsiders): Flows {
+export function flowsOf({ macs, addresses }: ExternalAddresses): Flows {
   const usual = ['priority=0', 'NORMAL'] as const;
   if (macs.length === 0) return new Map([usual]);
   const counting = [

@@ -6,7 +6,7 @@ import { ConfinedDaemon } from './confined-daemon.ts';
 import { Instance, type InstanceParts } from './instance.ts';
 import { InstanceFolder, isPrivate } from './instance-folder.ts';
 import { detachOthers, namespaceOf, removeNamespace } from './links.ts';
-import type { Assignment, Report, Reports, Roster } from './messages.ts';
+import type { Assignment, InstanceRoster, Report, Reports } from './messages.ts';
 
 /** Further reports wait for the next poll. */
 const replyCharactersMax = 4 * 1024 * 1024;
@@ -30,7 +30,7 @@ export class FunctionEngine {
     instance.assign(assignment);
   }
 
-  async poll(roster: Roster): Promise<Reports> {
+  async poll(roster: InstanceRoster): Promise<Reports> {
     // The controller may have given up on an earlier poll.
     while (this.sweeping !== undefined) await this.sweeping;
     this.sweeping = this.sweep(new Set(roster.map(({ id }) => id))).finally(() => {
@@ -58,7 +58,7 @@ export class FunctionEngine {
         await instance.close();
         this.instances.delete(id);
       }
-      await removeOthers(this.parts.host, this.parts.root, ids);
+      await removeUnassignedInstances(this.parts.host, this.parts.root, ids);
     }
     this.listed = ids;
   }
@@ -70,7 +70,7 @@ export class FunctionEngine {
 }
 
 /** The folder goes last, so an interrupted removal is found again. */
-export async function removeOthers(
+export async function removeUnassignedInstances(
   host: HostSwitch,
   root: string,
   retained: ReadonlySet<string>,

@@ -5,7 +5,7 @@ import { Failure, ifThere } from '#common';
 import type { Assignment } from './messages.ts';
 
 /** What a later process needs to adopt the instance. */
-export interface Progress {
+export interface InstanceProgress {
   /** The assignment whose files and links are in place. */
   readonly written?: Assignment;
   /** What the daemon with this pid has loaded. */
@@ -41,7 +41,7 @@ export class InstanceFolder {
     return ifThere(() => fs.readFileSync(this.path(name), 'utf8')) ?? '';
   }
 
-  open(): Progress {
+  open(): InstanceProgress {
     fs.mkdirSync(this.root, { recursive: true, mode: 0o700 });
     // Anyone may create names in /dev/shm.
     if (!isPrivate(this.root))
@@ -54,7 +54,7 @@ export class InstanceFolder {
     return JSON.parse(this.read('progress.json') || '{}');
   }
 
-  save(progress: Progress): void {
+  save(progress: InstanceProgress): void {
     this.replace(this.path('progress.json'), JSON.stringify(progress), 0);
   }
 

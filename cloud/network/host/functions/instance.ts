@@ -13,13 +13,13 @@ import { run } from '../commands.ts';
 import { readCall } from '../host-shapes.ts';
 import type { HostSwitch } from '../switch.ts';
 import { ConfinedDaemon } from './confined-daemon.ts';
-import { InstanceFolder, type Progress } from './instance-folder.ts';
+import { InstanceFolder, type InstanceProgress } from './instance-folder.ts';
 import type { FunctionDriver, FunctionKind, Sandbox } from './kind.ts';
 import { type FunctionKinds, functionKinds } from './kinds.ts';
 import { ensureLinks, namespaceOf, outerDevice } from './links.ts';
 import type { Assignment, Report } from './messages.ts';
 import { Outbox } from './outbox.ts';
-import { askIn, connectIn, openIn } from './run-files.ts';
+import { connectIn, openIn, querySocketIn } from './run-files.ts';
 
 export interface InstanceParts {
   readonly host: HostSwitch;
@@ -42,7 +42,7 @@ export class Instance {
   private readonly daemon: ConfinedDaemon;
   private readonly outbox: Outbox;
   private wanted: Assignment;
-  private progress: Progress = {};
+  private progress: InstanceProgress = {};
   private loaded: { kind: FunctionKind; driver: FunctionDriver<unknown> } | undefined;
   private linked = '';
   private installing: string | undefined;
@@ -222,7 +222,7 @@ export class Instance {
     return state;
   }
 
-  private save(change: Progress): void {
+  private save(change: InstanceProgress): void {
     this.progress = { ...this.progress, ...change };
     this.folder.save(this.progress);
   }
@@ -237,7 +237,7 @@ export class Instance {
       monitorDevice: outerDevice(id),
       ports: () => this.progress.written?.ports ?? [],
       connect: (name) => connectIn(folder, name),
-      ask: (name, request) => askIn(folder, name, request),
+      ask: (name, request) => querySocketIn(folder, name, request),
       open: (name) => openIn(folder, name),
       exec: (...command) => this.daemon.exec(kind, 'config', command),
       tool: (program, ...args) => run(program, args, { namespace: namespaceOf(host, id) }),

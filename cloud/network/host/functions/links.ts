@@ -6,7 +6,7 @@ import { attach, detach } from '../host-network.ts';
 import type { HostSwitch } from '../switch.ts';
 import type { FunctionPort } from './kind.ts';
 
-export interface Links {
+export interface InstanceNetwork {
   readonly id: string;
   readonly ports: readonly FunctionPort[];
   readonly before: readonly FunctionPort[];
@@ -35,7 +35,7 @@ const settings = [
 ];
 
 /** Idempotent. Every interpolated value has passed the patterns of `Assignment`. */
-export async function ensureLinks(host: HostSwitch, links: Links): Promise<void> {
+export async function ensureLinks(host: HostSwitch, links: InstanceNetwork): Promise<void> {
   const { id, ports, before, monitors, inhabitant } = links;
   const namespace = namespaceOf(host, id);
   await ensureNamespace(namespace, inhabitant);

@@ -4,7 +4,7 @@ import { readCall } from '../host-shapes.ts';
 import type { HostSwitch } from '../switch.ts';
 import type { FunctionEngine } from './engine.ts';
 import type { InstanceParts } from './instance.ts';
-import { Assignment, type FunctionHost, type Reports, type Roster } from './messages.ts';
+import { Assignment, type FunctionHost, type InstanceRoster, type Reports } from './messages.ts';
 
 const tmpfsType = 0x01_02_19_94;
 
@@ -26,7 +26,7 @@ export class LocalFunctions implements FunctionHost {
     (await this.load()).assign(readCall(Assignment, assignment));
   }
 
-  async poll(roster: Roster): Promise<Reports> {
+  async poll(roster: InstanceRoster): Promise<Reports> {
     if (roster.length === 0 && !fs.existsSync(rootOf(this.parts.host)))
       return { changed: [], unassigned: [] };
     return await (await this.load()).poll(roster);
@@ -49,6 +49,6 @@ export class LocalFunctions implements FunctionHost {
 export async function removeFunctions(host: HostSwitch): Promise<void> {
   const root = rootOf(host);
   if (!fs.existsSync(root)) return;
-  const { removeOthers } = await import('./engine.ts');
-  await removeOthers(host, root, new Set());
+  const { removeUnassignedInstances } = await import('./engine.ts');
+  await removeUnassignedInstances(host, root, new Set());
 }

@@ -25,8 +25,8 @@ export const Assignment = Type.Object({
 export type Assignment = Static<typeof Assignment>;
 
 /** All instances of a host, each with the serial of its last processed report. */
-export const Roster = Type.Array(Type.Object({ id: Id, serial: Text }));
-export type Roster = Static<typeof Roster>;
+export const InstanceRoster = Type.Array(Type.Object({ id: Id, serial: Text }));
+export type InstanceRoster = Static<typeof InstanceRoster>;
 
 const Report = Type.Object({
   id: Id,
@@ -50,5 +50,5 @@ export interface FunctionHost {
   /** Returns before the instance is changed. */
   assign(assignment: Assignment): Promise<void>;
   /** Also removes the instances that the roster omits. */
-  poll(roster: Roster): Promise<Reports>;
+  poll(roster: InstanceRoster): Promise<Reports>;
 }

@@ -56,7 +56,11 @@ export function connectIn(folder: string, name: string): Promise<Socket> {
   });
 }
 
-export async function askIn(folder: string, name: string, request: string): Promise<string> {
+export async function querySocketIn(
+  folder: string,
+  name: string,
+  request: string,
+): Promise<string> {
   const socket = await connectIn(folder, name);
   let reply = '';
   for await (const chunk of socket.setEncoding('utf8').end(request)) {

@@ -1,7 +1,7 @@
 /** The controller's view of OVN's central daemons, which run in the members' data planes. */
 import type { Duplex } from 'node:stream';
 import { Failure, pollUntil, type Random } from '#common';
-import { Central } from '../central.ts';
+import { OvnCentral } from '../central.ts';
 import { run } from '../commands.ts';
 import { RaftCluster, type RaftClusterParts } from './raft-cluster.ts';
 import { databases } from './raft-plan.ts';
@@ -25,9 +25,9 @@ export class MemberCentral {
   }
 
   /** A new one each time, because a rebuild can replace the CA. */
-  private get local(): Central {
+  private get local(): OvnCentral {
     const { folder, clock, random } = this.parts;
-    return new Central(folder, clock, random);
+    return new OvnCentral(folder, clock, random);
   }
 
   async start(isClosed: () => boolean): Promise<void> {

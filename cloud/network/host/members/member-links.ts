@@ -4,7 +4,7 @@ import type { HostSwitch } from '../switch.ts';
 import { ensureMesh, type MeshEndpoints, removeMesh } from './mesh.ts';
 import { announceGateway, ensurePublicGateway } from './public-gateway.ts';
 
-export interface MemberLinkOptions {
+export interface MemberMeshOptions {
   readonly publicBridge: string;
   endpoints(): Promise<MeshEndpoints>;
 }
@@ -12,13 +12,13 @@ export interface MemberLinkOptions {
 /** Short after a change or a firewall flush, so that the gateway's announcement arrives. */
 const checkMs = { min: 2_000, max: 60_000 };
 
-export class MemberLinks {
+export class MemberMeshes {
   private readonly host: HostSwitch;
-  private readonly options: MemberLinkOptions;
+  private readonly options: MemberMeshOptions;
   private intervalMs = checkMs.min;
   private checked = { atMs: 0, endpoints: '' };
 
-  constructor(host: HostSwitch, options: MemberLinkOptions) {
+  constructor(host: HostSwitch, options: MemberMeshOptions) {
     this.host = host;
     this.options = options;
   }

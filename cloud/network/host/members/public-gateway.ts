@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
 import { announcement } from '../tunnel-address.ts';
-import { ensureWire } from '../wires.ts';
+import { ensureBridgeVeth } from '../wires.ts';
 
 const virtualMac = '02:70:69:6c:00:01';
 /** OVN allocates its zones upwards from 1. */
@@ -34,7 +34,7 @@ export async function ensurePublicGateway(host: HostSwitch, meshBridge: string):
     ['set', 'Interface', name, ...columns],
   ];
   const patchTo = (peer: string): string[] => ['type=patch', `options:peer=${peer}`];
-  await ensureWire({ bridge: meshBridge, outer: named('pq'), device: 'public', namespace });
+  await ensureBridgeVeth({ bridge: meshBridge, outer: named('pq'), device: 'public', namespace });
   await host.tool('ip', 'link', 'set', 'public', 'arp', 'off', 'up');
   await host.configure(
     ['--may-exist', 'add-br', bridge],

@@ -11,16 +11,16 @@
  *     reconciler then restores its rows from the model.
  */
 import { type Clock, Failure, type Logger, messageOf } from '#common';
-import type { Asking } from '#wire';
+import type { RpcClient } from '#wire';
 import { readCall } from '../host-shapes.ts';
 import type { RaftChange } from './raft-member.ts';
 import {
-  Authority,
   addressOf,
   compareGenerations,
   databases,
   isSameGeneration,
   planVoters,
+  RaftCa,
   type RaftPlan,
   RaftState,
   staleServers,
@@ -35,7 +35,7 @@ export interface RaftClusterParts {
   readonly self: string;
   members(): Promise<readonly Voter[]>;
   /** Undefined while that member is not connected. */
-  session(name: string): Pick<Asking, 'call'> | undefined;
+  session(name: string): Pick<RpcClient, 'call'> | undefined;
 }
 
 type States = ReadonlyMap<string, RaftState>;
@@ -171,7 +171,7 @@ export class RaftCluster {
       this.outsideSinceMs.delete(name);
       const source = [...current].find(([, one]) => isConnected(one))?.[0];
       if (source === undefined) return false;
-      const join = readCall(Authority, await this.call(source, 'ovn-authority', {}));
+      const join = readCall(RaftCa, await this.call(source, 'ovn-authority', {}));
       await this.apply(name, { plan, join });
       return false;
     }

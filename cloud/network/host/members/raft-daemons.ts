@@ -1,8 +1,8 @@
 /** A member's central daemons, with the same files and sockets as in `../central.ts`. */
 import { join } from 'node:path';
 import type { Clock } from '#common';
-import type { Central } from '../central.ts';
-import { Daemon } from '../daemon.ts';
+import type { OvnCentral } from '../central.ts';
+import { OvsDaemon } from '../daemon.ts';
 import {
   addressOf,
   bracketed,
@@ -17,15 +17,15 @@ import {
  * last daemon is the one that lists the voters.
  */
 export function raftDaemons(
-  { central, clock }: { readonly central: Central; readonly clock: Clock },
+  { central, clock }: { readonly central: OvnCentral; readonly clock: Clock },
   plan: RaftPlan,
   self: Voter | undefined,
-): Daemon[] {
+): OvsDaemon[] {
   const { folder, access } = central;
   const [north, south] = databases;
-  const daemon = (name: string, program: string, ...args: string[]): Daemon => {
+  const daemon = (name: string, program: string, ...args: string[]): OvsDaemon => {
     const control = `--unixctl=${join(folder, `${name}.ctl`)}`;
-    return new Daemon({ name, program, folder, args: [control, ...args] }, clock);
+    return new OvsDaemon({ name, program, folder, args: [control, ...args] }, clock);
   };
   const all = ({ client }: OvnDatabase): string =>
     plan.voters.map((voter) => addressOf(voter, client)).join(',');
@@ -34,7 +34,7 @@ export function raftDaemons(
     const relay = `relay:${south.name}:${all(south)}`;
     return [daemon(south.daemon, 'ovsdb-server', southSocket, ...access.tlsArgs, relay)];
   }
-  const server = (database: OvnDatabase, ...args: string[]): Daemon =>
+  const server = (database: OvnDatabase, ...args: string[]): OvsDaemon =>
     daemon(
       database.daemon,
       'ovsdb-server',

@@ -8,17 +8,17 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, ifThere, isFailure, type Logger, messageOf, type Random } from '#common';
 import type { CertificateAndKey } from '#wire';
-import { Central, ensureAll } from '../central.ts';
+import { ensureAll, OvnCentral } from '../central.ts';
 import { run, succeeds } from '../commands.ts';
-import type { Daemon } from '../daemon.ts';
+import type { OvsDaemon } from '../daemon.ts';
 import { prepareDatabase } from '../databases.ts';
 import { raftDaemons } from './raft-daemons.ts';
 import {
-  Authority,
   addressOf,
   databases,
   type OvnDatabase,
   parseRaftStatus,
+  RaftCa,
   RaftPlan,
   type RaftState,
   type RaftStatus,
@@ -38,7 +38,7 @@ export const RaftChange = Type.Object({
   /** Start the clusters here, with the rows of the present files or with none. */
   create: Type.Optional(Type.Enum(['copy', 'empty'])),
   /** Discard the present files, and join the clusters that have this CA. */
-  join: Type.Optional(Authority),
+  join: Type.Optional(RaftCa),
 });
 export type RaftChange = Static<typeof RaftChange>;
 
@@ -48,14 +48,14 @@ const certificateCheckMs = 3_600_000;
 
 export class RaftMember {
   private readonly parts: RaftMemberParts;
-  private readonly central: Central;
+  private readonly central: OvnCentral;
   private readonly planFile: string;
-  private daemons: readonly Daemon[] = [];
+  private daemons: readonly OvsDaemon[] = [];
   private certifiedMs = 0;
 
   constructor(parts: RaftMemberParts) {
     this.parts = parts;
-    this.central = new Central(parts.folder, parts.clock, parts.random);
+    this.central = new OvnCentral(parts.folder, parts.clock, parts.random);
     this.planFile = join(parts.folder, 'raft.json');
   }
 

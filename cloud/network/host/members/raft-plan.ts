@@ -37,7 +37,7 @@ export const RaftState = Type.Object({
 });
 export type RaftState = Static<typeof RaftState>;
 
-export const Authority = Type.Object({ certificate: Type.String(), key: Type.String() });
+export const RaftCa = Type.Object({ certificate: Type.String(), key: Type.String() });
 
 export const bracketed = (ip: string): string => (isIPv6(ip) ? `[${ip}]` : ip);
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Type } from 'typebox';
 import { type Clock, messageOf, type Random } from '#common';
 import { launchToolsWith, run } from '../commands.ts';
-import { Daemon } from '../daemon.ts';
+import { OvsDaemon } from '../daemon.ts';
 import { readCall } from '../host-shapes.ts';
 import { type NetworkHost, type NetworkHostParts, openNetworkHost } from '../serve-host.ts';
 import { Supervision } from '../supervision.ts';
@@ -85,7 +85,7 @@ export function openMemberNetwork(parts: MemberNetworkParts): NetworkHost {
 
 /** ovn-controller would reject a rebuilt cluster as stale, because its log is shorter. */
 async function resetRaftIndex(folder: string, clock: Clock): Promise<void> {
-  const { pid } = new Daemon(
+  const { pid } = new OvsDaemon(
     { name: 'controller', program: 'ovn-controller', folder, args: [] },
     clock,
   );

@@ -1,7 +1,7 @@
 /** Runs tools from resident shells, because each fork of the data plane stalls its requests. */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
-import type { Launch, Launched } from '../commands.ts';
+import type { ToolInvocation, ToolOutput } from '../commands.ts';
 
 type Shell = ChildProcessByStdio<Writable, Readable, null>;
 
@@ -15,7 +15,7 @@ export class ToolShells {
   private readonly idle = new Set<Shell>();
   private isClosed = false;
 
-  async launch(launch: Launch): Promise<Launched> {
+  async launch(launch: ToolInvocation): Promise<ToolOutput> {
     const [shell = this.start()] = this.idle;
     this.idle.delete(shell);
     const result = await runIn(shell, launch);
@@ -48,14 +48,14 @@ export class ToolShells {
 /** The tools print text, so a NUL ends each of the output, the exit status and the errors. */
 function runIn(
   shell: Shell,
-  { command, env, timeoutMs, outputBytesMax }: Launch,
-): Promise<Launched> {
+  { command, env, timeoutMs, outputBytesMax }: ToolInvocation,
+): Promise<ToolOutput> {
   const variables = Object.entries(env).map(([name, value]) => `${name}=${quoted(value)}`);
   const limit = `timeout --foreground -k 5 ${timeoutMs / 1_000}`;
   const line = [...variables, limit, ...command.map(quoted)].join(' ');
   return new Promise((resolve) => {
     let text = '';
-    const finish = (result: Launched): void => {
+    const finish = (result: ToolOutput): void => {
       shell.off('close', ended).stdout.off('data', take);
       resolve(result);
     };

@@ -10,7 +10,7 @@ import { Failure, ifThere } from '#common';
 import { run, succeeds } from '../commands.ts';
 import { revokeBridged } from '../firewall/forwarding.ts';
 import { tapOf } from '../names.ts';
-import { ensureWire } from '../wires.ts';
+import { ensureBridgeVeth } from '../wires.ts';
 
 export interface BridgedPort {
   readonly id: string;
@@ -37,7 +37,8 @@ export async function ensurePortBridge(
   if (!fs.existsSync(`${devices}/${bridge}`))
     await run('ip', ['link', 'add', bridge, 'arp', 'off', 'type', 'bridge', 'ageing_time', '0']);
   closeToHost(bridge);
-  if (masterOf(outer) !== bridge) await ensureWire({ bridge, outer, namespace, device: tapOf(id) });
+  if (masterOf(outer) !== bridge)
+    await ensureBridgeVeth({ bridge, outer, namespace, device: tapOf(id) });
   closeToHost(outer);
   await run('ip', ['link', 'set', outer, 'mtu', String(mtu)]);
   if (isNewNic) {

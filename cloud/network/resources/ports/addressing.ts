@@ -1,13 +1,19 @@
 /**
  * Allocates a port's fixed IPs: those requested, or one per IP version. They are sorted as text.
  */
-import { giveBack, givesItself, takeAny, takeSlaac, takeThis } from '../../addresses/allocation.ts';
+import {
+  allocateFreeIp,
+  allocateIp,
+  allocateSlaac,
+  releaseIp,
+  usesSlaac,
+} from '../../addresses/allocation.ts';
 import { cidrOf, contains, parseIp } from '../../addresses/ip.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail, invalid } from '../../failures.ts';
 import type { FixedIp, Network, Subnet } from '../../model/documents.ts';
 
-export interface Addressed {
+export interface PortIdentity {
   readonly portId: string;
   readonly mac: string;
   readonly deviceOwner: string;
@@ -21,11 +27,11 @@ const routers = [
   'network:router_interface_distributed',
 ];
 
-export async function takeAddresses(
+export async function allocateFixedIps(
   core: NetworkCore,
   tx: Tx,
   network: Network,
-  port: Addressed,
+  port: PortIdentity,
   requested: readonly IpRequest[] | undefined,
 ): Promise<FixedIp[]> {
   const subnets = await core.list(tx, 'subnet', { by: { network_id: network.id } });
@@ -39,12 +45,12 @@ export async function takeAddresses(
   if (!routers.includes(port.deviceOwner))
     for (const subnet of subnets)
       if (
-        givesItself(subnet) &&
+        usesSlaac(subnet) &&
         subnet.ipv6_ra_mode !== null &&
         taken.length > 0 &&
         !taken.some((fixed) => fixed.subnet_id === subnet.id)
       )
-        taken.push(await takeSlaac(tx, subnet, port.mac, port.portId));
+        taken.push(await allocateSlaac(tx, subnet, port.mac, port.portId));
   return inOrder(taken);
 }
 
@@ -55,7 +61,7 @@ async function takeOffered(
   tx: Tx,
   network: Network,
   subnets: readonly Subnet[],
-  port: Addressed,
+  port: PortIdentity,
 ): Promise<FixedIp[]> {
   const usable = subnets.filter(
     (one) =>
@@ -68,18 +74,18 @@ async function takeOffered(
   const taken: FixedIp[] = [];
   for (const version of [4, 6]) {
     const own = offered.filter((one) => one.ip_version === version);
-    const giving = own.filter((one) => !givesItself(one));
+    const giving = own.filter((one) => !usesSlaac(one));
     if (giving.length > 0) {
       const fixed = await firstFree(tx, giving, port.portId);
       if (fixed === undefined) throw exhausted(network);
       taken.push(fixed);
     }
     for (const subnet of own) {
-      if (!givesItself(subnet)) continue;
+      if (!usesSlaac(subnet)) continue;
       if (routers.includes(port.deviceOwner)) {
-        const fixed = await takeAny(tx, subnet, port.portId);
+        const fixed = await allocateFreeIp(tx, subnet, port.portId);
         if (fixed !== undefined) taken.push(fixed);
-      } else taken.push(await takeSlaac(tx, subnet, port.mac, port.portId));
+      } else taken.push(await allocateSlaac(tx, subnet, port.mac, port.portId));
     }
   }
   return taken;
@@ -91,7 +97,7 @@ async function firstFree(
   portId: string,
 ): Promise<FixedIp | undefined> {
   for (const subnet of subnets) {
-    const fixed = await takeAny(tx, subnet, portId);
+    const fixed = await allocateFreeIp(tx, subnet, portId);
     if (fixed !== undefined) return fixed;
   }
   return undefined;
@@ -104,7 +110,7 @@ async function takeRequested(
   tx: Tx,
   network: Network,
   subnets: readonly Subnet[],
-  port: Addressed,
+  port: PortIdentity,
   requested: IpRequest,
   taken: readonly FixedIp[],
 ): Promise<FixedIp | undefined> {
@@ -126,18 +132,18 @@ async function takeRequested(
     );
   }
   if (address !== undefined) {
-    if (givesItself(subnet) && !routers.includes(port.deviceOwner))
+    if (usesSlaac(subnet) && !routers.includes(port.deviceOwner))
       throw invalid(
         `IPv6 address ${address} can not be directly assigned to a port on subnet ${subnet.id} since the subnet is configured for automatic addresses`,
       );
-    return await takeThis(tx, subnet, address, port.portId);
+    return await allocateIp(tx, subnet, address, port.portId);
   }
-  if (givesItself(subnet) && !routers.includes(port.deviceOwner)) {
+  if (usesSlaac(subnet) && !routers.includes(port.deviceOwner)) {
     // A MAC has only one SLAAC address per subnet, however often it is requested.
     if (taken.some((fixed) => fixed.subnet_id === subnet.id)) return undefined;
-    return await takeSlaac(tx, subnet, port.mac, port.portId);
+    return await allocateSlaac(tx, subnet, port.mac, port.portId);
   }
-  const fixed = await takeAny(tx, subnet, port.portId);
+  const fixed = await allocateFreeIp(tx, subnet, port.portId);
   if (fixed === undefined)
     throw fail(
       'ip-address-generation-failure',
@@ -155,7 +161,7 @@ export async function changeAddresses(
   core: NetworkCore,
   tx: Tx,
   network: Network,
-  port: Addressed,
+  port: PortIdentity,
   held: readonly FixedIp[],
   requested: readonly IpRequest[],
 ): Promise<FixedIp[]> {
@@ -168,8 +174,8 @@ export async function changeAddresses(
     else removed.splice(at, 1);
   }
   const stays = held.filter((fixed) => !removed.includes(fixed));
-  for (const fixed of removed) await giveBack(tx, fixed, port.portId);
-  const taken = fresh.length === 0 ? [] : await takeAddresses(core, tx, network, port, fresh);
+  for (const fixed of removed) await releaseIp(tx, fixed, port.portId);
+  const taken = fresh.length === 0 ? [] : await allocateFixedIps(core, tx, network, port, fresh);
   return inOrder([...stays, ...taken]);
 }
 

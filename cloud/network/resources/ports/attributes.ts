@@ -1,14 +1,14 @@
 /** The attributes of ports. */
 
 import {
-  atStart,
-  decided,
-  open,
+  createOnly,
+  InvalidValue,
+  mutable,
+  optionalField,
   type Reader,
+  readOnly,
   required,
-  shown,
-  standard,
-  Wrong,
+  standardFields,
 } from '../../model/attributes.ts';
 import {
   anyRecord,
@@ -44,30 +44,30 @@ const dhcpOption: Reader = (value) => {
     opt_value: spec,
     ip_version: version,
   } = read as { opt_name: string; opt_value?: string | null; ip_version: 4 | 6 };
-  if (option === '') throw new Wrong("'' Blank strings are not permitted");
+  if (option === '') throw new InvalidValue("'' Blank strings are not permitted");
   // A null value removes the option.
   if (spec != null && isMalformedOption(version, option, spec))
-    throw new Wrong(
+    throw new InvalidValue(
       `'${spec.slice(0, 64)}' is not a valid value of the DHCP option ${option}. Correct it, or set it to null to remove the option`,
     );
   return read;
 };
 
 export const portAttributes = {
-  ...standard(name),
+  ...standardFields(name),
   network_id: required(uuid),
-  admin_state_up: open(flag, true),
-  mac_address: decided(mac, { put: true }),
-  fixed_ips: decided(fixedIps(32), { put: true, sort: false }),
-  device_id: open(text(255), ''),
-  device_owner: open(text(255), ''),
-  status: shown(),
-  security_groups: decided(listOf(uuid, 64), { put: true, sort: false }),
-  port_security_enabled: decided(flag, { put: true }),
-  allowed_address_pairs: open(listOf(addressPair, 10), [], { filter: false, sort: false }),
-  extra_dhcp_opts: open(listOf(dhcpOption, 64), [], { filter: false, sort: false }),
-  'binding:host_id': open(orNull(text(255)), '', { sort: false }),
-  'binding:vnic_type': open(
+  admin_state_up: mutable(flag, true),
+  mac_address: optionalField(mac, { put: true }),
+  fixed_ips: optionalField(fixedIps(32), { put: true, sort: false }),
+  device_id: mutable(text(255), ''),
+  device_owner: mutable(text(255), ''),
+  status: readOnly(),
+  security_groups: optionalField(listOf(uuid, 64), { put: true, sort: false }),
+  port_security_enabled: optionalField(flag, { put: true }),
+  allowed_address_pairs: mutable(listOf(addressPair, 10), [], { filter: false, sort: false }),
+  extra_dhcp_opts: mutable(listOf(dhcpOption, 64), [], { filter: false, sort: false }),
+  'binding:host_id': mutable(orNull(text(255)), '', { sort: false }),
+  'binding:vnic_type': mutable(
     oneOf([
       'normal',
       'direct',
@@ -84,18 +84,18 @@ export const portAttributes = {
     'normal',
     { filter: false, sort: false },
   ),
-  'binding:profile': open(anyRecord, {}, { filter: false, sort: false }),
-  'binding:vif_type': shown({ filter: false, sort: false }),
-  'binding:vif_details': shown({ filter: false, sort: false }),
-  dns_name: open(dnsName, ''),
-  dns_domain: open(dnsDomain, ''),
-  dns_assignment: shown({ filter: false, sort: false }),
-  qos_policy_id: open(orNull(uuid), null),
-  qos_network_policy_id: shown({ filter: false }),
-  data_plane_status: { ...open(orNull(oneOf(['ACTIVE', 'DOWN'])), null), post: false },
-  propagate_uplink_status: atStart(flag, false),
-  numa_affinity_policy: open(orNull(oneOf(['required', 'preferred', 'legacy'])), null),
-  ip_allocation: shown({ filter: false, sort: false }),
-  resource_request: shown({ filter: false, sort: false }),
-  trunk_details: shown({ filter: false, sort: false }),
+  'binding:profile': mutable(anyRecord, {}, { filter: false, sort: false }),
+  'binding:vif_type': readOnly({ filter: false, sort: false }),
+  'binding:vif_details': readOnly({ filter: false, sort: false }),
+  dns_name: mutable(dnsName, ''),
+  dns_domain: mutable(dnsDomain, ''),
+  dns_assignment: readOnly({ filter: false, sort: false }),
+  qos_policy_id: mutable(orNull(uuid), null),
+  qos_network_policy_id: readOnly({ filter: false }),
+  data_plane_status: { ...mutable(orNull(oneOf(['ACTIVE', 'DOWN'])), null), post: false },
+  propagate_uplink_status: createOnly(flag, false),
+  numa_affinity_policy: mutable(orNull(oneOf(['required', 'preferred', 'legacy'])), null),
+  ip_allocation: readOnly({ filter: false, sort: false }),
+  resource_request: readOnly({ filter: false, sort: false }),
+  trunk_details: readOnly({ filter: false, sort: false }),
 };

@@ -4,7 +4,7 @@ import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
 import type { FixedIp, Network, Port } from '../../model/documents.ts';
 import { claim } from '../../model/store.ts';
-import { takeAddresses } from './addressing.ts';
+import { allocateFixedIps } from './addressing.ts';
 
 export interface NewPort {
   readonly id?: string;
@@ -37,16 +37,16 @@ const emptyPort = {
   numa_affinity_policy: null,
 } as const;
 
-export async function makePort(
+export async function insertPort(
   core: NetworkCore,
   tx: Tx,
   network: Network,
   spec: NewPort,
 ): Promise<Port> {
   const id = spec.id ?? core.newId();
-  const mac = await takeMac(core, tx, network, spec.mac_address, id);
+  const mac = await allocateMac(core, tx, network, spec.mac_address, id);
   const owner = { portId: id, mac, deviceOwner: spec.device_owner ?? '' };
-  const fixed = await takeAddresses(core, tx, network, owner, spec.fixed_ips);
+  const fixed = await allocateFixedIps(core, tx, network, owner, spec.fixed_ips);
   const port = await core.insert(tx, 'port', {
     ...emptyPort,
     ...spec.rest,
@@ -64,7 +64,7 @@ export async function makePort(
 
 const attemptsMax = 16;
 
-export async function takeMac(
+export async function allocateMac(
   core: NetworkCore,
   tx: Tx,
   network: { readonly id: string },

@@ -7,7 +7,7 @@ import { fail } from '../../failures.ts';
 import { functionOwner } from '../../functions/declarations.ts';
 import type { Input } from '../../model/attributes.ts';
 import type { AddressPair, DhcpOption, Network, Port } from '../../model/documents.ts';
-import type { Change, Resource, View } from '../../model/resource.ts';
+import type { Resource, View, WriteContext } from '../../model/resource.ts';
 import { mayUse } from '../../model/sharing.ts';
 import { unclaim } from '../../model/store.ts';
 import { ensureDefaultGroup } from '../default-group.ts';
@@ -17,7 +17,7 @@ import { networkTargets, visibleNetwork } from '../subnets.ts';
 import { refuseUsedByVpn } from '../vpn/gateways.ts';
 import { changeAddresses } from './addressing.ts';
 import { portAttributes } from './attributes.ts';
-import { makePort, takeMac } from './making.ts';
+import { allocateMac, insertPort } from './making.ts';
 import { removePort } from './removing.ts';
 import { portViews } from './views.ts';
 
@@ -78,7 +78,12 @@ function byFixedIp(view: View, values: readonly string[]): boolean {
   );
 }
 
-async function createPort(core: NetworkCore, tx: Tx, values: Input, change: Change): Promise<Port> {
+async function createPort(
+  core: NetworkCore,
+  tx: Tx,
+  values: Input,
+  change: WriteContext,
+): Promise<Port> {
   const input = values as Partial<Port> & Input;
   const network = await visibleNetwork(core, tx, String(input.network_id), change.asker);
   const projectId = String(input.project_id);
@@ -94,7 +99,7 @@ async function createPort(core: NetworkCore, tx: Tx, values: Input, change: Chan
   await checkQos(core, tx, input.qos_policy_id ?? null, change.asker);
   await checkDevice(core, tx, input, change);
   const { mac_address, fixed_ips, device_id, device_owner, network_id, ...rest } = input;
-  const created = await makePort(core, tx, network, {
+  const created = await insertPort(core, tx, network, {
     project_id: projectId,
     mac_address,
     fixed_ips,
@@ -120,7 +125,7 @@ async function checkGroups(
   core: NetworkCore,
   tx: Tx,
   ids: readonly string[],
-  { asker }: Change,
+  { asker }: WriteContext,
 ): Promise<void> {
   const byId = new Map(
     (await core.list(tx, 'security_group', { ids })).map((one) => [one.id, one]),
@@ -154,7 +159,7 @@ async function updatePort(
   tx: Tx,
   before: Port,
   values: Input,
-  change: Change,
+  change: WriteContext,
 ): Promise<Port> {
   const input = values as Partial<Port>;
   const network = await core.get(tx, 'network', before.network_id);
@@ -229,7 +234,7 @@ async function checkDevice(
   core: NetworkCore,
   tx: Tx,
   { device_id: id = '', device_owner: owner = '' }: Partial<Port>,
-  { asker }: Change,
+  { asker }: WriteContext,
 ): Promise<void> {
   if (asker.isAdmin || id === '' || !owner.startsWith('network:')) return;
   const device = (await core.find(tx, 'router', id)) ?? (await core.find(tx, 'floatingip', id));
@@ -265,7 +270,7 @@ async function changeMac(
       'port-in-use',
       `Unable to complete operation on port ${before.id} for network ${network.id}. Port already has an attached device ${before.device_id}.`,
     );
-  const mac = await takeMac(core, tx, network, spec, before.id);
+  const mac = await allocateMac(core, tx, network, spec, before.id);
   await unclaim(tx, `mac ${network.id}`, before.mac_address, before.id);
   return mac;
 }

@@ -1,8 +1,8 @@
 /** Deletes a port, releases its addresses and clears references to it. */
 
-import { giveBack } from '../../addresses/allocation.ts';
+import { releaseIp } from '../../addresses/allocation.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
-import { leaveFirewall } from '../../firewalls/groups.ts';
+import { removeFirewallPort } from '../../firewalls/groups.ts';
 import type { Port } from '../../model/documents.ts';
 import { unclaim } from '../../model/store.ts';
 import { removeTapsOf } from '../../taps/mirroring.ts';
@@ -16,9 +16,9 @@ export async function removePort(core: NetworkCore, tx: Tx, port: Port): Promise
     });
   for (const forwarding of await core.list(tx, 'port_forwarding', { by: { port_id: port.id } }))
     await core.remove(tx, forwarding);
-  await leaveFirewall(core, tx, port.id);
+  await removeFirewallPort(core, tx, port.id);
   await removeTapsOf(core, tx, port.id);
-  for (const fixed of port.fixed_ips) await giveBack(tx, fixed, port.id);
+  for (const fixed of port.fixed_ips) await releaseIp(tx, fixed, port.id);
   await unclaim(tx, `mac ${port.network_id}`, port.mac_address, port.id);
   await core.remove(tx, port);
 }

@@ -1,8 +1,8 @@
 /** Each network's service port, the next hop to the metadata service on its DHCP subnets. */
-import { takeAny } from '../../addresses/allocation.ts';
+import { allocateFreeIp } from '../../addresses/allocation.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import type { Network, Port, Subnet } from '../../model/documents.ts';
-import { makePort } from './making.ts';
+import { insertPort } from './making.ts';
 
 export const serviceOwner = 'network:distributed';
 
@@ -20,7 +20,7 @@ export async function ensureServicePort(
   const [present] = ports;
   if (!subnet.enable_dhcp || subnet.ip_version !== 4 || network['router:external']) return present;
   if (present === undefined)
-    return await makePort(core, tx, network, {
+    return await insertPort(core, tx, network, {
       // Without a project, so that it counts against no quota.
       project_id: '',
       device_id: serviceDevice(network.id),
@@ -28,7 +28,7 @@ export async function ensureServicePort(
       fixed_ips: [{ subnet_id: subnet.id }],
     });
   if (present.fixed_ips.some((fixed) => fixed.subnet_id === subnet.id)) return present;
-  const fixed = await takeAny(tx, subnet, present.id);
+  const fixed = await allocateFreeIp(tx, subnet, present.id);
   if (fixed === undefined) return present;
   return await core.update(tx, 'port', present, { fixed_ips: [...present.fixed_ips, fixed] });
 }

@@ -1,13 +1,13 @@
 /** Router actions: interfaces and extra routes. */
 import type { Caller, Route } from '#cloud/api';
-import { askerOf, type Request, route } from '../../caller.ts';
+import { actorOf, type Request, route } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { badRequest } from '../../failures.ts';
 import type { Input } from '../../model/attributes.ts';
-import { Wrong } from '../../model/attributes.ts';
+import { InvalidValue } from '../../model/attributes.ts';
 import type { HostRoute, Router } from '../../model/documents.ts';
 import { enforce } from '../../model/policing.ts';
-import { AnyBody, announce, getInPath, param } from '../../model/routes.ts';
+import { AnyBody, emitChange, getInPath, param } from '../../model/routes.ts';
 import { addInterface, type InterfaceAnswer, removeInterface } from './interfaces.ts';
 import { checkRoutes, routeReader, routers, routerView } from './routers.ts';
 
@@ -22,14 +22,14 @@ export function routerActions(core: NetworkCore): Route<Caller>[] {
       policy: 'any-token',
       body: AnyBody,
       handle: async (request) => {
-        const actor = askerOf(request);
+        const actor = actorOf(request);
         const body = await core.change(
           async (tx) => {
             const { document, target } = await getInPath(core, tx, resource, request);
             enforce(actor, rule, target);
             const answer = await run(tx, document, request);
             await core.touch(tx, 'router', document.id);
-            await announce(core, tx, resource, document, actor, name);
+            await emitChange(core, tx, resource, document, actor, name);
             return answer;
           },
           `network router ${param(request, 'id')}`,
@@ -41,7 +41,7 @@ export function routerActions(core: NetworkCore): Route<Caller>[] {
     action('add_router_interface', 'add_router_interface', async (tx, router, request) =>
       answerOf(
         router,
-        await addInterface(core, tx, router, request.body as Input, askerOf(request)),
+        await addInterface(core, tx, router, request.body as Input, actorOf(request)),
       ),
     ),
     action('remove_router_interface', 'remove_router_interface', async (tx, router, request) =>
@@ -96,7 +96,7 @@ function readRoute(value: unknown): HostRoute {
   try {
     return routeReader(value) as HostRoute;
   } catch (error) {
-    if (error instanceof Wrong)
+    if (error instanceof InvalidValue)
       throw badRequest(`Invalid input for routes. Reason: ${error.message}.`);
     throw error;
   }

@@ -1,10 +1,17 @@
 /** Router interfaces on subnets of other projects. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { admin, alice, bob, type Json, openWorld, type World } from '../../testing/world.ts';
+import {
+  admin,
+  alice,
+  bob,
+  type Json,
+  openTestNetwork,
+  type TestNetwork,
+} from '../../testing/world.ts';
 
-let world: World;
+let world: TestNetwork;
 beforeAll(async () => {
-  world = await openWorld();
+  world = await openTestNetwork();
   const quota = { router: -1, port: -1 };
   await world.call(admin, 'PUT', '/v2.0/quotas/bbbb', { quota });
 });

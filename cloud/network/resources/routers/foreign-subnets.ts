@@ -3,7 +3,7 @@
  * advertises itself over IPv6, receives all of the subnet's outbound traffic.
  */
 import { cidrOf, contains, parseIp } from '../../addresses/ip.ts';
-import type { Asker } from '../../caller.ts';
+import type { Actor } from '../../caller.ts';
 import type { NetworkCore } from '../../core.ts';
 import { fail } from '../../failures.ts';
 import type { Network, Port, Subnet } from '../../model/documents.ts';
@@ -71,7 +71,7 @@ export async function approveSubnet(
   core: NetworkCore,
   db: Db,
   location: Omit<Placement, 'projectId'>,
-  { isAdmin, projectId }: Asker,
+  { isAdmin, projectId }: Actor,
 ): Promise<Approval> {
   if (isAdmin) return { approvedByAdmin: true };
   if (await mayBeGateway(core, db, { ...location, projectId })) return {};
@@ -83,7 +83,7 @@ export async function approvePort(
   core: NetworkCore,
   db: Db,
   port: Port,
-  { isAdmin, projectId }: Asker,
+  { isAdmin, projectId }: Actor,
 ): Promise<Approval> {
   if (isAdmin) return { approvedByAdmin: true };
   const why = await findObjection(core, db, port, { projectId, allowsGateway: false });

@@ -1,11 +1,11 @@
 /** A router's external gateway: a port whose first address is the SNAT source. */
 
-import type { Asker } from '../../caller.ts';
+import type { Actor } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
 import type { FixedIp, GatewayInfo, Router } from '../../model/documents.ts';
 import { changeAddresses } from '../ports/addressing.ts';
-import { makePort } from '../ports/making.ts';
+import { insertPort } from '../ports/making.ts';
 import { removePort } from '../ports/removing.ts';
 import { checkQos, checkQosChange } from '../qos-choice.ts';
 import { visibleNetwork } from '../subnets.ts';
@@ -24,7 +24,7 @@ export async function setGateway(
   tx: Tx,
   router: Router,
   spec: GatewaySpec,
-  actor: Asker,
+  actor: Actor,
 ): Promise<Router> {
   const network = await visibleNetwork(core, tx, spec.network_id, actor);
   await checkQos(core, tx, spec.qos_policy_id ?? null, actor);
@@ -36,7 +36,7 @@ export async function setGateway(
   const subnets = await core.list(tx, 'subnet', { by: { network_id: network.id } });
   for (const subnet of subnets) await checkOverlap(core, tx, router, subnet);
   const requested = spec.external_fixed_ips;
-  const port = await makePort(core, tx, network, {
+  const port = await insertPort(core, tx, network, {
     // As in Neutron, a gateway port has no project, so that tenants cannot change it.
     project_id: '',
     device_id: router.id,
@@ -64,7 +64,7 @@ export async function changeGateway(
   tx: Tx,
   router: Router,
   spec: GatewaySpec,
-  actor: Asker,
+  actor: Actor,
 ): Promise<Router> {
   const held = router.external_gateway_info;
   if (held === null || held.network_id !== spec.network_id) {

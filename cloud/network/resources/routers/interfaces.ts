@@ -2,19 +2,18 @@
 
 import { cidrOf, contains, overlaps, parseIp } from '../../addresses/ip.ts';
 import { interfaceOwner } from '../../balancing/topology.ts';
-import type { Asker } from '../../caller.ts';
+import type { Actor } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { badRequest, fail } from '../../failures.ts';
 import type { Input } from '../../model/attributes.ts';
 import type { Port, Router, Subnet } from '../../model/documents.ts';
 import { notFound } from '../../model/not-found.ts';
 import { isUuid } from '../../model/readers.ts';
-import { makePort } from '../ports/making.ts';
+import { insertPort } from '../ports/making.ts';
 import { removePort } from '../ports/removing.ts';
 import { visibleNetwork } from '../subnets.ts';
 import { refuseRemoteRange, refuseUsedByVpn } from '../vpn/gateways.ts';
 import { approvePort, approveSubnet } from './foreign-subnets.ts';
-
 
 export interface InterfaceAnswer {
   readonly port: Port;
@@ -26,7 +25,7 @@ export async function addInterface(
   tx: Tx,
   router: Router,
   body: Input,
-  actor: Asker,
+  actor: Actor,
 ): Promise<InterfaceAnswer> {
   const { port_id: portId, subnet_id: subnetId } = body;
   if (portId !== undefined && subnetId !== undefined)
@@ -46,7 +45,7 @@ async function addBySubnet(
   tx: Tx,
   router: Router,
   subnetId: string,
-  actor: Asker,
+  actor: Actor,
 ): Promise<InterfaceAnswer> {
   const subnet = await core.find(tx, 'subnet', subnetId);
   if (subnet === undefined) throw notFound('subnet', subnetId);
@@ -56,7 +55,7 @@ async function addBySubnet(
   if (subnet.gateway_ip === null) throw bad('Subnet for router interface must have a gateway IP');
   const approval = await approveSubnet(core, tx, { network, subnet }, actor);
   await checkOverlap(core, tx, router, subnet);
-  const port = await makePort(core, tx, network, {
+  const port = await insertPort(core, tx, network, {
     project_id: router.project_id,
     device_id: router.id,
     device_owner: interfaceOwner,
@@ -71,7 +70,7 @@ async function addByPort(
   tx: Tx,
   router: Router,
   portId: string,
-  actor: Asker,
+  actor: Actor,
 ): Promise<InterfaceAnswer> {
   const port = await core.find(tx, 'port', portId);
   if (port === undefined || (!actor.isAdmin && port.project_id !== actor.projectId))

@@ -2,7 +2,14 @@
 import { cidrOf, contains, parseIp } from '../../addresses/ip.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
-import { atStart, decided, type Input, open, shown, standard } from '../../model/attributes.ts';
+import {
+  createOnly,
+  type Input,
+  mutable,
+  optionalField,
+  readOnly,
+  standardFields,
+} from '../../model/attributes.ts';
 import type { HostRoute, Router } from '../../model/documents.ts';
 import {
   cidr,
@@ -16,7 +23,7 @@ import {
   text,
   uuid,
 } from '../../model/readers.ts';
-import type { Change, Resource, View } from '../../model/resource.ts';
+import type { Resource, View, WriteContext } from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';
 import { checkFlavor } from '../flavors.ts';
 import { changeGateway, removeGateway, setGateway } from './gateways.ts';
@@ -40,17 +47,17 @@ export const routeReader = record({
 });
 
 export const routerAttributes = {
-  ...standard(name),
-  admin_state_up: open(flag, true),
-  status: shown({ filter: false }),
-  external_gateway_info: open(gatewayReader, null, { filter: false, sort: false }),
-  routes: { ...open(listOf(routeReader, 256), [], { filter: false, sort: false }) },
-  distributed: decided(orNull(flag), { put: true }),
-  ha: decided(orNull(flag), { put: true }),
-  flavor_id: atStart(orNull(uuid), null),
-  availability_zone_hints: atStart(listOf(text(255), 16), []),
-  availability_zones: shown({ filter: false }),
-  enable_ndp_proxy: decided(orNull(flag), { put: true }),
+  ...standardFields(name),
+  admin_state_up: mutable(flag, true),
+  status: readOnly({ filter: false }),
+  external_gateway_info: mutable(gatewayReader, null, { filter: false, sort: false }),
+  routes: { ...mutable(listOf(routeReader, 256), [], { filter: false, sort: false }) },
+  distributed: optionalField(orNull(flag), { put: true }),
+  ha: optionalField(orNull(flag), { put: true }),
+  flavor_id: createOnly(orNull(uuid), null),
+  availability_zone_hints: createOnly(listOf(text(255), 16), []),
+  availability_zones: readOnly({ filter: false }),
+  enable_ndp_proxy: optionalField(orNull(flag), { put: true }),
 };
 
 export function routers(core: NetworkCore): Resource<'router'> {
@@ -81,7 +88,7 @@ async function createRouter(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: Change,
+  { asker }: WriteContext,
 ): Promise<Router> {
   const { external_gateway_info: spec, ...input } = values as Partial<Router> & Input;
   if ((input.routes ?? []).length > 0)
@@ -124,7 +131,7 @@ async function updateRouter(
   tx: Tx,
   before: Router,
   values: Input,
-  { asker }: Change,
+  { asker }: WriteContext,
 ): Promise<Router> {
   const { external_gateway_info: gateway, ...input } = values as Partial<Router>;
   refuseUnsupported(input);

@@ -1,12 +1,12 @@
 /** IKE and IPsec policies, and the strongSwan proposals that they stand for. */
 import type { NetworkCore } from '../../core.ts';
 import { fail } from '../../failures.ts';
-import { type Attribute, open, type Reader } from '../../model/attributes.ts';
-import { oneOf, record, whole } from '../../model/readers.ts';
+import { type Attribute, mutable, type Reader } from '../../model/attributes.ts';
+import { integerIn, oneOf, record } from '../../model/readers.ts';
 import type { Resource } from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';
 import type { CryptoPolicy } from './documents.ts';
-import { commonAttributes, declared, insert, refuseUsed } from './records.ts';
+import { commonAttributes, insert, refuseUsed, vpnResource } from './records.ts';
 
 const groups: Readonly<Record<string, string>> = {
   group2: 'modp1024',
@@ -57,7 +57,7 @@ const choice = (
   absent: readonly string[],
   byDefault = values[0],
 ): Attribute =>
-  open((value) => {
+  mutable((value) => {
     if (absent.some((one) => one === value))
       throw fail(
         'not-implemented',
@@ -69,7 +69,7 @@ const choice = (
 const lifetime: Reader = (value) =>
   record({
     units: { read: oneOf(['seconds']), default: 'seconds' },
-    value: { read: whole(60, 2 ** 31 - 1), default: 3_600 },
+    value: { read: integerIn(60, 2 ** 31 - 1), default: 3_600 },
   })(value ?? {});
 
 const shared = {
@@ -81,7 +81,7 @@ const shared = {
     'aes-128',
   ),
   pfs: choice(algorithms.pfs, [], 'group5'),
-  lifetime: open(lifetime, lifetime({}), { filter: false, sort: false }),
+  lifetime: mutable(lifetime, lifetime({}), { filter: false, sort: false }),
 };
 
 const kinds = {
@@ -111,7 +111,7 @@ export function cryptoPolicies(
 ): Resource<keyof typeof kinds> {
   const { path, attributes, inUse } = kinds[kind];
   return {
-    ...declared(kind, path),
+    ...vpnResource(kind, path),
     attributes,
     views: async (_db, documents) => documents.map((one) => plainView(attributes, one)),
     create: async (tx, values) => checked(await insert(core, tx, kind, values)),

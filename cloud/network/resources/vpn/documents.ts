@@ -2,14 +2,14 @@
 import type { Document } from '../../model/documents.ts';
 
 /** As in docs/formats/secret-payload.md. */
-export interface Sealed {
+export interface EncryptedKey {
   readonly payload: string;
   readonly sealed_key: string;
 }
 
 export interface Cipher {
-  seal(id: string, secret: Buffer): Promise<Sealed>;
-  open(id: string, sealed: Sealed): Promise<Buffer>;
+  seal(id: string, secret: Buffer): Promise<EncryptedKey>;
+  open(id: string, sealed: EncryptedKey): Promise<Buffer>;
 }
 
 export interface CryptoPolicy extends Document {
@@ -46,7 +46,7 @@ export interface SiteConnection extends Document {
   readonly initiator: string;
   readonly dpd: { readonly action: string; readonly interval: number; readonly timeout: number };
   readonly admin_state_up: boolean;
-  readonly sealedPsk: Sealed;
+  readonly sealedPsk: EncryptedKey;
 }
 
 export interface RemoteUser extends Document {
@@ -57,7 +57,7 @@ export interface RemoteUser extends Document {
   readonly admin_state_up: boolean;
   /** The same for all users of a router. */
   readonly client_cidr: string;
-  readonly gateway: { readonly id: string; readonly publicKey: string; readonly key: Sealed };
+  readonly gateway: { readonly id: string; readonly publicKey: string; readonly key: EncryptedKey };
 }
 
 export interface VpnKinds {

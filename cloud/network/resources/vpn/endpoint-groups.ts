@@ -5,7 +5,7 @@ import { readBody, required } from '../../model/attributes.ts';
 import { cidr, listOf, oneOf, text, uuid } from '../../model/readers.ts';
 import type { Resource } from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';
-import { checkSubnets, commonAttributes, declared, insert, refuseUsed } from './records.ts';
+import { checkSubnets, commonAttributes, insert, refuseUsed, vpnResource } from './records.ts';
 
 export const endpointsMax = 32;
 
@@ -17,7 +17,7 @@ const attributes = {
 
 export function endpointGroups(core: NetworkCore): Resource<'endpoint_group'> {
   return {
-    ...declared('endpoint_group', 'endpoint-groups'),
+    ...vpnResource('endpoint_group', 'endpoint-groups'),
     attributes,
     views: async (_db, documents) => documents.map((one) => plainView(attributes, one)),
     create: async (tx, { endpoints, ...values }, { asker }) => {

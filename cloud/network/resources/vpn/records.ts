@@ -2,10 +2,10 @@
 
 import { endUsage, setUsage } from '#cloud/usage';
 import { isFailure } from '#common';
-import type { Asker } from '../../caller.ts';
+import type { Actor } from '../../caller.ts';
 import type { Db, NetworkCore, Tx } from '../../core.ts';
 import { fail, type NetworkCode } from '../../failures.ts';
-import { type Attributes, type Input, standard } from '../../model/attributes.ts';
+import { type Attributes, type Input, standardFields } from '../../model/attributes.ts';
 import { insertCounted } from '../../model/counted.ts';
 import type { Document, Kind, Kinds } from '../../model/documents.ts';
 import { notFound } from '../../model/not-found.ts';
@@ -13,10 +13,10 @@ import { name } from '../../model/readers.ts';
 import { visibleNetwork } from '../subnets.ts';
 import type { Cipher, SiteConnection, VpnKinds } from './documents.ts';
 
-const { tags: _, ...untagged } = standard(name);
+const { tags: _, ...untagged } = standardFields(name);
 export const commonAttributes: Attributes = untagged;
 
-export const declared = <K extends keyof VpnKinds>(kind: K, path: string) => ({
+export const vpnResource = <K extends keyof VpnKinds>(kind: K, path: string) => ({
   kind,
   member: kind,
   rule: kind,
@@ -53,7 +53,7 @@ export async function getOwn<K extends Kind>(
   core: NetworkCore,
   tx: Tx,
   [kind, id]: readonly [K, unknown],
-  actor: Asker,
+  actor: Actor,
 ): Promise<Kinds[K]> {
   const document = await core.get(tx, kind, String(id));
   if (!actor.isAdmin && document.project_id !== actor.projectId) throw notFound(kind, document.id);
@@ -64,7 +64,7 @@ export async function checkSubnets(
   core: NetworkCore,
   tx: Tx,
   ids: unknown,
-  actor: Asker,
+  actor: Actor,
 ): Promise<void> {
   for (const id of [ids ?? []].flat().map(String)) {
     const subnet = await core.get(tx, 'subnet', id);

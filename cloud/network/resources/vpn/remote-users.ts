@@ -10,32 +10,32 @@ import {
   wireguardPort,
 } from '../../host/functions/vpn/shapes.ts';
 import {
-  decided,
   type Input,
-  open,
+  InvalidValue,
+  mutable,
+  optionalField,
   type Reader,
+  readOnly,
   required,
-  shown,
-  Wrong,
 } from '../../model/attributes.ts';
 import { cidr, flag, listOf, uuid } from '../../model/readers.ts';
 import type { Resource, View } from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';
-import type { RemoteUser, Sealed } from './documents.ts';
+import type { EncryptedKey, RemoteUser } from './documents.ts';
 import { endpointsMax } from './endpoint-groups.ts';
 import { gatewayState, prefixesOf, putGateway, subnetsOfRouter } from './gateways.ts';
 import {
   checkSubnets,
   cipherOf,
   commonAttributes,
-  declared,
   getOwn,
   insert,
   removeCharged,
+  vpnResource,
 } from './records.ts';
 import { configurationOf, newKeyPair } from './wireguard-keys.ts';
 
-type StoredSpec = Omit<WireguardSpec, 'privateKey'> & { readonly privateKey: Sealed };
+type StoredSpec = Omit<WireguardSpec, 'privateKey'> & { readonly privateKey: EncryptedKey };
 /** The private key exists only in the response to the creation. */
 type Shown = RemoteUser & { readonly privateKey?: string | undefined };
 
@@ -46,36 +46,36 @@ const sessionS = 180;
 const publicKey: Reader = (value) => {
   if (typeof value === 'string' && /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/.test(value))
     return value;
-  throw new Wrong('expected 32 bytes in base64, as `wg pubkey` prints them');
+  throw new InvalidValue('expected 32 bytes in base64, as `wg pubkey` prints them');
 };
 
 const clientCidr: Reader = (value) => {
   const { version, prefixLength } = cidrOf(String(cidr(value)));
   if (version === 4 && prefixLength >= 22 && prefixLength <= 30) return cidr(value);
-  throw new Wrong('expected an IPv4 prefix between /22 and /30');
+  throw new InvalidValue('expected an IPv4 prefix between /22 and /30');
 };
 
 const attributes = {
   ...commonAttributes,
   router_id: required(uuid),
-  subnet_ids: decided(listOf(uuid, endpointsMax), { sort: false }),
-  client_cidr: decided(clientCidr, { put: false }),
-  public_key: decided(publicKey, { put: false }),
-  admin_state_up: open(flag, true),
-  address: shown(),
-  endpoint: shown(),
-  configuration: shown({ filter: false, sort: false }),
-  status: shown(),
-  status_reason: shown(),
-  connected: shown(),
-  last_handshake_at: shown(),
-  received_bytes: shown(),
-  sent_bytes: shown(),
+  subnet_ids: optionalField(listOf(uuid, endpointsMax), { sort: false }),
+  client_cidr: optionalField(clientCidr, { put: false }),
+  public_key: optionalField(publicKey, { put: false }),
+  admin_state_up: mutable(flag, true),
+  address: readOnly(),
+  endpoint: readOnly(),
+  configuration: readOnly({ filter: false, sort: false }),
+  status: readOnly(),
+  status_reason: readOnly(),
+  connected: readOnly(),
+  last_handshake_at: readOnly(),
+  received_bytes: readOnly(),
+  sent_bytes: readOnly(),
 };
 
 export function remoteUsers(core: NetworkCore): Resource<'remote_user'> {
   return {
-    ...declared('remote_user', 'remote-users'),
+    ...vpnResource('remote_user', 'remote-users'),
     attributes,
     lock: ({ router_id }) => (router_id === undefined ? undefined : `remote users ${router_id}`),
     views: (db, documents) => viewsOf(core, db, documents),

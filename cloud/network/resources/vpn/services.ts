@@ -2,7 +2,7 @@
 import type { NetworkCore } from '../../core.ts';
 import { notImplemented } from '../../failures.ts';
 import { IpsecState } from '../../host/functions/vpn/shapes.ts';
-import { atStart, open, required, shown } from '../../model/attributes.ts';
+import { createOnly, mutable, readOnly, required } from '../../model/attributes.ts';
 import { flag, orNull, uuid } from '../../model/readers.ts';
 import type { Resource } from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';
@@ -10,29 +10,29 @@ import { gatewayState } from './gateways.ts';
 import {
   checkSubnets,
   commonAttributes,
-  declared,
   getOwn,
   insert,
   refuseUsed,
   removeCharged,
+  vpnResource,
 } from './records.ts';
 import { declareTunnels } from './tunnels.ts';
 
 const attributes = {
   ...commonAttributes,
   router_id: required(uuid),
-  subnet_id: atStart(orNull(uuid), null),
-  flavor_id: atStart(orNull(uuid), null),
-  admin_state_up: open(flag, true),
-  external_v4_ip: shown(),
-  external_v6_ip: shown(),
-  status: shown(),
-  status_reason: shown(),
+  subnet_id: createOnly(orNull(uuid), null),
+  flavor_id: createOnly(orNull(uuid), null),
+  admin_state_up: mutable(flag, true),
+  external_v4_ip: readOnly(),
+  external_v6_ip: readOnly(),
+  status: readOnly(),
+  status_reason: readOnly(),
 };
 
 export function vpnServices(core: NetworkCore): Resource<'vpnservice'> {
   return {
-    ...declared('vpnservice', 'vpnservices'),
+    ...vpnResource('vpnservice', 'vpnservices'),
     attributes,
     views: async (db, documents) => {
       const gateways = await core.functions.find(

@@ -1,14 +1,22 @@
 /** IPsec site connections. Their pre-shared keys are stored encrypted. */
 import { isIP } from 'node:net';
-import type { Asker } from '../../caller.ts';
+import type { Actor } from '../../caller.ts';
 import type { Db, NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
 import { IpsecState } from '../../host/functions/vpn/shapes.ts';
-import { type Input, open, type Reader, required, shown, Wrong } from '../../model/attributes.ts';
+import {
+  type Input,
+  InvalidValue,
+  mutable,
+  type Reader,
+  readOnly,
+  required,
+} from '../../model/attributes.ts';
 import {
   cidr,
   dnsName,
   flag,
+  integerIn,
   ip,
   listOf,
   oneOf,
@@ -16,14 +24,20 @@ import {
   record,
   text,
   uuid,
-  whole,
 } from '../../model/readers.ts';
 import type { Resource, View } from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';
 import type { SiteConnection } from './documents.ts';
 import { endpointsMax } from './endpoint-groups.ts';
 import { gatewayState } from './gateways.ts';
-import { cipherOf, commonAttributes, declared, getOwn, insert, removeCharged } from './records.ts';
+import {
+  cipherOf,
+  commonAttributes,
+  getOwn,
+  insert,
+  removeCharged,
+  vpnResource,
+} from './records.ts';
 import { declareTunnels } from './tunnels.ts';
 
 const kind = 'ipsec_site_connection';
@@ -35,7 +49,9 @@ const identity: Reader = (value) => {
   const id = String(text(255)(value ?? ''));
   if (/^((keyid|fqdn|email):)?[\w.@-]*$/.test(id) || (isIP(id) === 6 && !id.includes('%')))
     return id;
-  throw new Wrong('an IKE ID is an IP address, a host name, an e-mail address or keyid:NAME');
+  throw new InvalidValue(
+    'an IKE ID is an IP address, a host name, an e-mail address or keyid:NAME',
+  );
 };
 
 const peerAddress: Reader = (value) => {
@@ -50,14 +66,14 @@ const peerAddress: Reader = (value) => {
 /** The message does not repeat the key. */
 const psk: Reader = (value) => {
   if (typeof value === 'string' && value !== '' && value.length <= pskLengthMax) return value;
-  throw new Wrong(`a pre-shared key is a string of 1 to ${pskLengthMax} characters`);
+  throw new InvalidValue(`a pre-shared key is a string of 1 to ${pskLengthMax} characters`);
 };
 
 const dpd: Reader = (value) =>
   record({
     action: { read: oneOf(['clear', 'disabled', 'hold', 'restart', 'restart-by-peer']) },
-    interval: { read: whole(0, 86_400) },
-    timeout: { read: whole(0, 86_400) },
+    interval: { read: integerIn(0, 86_400) },
+    timeout: { read: integerIn(0, 86_400) },
   })(value ?? {});
 
 const unlisted = { filter: false, sort: false };
@@ -67,21 +83,21 @@ const attributes = {
   vpnservice_id: required(uuid),
   ikepolicy_id: required(uuid),
   ipsecpolicy_id: required(uuid),
-  local_ep_group_id: open(orNull(uuid), null),
-  peer_ep_group_id: open(orNull(uuid), null),
-  peer_cidrs: open((value) => listOf(cidr, endpointsMax)([value ?? []].flat()), [], unlisted),
+  local_ep_group_id: mutable(orNull(uuid), null),
+  peer_ep_group_id: mutable(orNull(uuid), null),
+  peer_cidrs: mutable((value) => listOf(cidr, endpointsMax)([value ?? []].flat()), [], unlisted),
   peer_address: required(peerAddress, { put: true }),
   peer_id: required(identity, { put: true }),
-  local_id: open(identity, ''),
+  local_id: mutable(identity, ''),
   psk: required(psk, { put: true, ...unlisted }),
-  mtu: open(whole(68, 65_535), 1_500),
-  initiator: open(oneOf(['bi-directional', 'response-only']), 'bi-directional'),
-  dpd: open(dpd, {}, unlisted),
-  admin_state_up: open(flag, true),
-  auth_mode: shown(),
-  route_mode: shown(),
-  status: shown(),
-  status_reason: shown(),
+  mtu: mutable(integerIn(68, 65_535), 1_500),
+  initiator: mutable(oneOf(['bi-directional', 'response-only']), 'bi-directional'),
+  dpd: mutable(dpd, {}, unlisted),
+  admin_state_up: mutable(flag, true),
+  auth_mode: readOnly(),
+  route_mode: readOnly(),
+  status: readOnly(),
+  status_reason: readOnly(),
 };
 
 const references = {
@@ -97,7 +113,7 @@ export function siteConnections(core: NetworkCore): Resource<typeof kind> {
     tx: Tx,
     { psk: key, ...values }: Input,
     before: Pick<SiteConnection, 'id' | 'dpd'>,
-    actor: Asker,
+    actor: Actor,
   ): Promise<Input> => {
     for (const [name, other] of Object.entries(references))
       if (values[name] != null) await getOwn(core, tx, [other, values[name]], actor);
@@ -116,7 +132,7 @@ export function siteConnections(core: NetworkCore): Resource<typeof kind> {
     return connection;
   };
   return {
-    ...declared(kind, 'ipsec-site-connections'),
+    ...vpnResource(kind, 'ipsec-site-connections'),
     attributes,
     views: (db, documents) => viewsOf(core, db, documents),
     create: async (tx, values, { asker }) => {

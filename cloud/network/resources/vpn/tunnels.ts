@@ -7,11 +7,11 @@ import type { FunctionHooks } from '../../functions/interface.ts';
 import { type IpsecSpec, type Tunnel, TunnelEvent } from '../../host/functions/vpn/shapes.ts';
 import type { Subnet } from '../../model/documents.ts';
 import { proposalOf } from './crypto-policies.ts';
-import type { Sealed, SiteConnection, VpnService } from './documents.ts';
+import type { EncryptedKey, SiteConnection, VpnService } from './documents.ts';
 import { prefixesOf, putGateway, subnetsOfRouter } from './gateways.ts';
 import { cipherOf, connectionsUsing } from './records.ts';
 
-type StoredTunnel = Omit<Tunnel, 'psk'> & { readonly psk: Sealed };
+type StoredTunnel = Omit<Tunnel, 'psk'> & { readonly psk: EncryptedKey };
 
 const connectionsMax = 100;
 const ikev1PairsMax = 64;

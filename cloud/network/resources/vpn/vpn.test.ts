@@ -1,9 +1,17 @@
 /** The VPN API without a backend. test/functions/vpn.test.ts has the traffic. */
 import { sql } from 'kysely';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { admin, alice, bob, carol, type Json, openWorld, type World } from '../../testing/world.ts';
+import {
+  admin,
+  alice,
+  bob,
+  carol,
+  type Json,
+  openTestNetwork,
+  type TestNetwork,
+} from '../../testing/world.ts';
 
-let world: World;
+let world: TestNetwork;
 let own: Awaited<ReturnType<typeof fill>>;
 let foreign: typeof own;
 
@@ -61,7 +69,7 @@ async function fill(token: string) {
 }
 
 beforeAll(async () => {
-  world = await openWorld();
+  world = await openTestNetwork();
   [own, foreign] = [await fill(alice), await fill(bob)];
 });
 afterAll(() => world.close());

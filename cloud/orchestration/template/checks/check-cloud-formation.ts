@@ -1,7 +1,7 @@
 /** Refuses what the translation of a CloudFormation template would leave out. */
 import { suggest } from '#common';
 import { cfnFormats, cfnParameterTypes } from '../cloud-formation.ts';
-import { type Path, placed, problem } from '../problem.ts';
+import { type Path, problem, withErrorPath } from '../problem.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../value.ts';
 
 const parameterKeys = [
@@ -28,7 +28,7 @@ export function checkCloudFormation(data: ValueMap): void {
   const parameters = at(data, 'Parameters');
   for (const [name, declaration] of Object.entries(isMap(parameters) ? parameters : {})) {
     const why = isMap(declaration) ? parameterProblem(name, declaration) : undefined;
-    if (why !== undefined) throw placed(problem(why), ['parameters', name]);
+    if (why !== undefined) throw withErrorPath(problem(why), ['parameters', name]);
   }
   for (const section of ['Conditions', 'Resources', 'Outputs'])
     checkCounts(at(data, section) ?? null, [section]);
@@ -54,10 +54,10 @@ function checkCounts(value: Value, path: Path): void {
     const expected = entries.length === 1 ? argumentCounts.get(key) : undefined;
     const count = isList(item) ? item.length : 1;
     if (expected !== undefined && count !== expected)
-      throw placed(problem(`Incorrect arguments to "${key}": it takes ${expected}, not ${count}`), [
-        ...path,
-        key,
-      ]);
+      throw withErrorPath(
+        problem(`Incorrect arguments to "${key}": it takes ${expected}, not ${count}`),
+        [...path, key],
+      );
     checkCounts(item, [...path, key]);
   }
 }

@@ -1,7 +1,7 @@
 /** Refuses environment entries that would have no effect. Stored ones are not checked again. */
 import { suggest } from '#common';
 import { type Environment, hookNames } from '../environment.ts';
-import { type Path, placed, problem } from '../problem.ts';
+import { type Path, problem, withErrorPath } from '../problem.ts';
 import { isList, isMap, textOf, type Value, type ValueMap } from '../value.ts';
 
 const lists: ReadonlyMap<string, { readonly what: string; readonly words: readonly string[] }> =
@@ -12,7 +12,7 @@ const lists: ReadonlyMap<string, { readonly what: string; readonly words: readon
 
 export function checkEnvironment({ event_sinks, resource_registry }: Environment): void {
   if (event_sinks.length > 0)
-    throw placed(
+    throw withErrorPath(
       problem(
         'Event sinks are not supported: remove the section, and poll the events of the stack',
       ),
@@ -22,14 +22,17 @@ export function checkEnvironment({ event_sinks, resource_registry }: Environment
     const path = ['resource_registry', name];
     if (name === 'resources' && isMap(value)) checkResources(value, path);
     else if (name === 'resources' && value !== null)
-      throw placed(problem('"resources" must be a map of resource names'), path);
+      throw withErrorPath(problem('"resources" must be a map of resource names'), path);
     else if (lists.has(name) || isMap(value)) throw misplaced(path);
     else checkMapping(name, value, path);
   }
 }
 
 const misplaced = (path: Path): unknown =>
-  placed(problem('Settings of a resource belong under resource_registry.resources.NAME'), path);
+  withErrorPath(
+    problem('Settings of a resource belong under resource_registry.resources.NAME'),
+    path,
+  );
 
 function checkResources(resources: ValueMap, path: Path): void {
   for (const [name, entry] of Object.entries(resources)) {
@@ -50,7 +53,7 @@ function checkEntry(entry: ValueMap, path: Path): void {
       if (odd === undefined) continue;
       const { what, words } = list;
       const subject = name === 'hooks' ? 'resource breakpoint' : 'resource';
-      throw placed(
+      throw withErrorPath(
         problem(
           `Invalid ${what} type "${odd}" for ${subject}, acceptable ${what} types are: ${words.join(', ')}`,
         ),
@@ -66,7 +69,7 @@ function checkEntry(entry: ValueMap, path: Path): void {
 function checkMapping(name: string, value: Value, path: Path): void {
   const isKeyword = [...lists.values()].some(({ words }) => words.includes(textOf(value)));
   if (value === null || (typeof value === 'string' && !isKeyword)) return;
-  throw placed(
+  throw withErrorPath(
     problem(
       `"${name}" must map to a resource type or a template file${suggest(name, [...lists.keys()])}`,
     ),

@@ -3,7 +3,7 @@
 import { suggest } from '#common';
 import { functionIn } from '../language.ts';
 import { spend } from '../meter.ts';
-import { type Path, placed, problem } from '../problem.ts';
+import { type Path, problem, withErrorPath } from '../problem.ts';
 import { at, isList, isMap, type Value } from '../value.ts';
 import type { LanguageVersion } from '../versions.ts';
 import { parseYaql } from '../yaql/parse.ts';
@@ -36,7 +36,7 @@ function walk(
 ): void {
   if (!isList(value) && !isMap(value)) return;
   if (path.length > 2 * depthMax)
-    throw placed(problem('The value is nested too deeply. Flatten it'), path.slice(0, 4));
+    throw withErrorPath(problem('The value is nested too deeply. Flatten it'), path.slice(0, 4));
   const entries: [string, Value][] = Object.entries(value);
   spend(isList(value) ? entries.length : 3 * entries.length);
   for (const [key, item] of entries) {
@@ -45,7 +45,7 @@ function walk(
     try {
       if (entries.length === 1 && isMap(value)) visit(key, item, where);
     } catch (error) {
-      throw placed(error, where);
+      throw withErrorPath(error, where);
     }
     walk(item, where, visit);
   }

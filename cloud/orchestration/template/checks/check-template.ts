@@ -3,7 +3,7 @@ import { isCloudFormation } from '../cloud-formation.ts';
 import { resourceKeys } from '../definition.ts';
 import { functionIn } from '../language.ts';
 import { isTrue, type Parameter } from '../parameters.ts';
-import { hinted, lined, type Path, placed, problem } from '../problem.ts';
+import { type Path, problem, withErrorLine, withErrorPath, withTypingHint } from '../problem.ts';
 import type { Template } from '../template.ts';
 import { at, isEqual, isList, isMap, textOf, type Value, type ValueMap } from '../value.ts';
 import { checkCloudFormation } from './check-cloud-formation.ts';
@@ -28,7 +28,7 @@ export function checkTemplate(template: Template): void {
         for (const [key, value] of Object.entries(isMap(entry) ? entry : {}))
           (key === 'condition' ? checkCondition : checkCalls)(value, version, [section, name, key]);
   } catch (error) {
-    throw hinted(lined(error, template.lineOf), template.source);
+    throw withTypingHint(withErrorLine(error, template.lineOf), template.source);
   }
 }
 
@@ -36,7 +36,7 @@ function within(path: Path, check: () => void): void {
   try {
     check();
   } catch (error) {
-    throw placed(error, path);
+    throw withErrorPath(error, path);
   }
 }
 

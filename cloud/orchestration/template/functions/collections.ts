@@ -1,6 +1,6 @@
 /** Intrinsic functions for lists, maps and conditions. */
 
-import { holds, type TemplateFunction } from '../language.ts';
+import { evaluateCondition, type TemplateFunction } from '../language.ts';
 import { limitExceeded, spend, spendOn } from '../meter.ts';
 import { problem } from '../problem.ts';
 import {
@@ -178,15 +178,16 @@ export const equals: TemplateFunction = ({ name, given, resolve }) => {
 
 export const not: TemplateFunction = ({ name, given, scope, language, path }) => {
   if (given === null) throw problem(`Argument to "${name}" must be a condition`);
-  return !holds(given, scope, language, path);
+  return !evaluateCondition(given, scope, language, path);
 };
 
-export const several =
+export const booleanOperator =
   (how: 'every' | 'some'): TemplateFunction =>
   ({ name, given, scope, language, path }) => {
     if (!isList(given)) throw problem(`Arguments to "${name}" must be a list of conditions`);
     if (given.length < 2)
       throw problem(`The minimum number of condition arguments to "${name}" is 2.`);
-    const test = (one: Value, index: number) => holds(one, scope, language, [...path, index]);
+    const test = (one: Value, index: number) =>
+      evaluateCondition(one, scope, language, [...path, index]);
     return how === 'every' ? given.every(test) : given.some(test);
   };

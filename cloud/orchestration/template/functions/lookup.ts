@@ -1,6 +1,6 @@
 /** Intrinsic functions that read parameters, resources, attributes and files. */
 import type { Call, TemplateFunction } from '../language.ts';
-import { absent, holds } from '../language.ts';
+import { absent, evaluateCondition } from '../language.ts';
 import { problem } from '../problem.ts';
 import { at, isList, isMap, type Value } from '../value.ts';
 
@@ -75,7 +75,7 @@ export const conditional =
         `Arguments to "${name}" must be of the form: [condition_name, value_if_true, value_if_false]`,
       );
     const [condition = null, yes = null, no] = given;
-    if (holds(condition, scope, language, [...path, 0])) return resolve(yes, 1);
+    if (evaluateCondition(condition, scope, language, [...path, 0])) return resolve(yes, 1);
     return no === undefined ? absent : resolve(no, 2);
   };
 

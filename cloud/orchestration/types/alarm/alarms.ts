@@ -1,13 +1,13 @@
 /** The `OS::Aodh` alarm types. They share their action properties, and differ in the rule. */
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
-import { gone } from '../entity.ts';
+import { resourceNotFoundFailure } from '../entity.ts';
 import {
   boolean,
   inPlace,
   integer,
   list,
+  mandatory,
   map,
-  needed,
   number,
   oneOf,
   type Schema,
@@ -28,11 +28,11 @@ const common = {
   insufficient_data_actions: urls,
   time_constraints: list(
     map({
-      name: text(needed),
+      name: text(mandatory),
       description: text(),
-      start: text(needed),
+      start: text(mandatory),
       timezone: text(),
-      duration: integer({ ...needed, constraints: [{ range: { min: 0 } }] }),
+      duration: integer({ ...mandatory, constraints: [{ range: { min: 0 } }] }),
     }),
     { default: [] },
   ),
@@ -44,10 +44,10 @@ const threshold = {
   evaluation_periods: integer(inPlace),
   aggregation_method: text(inPlace),
   granularity: integer(inPlace),
-  threshold: number({ ...needed, ...inPlace }),
+  threshold: number({ ...mandatory, ...inPlace }),
 } satisfies Schema;
 
-const requiredText = text({ ...needed, ...inPlace });
+const requiredText = text({ ...mandatory, ...inPlace });
 
 interface Declared {
   readonly name: string;
@@ -100,7 +100,7 @@ const alarmType = (declared: Declared): ResourceType => ({
     return done();
   },
   check: async (resource) => {
-    if ((await show(resource)) === undefined) throw gone('alarm');
+    if ((await show(resource)) === undefined) throw resourceNotFoundFailure('alarm');
     return done();
   },
 });
@@ -119,7 +119,7 @@ export const alarmTypes: readonly ResourceType[] = [
   alarmType({
     name: 'OS::Aodh::GnocchiAggregationByMetricsAlarm',
     type: 'gnocchi_aggregation_by_metrics_threshold',
-    properties: { ...threshold, metrics: list(undefined, { ...needed, ...inPlace }) },
+    properties: { ...threshold, metrics: list(undefined, { ...mandatory, ...inPlace }) },
   }),
   alarmType({
     name: 'OS::Aodh::GnocchiAggregationByResourcesAlarm',
@@ -153,10 +153,10 @@ export const alarmTypes: readonly ResourceType[] = [
     properties: {
       composite_rule: map(
         {
-          operator: oneOf(['or', 'and'], needed),
-          rules: list(undefined, { ...needed, constraints: [{ length: { min: 2 } }] }),
+          operator: oneOf(['or', 'and'], mandatory),
+          rules: list(undefined, { ...mandatory, constraints: [{ length: { min: 2 } }] }),
         },
-        { ...needed, ...inPlace },
+        { ...mandatory, ...inPlace },
       ),
     },
     rule: (own) => {

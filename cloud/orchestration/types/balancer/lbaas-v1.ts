@@ -1,8 +1,14 @@
 /** LBaaS v1 types, for Heat's classic autoscaling templates. A v1 pool is a whole balancer. */
 import { isEqual, isList, mapIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { idOf } from '../entity.ts';
-import { found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
-import { type Act, done, type Resource, type ResourceType, type ServiceRequest } from '../type.ts';
+import { inPlace, integer, list, lookupProperty, mandatory, map, oneOf, text } from '../schema.ts';
+import {
+  done,
+  type Resource,
+  type ResourceAction,
+  type ResourceType,
+  type ServiceRequest,
+} from '../type.ts';
 import {
   algorithm,
   enabled,
@@ -11,8 +17,8 @@ import {
   memberProperties,
   monitorProperties,
   octaviaType,
-  onceActive,
   persistence,
+  untilActive,
 } from './octavia.ts';
 
 const listIn = (value: Value | undefined): readonly Value[] => (isList(value) ? value : []);
@@ -85,8 +91,8 @@ const pool: ResourceType = {
     ...enabled,
     name: text(inPlace),
     description: text(inPlace),
-    protocol: oneOf(['TCP', 'HTTP', 'HTTPS'], needed),
-    subnet: found('neutron.subnet', { ...needed, formerly: ['subnet_id'] }),
+    protocol: oneOf(['TCP', 'HTTP', 'HTTPS'], mandatory),
+    subnet: lookupProperty('neutron.subnet', { ...mandatory, formerly: ['subnet_id'] }),
     lb_method: algorithm,
     monitors: list(map(), { ...inPlace, default: [], constraints: [{ length: { max: 1 } }] }),
     vip: map(
@@ -94,13 +100,13 @@ const pool: ResourceType = {
         ...enabled,
         name: text(),
         description: text(),
-        subnet: found('neutron.subnet'),
+        subnet: lookupProperty('neutron.subnet'),
         address: text(),
         connection_limit: integer(),
-        protocol_port: integer(needed),
+        protocol_port: integer(mandatory),
         session_persistence: persistence,
       },
-      needed,
+      mandatory,
     ),
   },
   attributes: { vip: 'The `address`, `port_id` and `protocol_port` of its VIP.' },
@@ -113,7 +119,7 @@ const pool: ResourceType = {
   create: async (resource) => {
     const physicalId = resource.physicalId ?? (await createBalancer(resource));
     resource.created(physicalId);
-    return onceActive(await showBalancer(resource, physicalId), done({ physicalId }));
+    return untilActive(await showBalancer(resource, physicalId), done({ physicalId }));
   },
   update: async (resource) => {
     const { physicalId: pool_id, properties, before } = resource;
@@ -150,13 +156,13 @@ const member = octaviaType({
   name: 'OS::Neutron::PoolMember',
   entity: 'member',
   path: (properties) => `${lbaas}/${membersPath(properties)}`,
-  properties: { ...memberProperties, pool_id: found('octavia.pool', needed) },
+  properties: { ...memberProperties, pool_id: lookupProperty('octavia.pool', mandatory) },
   attributes: memberAttributes,
 });
 
 /** The pool members are tagged with this resource's id, and named after their servers. */
 const setServers =
-  (serversOf: (resource: Resource) => readonly Value[]): Act =>
+  (serversOf: (resource: Resource) => readonly Value[]): ResourceAction =>
   async (resource) => {
     const [path, servers, members] = [
       membersPath(resource.properties),
@@ -187,9 +193,9 @@ const join = setServers(({ properties }) => listIn(properties.members));
 const servers: ResourceType = {
   name: 'OS::Neutron::LoadBalancer',
   properties: {
-    pool_id: found('octavia.pool', needed),
-    protocol_port: integer(needed),
-    members: list(found('nova.server'), inPlace),
+    pool_id: lookupProperty('octavia.pool', mandatory),
+    protocol_port: integer(mandatory),
+    members: list(lookupProperty('nova.server'), inPlace),
   },
   attributes: {},
   create: join,

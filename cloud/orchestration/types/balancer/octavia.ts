@@ -1,25 +1,31 @@
 /** Octavia's types. A resource is complete when its change is in effect. */
 import { textOf, type ValueMap } from '../../template/value.ts';
-import { type Entity, entityType, gone, tags, unready } from '../entity.ts';
+import {
+  type Entity,
+  entityType,
+  resourceNotFoundFailure,
+  resourceNotReady,
+  tags,
+} from '../entity.ts';
 import {
   boolean,
-  found,
   inPlace,
   integer,
   list,
+  lookupProperty,
+  mandatory,
   map,
-  needed,
   number,
   oneOf,
   type Property,
   text,
 } from '../schema.ts';
-import { type Act, done, type Progress, type ResourceType } from '../type.ts';
+import { done, type Progress, type ResourceAction, type ResourceType } from '../type.ts';
 
 export const lbaas = '/v2/lbaas';
 export const enabled = { admin_state_up: boolean({ ...inPlace, default: true }) };
 const described = { name: text(inPlace), description: text({ ...inPlace, default: '' }) };
-const changing = { ...needed, ...inPlace };
+const changing = { ...mandatory, ...inPlace };
 const between = (min: number, max: number, more: Partial<Property> = {}): Property =>
   integer({ ...more, constraints: [{ range: { min, max } }] });
 
@@ -27,11 +33,11 @@ const between = (min: number, max: number, more: Partial<Property> = {}): Proper
 const references =
   /^(vip_subnet|subnet|flavor|flavor_profile|loadbalancer|listener|l7policy|(default_|redirect_)?pool)$/;
 
-export function onceActive(shown: ValueMap | undefined, progress: Progress): Progress {
-  if (shown === undefined) throw gone('load balancer resource');
+export function untilActive(shown: ValueMap | undefined, progress: Progress): Progress {
+  if (shown === undefined) throw resourceNotFoundFailure('load balancer resource');
   const { provisioning_status: status = 'ACTIVE', status_reason: reason } = shown;
   if (status === 'ERROR')
-    throw unready('load balancer', reason ? `in ERROR (${textOf(reason)})` : 'in ERROR');
+    throw resourceNotReady('load balancer', reason ? `in ERROR (${textOf(reason)})` : 'in ERROR');
   return { ...progress, done: status === 'ACTIVE' };
 }
 
@@ -52,9 +58,9 @@ export function octaviaType(declared: Omit<Entity, 'body'>): ResourceType {
       ),
   });
   const awaited =
-    (act: Act): Act =>
+    (act: ResourceAction): ResourceAction =>
     async (resource) => {
-      if (resource.progress.isSent) return onceActive(await type.show?.(resource), done());
+      if (resource.progress.isSent) return untilActive(await type.show?.(resource), done());
       return { ...(await act(resource)), done: false, progress: { isSent: true } };
     };
   return {
@@ -71,10 +77,10 @@ const loadBalancer = octaviaType({
   properties: {
     ...described,
     ...enabled,
-    vip_subnet: found('neutron.subnet', needed),
+    vip_subnet: lookupProperty('neutron.subnet', mandatory),
     vip_address: text(),
     provider: text(),
-    flavor: found('octavia.flavor'),
+    flavor: lookupProperty('octavia.flavor'),
     availability_zone: text(),
     tenant_id: text(),
   },
@@ -94,10 +100,10 @@ const listener = octaviaType({
   properties: {
     ...described,
     ...enabled,
-    loadbalancer: found('octavia.loadbalancer', needed),
-    protocol: oneOf(['TCP', 'UDP', 'HTTP', 'HTTPS', 'TERMINATED_HTTPS'], needed),
-    protocol_port: between(1, 65_535, needed),
-    default_pool: found('octavia.pool', inPlace),
+    loadbalancer: lookupProperty('octavia.loadbalancer', mandatory),
+    protocol: oneOf(['TCP', 'UDP', 'HTTP', 'HTTPS', 'TERMINATED_HTTPS'], mandatory),
+    protocol_port: between(1, 65_535, mandatory),
+    default_pool: lookupProperty('octavia.pool', inPlace),
     connection_limit: integer({ ...inPlace, default: -1 }),
     allowed_cidrs: list(text(), inPlace),
     default_tls_container_ref: text(inPlace),
@@ -115,7 +121,7 @@ export const algorithm = oneOf(
   changing,
 );
 export const persistence = map(
-  { type: oneOf(['SOURCE_IP', 'HTTP_COOKIE', 'APP_COOKIE'], needed), cookie_name: text() },
+  { type: oneOf(['SOURCE_IP', 'HTTP_COOKIE', 'APP_COOKIE'], mandatory), cookie_name: text() },
   inPlace,
 );
 
@@ -126,9 +132,9 @@ const pool = octaviaType({
   properties: {
     ...described,
     ...enabled,
-    listener: found('octavia.listener'),
-    loadbalancer: found('octavia.loadbalancer'),
-    protocol: oneOf(['TCP', 'UDP', 'HTTP', 'HTTPS', 'PROXY', 'PROXYV2'], needed),
+    listener: lookupProperty('octavia.listener'),
+    loadbalancer: lookupProperty('octavia.loadbalancer'),
+    protocol: oneOf(['TCP', 'UDP', 'HTTP', 'HTTPS', 'PROXY', 'PROXYV2'], mandatory),
     lb_algorithm: algorithm,
     session_persistence: persistence,
     tls_enabled: boolean({ ...inPlace, default: false }),
@@ -142,8 +148,8 @@ const pool = octaviaType({
 
 export const memberProperties = {
   ...enabled,
-  address: text(needed),
-  protocol_port: between(1, 65_535, needed),
+  address: text(mandatory),
+  protocol_port: between(1, 65_535, mandatory),
   weight: between(0, 256, { ...inPlace, default: 1 }),
 };
 export const memberAttributes = { address: 'Its IP address.', pool_id: 'Its pool.' };
@@ -155,8 +161,8 @@ const member = octaviaType({
   properties: {
     ...memberProperties,
     ...tags,
-    pool: found('octavia.pool', needed),
-    subnet: found('neutron.subnet'),
+    pool: lookupProperty('octavia.pool', mandatory),
+    subnet: lookupProperty('neutron.subnet'),
     monitor_address: text(),
     monitor_port: between(1, 65_535),
   },
@@ -165,7 +171,7 @@ const member = octaviaType({
 
 export const monitorProperties = {
   ...enabled,
-  type: oneOf(['PING', 'TCP', 'HTTP', 'HTTPS', 'TLS-HELLO', 'UDP-CONNECT'], needed),
+  type: oneOf(['PING', 'TCP', 'HTTP', 'HTTPS', 'TLS-HELLO', 'UDP-CONNECT'], mandatory),
   delay: integer(changing),
   timeout: integer(changing),
   max_retries: between(1, 10, changing),
@@ -178,7 +184,11 @@ const monitor = octaviaType({
   name: 'OS::Octavia::HealthMonitor',
   entity: 'healthmonitor',
   path: `${lbaas}/healthmonitors`,
-  properties: { ...monitorProperties, pool: found('octavia.pool', needed), tenant_id: text() },
+  properties: {
+    ...monitorProperties,
+    pool: lookupProperty('octavia.pool', mandatory),
+    tenant_id: text(),
+  },
   attributes: { pools: 'Its pool, as a list.' },
 });
 
@@ -189,10 +199,10 @@ const policy = octaviaType({
   properties: {
     ...described,
     ...enabled,
-    listener: found('octavia.listener', needed),
+    listener: lookupProperty('octavia.listener', mandatory),
     action: oneOf(['REJECT', 'REDIRECT_TO_POOL', 'REDIRECT_TO_URL'], changing),
     position: number(inPlace),
-    redirect_pool: found('octavia.pool', inPlace),
+    redirect_pool: lookupProperty('octavia.pool', inPlace),
     redirect_url: text(inPlace),
   },
   attributes: { rules: 'Its rules.' },
@@ -204,7 +214,7 @@ const rule = octaviaType({
   path: (properties) => `${lbaas}/l7policies/${textOf(properties.l7policy ?? '')}/rules`,
   properties: {
     ...enabled,
-    l7policy: found('octavia.l7policy', needed),
+    l7policy: lookupProperty('octavia.l7policy', mandatory),
     type: oneOf(['HOST_NAME', 'PATH', 'FILE_TYPE', 'HEADER', 'COOKIE'], changing),
     compare_type: oneOf(['EQUAL_TO', 'STARTS_WITH', 'ENDS_WITH', 'CONTAINS', 'REGEX'], changing),
     key: text(inPlace),
@@ -233,7 +243,7 @@ const flavor = octaviaType({
   properties: {
     ...described,
     enabled: enabled.admin_state_up,
-    flavor_profile: found('octavia.flavorprofile', needed),
+    flavor_profile: lookupProperty('octavia.flavorprofile', mandatory),
   },
   attributes: { flavor_profile_id: 'Its profile.' },
 });

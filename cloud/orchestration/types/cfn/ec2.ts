@@ -15,18 +15,18 @@ import { securityGroup } from '../network/ports.ts';
 import {
   boolean,
   fixed,
-  found,
   inPlace,
   integer,
   list,
+  lookupProperty,
+  mandatory,
   map,
-  needed,
   number,
   type Schema,
   text,
   unsupported,
 } from '../schema.ts';
-import { type Act, done, type Resource, type ResourceType } from '../type.ts';
+import { done, type Resource, type ResourceAction, type ResourceType } from '../type.ts';
 import { volume, volumeAttachment } from '../volume/volumes.ts';
 
 interface Renamed {
@@ -38,13 +38,13 @@ interface Renamed {
   readonly attribute?: NonNullable<ResourceType['attribute']>;
 }
 
-export function renamed({ of, told, ...declared }: Renamed): ResourceType {
+export function translatedType({ of, told, ...declared }: Renamed): ResourceType {
   const as = (resource: Resource): Resource =>
     Object.create(resource, {
       properties: { value: told(resource.properties) },
       before: { value: told(resource.before) },
     }) as Resource;
-  const act = (own: Act | undefined, name: string) =>
+  const act = (own: ResourceAction | undefined, name: string) =>
     own === undefined ? {} : { [name]: (resource: Resource) => own(as(resource)) };
   const { create, update, remove, suspend, resume, check, show, snapshot } = of;
   const { reclaim, holds, link } = of;
@@ -66,7 +66,7 @@ export function renamed({ of, told, ...declared }: Renamed): ResourceType {
   };
 }
 
-const tag = list(map({ Key: text(needed), Value: text(needed) }), inPlace);
+const tag = list(map({ Key: text(mandatory), Value: text(mandatory) }), inPlace);
 
 const metadataOf = ({ Tags: tags }: ValueMap): ValueMap => {
   const all = mapsIn(tags);
@@ -75,7 +75,7 @@ const metadataOf = ({ Tags: tags }: ValueMap): ValueMap => {
   );
 };
 
-export const given = (values: Readonly<Record<string, Value | undefined>>): ValueMap =>
+export const withoutUndefined = (values: Readonly<Record<string, Value | undefined>>): ValueMap =>
   Object.fromEntries(
     Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
   );
@@ -87,16 +87,16 @@ export const noEquivalent = unsupported('Heat does not implement it either');
 
 export const blockDeviceMappings = list(
   map({
-    DeviceName: text(needed),
+    DeviceName: text(mandatory),
     Ebs: map(
       {
         DeleteOnTermination: boolean({ default: true }),
         Iops: number(noEquivalent),
-        SnapshotId: found('cinder.snapshot', needed),
+        SnapshotId: lookupProperty('cinder.snapshot', mandatory),
         VolumeSize: text({ constraints: [{ allowed_pattern: '[0-9]+' }] }),
         VolumeType: text(noEquivalent),
       },
-      needed,
+      mandatory,
     ),
     NoDevice: map(undefined, noEquivalent),
     VirtualName: text(noEquivalent),
@@ -106,7 +106,7 @@ export const blockDeviceMappings = list(
 const snapshotDisks = (mappings: Value | undefined): ValueMap[] =>
   mapsIn(mappings).map(({ DeviceName: name, Ebs: ebs }) => {
     const { SnapshotId: id, VolumeSize: size, DeleteOnTermination: goes } = isMap(ebs) ? ebs : {};
-    return given({
+    return withoutUndefined({
       device_name: name,
       snapshot_id: id,
       delete_on_termination: goes,
@@ -125,23 +125,23 @@ function hintsOf(pairs: Value | undefined): ValueMap | undefined {
   return hints.length === 0 ? undefined : Object.fromEntries(hints);
 }
 
-export const ec2Instance = renamed({
+export const ec2Instance = translatedType({
   name: 'AWS::EC2::Instance',
   of: server,
   properties: {
     AvailabilityZone: text(),
     BlockDeviceMappings: blockDeviceMappings,
-    ImageId: found('glance.image', needed),
-    InstanceType: found('nova.flavor', { ...needed, ...inPlace }),
-    KeyName: found('nova.keypair'),
+    ImageId: lookupProperty('glance.image', mandatory),
+    InstanceType: lookupProperty('nova.flavor', { ...mandatory, ...inPlace }),
+    KeyName: lookupProperty('nova.keypair'),
     NetworkInterfaces: list(undefined, inPlace),
-    NovaSchedulerHints: list(map({ Key: text(needed), Value: text(needed) })),
+    NovaSchedulerHints: list(map({ Key: text(mandatory), Value: text(mandatory) })),
     SecurityGroupIds: list(),
     SecurityGroups: list(),
-    SubnetId: found('neutron.subnet', inPlace),
+    SubnetId: lookupProperty('neutron.subnet', inPlace),
     Tags: tag,
     UserData: text(),
-    Volumes: list(map({ Device: text(needed), VolumeId: text(needed) })),
+    Volumes: list(map({ Device: text(mandatory), VolumeId: text(mandatory) })),
   },
   attributes: {
     AvailabilityZone: 'The Availability Zone where the specified instance is launched.',
@@ -168,7 +168,7 @@ export const ec2Instance = renamed({
     ];
     const networks = subnet === undefined ? plugged : [{ subnet }, ...plugged];
     return {
-      ...given({
+      ...withoutUndefined({
         availability_zone: properties.AvailabilityZone,
         image: properties.ImageId,
         flavor: properties.InstanceType,
@@ -193,18 +193,18 @@ export const ec2Instance = renamed({
   },
 });
 
-export const ec2Volume = renamed({
+export const ec2Volume = translatedType({
   name: 'AWS::EC2::Volume',
   of: volume,
   properties: {
     AvailabilityZone: text(fixed),
     Size: integer({ ...fixed, constraints: [{ range: { min: 1 } }] }),
-    SnapshotId: found('cinder.snapshot', fixed),
+    SnapshotId: lookupProperty('cinder.snapshot', fixed),
     Tags: tag,
   },
   attributes: {},
   told: (properties) => ({
-    ...given({
+    ...withoutUndefined({
       availability_zone: properties.AvailabilityZone,
       size: properties.Size,
       snapshot_id: properties.SnapshotId,
@@ -213,17 +213,17 @@ export const ec2Volume = renamed({
   }),
 });
 
-export const ec2VolumeAttachment = renamed({
+export const ec2VolumeAttachment = translatedType({
   name: 'AWS::EC2::VolumeAttachment',
   of: volumeAttachment,
   properties: {
-    Device: text({ ...needed, ...fixed }),
-    InstanceId: text({ ...needed, ...fixed }),
-    VolumeId: found('cinder.volume', { ...needed, ...fixed }),
+    Device: text({ ...mandatory, ...fixed }),
+    InstanceId: text({ ...mandatory, ...fixed }),
+    VolumeId: lookupProperty('cinder.volume', { ...mandatory, ...fixed }),
   },
   attributes: {},
   told: ({ Device: mountpoint, InstanceId: server_, VolumeId: id }) =>
-    given({ mountpoint, instance_uuid: server_, volume_id: id }),
+    withoutUndefined({ mountpoint, instance_uuid: server_, volume_id: id }),
 });
 
 const rules = (direction: string, all: Value | undefined): ValueMap[] =>
@@ -231,7 +231,7 @@ const rules = (direction: string, all: Value | undefined): ValueMap[] =>
     const { IpProtocol: protocol, FromPort: from, ToPort: to, CidrIp: prefix } = rule;
     const group = rule.SourceSecurityGroupId ?? rule.SourceSecurityGroupName;
     const isAny = protocol === undefined || textOf(protocol) === '-1';
-    return given({
+    return withoutUndefined({
       direction,
       ethertype: 'IPv4',
       protocol: isAny ? undefined : protocol,
@@ -247,17 +247,17 @@ const groupRule = map({
   CidrIp: text(),
   FromPort: integer(),
   IpProtocol: text(),
-  SourceSecurityGroupId: found('neutron.security_group'),
-  SourceSecurityGroupName: found('neutron.security_group'),
+  SourceSecurityGroupId: lookupProperty('neutron.security_group'),
+  SourceSecurityGroupName: lookupProperty('neutron.security_group'),
   SourceSecurityGroupOwnerId: text(),
   ToPort: integer(),
 });
 
-export const ec2SecurityGroup = renamed({
+export const ec2SecurityGroup = translatedType({
   name: 'AWS::EC2::SecurityGroup',
   of: securityGroup,
   properties: {
-    GroupDescription: text(needed),
+    GroupDescription: text(mandatory),
     SecurityGroupEgress: list(groupRule, inPlace),
     SecurityGroupIngress: list(groupRule, inPlace),
     VpcId: text(),

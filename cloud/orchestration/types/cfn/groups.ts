@@ -2,23 +2,23 @@
 import { problem } from '../../template/problem.ts';
 import { isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { autoScalingGroup, scalingPolicy } from '../heat/scaling.ts';
-import { stackActs } from '../heat/within.ts';
+import { nestedStackActions } from '../heat/within.ts';
 import {
   atLeast,
-  found,
   inPlace,
   integer,
   list,
+  lookupProperty,
+  mandatory,
   map,
-  needed,
   oneOf,
   type Schema,
   text,
   unsupported,
 } from '../schema.ts';
 import { type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
-import { ec2Instance, given, noEquivalent } from './ec2.ts';
-import { launchedBy, likeServer } from './launch-configuration.ts';
+import { ec2Instance, noEquivalent, withoutUndefined } from './ec2.ts';
+import { launchSpecOf, propertiesFromServer } from './launch-configuration.ts';
 
 interface Group {
   readonly name: string;
@@ -51,7 +51,7 @@ function rollingOf(policy: Value | undefined): ValueMap | undefined {
     new RegExp(duration).exec(textOf(policy.PauseTime ?? '')) ?? [];
   const pause = Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds);
   if (pause > 3_600) throw problem('Maximum PauseTime is 1 hour.');
-  return given({
+  return withoutUndefined({
     max_batch_size: policy.MaxBatchSize,
     min_in_service: policy.MinInstancesInService,
     pause_time: pause,
@@ -65,10 +65,10 @@ async function originOf(resource: Resource): Promise<ValueMap> {
   const zones = mapsIn(answer?.availabilityZoneInfo).map(({ zoneName }) => zoneName);
   return {
     // Heat ignores the list, so templates may name zones of other clouds.
-    ...given({
+    ...withoutUndefined({
       AvailabilityZone: (isList(listed) ? listed : []).find((one) => zones.includes(one)),
     }),
-    ...(server === undefined ? {} : await likeServer(resource, server)),
+    ...(server === undefined ? {} : await propertiesFromServer(resource, server)),
   };
 }
 
@@ -78,28 +78,35 @@ function memberOf(group: Group, resource: Resource): ValueMap {
     VPCZoneIdentifier: subnets,
     Tags: tags,
   } = resource.properties;
-  const launched = name === undefined ? undefined : launchedBy(resource, textOf(name));
+  const launched = name === undefined ? undefined : launchSpecOf(resource, textOf(name));
   const isMetered = mapsIn(tags).some(({ Key: key = '' }) => textOf(key).startsWith('metering.'));
   const added = [...(isMetered ? [] : ['metering.groupname']), ...group.tags];
   const properties = {
     ...(isMap(resource.data.origin) ? resource.data.origin : {}),
     ...launched?.properties,
-    ...given({ SubnetId: isList(subnets) ? subnets[0] : undefined }),
+    ...withoutUndefined({ SubnetId: isList(subnets) ? subnets[0] : undefined }),
     Tags: [...mapsIn(tags), ...added.map((key) => ({ Key: key, Value: resource.id }))],
   };
-  return given({ type: ec2Instance.name, properties, metadata: launched?.metadata ?? undefined });
+  return withoutUndefined({
+    type: ec2Instance.name,
+    properties,
+    metadata: launched?.metadata ?? undefined,
+  });
 }
 
 /** The same resource with the properties of an `OS::Heat::AutoScalingGroup`. */
 function asScalingGroup(group: Group, resource: Resource): Resource {
   const { properties, before, data, policy } = resource;
-  const own = given({
+  const own = withoutUndefined({
     resource: memberOf(group, resource),
     rolling_updates: rollingOf(policy[group.policy]),
   });
   // After a failed update, each member may have the old or the new definition.
   const isSure = (before.LaunchConfigurationName ?? before.InstanceId) !== undefined;
-  const former = given({ ...group.sizes(before), resource: isSure ? data.resource : undefined });
+  const former = withoutUndefined({
+    ...group.sizes(before),
+    resource: isSure ? data.resource : undefined,
+  });
   return Object.create(resource, {
     properties: { value: { ...group.sizes(properties), ...own } },
     before: { value: Object.keys(before).length === 0 ? {} : former },
@@ -118,18 +125,18 @@ async function settleGroup(group: Group, resource: Resource): Promise<Progress> 
 const groupType = (group: Group): ResourceType => ({
   name: group.name,
   properties: {
-    AvailabilityZones: list(undefined, needed),
+    AvailabilityZones: list(undefined, mandatory),
     LoadBalancerNames: list(
       undefined,
       unsupported('use OS::Heat::AutoScalingGroup with an OS::Octavia::PoolMember in each member'),
     ),
-    Tags: list(map({ Key: text(needed), Value: text(needed) })),
+    Tags: list(map({ Key: text(mandatory), Value: text(mandatory) })),
     ...group.properties,
   },
   attributes: { InstanceList: 'The IP addresses of the members, separated by commas.' },
   policies: { [group.policy]: rollingUpdate },
   ...(group.refuses === undefined ? {} : { refuses: group.refuses }),
-  ...stackActs((resource) => settleGroup(group, resource)),
+  ...nestedStackActions((resource) => settleGroup(group, resource)),
   withinAfter: async (resource) =>
     (await autoScalingGroup.withinAfter?.(asScalingGroup(group, resource))) ?? {
       template: {},
@@ -148,14 +155,14 @@ export const instanceGroup = groupType({
   policy: 'RollingUpdate',
   tags: [],
   properties: {
-    LaunchConfigurationName: text({ ...needed, ...inPlace }),
-    Size: integer({ ...needed, ...size }),
+    LaunchConfigurationName: text({ ...mandatory, ...inPlace }),
+    Size: integer({ ...mandatory, ...size }),
   },
-  sizes: ({ Size: count }) => given({ min_size: count, max_size: count }),
+  sizes: ({ Size: count }) => withoutUndefined({ min_size: count, max_size: count }),
 });
 
 const scalingSizes = (properties: ValueMap): ValueMap =>
-  given({
+  withoutUndefined({
     min_size: properties.MinSize,
     max_size: properties.MaxSize,
     desired_capacity: properties.DesiredCapacity,
@@ -171,10 +178,10 @@ export const awsScalingGroup = groupType({
     DesiredCapacity: integer(size),
     HealthCheckGracePeriod: integer(noEquivalent),
     HealthCheckType: text(noEquivalent),
-    InstanceId: found('nova.server'),
+    InstanceId: lookupProperty('nova.server'),
     LaunchConfigurationName: text(inPlace),
-    MaxSize: integer({ ...needed, ...inPlace, ...atLeast(0) }),
-    MinSize: integer({ ...needed, ...size }),
+    MaxSize: integer({ ...mandatory, ...inPlace, ...atLeast(0) }),
+    MinSize: integer({ ...mandatory, ...size }),
     VPCZoneIdentifier: list(text(), {
       constraints: [{ length: { max: 1 }, description: 'VPCZoneIdentifier takes one subnet' }],
     }),
@@ -196,11 +203,11 @@ export const awsScalingPolicy: ResourceType = {
   ...scalingPolicy,
   name: 'AWS::AutoScaling::ScalingPolicy',
   properties: {
-    AdjustmentType: oneOf(Object.keys(adjustments), { ...needed, ...inPlace }),
-    AutoScalingGroupName: text(needed),
+    AdjustmentType: oneOf(Object.keys(adjustments), { ...mandatory, ...inPlace }),
+    AutoScalingGroupName: text(mandatory),
     Cooldown: integer(inPlace),
     MinAdjustmentStep: integer({ ...inPlace, ...atLeast(0) }),
-    ScalingAdjustment: integer({ ...needed, ...inPlace }),
+    ScalingAdjustment: integer({ ...mandatory, ...inPlace }),
   },
   attributes: { AlarmUrl: 'The URL that an alarm signals.' },
   secret: { attribute: () => true, reference: true },
@@ -210,7 +217,7 @@ export const awsScalingPolicy: ResourceType = {
       : undefined,
   reference: (resource) => resource.signalling().guestUrl,
   asScaling: (properties) =>
-    given({
+    withoutUndefined({
       adjustment_type: adjustments[textOf(properties.AdjustmentType ?? '')],
       auto_scaling_group_id: properties.AutoScalingGroupName,
       cooldown: properties.Cooldown,

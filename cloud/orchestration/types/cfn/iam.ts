@@ -3,14 +3,14 @@
  * stack. Here servers use the metadata address, so the keys are random and grant nothing.
  */
 import { at } from '../../template/value.ts';
-import { integer, list, map, needed, oneOf, text } from '../schema.ts';
+import { integer, list, mandatory, map, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
 export const iamUser: ResourceType = {
   name: 'AWS::IAM::User',
   properties: {
     Groups: list(text()),
-    LoginProfile: map({ Password: text(needed) }),
+    LoginProfile: map({ Password: text(mandatory) }),
     Path: text(),
     Policies: list(),
   },
@@ -27,7 +27,7 @@ export const iamAccessKey: ResourceType = {
   properties: {
     Serial: integer(),
     Status: oneOf(['Active', 'Inactive'], { default: 'Active' }),
-    UserName: text(needed),
+    UserName: text(mandatory),
   },
   attributes: {
     SecretAccessKey: 'Keypair secret key.',

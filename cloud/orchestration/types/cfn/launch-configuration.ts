@@ -10,17 +10,17 @@ import {
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
-import { gone } from '../entity.ts';
-import { found, list, map, needed, text } from '../schema.ts';
+import { resourceNotFoundFailure } from '../entity.ts';
+import { list, lookupProperty, mandatory, map, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
-import { blockDeviceMappings, given, noEquivalent } from './ec2.ts';
+import { blockDeviceMappings, noEquivalent, withoutUndefined } from './ec2.ts';
 
-export async function likeServer(resource: Resource, id: Value): Promise<ValueMap> {
+export async function propertiesFromServer(resource: Resource, id: Value): Promise<ValueMap> {
   const path = `/servers/${encodeURIComponent(textOf(id))}`;
   const server = (await resource.get('compute', path))?.server;
-  if (!isMap(server)) throw gone(`server ${textOf(id)}`);
+  if (!isMap(server)) throw resourceNotFoundFailure(`server ${textOf(id)}`);
   const { image, flavor, key_name: key, security_groups: groups } = server;
-  return given({
+  return withoutUndefined({
     ImageId: isMap(image) ? image.id : undefined,
     InstanceType: isMap(flavor) ? flavor.id : undefined,
     KeyName: key || undefined,
@@ -32,12 +32,12 @@ export const launchConfiguration: ResourceType = {
   name: 'AWS::AutoScaling::LaunchConfiguration',
   properties: {
     BlockDeviceMappings: blockDeviceMappings,
-    ImageId: found('glance.image'),
-    InstanceId: found('nova.server'),
-    InstanceType: found('nova.flavor'),
+    ImageId: lookupProperty('glance.image'),
+    InstanceId: lookupProperty('nova.server'),
+    InstanceType: lookupProperty('nova.flavor'),
     KernelId: text(noEquivalent),
-    KeyName: found('nova.keypair'),
-    NovaSchedulerHints: list(map({ Key: text(needed), Value: text(needed) })),
+    KeyName: lookupProperty('nova.keypair'),
+    NovaSchedulerHints: list(map({ Key: text(mandatory), Value: text(mandatory) })),
     RamDiskId: text(noEquivalent),
     SecurityGroups: list(),
     UserData: text(),
@@ -49,7 +49,7 @@ export const launchConfiguration: ResourceType = {
       : 'If without InstanceId, ImageId and InstanceType are required.',
   create: async (resource) => {
     const { InstanceId: server } = resource.properties;
-    const inherited = server === undefined ? {} : await likeServer(resource, server);
+    const inherited = server === undefined ? {} : await propertiesFromServer(resource, server);
     return done({ physicalId: resource.physicalName, data: { inherited } });
   },
   remove: async () => done(),
@@ -60,7 +60,7 @@ export const launchConfiguration: ResourceType = {
       : `${physicalId}@${createHash('sha256').update(jsonOf(metadata)).digest('hex').slice(0, 8)}`,
 };
 
-export function launchedBy(resource: Resource, reference: string) {
+export function launchSpecOf(resource: Resource, reference: string) {
   const configuration = resource
     .othersWith(reference.replace(/@[0-9a-f]{8}$/, ''))
     .find(({ type }) => type === launchConfiguration.name);

@@ -1,27 +1,27 @@
 /** EC2's network interface: a port in one subnet. */
 import { mapsIn } from '../../template/value.ts';
-import { boolean, found, inPlace, list, needed, text } from '../schema.ts';
+import { boolean, inPlace, list, lookupProperty, mandatory, text } from '../schema.ts';
 import { done, type ResourceType } from '../type.ts';
-import { given, noEquivalent } from './ec2.ts';
-import { actsOf, create, get, put, tagged } from './neutron.ts';
+import { noEquivalent, withoutUndefined } from './ec2.ts';
+import { create, entityActions, get, put, tagged } from './neutron.ts';
 
 export const networkInterface: ResourceType = {
-  ...actsOf('port'),
+  ...entityActions('port'),
   name: 'AWS::EC2::NetworkInterface',
   properties: {
     ...tagged,
     Description: text(),
-    GroupSet: list(found('neutron.security_group'), inPlace),
+    GroupSet: list(lookupProperty('neutron.security_group'), inPlace),
     PrivateIpAddress: text(),
     SourceDestCheck: boolean(noEquivalent),
-    SubnetId: found('neutron.subnet', needed),
+    SubnetId: lookupProperty('neutron.subnet', mandatory),
   },
   attributes: { PrivateIpAddress: 'The fixed IP of the interface.' },
   create: async (resource) => {
     const { SubnetId: subnet, PrivateIpAddress: ip, GroupSet: groups } = resource.properties;
-    const fields = given({
+    const fields = withoutUndefined({
       network_id: (await get(resource, 'subnet', subnet)).network_id,
-      fixed_ips: [given({ subnet_id: subnet, ip_address: ip || undefined })],
+      fixed_ips: [withoutUndefined({ subnet_id: subnet, ip_address: ip || undefined })],
       security_groups: groups,
       description: resource.properties.Description,
     });

@@ -1,7 +1,7 @@
 /** Requests to the network service for the types of a VPC. */
 import { isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { gone, idOf, whileInUse } from '../entity.ts';
-import { list, map, needed, text } from '../schema.ts';
+import { idOf, resourceNotFoundFailure, whileInUse } from '../entity.ts';
+import { list, mandatory, map, text } from '../schema.ts';
 import { done, type Progress, type Resource, type ResourceType } from '../type.ts';
 
 export type Entity = 'network' | 'subnet' | 'router' | 'port';
@@ -10,7 +10,7 @@ const service = 'network';
 const pathOf = (entity: Entity, id: Value | undefined) =>
   `/v2.0/${entity}s/${encodeURIComponent(textOf(id ?? ''))}`;
 
-export const tagged = { Tags: list(map({ Key: text(needed), Value: text(needed) })) };
+export const tagged = { Tags: list(map({ Key: text(mandatory), Value: text(mandatory) })) };
 
 export async function listed(resource: Resource, entity: Entity, filters: Record<string, string>) {
   const path = `/v2.0/${entity}s?${new URLSearchParams(filters)}`;
@@ -28,7 +28,7 @@ export async function get(
   id: Value | undefined,
 ): Promise<ValueMap> {
   const shown = await find(resource, entity, id);
-  if (shown === undefined) throw gone(`${entity} ${textOf(id ?? '')}`);
+  if (shown === undefined) throw resourceNotFoundFailure(`${entity} ${textOf(id ?? '')}`);
   return shown;
 }
 
@@ -66,7 +66,7 @@ export const remove = (resource: Resource, entity: Entity, id: Value | undefined
   resource.delete(service, pathOf(entity, id));
 
 /** Retries for a limited time while the entity is still in use. */
-export async function patiently(
+export async function retryWhileInUse(
   resource: Resource,
   work: () => Promise<unknown>,
 ): Promise<Progress> {
@@ -78,9 +78,10 @@ export async function patiently(
   }
 }
 
-export const actsOf = (entity: Entity) =>
+export const entityActions = (entity: Entity) =>
   ({
-    remove: (resource) => patiently(resource, () => remove(resource, entity, resource.physicalId)),
+    remove: (resource) =>
+      retryWhileInUse(resource, () => remove(resource, entity, resource.physicalId)),
     show: (resource) => find(resource, entity, resource.physicalId),
     check: async (resource) => {
       await get(resource, entity, resource.physicalId);

@@ -1,8 +1,8 @@
 /** CloudFormation's nested stack, whose template is at a URL. */
 import { problem } from '../../template/problem.ts';
 import { at, isMap, textOf } from '../../template/value.ts';
-import { settle, settled, stackActs } from '../heat/within.ts';
-import { inPlace, integer, map, needed, text } from '../schema.ts';
+import { convergeNested, nestedProgress, nestedStackActions } from '../heat/within.ts';
+import { inPlace, integer, mandatory, map, text } from '../schema.ts';
 import type { NestedStack, Resource, ResourceType } from '../type.ts';
 
 async function nestedOf(resource: Resource): Promise<NestedStack> {
@@ -22,14 +22,14 @@ export const cfnStack: ResourceType = {
   name: 'AWS::CloudFormation::Stack',
   properties: {
     Parameters: map(undefined, inPlace),
-    TemplateURL: text({ ...needed, ...inPlace }),
+    TemplateURL: text({ ...mandatory, ...inPlace }),
     TimeoutInMinutes: integer(inPlace),
   },
   attributes: {},
-  ...stackActs(async (resource) =>
+  ...nestedStackActions(async (resource) =>
     resource.progress.asked === undefined
-      ? settle(resource, await nestedOf(resource))
-      : settled(resource),
+      ? convergeNested(resource, await nestedOf(resource))
+      : nestedProgress(resource),
   ),
   withinAfter: nestedOf,
   reference: ({ stack, physicalName, id }) =>

@@ -2,20 +2,20 @@
 import { BlockList, isIPv4 } from 'node:net';
 import { problem } from '../../template/problem.ts';
 import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { gone } from '../entity.ts';
-import { found, needed, oneOf, text } from '../schema.ts';
+import { resourceNotFoundFailure } from '../entity.ts';
+import { lookupProperty, mandatory, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
-import { given, noEquivalent } from './ec2.ts';
+import { noEquivalent, withoutUndefined } from './ec2.ts';
 import {
-  actsOf,
   create,
+  entityActions,
   find,
   get,
   listed,
-  patiently,
   post,
   put,
   remove,
+  retryWhileInUse,
   tagged,
 } from './neutron.ts';
 
@@ -30,7 +30,7 @@ const cidr = { constraints: [{ allowed_pattern: '[0-9.]+/([12]?[0-9]|3[0-2])' }]
 const blockPrefix = 'VPC ';
 
 const vpc: ResourceType = {
-  ...actsOf('network'),
+  ...entityActions('network'),
   name: 'AWS::EC2::VPC',
   properties: {
     ...tagged,
@@ -46,7 +46,7 @@ const vpc: ResourceType = {
     return done({ physicalId: id });
   },
   remove: (resource) =>
-    patiently(resource, async () => {
+    retryWhileInUse(resource, async () => {
       const router = await mainRouter(resource, resource.physicalId);
       if (router !== undefined) await remove(resource, 'router', router.id);
       await remove(resource, 'network', resource.physicalId);
@@ -79,20 +79,20 @@ async function routerOfSubnet(
 async function moveSubnet(resource: Resource, subnet: ValueMap, router: Id): Promise<void> {
   const present = await routerOfSubnet(resource, subnet);
   if (present === router) return;
-  const body = given({ subnet_id: subnet.id });
+  const body = withoutUndefined({ subnet_id: subnet.id });
   if (present !== undefined)
     await put(resource, 'router', present, body, '/remove_router_interface');
   if (router !== undefined) await put(resource, 'router', router, body, '/add_router_interface');
 }
 
 const subnet: ResourceType = {
-  ...actsOf('subnet'),
+  ...entityActions('subnet'),
   name: 'AWS::EC2::Subnet',
   properties: {
     ...tagged,
     AvailabilityZone: text(),
-    CidrBlock: text({ ...needed, ...cidr }),
-    VpcId: found('neutron.network', needed),
+    CidrBlock: text({ ...mandatory, ...cidr }),
+    VpcId: lookupProperty('neutron.network', mandatory),
   },
   attributes: { AvailabilityZone: 'The zone that the template gives; a subnet spans all zones.' },
   create: async (resource) => {
@@ -114,7 +114,7 @@ const subnet: ResourceType = {
     return done({ physicalId: id });
   },
   remove: (resource) =>
-    patiently(resource, async () => {
+    retryWhileInUse(resource, async () => {
       const shown = await find(resource, 'subnet', resource.physicalId);
       if (shown !== undefined) await moveSubnet(resource, shown, undefined);
       await remove(resource, 'subnet', resource.physicalId);
@@ -128,9 +128,9 @@ const setGateway = (resource: Resource, router: Id, network: Id) =>
   });
 
 const routeTable: ResourceType = {
-  ...actsOf('router'),
+  ...entityActions('router'),
   name: 'AWS::EC2::RouteTable',
-  properties: { ...tagged, VpcId: found('neutron.network', needed) },
+  properties: { ...tagged, VpcId: lookupProperty('neutron.network', mandatory) },
   attributes: {},
   create: async (resource) => {
     const { VpcId: network } = resource.properties;
@@ -145,8 +145,8 @@ const routeTableAssociation: ResourceType = {
   name: 'AWS::EC2::SubnetRouteTableAssociation',
   link: 'shared',
   properties: {
-    RouteTableId: found('neutron.router', needed),
-    SubnetId: found('neutron.subnet', needed),
+    RouteTableId: lookupProperty('neutron.router', mandatory),
+    SubnetId: lookupProperty('neutron.subnet', mandatory),
   },
   attributes: {},
   create: async (resource) => {
@@ -156,7 +156,7 @@ const routeTableAssociation: ResourceType = {
     return done({ physicalId: resource.physicalName });
   },
   remove: (resource) =>
-    patiently(resource, async () => {
+    retryWhileInUse(resource, async () => {
       const { RouteTableId: router, SubnetId: id } = resource.properties;
       const shown = await find(resource, 'subnet', id);
       // Another association may have taken the subnet.
@@ -167,7 +167,7 @@ const routeTableAssociation: ResourceType = {
   check: async (resource) => {
     const { RouteTableId: router, SubnetId: id } = resource.properties;
     if ((await routerOfSubnet(resource, await get(resource, 'subnet', id))) !== router)
-      throw gone('subnet association');
+      throw resourceNotFoundFailure('subnet association');
     return done();
   },
 };
@@ -193,7 +193,7 @@ const gatewayAttachment: ResourceType = {
   link: 'shared',
   properties: {
     InternetGatewayId: text(),
-    VpcId: found('neutron.network', needed),
+    VpcId: lookupProperty('neutron.network', mandatory),
     VpnGatewayId: text(noEquivalent),
   },
   attributes: {},
@@ -207,7 +207,7 @@ const gatewayAttachment: ResourceType = {
     return done({ physicalId });
   },
   remove: (resource) =>
-    patiently(resource, async () => {
+    retryWhileInUse(resource, async () => {
       if (resource.othersWith(resource.physicalId ?? '').every(({ isGoing }) => isGoing))
         await setGateways(resource, undefined);
     }),

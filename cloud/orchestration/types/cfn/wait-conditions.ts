@@ -1,7 +1,7 @@
 /** CloudFormation's wait conditions. A handle is a URL to which guests send their result. */
 import { isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { waitCondition, waitConditionHandle } from '../heat/wait-conditions.ts';
-import { inPlace, integer, needed, text } from '../schema.ts';
+import { inPlace, integer, mandatory, text } from '../schema.ts';
 import type { Resource, ResourceType } from '../type.ts';
 
 const names: Readonly<Record<string, string>> = {
@@ -53,8 +53,8 @@ export const cfnCondition: ResourceType = {
   name: 'AWS::CloudFormation::WaitCondition',
   properties: {
     Count: integer({ ...inPlace, default: 1, constraints: [{ range: { min: 1 } }] }),
-    Handle: text(needed),
-    Timeout: integer({ ...needed, constraints: [{ range: { min: 1, max: 43_200 } }] }),
+    Handle: text(mandatory),
+    Timeout: integer({ ...mandatory, constraints: [{ range: { min: 1, max: 43_200 } }] }),
   },
   attributes: {
     Data: 'JSON serialized dict containing data associated with wait condition signals sent to the handle.',

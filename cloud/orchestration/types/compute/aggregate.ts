@@ -9,9 +9,9 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { driftBetween } from '../drift.ts';
-import { gone } from '../entity.ts';
-import { inPlace, list, map, needed, text } from '../schema.ts';
-import { type Act, done, type Resource, type ResourceType, waiting } from '../type.ts';
+import { resourceNotFoundFailure } from '../entity.ts';
+import { inPlace, list, mandatory, map, text } from '../schema.ts';
+import { done, type Resource, type ResourceAction, type ResourceType, waiting } from '../type.ts';
 
 /** The first microversion that shows the UUID. */
 const compute = { service: 'compute', version: '2.41' } as const;
@@ -30,7 +30,7 @@ async function show(resource: Resource): Promise<ValueMap | undefined> {
 
 async function existing(resource: Resource): Promise<ValueMap> {
   const shown = await show(resource);
-  if (shown === undefined) throw gone('host aggregate');
+  if (shown === undefined) throw resourceNotFoundFailure('host aggregate');
   return shown;
 }
 
@@ -51,7 +51,7 @@ function metadataOf({ metadata, availability_zone: zone }: ValueMap): ValueMap {
 }
 
 /** Removes hosts before the zone changes, and adds them after. Unmanaged hosts and keys stay. */
-const converge: Act = async (resource) => {
+const converge: ResourceAction = async (resource) => {
   const { properties, before } = resource;
   const shown = await existing(resource);
   const [hosts, present] = [namesIn(properties.hosts), namesIn(shown.hosts)];
@@ -80,7 +80,7 @@ const properties = {
   availability_zone: text(inPlace),
   hosts: list(text(), inPlace),
   metadata: map(undefined, { ...inPlace, default: {} }),
-  name: text({ ...needed, ...inPlace }),
+  name: text({ ...mandatory, ...inPlace }),
 };
 
 export const hostAggregate: ResourceType = {

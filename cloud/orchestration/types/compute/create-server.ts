@@ -4,8 +4,8 @@
  */
 import { at, mapAt, textOf } from '../../template/value.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
-import { compute, failed, isReady, serverOf } from './find-server.ts';
-import { spareVolumes } from './remove-server.ts';
+import { compute, isReady, serverInError, serverOf } from './find-server.ts';
+import { preserveVolumes } from './remove-server.ts';
 import { serverRequest } from './server-request.ts';
 import { takeOverPorts } from './take-over-ports.ts';
 
@@ -24,9 +24,9 @@ export async function createServer(resource: Resource): Promise<Progress> {
   if (!isGone && at(server, 'status') !== 'ERROR')
     return isReady(server, ['ACTIVE']) ? done() : waiting();
   const pauseMs = pausesMs[tries];
-  if (pauseMs === undefined) throw failed(server ?? {});
+  if (pauseMs === undefined) throw serverInError(server ?? {});
   if (!isGone) {
-    await spareVolumes(resource, id);
+    await preserveVolumes(resource, id);
     await resource.delete('compute', `/servers/${id}`);
   }
   return waiting({

@@ -27,7 +27,7 @@ export const isReady = (server: ValueMap, statuses: readonly string[]): boolean 
   statuses.includes(textOf(at(server, 'status') ?? '')) &&
   at(server, 'OS-EXT-STS:task_state') === null;
 
-export function failed(server: ValueMap): Failure {
+export function serverInError(server: ValueMap): Failure {
   const fault = at(server, 'fault');
   const faultField = (name: string) =>
     textOf((isMap(fault) ? at(fault, name) : undefined) ?? 'Unknown');
@@ -35,7 +35,7 @@ export function failed(server: ValueMap): Failure {
   return inError(why);
 }
 
-export const gone = () =>
+export const serverNotFoundFailure = () =>
   new Failure(
     'missing',
     'resource-gone',

@@ -1,7 +1,7 @@
 /** Key pairs and server groups. */
 import { Failure } from '#common';
 import { at, isList, isMap, mapAt, textOf, type ValueMap } from '../../template/value.ts';
-import { boolean, list, map, needed, number, oneOf, text } from '../schema.ts';
+import { boolean, list, mandatory, map, number, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
 const compute = { service: 'compute' } as const;
@@ -13,7 +13,7 @@ export const keyPair: ResourceType = {
       isSaved === true && publicKey === undefined ? 'the private key' : undefined,
   },
   properties: {
-    name: text({ ...needed, constraints: [{ length: { min: 1, max: 255 } }] }),
+    name: text({ ...mandatory, constraints: [{ length: { min: 1, max: 255 } }] }),
     public_key: text(),
     save_private_key: boolean({ default: false }),
     type: oneOf(['ssh', 'x509']),

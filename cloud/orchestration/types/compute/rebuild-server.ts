@@ -4,7 +4,7 @@
  * data rebuilds from that copy.
  */
 import { at, isEqual, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { done, type HeldData, type Progress, type Resource, waiting } from '../type.ts';
+import { done, type Progress, type Resource, type UserDataInfo, waiting } from '../type.ts';
 import { compute } from './find-server.ts';
 import { imageServer } from './server-image.ts';
 import { userData } from './server-request.ts';
@@ -21,7 +21,7 @@ const rebuilds = (after: ValueMap, changed: readonly string[]): boolean =>
   changed.includes('image') ||
   (changed.includes('user_data') && after.user_data_update_policy === 'REBUILD');
 
-export const overwrittenByRebuild: NonNullable<HeldData['overwritten']> = (
+export const overwrittenByRebuild: NonNullable<UserDataInfo['overwritten']> = (
   _before,
   after,
   changed,

@@ -11,7 +11,7 @@ export async function removeServer(resource: Resource): Promise<Progress> {
   // A failed deletion leaves no task state, and is requested again.
   const isIdle = server !== undefined && at(server, 'OS-EXT-STS:task_state') === null;
   if (id !== undefined && (progress.asked === undefined || (isIdle && !isDeleted(server)))) {
-    if (resource.removal !== 'requested') await spareVolumes(resource, id);
+    if (resource.removal !== 'requested') await preserveVolumes(resource, id);
     const path = `/servers/${id}${retirementQuery(resource)}`;
     await resource.delete('compute', path);
     server = await serverOf(resource);
@@ -25,7 +25,7 @@ export async function removeServer(resource: Resource): Promise<Progress> {
 }
 
 /** For existing volumes, `delete_on_termination` applies only when the user deletes the stack. */
-export async function spareVolumes(
+export async function preserveVolumes(
   resource: Resource,
   serverId: string,
   properties = resource.properties,

@@ -1,6 +1,6 @@
 /** Detects drift in a server's name, flavor and managed metadata. */
 import { at, isMap, type ValueMap } from '../../template/value.ts';
-import { driftBetween, givenOf } from '../drift.ts';
+import { driftBetween, pickProperties } from '../drift.ts';
 import type { Resource } from '../type.ts';
 import { serverOf } from './find-server.ts';
 import { metadataOf } from './server-request.ts';
@@ -11,7 +11,7 @@ export async function driftOfServer(resource: Resource): Promise<ValueMap> {
   const size = isMap(flavor) ? at(flavor, 'id') : undefined;
   const now = size === undefined ? shown : { ...shown, flavor: size };
   return driftBetween(serverProperties, resource.properties, now, (properties) => ({
-    ...givenOf(properties, ['name', 'flavor']),
+    ...pickProperties(properties, ['name', 'flavor']),
     metadata: metadataOf(properties),
   }));
 }

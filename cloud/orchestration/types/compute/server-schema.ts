@@ -1,10 +1,20 @@
 /** The property schema of `OS::Nova::Server`. */
-import { boolean, found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
+import {
+  boolean,
+  inPlace,
+  integer,
+  list,
+  lookupProperty,
+  mandatory,
+  map,
+  oneOf,
+  text,
+} from '../schema.ts';
 
 const diskSource = {
   device_name: text(),
-  snapshot_id: found('cinder.snapshot'),
-  volume_id: found('cinder.volume'),
+  snapshot_id: lookupProperty('cinder.snapshot'),
+  volume_id: lookupProperty('cinder.volume'),
   volume_size: integer(),
   delete_on_termination: boolean(),
 };
@@ -16,19 +26,19 @@ const disk = {
   disk_bus: oneOf(['ide', 'lame_bus', 'scsi', 'usb', 'virtio']),
   ephemeral_format: oneOf(['ext2', 'ext3', 'ext4', 'xfs', 'ntfs']),
   ephemeral_size: integer({ constraints: [{ range: { min: 1 } }] }),
-  image: found('glance.image', { formerly: ['image_id'] }),
+  image: lookupProperty('glance.image', { formerly: ['image_id'] }),
   swap_size: integer(),
-  volume_type: found('cinder.vtype'),
+  volume_type: lookupProperty('cinder.vtype'),
 };
 
 const networkFields = {
   allocate_network: oneOf(['none', 'auto']),
   fixed_ip: text(),
   floating_ip: text(),
-  network: found('neutron.network', { formerly: ['uuid'] }),
-  port: found('neutron.port'),
+  network: lookupProperty('neutron.network', { formerly: ['uuid'] }),
+  port: lookupProperty('neutron.port'),
   port_extra_properties: map(),
-  subnet: found('neutron.subnet'),
+  subnet: lookupProperty('neutron.subnet'),
   tag: text(),
 };
 
@@ -38,18 +48,18 @@ export const serverProperties = {
   admin_user: text(inPlace),
   deployment_swift_data: map({ container: text(), object: text() }, inPlace),
   availability_zone: text(),
-  block_device_mapping: list(map({ ...diskSource, device_name: text(needed) })),
+  block_device_mapping: list(map({ ...diskSource, device_name: text(mandatory) })),
   block_device_mapping_v2: list(map(disk)),
   config_drive: boolean(),
   diskConfig: oneOf(['AUTO', 'MANUAL']),
-  flavor: found('nova.flavor', { ...needed, ...inPlace }),
+  flavor: lookupProperty('nova.flavor', { ...mandatory, ...inPlace }),
   flavor_update_policy: oneOf(['RESIZE', 'REPLACE'], { ...inPlace, default: 'RESIZE' }),
-  image: found('glance.image', inPlace),
+  image: lookupProperty('glance.image', inPlace),
   image_update_policy: oneOf(['REBUILD', 'REPLACE', 'REBUILD_PRESERVE_EPHEMERAL'], {
     ...inPlace,
     default: 'REBUILD',
   }),
-  key_name: found('nova.keypair'),
+  key_name: lookupProperty('nova.keypair'),
   metadata: map(undefined, { ...inPlace, default: {} }),
   name: text(inPlace),
   networks: list(map(networkFields), inPlace),

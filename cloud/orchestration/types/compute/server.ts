@@ -10,7 +10,7 @@ import {
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
-import { unready } from '../entity.ts';
+import { resourceNotReady } from '../entity.ts';
 import {
   done,
   type Progress,
@@ -20,7 +20,14 @@ import {
   waiting,
 } from '../type.ts';
 import { createServer } from './create-server.ts';
-import { compute, failed, gone, isDeleted, isReady, serverOf } from './find-server.ts';
+import {
+  compute,
+  isDeleted,
+  isReady,
+  serverInError,
+  serverNotFoundFailure,
+  serverOf,
+} from './find-server.ts';
 import { overwrittenByRebuild, rebuildServer, untouchedByRebuild } from './rebuild-server.ts';
 import { removeServer } from './remove-server.ts';
 import { driftOfServer } from './server-drift.ts';
@@ -46,8 +53,8 @@ async function until(
   more: Omit<Progress, 'done'> = {},
 ): Promise<Progress> {
   const server = await serverOf(resource, more.physicalId ?? resource.physicalId);
-  if (server === undefined) throw gone();
-  if (at(server, 'status') === 'ERROR') throw failed(server);
+  if (server === undefined) throw serverNotFoundFailure();
+  if (at(server, 'status') === 'ERROR') throw serverInError(server);
   return isReady(server, statuses) ? done(more) : waiting(more);
 }
 
@@ -94,9 +101,9 @@ async function setTags(resource: Resource): Promise<void> {
 async function update(resource: Resource): Promise<Progress> {
   const step = Number(at(resource.progress, 'step') ?? 0);
   const server = await serverOf(resource);
-  if (server === undefined || isDeleted(server)) throw gone();
+  if (server === undefined || isDeleted(server)) throw serverNotFoundFailure();
   const status = textOf(at(server, 'status') ?? '');
-  if (status === 'ERROR') throw failed(server);
+  if (status === 'ERROR') throw serverInError(server);
   if (at(server, 'OS-EXT-STS:task_state') !== null) return waiting();
   if (status === 'VERIFY_RESIZE') {
     await act(resource, { confirmResize: null });
@@ -125,10 +132,10 @@ async function update(resource: Resource): Promise<Progress> {
 /** A stopped or paused server fails the check at once, but is not replaced for that. */
 async function check(resource: Resource): Promise<Progress> {
   const server = await serverOf(resource);
-  if (server === undefined || isDeleted(server)) throw gone();
-  if (server.status === 'ERROR') throw failed(server);
+  if (server === undefined || isDeleted(server)) throw serverNotFoundFailure();
+  if (server.status === 'ERROR') throw serverInError(server);
   if (server['OS-EXT-STS:task_state'] !== null || server.status === 'BUILD') return waiting();
-  if (server.status !== 'ACTIVE') throw unready('server', textOf(server.status ?? ''));
+  if (server.status !== 'ACTIVE') throw resourceNotReady('server', textOf(server.status ?? ''));
   return done();
 }
 

@@ -5,7 +5,7 @@
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 import { serverOf } from './find-server.ts';
-import { spareVolumes } from './remove-server.ts';
+import { preserveVolumes } from './remove-server.ts';
 import { changeNetworks, isOwnPort, networkCount, networksOf } from './server-networks.ts';
 
 /** A server that is retired before its replacement exists must outlast the update. */
@@ -72,7 +72,7 @@ async function detach(
     return;
   }
   // Compute cannot detach from such a server. Retiring it frees its ports and keeps its disks.
-  await spareVolumes(resource, serverId, properties);
+  await preserveVolumes(resource, serverId, properties);
   const seconds = Math.max(resource.restorableSeconds, retiredSecondsMin);
   await resource.delete('compute', `${path}?retire_for=${seconds}`);
 }

@@ -1,7 +1,7 @@
 /** Rolling updates obey the batch size, and keep enough members in service. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { byAge, byPlace, type Stage, stagesOf } from './batches.ts';
+import { type BatchState, orderByAge, orderByIndex, planBatches } from './batches.ts';
 
 const numbers = (count: number) => Array.from({ length: count }, (_, index) => String(index));
 
@@ -16,9 +16,10 @@ test.each(['by index', 'by age'])(
     });
     fc.assert(
       fc.property(sizes, ({ before, size, batchMax, inServiceMin }) => {
-        const first: Stage = { members: numbers(before), fresh: new Set() };
-        const by = kind === 'by age' ? byAge(before) : byPlace(numbers(size + batchMax), size);
-        const stages = stagesOf(first, size, { batchMax, inServiceMin, pauseMs: 0 }, by);
+        const first: BatchState = { members: numbers(before), fresh: new Set() };
+        const by =
+          kind === 'by age' ? orderByAge(before) : orderByIndex(numbers(size + batchMax), size);
+        const stages = planBatches(first, size, { batchMax, inServiceMin, pauseMs: 0 }, by);
         let former = first;
         for (const stage of stages) {
           const changed = stage.members.filter(

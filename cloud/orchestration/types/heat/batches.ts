@@ -15,9 +15,9 @@ import {
 } from '../../template/value.ts';
 import { atLeast, integer, map, number, type Schema } from '../schema.ts';
 import { done, type NestedStack, type Progress, type Resource, waiting } from '../type.ts';
-import { settle, settled } from './within.ts';
+import { convergeNested, nestedProgress } from './within.ts';
 
-export interface Pace {
+export interface BatchPolicy {
   /** Heat's `max_batch_size`. */
   readonly batchMax: number;
   /** Heat's `min_in_service`. */
@@ -26,15 +26,15 @@ export interface Pace {
 }
 
 /** The members after a batch. The `fresh` ones have the new definition. */
-export interface Stage {
+export interface BatchState {
   readonly members: readonly string[];
   readonly fresh: ReadonlySet<string>;
 }
 
 /** The order in which members are updated, and the naming of new ones. */
-export interface Succession {
+export interface MemberOrdering {
   /** Sorts the members that are updated or removed next to the front. */
-  order(stage: Stage, size: number): readonly string[];
+  order(stage: BatchState, size: number): readonly string[];
   next(members: readonly string[], size: number): string;
   /** Whether members beyond the desired size are temporary, and are removed after the update. */
   readonly isByPlace: boolean;
@@ -53,14 +53,17 @@ export const rolling: Schema = {
 export const groupPolicies: Schema = { batch_create: map(batch), rolling_update: map(rolling) };
 
 /** Reads the batch policy for this change; undefined if all members change at once. */
-export function paceOf({ policy, before }: Resource, isOther: boolean): Pace | undefined {
+export function batchPolicyOf(
+  { policy, before }: Resource,
+  isOther: boolean,
+): BatchPolicy | undefined {
   const isNew = Object.keys(before).length === 0;
   return isNew || isOther
-    ? paceFrom(at(policy, isNew ? 'batch_create' : 'rolling_update'))
+    ? parseBatchPolicy(at(policy, isNew ? 'batch_create' : 'rolling_update'))
     : undefined;
 }
 
-export function paceFrom(policy: Value | undefined): Pace | undefined {
+export function parseBatchPolicy(policy: Value | undefined): BatchPolicy | undefined {
   if (!isMap(policy)) return undefined;
   return {
     batchMax: Math.min(Number(at(policy, 'max_batch_size') ?? 1), resourcesMax),
@@ -70,8 +73,13 @@ export function paceFrom(policy: Value | undefined): Pace | undefined {
 }
 
 /** The batches that lead to a group of this size in which all members are up to date. */
-export function stagesOf(first: Stage, size: number, pace: Pace, by: Succession): Stage[] {
-  const stages: Stage[] = [];
+export function planBatches(
+  first: BatchState,
+  size: number,
+  pace: BatchPolicy,
+  by: MemberOrdering,
+): BatchState[] {
+  const stages: BatchState[] = [];
   let stage = first;
   let changed = 0;
   while (changed < stage.members.length || stage.members.length !== size) {
@@ -88,10 +96,10 @@ export function stagesOf(first: Stage, size: number, pace: Pace, by: Succession)
 }
 
 function advanced(
-  { members, fresh }: Stage,
+  { members, fresh }: BatchState,
   { size, changing }: { readonly size: number; readonly changing: number },
-  by: Succession,
-): Stage {
+  by: MemberOrdering,
+): BatchState {
   const ordered = by.order({ members, fresh }, size);
   const removed = new Set(ordered.slice(0, Math.max(0, ordered.length - size)));
   const all = members.filter((one) => !removed.has(one));
@@ -106,19 +114,19 @@ function advanced(
   return { members: all, fresh: new Set([...fresh, ...added, ...renewed]) };
 }
 
-export interface Group {
+export interface BatchedGroup {
   /** The final size. Members beyond the former size are created after the batches. */
   readonly size: number;
-  readonly pace: Pace;
-  readonly by: Succession;
+  readonly pace: BatchPolicy;
+  readonly by: MemberOrdering;
   definition(name: string): Value;
 }
 
 /** Advances the batches. `last` is the group's final stage. */
-export async function settleInBatches(
+export async function convergeInBatches(
   resource: Resource,
-  { size, pace, by, definition }: Group,
-): Promise<Progress & { readonly last: Stage }> {
+  { size, pace, by, definition }: BatchedGroup,
+): Promise<Progress & { readonly last: BatchState }> {
   const { progress, nowMs } = resource;
   const there = await resource.nested.definitions();
   const known = at(progress, 'first');
@@ -156,12 +164,12 @@ const capacityError = /quota|OverLimit|No valid host/i;
 async function settleBatch(resource: Resource, spec: NestedStack, step: number): Promise<Progress> {
   const room = at(resource.progress, 'room');
   if (room === 'clearing') {
-    const cleared = await settled(resource);
+    const cleared = await nestedProgress(resource);
     return cleared.done ? waiting({ progress: { room: 'scarce', asked: null } }) : cleared;
   }
-  if (room === 'scarce') return await settle(resource, { ...spec, cleansUp: true }, step);
+  if (room === 'scarce') return await convergeNested(resource, { ...spec, cleansUp: true }, step);
   try {
-    return await settle(resource, spec, step);
+    return await convergeNested(resource, spec, step);
   } catch (error) {
     const mayHelp = step > 0 && isFailure(error) && capacityError.test(error.message);
     if (!mayHelp || !(await resource.nested.makeRoom())) throw error;
@@ -170,9 +178,14 @@ async function settleBatch(resource: Resource, spec: NestedStack, step: number):
 }
 
 /** By age, existing members change in batches, and missing ones are then added at once. */
-function wholeOf(first: Stage, size: number, pace: Pace, by: Succession): Stage[] {
-  if (by.isByPlace) return stagesOf(first, size, pace, by);
-  const stages = stagesOf(first, Math.min(size, first.members.length), pace, by);
+function wholeOf(
+  first: BatchState,
+  size: number,
+  pace: BatchPolicy,
+  by: MemberOrdering,
+): BatchState[] {
+  if (by.isByPlace) return planBatches(first, size, pace, by);
+  const stages = planBatches(first, Math.min(size, first.members.length), pace, by);
   const last = stages.at(-1) ?? first;
   return last.members.length === size
     ? stages
@@ -181,13 +194,13 @@ function wholeOf(first: Stage, size: number, pace: Pace, by: Succession): Stage[
 
 const names = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
 
-const stageIn = (saved: ValueMap): Stage => ({
+const stageIn = (saved: ValueMap): BatchState => ({
   members: names(at(saved, 'members')),
   fresh: new Set(names(at(saved, 'fresh'))),
 });
 
 /** Members that are already up to date are not changed again. */
-const stageFrom = (there: ValueMap, definition: Group['definition']): Stage => ({
+const stageFrom = (there: ValueMap, definition: BatchedGroup['definition']): BatchState => ({
   members: Object.keys(there),
   fresh: new Set(
     Object.keys(there).filter((name) => isEqual(there[name] ?? null, definition(name))),
@@ -195,7 +208,7 @@ const stageFrom = (there: ValueMap, definition: Group['definition']): Stage => (
 });
 
 /** Orders by index in `candidates`. The last change first, and unlisted members are removed. */
-export const byPlace = (candidates: readonly string[], desired: number): Succession => {
+export const orderByIndex = (candidates: readonly string[], desired: number): MemberOrdering => {
   const positions = new Map(candidates.map((name, index) => [name, index]));
   const rank = (name: string, size: number): number => {
     const at_ = positions.get(name);
@@ -217,7 +230,7 @@ export const byPlace = (candidates: readonly string[], desired: number): Success
 };
 
 /** Orders by age: the oldest change and are removed first. New names count up from `next`. */
-export const byAge = (next: number): Succession => ({
+export const orderByAge = (next: number): MemberOrdering => ({
   isByPlace: false,
   order: ({ members, fresh }) => [
     ...members.filter((one) => !fresh.has(one)),

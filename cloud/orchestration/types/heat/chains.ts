@@ -1,6 +1,6 @@
 /** `OS::Heat::ResourceChain` and `OS::Heat::Delay`. */
 import { at, isList, textOf } from '../../template/value.ts';
-import { atLeast, boolean, inPlace, list, map, needed, number, oneOf } from '../schema.ts';
+import { atLeast, boolean, inPlace, list, mandatory, map, number, oneOf } from '../schema.ts';
 import { done, type Resource, type ResourceType, waiting } from '../type.ts';
 import { groupOf } from './stacks.ts';
 
@@ -13,7 +13,7 @@ const chain = groupOf({
   properties: {
     concurrent: boolean({ default: false }),
     resource_properties: map(),
-    resources: list(undefined, { ...needed, ...inPlace }),
+    resources: list(undefined, { ...mandatory, ...inPlace }),
   },
   members: ({ resources, concurrent, resource_properties: properties = {} }) =>
     Object.fromEntries(

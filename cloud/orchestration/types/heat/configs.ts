@@ -5,22 +5,22 @@ import type { Job } from '../../jobs/job.ts';
 import { limitExceeded, spendOn } from '../../template/meter.ts';
 import { at, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { numeralTag } from '../../template/yaml.ts';
-import { anything, boolean, list, map, needed, oneOf, text } from '../schema.ts';
+import { anything, boolean, list, mandatory, map, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
-import { mime, mimePart, partsWithin } from './mime.ts';
+import { mime, mimePart, splitMultipart } from './mime.ts';
 
 const types = ['String', 'Number', 'CommaDelimitedList', 'Json', 'Boolean'];
 const input = map({
   default: anything(),
   description: text(),
-  name: text(needed),
+  name: text(mandatory),
   replace_on_change: boolean({ default: false }),
   type: oneOf(types, { default: 'String' }),
 });
 const output = map({
   description: text(),
   error_output: boolean({ default: false }),
-  name: text(needed),
+  name: text(mandatory),
   type: oneOf(types, { default: 'String' }),
 });
 const group = text({ default: 'Heat::Ungrouped' });
@@ -105,9 +105,9 @@ export const softwareComponent = configType(
         map({
           actions: list(oneOf(actions), { default: ['CREATE', 'UPDATE'] }),
           config: text(),
-          tool: text(needed),
+          tool: text(mandatory),
         }),
-        needed,
+        mandatory,
       ),
       inputs: list(input),
       options: map(),
@@ -134,7 +134,7 @@ export const cloudConfig = configType(
 );
 
 const part = map({
-  config: text(needed),
+  config: text(mandatory),
   filename: text(),
   subtype: text(),
   type: oneOf(['text', 'multipart'], { default: 'text' }),
@@ -167,4 +167,4 @@ export const multipartMime = configType(
 );
 
 const partsOf = (config: string, { type, subtype, filename }: ValueMap): string[] =>
-  type === 'multipart' ? partsWithin(config) : [mimePart(config, subtype ?? 'plain', filename)];
+  type === 'multipart' ? splitMultipart(config) : [mimePart(config, subtype ?? 'plain', filename)];

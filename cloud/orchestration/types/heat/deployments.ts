@@ -1,6 +1,6 @@
 /** Software deployment types. The guest applies a config and signals the result. */
 import { Failure } from '#common';
-import { forAction, noSignal } from '../../deployments/inputs.ts';
+import { configForAction, noSignal } from '../../deployments/inputs.ts';
 import type { Job } from '../../jobs/job.ts';
 import { spendOn } from '../../template/meter.ts';
 import {
@@ -14,7 +14,7 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { refused } from '../entity.ts';
-import { inPlace, list, map, needed, oneOf, type Schema, text } from '../schema.ts';
+import { inPlace, list, mandatory, map, oneOf, type Schema, text } from '../schema.ts';
 import {
   type Config,
   type Configs,
@@ -65,7 +65,7 @@ async function configFor(resource: Resource, action: string): Promise<Config | u
     throw refused(`Software config ${textOf(id ?? '')} was not found. Correct the config property`);
   if (stored.group !== 'component' && !(isList(actions) && actions.includes(action)))
     return undefined;
-  const config = forAction(stored, action);
+  const config = configForAction(stored, action);
   return config && { ...config, name: textOf(name ?? (stored.name || resource.physicalName)) };
 }
 
@@ -162,7 +162,7 @@ function deploymentType(
     anyAttribute: true,
     adopts: false,
     isDeployment: true,
-    properties: { ...properties, server: text(needed) },
+    properties: { ...properties, server: text(mandatory) },
     secret: { attribute: (attribute) => attribute !== 'deploy_status_code' },
     create: (resource) => deploy(resource, 'CREATE', filled),
     update: (resource) => deploy(resource, 'UPDATE', filled),
@@ -251,7 +251,7 @@ const groupType = (name: string, member: ResourceType, properties: Schema): Reso
     name,
     attributes: groupAttributes,
     isPaced: true,
-    properties: { ...properties, servers: map(undefined, { ...needed, ...inPlace }) },
+    properties: { ...properties, servers: map(undefined, { ...mandatory, ...inPlace }) },
     members: ({ servers, ...rest }) =>
       Object.fromEntries(
         Object.entries(isMap(servers) ? servers : {}).map(([one, server]) => [

@@ -20,7 +20,7 @@ export function mimePart(config: string, subtype: Value, filename?: Value): stri
   ].join('\n');
 }
 
-export function partsWithin(message: string): string[] {
+export function splitMultipart(message: string): string[] {
   const boundary = /boundary="?([^"\s;]+)"?/.exec(message)?.[1];
   if (boundary === undefined) return [message];
   const [, ...parts] = message.split(`--${boundary}`);
@@ -57,6 +57,6 @@ export const withInitData = (text: string, data: ValueMap): string =>
   mime([mimePart(forTools(data), 'cloud-boothook'), ...partsOf(text)]);
 
 export function partsOf(text: string): string[] {
-  if (/^content-type: *multipart\//i.test(text)) return partsWithin(text);
+  if (/^content-type: *multipart\//i.test(text)) return splitMultipart(text);
   return text === '' ? [] : [mimePart(text, 'plain')];
 }

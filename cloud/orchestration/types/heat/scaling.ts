@@ -10,48 +10,57 @@ import {
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
-import { atLeast, inPlace, integer, map, needed, number, oneOf, text } from '../schema.ts';
+import { atLeast, inPlace, integer, mandatory, map, number, oneOf, text } from '../schema.ts';
 import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
-import { byAge, byPlace, paceFrom, rolling, settleInBatches } from './batches.ts';
-import { settle, stackActs } from './within.ts';
+import {
+  convergeInBatches,
+  orderByAge,
+  orderByIndex,
+  parseBatchPolicy,
+  rolling,
+} from './batches.ts';
+import { convergeNested, nestedStackActions } from './within.ts';
 
 const membersMax = 1_000;
 
-export interface Members {
+export interface ScalingMembers {
   readonly names: readonly string[];
   readonly next: number;
 }
 
-export function membersIn(data: ValueMap): Members | undefined {
+export function membersIn(data: ValueMap): ScalingMembers | undefined {
   const { members, next } = data;
   return isList(members) ? { names: members.map(textOf), next: Number(next) } : undefined;
 }
 
 /** Draining members, which are no longer listed, and the time of their deletion. */
-export interface Leaving {
+export interface DrainingMembers {
   readonly names: readonly string[];
   readonly untilMs: number;
 }
 
-export function leavingIn({ leaving }: ValueMap): Leaving {
+export function drainingIn({ leaving }: ValueMap): DrainingMembers {
   const names = isMap(leaving ?? null) ? at(leaving as ValueMap, 'names') : undefined;
   if (!isList(names)) return { names: [], untilMs: 0 };
   return { names: names.map(textOf), untilMs: Number(at(leaving as ValueMap, 'until_ms')) };
 }
 
-export const leavingData = ({ names, untilMs }: Leaving): ValueMap => ({
+export const drainingData = ({ names, untilMs }: DrainingMembers): ValueMap => ({
   leaving: names.length === 0 ? null : { names, until_ms: untilMs },
 });
 
-export const membersData = ({ names, next }: Members): ValueMap => ({ members: names, next });
+export const membersData = ({ names, next }: ScalingMembers): ValueMap => ({
+  members: names,
+  next,
+});
 
-export function sizeWithin(desired: number, properties: ValueMap): number {
+export function clampGroupSize(desired: number, properties: ValueMap): number {
   const [min, max] = [Number(at(properties, 'min_size')), Number(at(properties, 'max_size'))];
   return Math.max(min, Math.min(max, desired, membersMax));
 }
 
 /** The price limit never removes members, and `min_size` overrides it. */
-export function affordable(
+export function affordableSize(
   count: number,
   priced: number | undefined,
   properties: ValueMap,
@@ -62,8 +71,12 @@ export function affordable(
   return Math.max(count, Math.floor(Number(limit) / priced + 1e-9));
 }
 
-export function resized({ names, next }: Members, desired: number, properties: ValueMap): Members {
-  const count = sizeWithin(desired, properties);
+export function resized(
+  { names, next }: ScalingMembers,
+  desired: number,
+  properties: ValueMap,
+): ScalingMembers {
+  const count = clampGroupSize(desired, properties);
   const fresh = Array.from({ length: Math.max(0, count - names.length) }, (_, index) =>
     String(next + index),
   );
@@ -71,13 +84,16 @@ export function resized({ names, next }: Members, desired: number, properties: V
   return { names: [...retained, ...fresh], next: next + fresh.length };
 }
 
-export const templateOf = (properties: ValueMap, { names }: Pick<Members, 'names'>): Value => ({
+export const templateOf = (
+  properties: ValueMap,
+  { names }: Pick<ScalingMembers, 'names'>,
+): Value => ({
   heat_template_version: '2015-04-30',
   resources: Object.fromEntries(names.map((name) => [name, at(properties, 'resource') ?? {}])),
 });
 
 /** The members after an update. A new template alone keeps the size that signals have set. */
-function membersAfter(resource: Resource, known: Members | undefined): Members {
+function membersAfter(resource: Resource, known: ScalingMembers | undefined): ScalingMembers {
   const { properties, before } = resource;
   const original = originalsOf(resource, known);
   if (original !== undefined && resource.rollbackSinceMs !== undefined) return original;
@@ -92,8 +108,8 @@ function membersAfter(resource: Resource, known: Members | undefined): Members {
 /** The members from before an uncommitted update, if the group returns to their definition. */
 function originalsOf(
   { undo, properties }: Resource,
-  known: Members | undefined,
-): Members | undefined {
+  known: ScalingMembers | undefined,
+): ScalingMembers | undefined {
   const original = undo && membersIn(undo);
   if (original === undefined || !isEqual(undo?.resource ?? null, properties.resource ?? null))
     return undefined;
@@ -112,7 +128,7 @@ async function settleScaling(resource: Resource): Promise<Progress> {
   }
   const members = membersAfter(resource, known);
   const member = at(properties, 'resource') ?? {};
-  const pace = paceFrom(at(properties, 'rolling_updates'));
+  const pace = parseBatchPolicy(at(properties, 'rolling_updates'));
   const isReturning = originalsOf(resource, known) !== undefined;
   // Returning originals are already running, beside their replacements.
   const isAtOnce =
@@ -121,13 +137,15 @@ async function settleScaling(resource: Resource): Promise<Progress> {
     (isReturning && !isEqual(members.names, known?.names ?? []));
   if (known === undefined || pace === undefined || isAtOnce) {
     const template = templateOf(properties, members);
-    const news = await settle(resource, { template, parameters: {} });
+    const news = await convergeNested(resource, { template, parameters: {} });
     return { ...news, data: membersData(members) };
   }
   const size = members.names.length;
   const spare = Array.from({ length: pace.batchMax }, (_, index) => String(known.next + index));
-  const by = isReturning ? byPlace([...members.names, ...spare], size) : byAge(known.next);
-  const { last, ...news } = await settleInBatches(resource, {
+  const by = isReturning
+    ? orderByIndex([...members.names, ...spare], size)
+    : orderByAge(known.next);
+  const { last, ...news } = await convergeInBatches(resource, {
     size,
     pace,
     by,
@@ -146,9 +164,9 @@ export const autoScalingGroup: ResourceType = {
     drain_seconds: integer({ ...inPlace, ...atLeast(0) }),
     // An extension: the maximum hourly price of all members together.
     hourly_price_max: number({ ...inPlace, ...atLeast(0) }),
-    max_size: integer({ ...needed, ...inPlace, ...atLeast(0) }),
-    min_size: integer({ ...needed, ...inPlace, ...atLeast(0) }),
-    resource: map(undefined, { ...needed, ...inPlace }),
+    max_size: integer({ ...mandatory, ...inPlace, ...atLeast(0) }),
+    min_size: integer({ ...mandatory, ...inPlace, ...atLeast(0) }),
+    resource: map(undefined, { ...mandatory, ...inPlace }),
     rolling_updates: map(rolling, {
       ...inPlace,
       default: { max_batch_size: 1, min_in_service: 0, pause_time: 0 },
@@ -167,7 +185,7 @@ export const autoScalingGroup: ResourceType = {
       desired === undefined || (Number(desired) >= Number(min) && Number(desired) <= Number(max));
     return isWithin ? undefined : 'DesiredCapacity must be between MinSize and MaxSize';
   },
-  ...stackActs(settleScaling),
+  ...nestedStackActions(settleScaling),
   within: (properties) => {
     const desired = Number(at(properties, 'desired_capacity') ?? 0);
     const members = resized({ names: [], next: 0 }, desired, properties);
@@ -212,16 +230,16 @@ export const scalingPolicy: ResourceType = {
   name: 'OS::Heat::ScalingPolicy',
   properties: {
     adjustment_type: oneOf(['change_in_capacity', 'exact_capacity', 'percent_change_in_capacity'], {
-      ...needed,
+      ...mandatory,
       ...inPlace,
     }),
-    auto_scaling_group_id: text(needed),
+    auto_scaling_group_id: text(mandatory),
     cooldown: number(inPlace),
     min_adjustment_step: integer({ ...inPlace, ...atLeast(0) }),
-    scaling_adjustment: number({ ...needed, ...inPlace }),
+    scaling_adjustment: number({ ...mandatory, ...inPlace }),
     // An extension: a cron schedule on which the policy runs without a signal.
     schedule: map(
-      { start: text({ ...needed, constraints: [cronForm] }), timezone: text() },
+      { start: text({ ...mandatory, constraints: [cronForm] }), timezone: text() },
       inPlace,
     ),
   },
@@ -278,7 +296,7 @@ function scheduleProblem(policy: ValueMap): string | undefined {
 }
 
 /** The size after a signal. As in Heat, a fraction below 1 rounds up, and others round down. */
-export function adjusted(count: number, policy: ValueMap): number {
+export function adjustedSize(count: number, policy: ValueMap): number {
   const adjustment = Number(at(policy, 'scaling_adjustment'));
   const type = at(policy, 'adjustment_type');
   if (type === 'exact_capacity') return adjustment;

@@ -3,7 +3,7 @@
 import { isFailure } from '#common';
 import { resourcesMax } from '../../template/definition.ts';
 import { replacedAll } from '../../template/functions/text.ts';
-import { bareOf, isLimit, problem } from '../../template/problem.ts';
+import { isLimit, originalMessageOf, problem } from '../../template/problem.ts';
 import { readInterface, readTemplate, type Template } from '../../template/template.ts';
 import {
   at,
@@ -19,15 +19,21 @@ import {
   inPlace,
   integer,
   list,
+  mandatory,
   map,
-  needed,
   oneOf,
   type Schema,
   text,
 } from '../schema.ts';
 import type { NestedStack, Progress, Resource, ResourceType } from '../type.ts';
-import { byPlace, groupPolicies, type Pace, paceOf, settleInBatches } from './batches.ts';
-import { settle, spendOnMembers, stackActs } from './within.ts';
+import {
+  type BatchPolicy,
+  batchPolicyOf,
+  convergeInBatches,
+  groupPolicies,
+  orderByIndex,
+} from './batches.ts';
+import { convergeNested, nestedStackActions, spendOnMembers } from './within.ts';
 
 export const stack: ResourceType = {
   name: 'OS::Heat::Stack',
@@ -42,14 +48,14 @@ export const stack: ResourceType = {
       inPlace,
     ),
     parameters: map(undefined, { ...inPlace, default: {} }),
-    template: text({ ...needed, ...inPlace }),
+    template: text({ ...mandatory, ...inPlace }),
     timeout: integer(inPlace),
   },
   attributes: {
     outputs: 'A dict of key-value pairs output from the stack.',
     stack_name: 'Name of the stack.',
   },
-  ...stackActs((resource) => settle(resource, nestedOf(resource.properties))),
+  ...nestedStackActions((resource) => convergeNested(resource, nestedOf(resource.properties))),
   within: (properties) => nestedOf(properties),
   examine: examineStack,
   attribute: async (resource, name) =>
@@ -76,7 +82,7 @@ function examineStack({ context, template }: ValueMap, region: string): void {
   } catch (error) {
     if (isLimit(error)) throw error;
     throw problem(
-      `Failed validating stack template using Heat endpoint at region "${region}" due to "ERROR: ${bareOf(error)}"`,
+      `Failed validating stack template using Heat endpoint at region "${region}" due to "ERROR: ${originalMessageOf(error)}"`,
       undefined,
       [],
     );
@@ -126,7 +132,7 @@ export function templateType(
   });
   const hasOwnId = Object.hasOwn(offered.attributes, idOutput);
   const converge = async (resource: Resource, takesId: boolean): Promise<Progress> => {
-    const progress = await settle(resource, within(resource.properties));
+    const progress = await convergeNested(resource, within(resource.properties));
     if (!progress.done || !takesId) return progress;
     const reference = at(await resource.nested.outputs(idOutput), idOutput) ?? null;
     return { ...progress, data: { ...progress.data, reference } };
@@ -134,7 +140,7 @@ export function templateType(
   return {
     name,
     ...offered,
-    ...stackActs((resource) => converge(resource, hasOwnId)),
+    ...nestedStackActions((resource) => converge(resource, hasOwnId)),
     // One created without the output keeps its reference; a new one would replace its dependents.
     update: (resource) => converge(resource, resource.data.reference !== undefined),
     within,
@@ -145,7 +151,7 @@ export function templateType(
         return at(await resource.nested.outputs(attribute), attribute) ?? null;
       } catch (error) {
         if (!isFailure(error, 'invalid') || isLimit(error)) throw error;
-        throw problem(`Error in ${resource.name} output ${attribute}: ${bareOf(error)}`);
+        throw problem(`Error in ${resource.name} output ${attribute}: ${originalMessageOf(error)}`);
       }
     },
   };
@@ -172,12 +178,12 @@ export interface Group extends Pick<ResourceType, 'name' | 'attributes' | 'prope
 export function groupOf({ members, attributeOf, isPaced, ...declared }: Group): ResourceType {
   const settled = async (resource: Resource): Promise<Progress> => {
     const all = members(resource.properties);
-    const pace = paceOf(resource, true);
-    if (pace === undefined) return await settle(resource, templateWith(all));
+    const pace = batchPolicyOf(resource, true);
+    if (pace === undefined) return await convergeNested(resource, templateWith(all));
     const names = Object.keys(all);
-    const by = byPlace(names, names.length);
+    const by = orderByIndex(names, names.length);
     const definition = (name: string) => all[name] ?? {};
-    const { last: _, ...news } = await settleInBatches(resource, {
+    const { last: _, ...news } = await convergeInBatches(resource, {
       size: names.length,
       pace,
       by,
@@ -187,7 +193,7 @@ export function groupOf({ members, attributeOf, isPaced, ...declared }: Group): 
   };
   return {
     ...declared,
-    ...stackActs(settled),
+    ...nestedStackActions(settled),
     within: (properties) => templateWith(members(properties)),
     afford: (properties) => {
       for (const member of Object.values(members(properties))) spendOnMembers(member, 1);
@@ -277,13 +283,13 @@ async function settleGroup(resource: Resource): Promise<Progress> {
   );
   // Members that a rollback brings back are already running.
   const isReturning = resource.rollbackSinceMs !== undefined && resource.undo !== undefined;
-  const pace = paceOf(resource, !isEqual(was ?? {}, is ?? {}) && !isReturning);
+  const pace = batchPolicyOf(resource, !isEqual(was ?? {}, is ?? {}) && !isReturning);
   const former = at(resource.data, 'removed') ?? removed;
   const isFirst = resource.undo === undefined && !isEqual(former, removed);
   const undo = isFirst ? { undo: { removed: former } } : {};
   const news =
     pace === undefined || (names.length === 0 && resource.physicalId === undefined)
-      ? await settle(resource, spec)
+      ? await convergeNested(resource, spec)
       : await inBatches(resource, { names, removed, pace, member });
   return { ...news, ...undo, progress: { ...news.progress, removed }, data: { removed } };
 }
@@ -291,15 +297,15 @@ async function settleGroup(resource: Resource): Promise<Progress> {
 interface Batched {
   readonly names: readonly string[];
   readonly removed: readonly string[];
-  readonly pace: Pace;
+  readonly pace: BatchPolicy;
   member(name: string): Value;
 }
 
 /** Temporary members may be added during the update, to satisfy `min_in_service`. */
 async function inBatches(resource: Resource, { names, removed, pace, member }: Batched) {
   const size = names.length;
-  const by = byPlace(memberNames({ count: size + pace.batchMax }, removed), size);
-  const { last: _, ...news } = await settleInBatches(resource, {
+  const by = orderByIndex(memberNames({ count: size + pace.batchMax }, removed), size);
+  const { last: _, ...news } = await convergeInBatches(resource, {
     size,
     pace,
     by,
@@ -319,8 +325,8 @@ export const resourceGroup: ResourceType = {
     }),
     removal_policies_mode: oneOf(['append', 'update'], { ...inPlace, default: 'append' }),
     resource_def: map(
-      { type: text(needed), properties: map(), metadata: map() },
-      { ...needed, ...inPlace },
+      { type: text(mandatory), properties: map(), metadata: map() },
+      { ...mandatory, ...inPlace },
     ),
   },
   attributes: {
@@ -329,7 +335,7 @@ export const resourceGroup: ResourceType = {
     refs_map: 'A map of resource names to IDs for the resources in the group.',
     removed_rsrc_list: 'A list of removed resource names.',
   },
-  ...stackActs(settleGroup),
+  ...nestedStackActions(settleGroup),
   afford: ({ count, resource_def: member = {} }) => spendOnMembers(member, Number(count)),
   within: (properties) => groupWith(memberNames(properties, []), memberOf(properties)),
   withinAfter: async (resource) =>

@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { refused } from '../entity.ts';
-import { inPlace, integer, needed, number, text } from '../schema.ts';
+import { inPlace, integer, mandatory, number, text } from '../schema.ts';
 import { done, type ResourceType, waiting } from '../type.ts';
 
 const signalsMax = 1_000;
@@ -65,8 +65,8 @@ export const waitCondition: ResourceType = {
   name: 'OS::Heat::WaitCondition',
   properties: {
     count: integer({ ...inPlace, default: 1, constraints: [{ range: { min: 1 } }] }),
-    handle: text(needed),
-    timeout: number({ ...needed, constraints: [{ range: { min: 1, max: 43_200 } }] }),
+    handle: text(mandatory),
+    timeout: number({ ...mandatory, constraints: [{ range: { min: 1, max: 43_200 } }] }),
   },
   attributes: {
     data: 'JSON string containing data associated with wait condition signals sent to the handle.',

@@ -14,7 +14,7 @@ import {
 } from '../type.ts';
 
 /** Creates or updates the nested stack, and waits. `step` numbers the changes of one action. */
-export async function settle(
+export async function convergeNested(
   resource: Resource,
   spec: NestedStack | (() => NestedStack),
   step = 0,
@@ -25,7 +25,7 @@ export async function settle(
     await resource.nested.ensure(typeof spec === 'function' ? spec() : spec);
     return waiting({ physicalId: resource.id, progress: { asked: step } });
   }
-  return await settled(resource);
+  return await nestedProgress(resource);
 }
 
 /** Charges for a group's template before it is built. */
@@ -35,7 +35,7 @@ export function spendOnMembers(member: Value, count: number): void {
   spendOn(member, Math.max(1, count || 0));
 }
 
-export async function settled(resource: Resource): Promise<Progress> {
+export async function nestedProgress(resource: Resource): Promise<Progress> {
   const state = await resource.nested.state();
   if (state === undefined)
     throw new Failure(
@@ -64,12 +64,12 @@ async function remove(resource: Resource): Promise<Progress> {
 }
 
 async function visit(resource: Resource, action: string): Promise<Progress> {
-  if (at(resource.progress, 'asked') !== undefined) return await settled(resource);
+  if (at(resource.progress, 'asked') !== undefined) return await nestedProgress(resource);
   await resource.nested.visit(action);
   return waiting({ progress: { asked: true } });
 }
 
-export const stackActs = (settle_: (resource: Resource) => Promise<Progress>) =>
+export const nestedStackActions = (settle_: (resource: Resource) => Promise<Progress>) =>
   ({
     create: settle_,
     update: settle_,

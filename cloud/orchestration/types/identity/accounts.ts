@@ -8,13 +8,13 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { entityType, refused } from '../entity.ts';
-import { boolean, inPlace, list, map, needed, text } from '../schema.ts';
+import { boolean, inPlace, list, mandatory, map, text } from '../schema.ts';
 import type { Resource } from '../type.ts';
 
 const identity = { service: 'identity', change: 'PATCH' } as const;
 const domain = text({ ...inPlace, default: 'default' });
 const described = { description: text({ ...inPlace, default: '' }), name: text(inPlace) };
-const roles = list(map({ role: text(needed), project: text(), domain: text() }), inPlace);
+const roles = list(map({ role: text(mandatory), project: text(), domain: text() }), inPlace);
 
 const moved = (properties: ValueMap, names: Readonly<Record<string, string>>): ValueMap =>
   Object.fromEntries(

@@ -1,7 +1,7 @@
 /** Domains, regions, services, endpoints and role assignments, for administrators' templates. */
 import { at, type ValueMap } from '../../template/value.ts';
 import { entityType } from '../entity.ts';
-import { boolean, inPlace, list, map, needed, oneOf, text } from '../schema.ts';
+import { boolean, inPlace, list, mandatory, map, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 import { idOf, rolePaths, setRoles } from './accounts.ts';
 
@@ -56,7 +56,7 @@ export const service = entityType({
     description: text(inPlace),
     enabled,
     name: text(inPlace),
-    type: text({ ...needed, ...inPlace }),
+    type: text({ ...mandatory, ...inPlace }),
   },
   attributes: {},
   body: (properties) => properties,
@@ -72,8 +72,8 @@ export const endpoint = entityType({
     name: text(inPlace),
     region: text(inPlace),
     interface: oneOf(['public', 'internal', 'admin'], { ...inPlace, default: 'public' }),
-    service: text({ ...needed, ...inPlace }),
-    url: text({ ...needed, ...inPlace }),
+    service: text({ ...mandatory, ...inPlace }),
+    url: text({ ...mandatory, ...inPlace }),
   },
   attributes: {},
   body: ({ region: within, service: of = null, ...rest }) => ({
@@ -92,8 +92,8 @@ function assignmentType(name: string, who: 'user' | 'group'): ResourceType {
     attributes: {},
     link: 'shared',
     properties: {
-      roles: list(map({ role: text(needed), project: text(), domain: text() }), inPlace),
-      [who]: text({ ...needed, ...inPlace }),
+      roles: list(map({ role: text(mandatory), project: text(), domain: text() }), inPlace),
+      [who]: text({ ...mandatory, ...inPlace }),
     },
     create: async (resource) => {
       const id = await holderOf(resource, resource.properties);

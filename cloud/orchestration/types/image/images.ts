@@ -1,12 +1,12 @@
 import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { gone, inError, unready } from '../entity.ts';
+import { inError, resourceNotFoundFailure, resourceNotReady } from '../entity.ts';
 import {
   boolean,
   inPlace,
   integer,
   list,
+  mandatory,
   map,
-  needed,
   oneOf,
   type Schema,
   text,
@@ -110,14 +110,14 @@ async function remove(resource: Resource): Promise<Progress> {
 const common: Schema = {
   architecture: text(inPlace),
   extra_properties: map(undefined, { ...inPlace, default: {} }),
-  container_format: oneOf(['ami', 'ari', 'aki', 'bare', 'ova', 'ovf'], needed),
+  container_format: oneOf(['ami', 'ari', 'aki', 'bare', 'ova', 'ovf'], mandatory),
   disk_format: oneOf(
     ['ami', 'ari', 'aki', 'vhd', 'vhdx', 'vmdk', 'raw', 'qcow2', 'vdi', 'iso', 'ploop'],
-    needed,
+    mandatory,
   ),
   id: text(),
   kernel_id: text(inPlace),
-  location: text(needed),
+  location: text(mandatory),
   min_disk: integer({ default: 0, constraints: [{ range: { min: 0 } }] }),
   min_ram: integer({ default: 0, constraints: [{ range: { min: 0 } }] }),
   name: text(),
@@ -139,7 +139,9 @@ const imageType = (name: string, properties: Schema): ResourceType => ({
   check: async (resource) => {
     const status = textOf(at((await imageOf(resource)) ?? {}, 'status') ?? 'deleted');
     if (status === 'active') return done();
-    throw status === 'deactivated' ? unready('image', status) : gone('image');
+    throw status === 'deactivated'
+      ? resourceNotReady('image', status)
+      : resourceNotFoundFailure('image');
   },
   show: imageOf,
 });

@@ -1,7 +1,7 @@
 /** Heat's FWaaS v1 types. A firewall becomes a group with one policy in both directions. */
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { type Entity, entityType, valueSpecs } from '../entity.ts';
-import { boolean, inPlace, list, needed, oneOf, text } from '../schema.ts';
+import { boolean, inPlace, list, mandatory, oneOf, text } from '../schema.ts';
 import type { Resource, ResourceType } from '../type.ts';
 
 const common = {
@@ -107,7 +107,7 @@ export const firewallTypes: readonly ResourceType[] = [
       properties: {
         ...valueSpecs,
         admin_state_up: boolean({ ...inPlace, default: true }),
-        firewall_policy_id: text({ ...needed, ...inPlace }),
+        firewall_policy_id: text({ ...mandatory, ...inPlace }),
       },
       ownSpecs: ['router_ids'],
       body: ({ firewall_policy_id: id, ...rest }) => ({

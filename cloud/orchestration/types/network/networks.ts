@@ -1,7 +1,17 @@
 /** Networks, subnets, routers and their interfaces. */
 import { at, isEqual, isMap, type ValueMap } from '../../template/value.ts';
-import { entityType, gone, tags, valueSpecs, whileInUse } from '../entity.ts';
-import { boolean, found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
+import { entityType, resourceNotFoundFailure, tags, valueSpecs, whileInUse } from '../entity.ts';
+import {
+  boolean,
+  inPlace,
+  integer,
+  list,
+  lookupProperty,
+  mandatory,
+  map,
+  oneOf,
+  text,
+} from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 import { leaveSubnet } from './leave-subnet.ts';
 
@@ -21,7 +31,7 @@ export const net = entityType({
     dns_domain: text(inPlace),
     name: text(inPlace),
     port_security_enabled: boolean(inPlace),
-    qos_policy: found('neutron.qos_policy', inPlace),
+    qos_policy: lookupProperty('neutron.qos_policy', inPlace),
     shared: boolean({ ...inPlace, default: false }),
     tenant_id: text(),
     ...tags,
@@ -50,20 +60,20 @@ export const subnet = entityType({
   cleared: { gateway_ip: null, allocation_pools: [], host_routes: [] },
   leave: leaveSubnet,
   properties: {
-    allocation_pools: list(map({ start: text(needed), end: text(needed) }), inPlace),
+    allocation_pools: list(map({ start: text(mandatory), end: text(mandatory) }), inPlace),
     cidr: text(),
     dns_nameservers: list(undefined, { ...inPlace, default: [] }),
     enable_dhcp: boolean({ ...inPlace, default: true }),
     gateway_ip: text(inPlace),
-    host_routes: list(map({ destination: text(needed), nexthop: text(needed) }), inPlace),
+    host_routes: list(map({ destination: text(mandatory), nexthop: text(mandatory) }), inPlace),
     ip_version: integer({ default: 4, constraints: [{ allowed_values: [4, 6] }] }),
     ipv6_address_mode: oneOf(['dhcpv6-stateful', 'dhcpv6-stateless', 'slaac']),
     ipv6_ra_mode: oneOf(['dhcpv6-stateful', 'dhcpv6-stateless', 'slaac']),
     name: text(inPlace),
-    network: found('neutron.network', { ...needed, formerly: ['network_id'] }),
+    network: lookupProperty('neutron.network', { ...mandatory, formerly: ['network_id'] }),
     prefixlen: integer({ constraints: [{ range: { min: 0 } }] }),
     segment: text(inPlace),
-    subnetpool: found('neutron.subnetpool'),
+    subnetpool: lookupProperty('neutron.subnetpool'),
     tenant_id: text(),
     ...tags,
     ...valueSpecs,
@@ -95,8 +105,11 @@ export const subnet = entityType({
 const gateway = map(
   {
     enable_snat: boolean(inPlace),
-    external_fixed_ips: list(map({ ip_address: text(), subnet: found('neutron.subnet') }), inPlace),
-    network: found('neutron.network', needed),
+    external_fixed_ips: list(
+      map({ ip_address: text(), subnet: lookupProperty('neutron.subnet') }),
+      inPlace,
+    ),
+    network: lookupProperty('neutron.network', mandatory),
   },
   inPlace,
 );
@@ -150,9 +163,9 @@ export const routerInterface: ResourceType = {
   name: 'OS::Neutron::RouterInterface',
   link: 'shared',
   properties: {
-    router: found('neutron.router', { ...needed, formerly: ['router_id'] }),
-    subnet: found('neutron.subnet', { formerly: ['subnet_id'] }),
-    port: found('neutron.port', { formerly: ['port_id'] }),
+    router: lookupProperty('neutron.router', { ...mandatory, formerly: ['router_id'] }),
+    subnet: lookupProperty('neutron.subnet', { formerly: ['subnet_id'] }),
+    port: lookupProperty('neutron.port', { formerly: ['port_id'] }),
   },
   attributes: {},
   refuses: ({ port, subnet: id }) => {
@@ -186,7 +199,7 @@ export const routerInterface: ResourceType = {
     }
   },
   check: async (resource) => {
-    if (!(await isPlugged(resource))) throw gone('router interface');
+    if (!(await isPlugged(resource))) throw resourceNotFoundFailure('router interface');
     return done();
   },
 };

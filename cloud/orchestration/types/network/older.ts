@@ -1,7 +1,7 @@
 /** Deprecated network types that older templates still use. */
 import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
 import { refused } from '../entity.ts';
-import { found, inPlace, needed, text } from '../schema.ts';
+import { inPlace, lookupProperty, mandatory, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 import { floatingIp } from './ports.ts';
 
@@ -14,8 +14,8 @@ export const routerGateway: ResourceType = {
   name: 'OS::Neutron::RouterGateway',
   link: 'shared',
   properties: {
-    network: found('neutron.network', { ...needed, formerly: ['network_id'] }),
-    router_id: found('neutron.router', needed),
+    network: lookupProperty('neutron.network', { ...mandatory, formerly: ['network_id'] }),
+    router_id: lookupProperty('neutron.router', mandatory),
   },
   attributes: {},
   create: async (resource) => {
@@ -38,7 +38,9 @@ export const routerGateway: ResourceType = {
 export const novaFloatingIp: ResourceType = {
   ...floatingIp,
   name: 'OS::Nova::FloatingIP',
-  properties: { floating_network: found('neutron.network', { ...needed, formerly: ['pool'] }) },
+  properties: {
+    floating_network: lookupProperty('neutron.network', { ...mandatory, formerly: ['pool'] }),
+  },
   attributes: {
     ip: 'Allocated floating IP address.',
     pool: 'Pool from which floating IP is allocated.',
@@ -56,8 +58,8 @@ export const novaFloatingIpAssociation: ResourceType = {
   name: 'OS::Nova::FloatingIPAssociation',
   link: 'shared',
   properties: {
-    floating_ip: text({ ...needed, ...inPlace }),
-    server_id: found('nova.server', { ...needed, ...inPlace }),
+    floating_ip: text({ ...mandatory, ...inPlace }),
+    server_id: lookupProperty('nova.server', { ...mandatory, ...inPlace }),
   },
   attributes: {},
   create: associate,

@@ -1,8 +1,8 @@
 /** Port forwarding from a floating IP to a fixed IP. */
 import { isList, isMap, textOf } from '../../template/value.ts';
-import { entityType, gone } from '../entity.ts';
-import { found, inPlace, integer, needed, oneOf, text } from '../schema.ts';
-import type { Act, Resource, ResourceType } from '../type.ts';
+import { entityType, resourceNotFoundFailure } from '../entity.ts';
+import { inPlace, integer, lookupProperty, mandatory, oneOf, text } from '../schema.ts';
+import type { Resource, ResourceAction, ResourceType } from '../type.ts';
 
 const portNumber = { ...inPlace, constraints: [{ range: { min: 1, max: 65_535 } }] };
 
@@ -13,12 +13,12 @@ const byId = entityType({
   path: ({ floating_ip: id = '' }) =>
     `/v2.0/floatingips/${encodeURIComponent(textOf(id))}/port_forwardings`,
   properties: {
-    external_port: integer({ ...needed, ...portNumber }),
-    floating_ip: text(needed),
-    internal_ip_address: text({ ...needed, ...inPlace }),
-    internal_port: found('neutron.port', { ...needed, ...inPlace }),
+    external_port: integer({ ...mandatory, ...portNumber }),
+    floating_ip: text(mandatory),
+    internal_ip_address: text({ ...mandatory, ...inPlace }),
+    internal_port: lookupProperty('neutron.port', { ...mandatory, ...inPlace }),
     internal_port_number: integer(portNumber),
-    protocol: oneOf(['tcp', 'udp', 'icmp', 'icmp6', 'sctp', 'dccp'], { ...needed, ...inPlace }),
+    protocol: oneOf(['tcp', 'udp', 'icmp', 'icmp6', 'sctp', 'dccp'], { ...mandatory, ...inPlace }),
   },
   attributes: {},
   body: ({ floating_ip: _, internal_port: port, internal_port_number: number, ...rest }) => ({
@@ -44,12 +44,13 @@ const existing =
   <T>(act: ((resource: Resource) => Promise<T>) | undefined, otherwise: T) =>
   async (resource: Resource): Promise<T> => {
     const known = await withId(resource);
-    if (known === undefined) throw gone('floating IP');
+    if (known === undefined) throw resourceNotFoundFailure('floating IP');
     return (await act?.(known)) ?? otherwise;
   };
 
 const finished = { done: true };
-const remove: Act = async (resource) => byId.remove((await withId(resource)) ?? resource);
+const remove: ResourceAction = async (resource) =>
+  byId.remove((await withId(resource)) ?? resource);
 
 export const portForward: ResourceType = {
   ...byId,

@@ -10,14 +10,24 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { entityType, tags, valueSpecs } from '../entity.ts';
-import { boolean, found, inPlace, integer, list, map, needed, oneOf, text } from '../schema.ts';
+import {
+  boolean,
+  inPlace,
+  integer,
+  list,
+  lookupProperty,
+  mandatory,
+  map,
+  oneOf,
+  text,
+} from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 import { reclaimAddresses, takeOverAddresses } from './port-addresses.ts';
 
-const addressPair = map({ ip_address: text(needed), mac_address: text() });
+const addressPair = map({ ip_address: text(mandatory), mac_address: text() });
 const fixedIp = map({
   ip_address: text(),
-  subnet: found('neutron.subnet', { formerly: ['subnet_id'] }),
+  subnet: lookupProperty('neutron.subnet', { formerly: ['subnet_id'] }),
 });
 
 const portEntity = entityType({
@@ -36,13 +46,13 @@ const portEntity = entityType({
     fixed_ips: list(fixedIp, inPlace),
     mac_address: text(),
     name: text(inPlace),
-    network: found('neutron.network', { ...needed, formerly: ['network_id'] }),
+    network: lookupProperty('neutron.network', { ...mandatory, formerly: ['network_id'] }),
     no_fixed_ips: boolean({ ...inPlace, default: false }),
     port_security_enabled: boolean(inPlace),
     propagate_uplink_status: boolean(inPlace),
-    qos_policy: found('neutron.qos_policy', inPlace),
+    qos_policy: lookupProperty('neutron.qos_policy', inPlace),
     replacement_policy: oneOf(['REPLACE_ALWAYS', 'AUTO'], { ...inPlace, default: 'AUTO' }),
-    security_groups: list(found('neutron.security_group'), inPlace),
+    security_groups: list(lookupProperty('neutron.security_group'), inPlace),
     ...tags,
     ...valueSpecs,
   },
@@ -130,7 +140,7 @@ const wayThrough = {
 const groupRule = map({
   ...wayThrough,
   protocol: text(),
-  remote_group_id: found('neutron.security_group'),
+  remote_group_id: lookupProperty('neutron.security_group'),
   remote_mode: oneOf(['remote_ip_prefix', 'remote_group_id'], { default: 'remote_ip_prefix' }),
 });
 
@@ -238,8 +248,8 @@ export const securityGroupRule = entityType({
     ...wayThrough,
     description: text(),
     protocol: text({ default: 'tcp' }),
-    remote_group: found('neutron.security_group'),
-    security_group: found('neutron.security_group', needed),
+    remote_group: lookupProperty('neutron.security_group'),
+    security_group: lookupProperty('neutron.security_group', mandatory),
   },
   attributes: {},
   body: ({ security_group: group, remote_group: remote, ...rest }) => ({
@@ -259,9 +269,12 @@ export const floatingIp = entityType({
     dns_name: text(inPlace),
     fixed_ip_address: text(inPlace),
     floating_ip_address: text(),
-    floating_network: found('neutron.network', { ...needed, formerly: ['floating_network_id'] }),
-    floating_subnet: found('neutron.subnet'),
-    port_id: found('neutron.port', inPlace),
+    floating_network: lookupProperty('neutron.network', {
+      ...mandatory,
+      formerly: ['floating_network_id'],
+    }),
+    floating_subnet: lookupProperty('neutron.subnet'),
+    port_id: lookupProperty('neutron.port', inPlace),
     value_specs: map(undefined, { default: {} }),
   },
   attributes: {
@@ -293,8 +306,8 @@ export const floatingIpAssociation: ResourceType = {
   link: 'shared',
   properties: {
     fixed_ip_address: text(inPlace),
-    floatingip_id: text({ ...needed, ...inPlace }),
-    port_id: found('neutron.port', { ...needed, ...inPlace }),
+    floatingip_id: text({ ...mandatory, ...inPlace }),
+    port_id: lookupProperty('neutron.port', { ...mandatory, ...inPlace }),
   },
   attributes: {},
   create: async (resource) => {

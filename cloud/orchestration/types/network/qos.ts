@@ -1,7 +1,16 @@
 /** QoS policies and their rules. */
 import { at, textOf, type ValueMap } from '../../template/value.ts';
 import { entityType } from '../entity.ts';
-import { boolean, found, inPlace, integer, needed, oneOf, type Schema, text } from '../schema.ts';
+import {
+  boolean,
+  inPlace,
+  integer,
+  lookupProperty,
+  mandatory,
+  oneOf,
+  type Schema,
+  text,
+} from '../schema.ts';
 import type { ResourceType } from '../type.ts';
 
 export const qosPolicy = entityType({
@@ -28,7 +37,11 @@ const ruleType = (name: string, kind: string, properties: Schema): ResourceType 
     attributes: {},
     path: (values: ValueMap) =>
       `/v2.0/qos/policies/${textOf(at(values, 'policy') ?? '')}/${kind}_rules`,
-    properties: { ...properties, policy: found('neutron.qos_policy', needed), tenant_id: text() },
+    properties: {
+      ...properties,
+      policy: lookupProperty('neutron.qos_policy', mandatory),
+      tenant_id: text(),
+    },
     body: ({ policy: _, ...rule }) => rule,
   });
 
@@ -41,13 +54,13 @@ export const qosRules: readonly ResourceType[] = [
   ruleType('QoSBandwidthLimitRule', 'bandwidth_limit', {
     direction,
     max_burst_kbps: integer({ ...inPlace, ...kbps, default: 0 }),
-    max_kbps: integer({ ...needed, ...inPlace, ...kbps }),
+    max_kbps: integer({ ...mandatory, ...inPlace, ...kbps }),
   }),
   ruleType('QoSDscpMarkingRule', 'dscp_marking', {
-    dscp_mark: integer({ ...needed, ...inPlace, constraints: [{ allowed_values: marks }] }),
+    dscp_mark: integer({ ...mandatory, ...inPlace, constraints: [{ allowed_values: marks }] }),
   }),
   ruleType('QoSMinimumBandwidthRule', 'minimum_bandwidth', {
     direction,
-    min_kbps: integer({ ...needed, ...inPlace, ...kbps }),
+    min_kbps: integer({ ...mandatory, ...inPlace, ...kbps }),
   }),
 ];

@@ -1,6 +1,6 @@
 /** Extra routes of a router. */
 import { at, isEqual, mapsIn, textOf, type ValueMap } from '../../template/value.ts';
-import { found, inPlace, list, map, needed, text } from '../schema.ts';
+import { inPlace, list, lookupProperty, mandatory, map, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
 const change = async (
@@ -29,13 +29,13 @@ async function leave(
     await change(resource, 'remove_extraroutes', router, routes);
 }
 
-const route = { destination: text(needed), nexthop: text(needed) };
+const route = { destination: text(mandatory), nexthop: text(mandatory) };
 
 export const extraRouteSet: ResourceType = {
   name: 'OS::Neutron::ExtraRouteSet',
   link: 'shared',
   properties: {
-    router: found('neutron.router', needed),
+    router: lookupProperty('neutron.router', mandatory),
     routes: list(map(route), { ...inPlace, default: [] }),
   },
   attributes: {},
@@ -63,7 +63,7 @@ export const extraRouteSet: ResourceType = {
 export const extraRoute: ResourceType = {
   name: 'OS::Neutron::ExtraRoute',
   link: 'shared',
-  properties: { ...route, router_id: found('neutron.router', needed) },
+  properties: { ...route, router_id: lookupProperty('neutron.router', mandatory) },
   attributes: {},
   create: async (resource) => {
     const { router_id: router, ...one } = resource.properties;

@@ -4,12 +4,12 @@ import { entityType, tags } from '../entity.ts';
 import {
   boolean,
   fixed,
-  found,
   inPlace,
   integer,
   list,
+  lookupProperty,
+  mandatory,
   map,
-  needed,
   oneOf,
   text,
 } from '../schema.ts';
@@ -33,7 +33,7 @@ export const providerNet = entityType({
     dns_domain: text(inPlace),
     name: text(inPlace),
     network_type: oneOf(['local', 'vlan', 'vxlan', 'gre', 'geneve', 'flat'], {
-      ...needed,
+      ...mandatory,
       ...inPlace,
     }),
     physical_network: text(inPlace),
@@ -74,10 +74,10 @@ export const rbacPolicy = entityType({
   path: '/v2.0/rbac-policies',
   named: false,
   properties: {
-    action: text(needed),
-    object_id: text(needed),
-    object_type: text(needed),
-    target_tenant: text({ ...needed, ...inPlace }),
+    action: text(mandatory),
+    object_id: text(mandatory),
+    object_type: text(mandatory),
+    target_tenant: text({ ...mandatory, ...inPlace }),
     tenant_id: text(),
   },
   attributes: {},
@@ -85,9 +85,9 @@ export const rbacPolicy = entityType({
 });
 
 const subPort = map({
-  port: found('neutron.port', needed),
-  segmentation_id: integer({ ...needed, constraints: [{ range: { min: 1, max: 4_094 } }] }),
-  segmentation_type: oneOf(['vlan'], needed),
+  port: lookupProperty('neutron.port', mandatory),
+  segmentation_id: integer({ ...mandatory, constraints: [{ range: { min: 1, max: 4_094 } }] }),
+  segmentation_type: oneOf(['vlan'], mandatory),
 });
 
 const subPortsOf = (properties: ValueMap): ValueMap[] => {
@@ -105,7 +105,7 @@ export const trunk = entityType({
     admin_state_up: boolean(inPlace),
     description: text(inPlace),
     name: text(inPlace),
-    port: found('neutron.port', { ...needed, ...fixed }),
+    port: lookupProperty('neutron.port', { ...mandatory, ...fixed }),
     sub_ports: list(subPort, inPlace),
   },
   attributes: { port_id: 'ID or name of a port used as a parent port.' },

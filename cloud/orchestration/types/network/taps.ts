@@ -1,6 +1,6 @@
 /** Tap-as-a-service. */
 import { entityType } from '../entity.ts';
-import { found, inPlace, needed, oneOf, type Schema, text } from '../schema.ts';
+import { inPlace, lookupProperty, mandatory, oneOf, type Schema, text } from '../schema.ts';
 import type { ResourceType } from '../type.ts';
 
 /** `fields` has the API's names of properties, where they differ. */
@@ -21,12 +21,12 @@ const tapType = (
   });
 
 export const tapTypes: readonly ResourceType[] = [
-  tapType('Service', { port: found('neutron.port', needed) }, { port: 'port_id' }),
+  tapType('Service', { port: lookupProperty('neutron.port', mandatory) }, { port: 'port_id' }),
   tapType(
     'Flow',
     {
-      port: found('neutron.port', needed),
-      tap_service: found('neutron.taas.tap_service', needed),
+      port: lookupProperty('neutron.port', mandatory),
+      tap_service: lookupProperty('neutron.taas.tap_service', mandatory),
       direction: oneOf(['IN', 'OUT', 'BOTH'], { default: 'BOTH' }),
       vlan_filter: text(),
     },

@@ -1,10 +1,10 @@
 /** Swift containers and S3 buckets. */
 import { isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { gone } from '../entity.ts';
-import { boolean, list, map, needed, oneOf, text } from '../schema.ts';
-import { type Act, done, type Resource, type ResourceType } from '../type.ts';
+import { resourceNotFoundFailure } from '../entity.ts';
+import { boolean, list, mandatory, map, oneOf, text } from '../schema.ts';
+import { done, type Resource, type ResourceAction, type ResourceType } from '../type.ts';
 import { adoptContainer, claim, release, sharersOf } from './ownership.ts';
-import { askSwift, type Headers, headersIn, showContainer } from './swift.ts';
+import { callSwift, type Headers, headersIn, showContainer } from './swift.ts';
 
 const metadata = (prefix: string, values: Value | undefined): Headers =>
   Object.fromEntries(
@@ -33,7 +33,7 @@ const shownOf = (resource: Resource) => showContainer(resource, resource.physica
 const common = {
   adopt: adoptContainer,
   check: async (resource) => {
-    if ((await shownOf(resource)) === undefined) throw gone('container');
+    if ((await shownOf(resource)) === undefined) throw resourceNotFoundFailure('container');
     return done();
   },
   attribute: async (resource, name) => {
@@ -64,13 +64,13 @@ const containerHeaders = (properties: ValueMap): Headers => ({
 const accountHeaders = (properties: ValueMap): Headers =>
   metadata('x-account-meta-', properties['X-Account-Meta']);
 
-const createContainer: Act = async (resource) => {
+const createContainer: ResourceAction = async (resource) => {
   const { properties, physicalId, physicalName } = resource;
   const name = physicalId ?? (textOf(properties.name ?? '') || physicalName.replaceAll('/', '-'));
   const news = await claim(resource, name, containerHeaders(properties));
   const headers = accountHeaders(properties);
   if (news.done && Object.keys(headers).length > 0)
-    await askSwift(resource, { method: 'POST', headers });
+    await callSwift(resource, { method: 'POST', headers });
   return news;
 };
 
@@ -155,7 +155,7 @@ export const bucket: ResourceType = {
       ...['Private', 'PublicRead', 'PublicReadWrite', 'AuthenticatedRead'],
       ...['BucketOwnerRead', 'BucketOwnerFullControl'],
     ]),
-    Tags: list(map({ Key: text(needed), Value: text(needed) })),
+    Tags: list(map({ Key: text(mandatory), Value: text(mandatory) })),
     WebsiteConfiguration: map({ ErrorDocument: text(), IndexDocument: text() }),
   },
   attributes: {

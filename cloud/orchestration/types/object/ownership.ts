@@ -8,10 +8,10 @@
  */
 import { Failure } from '#common';
 import { textOf } from '../../template/value.ts';
-import { gone, whileInUse } from '../entity.ts';
+import { resourceNotFoundFailure, whileInUse } from '../entity.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 import {
-  askSwift,
+  callSwift,
   type Headers,
   headersIn,
   listVersions,
@@ -50,10 +50,10 @@ export async function claim(
   }
   const role = present === undefined ? 'created' : (present[mark] ?? 'used');
   const headers = { ...former, ...desired, [mark]: role };
-  const answer = await askSwift(resource, { method: 'PUT', container, headers });
+  const answer = await callSwift(resource, { method: 'PUT', container, headers });
   // Another client created it between the two requests.
   if (present === undefined && answer?.status !== 201)
-    await askSwift(resource, { method: 'POST', container, headers: { [mark]: 'used' } });
+    await callSwift(resource, { method: 'POST', container, headers: { [mark]: 'used' } });
   return done({ data: { overwritten: former } });
 }
 
@@ -61,12 +61,12 @@ export async function claim(
 export async function adoptContainer(resource: Resource): Promise<Progress> {
   const container = resource.physicalId ?? '';
   const present = (await showContainer(resource, container))?.headers;
-  if (present === undefined) throw gone('container');
+  if (present === undefined) throw resourceNotFoundFailure('container');
   const mark = markOf(resource);
   const adoptedMark = textOf(resource.data.mark ?? '');
   const former = adoptedMark.startsWith(markPrefix) ? adoptedMark : mark;
   const headers = { [former]: '', [mark]: present[mark] ?? present[former] ?? 'used' };
-  await askSwift(resource, { method: 'POST', container, headers });
+  await callSwift(resource, { method: 'POST', container, headers });
   return done({ data: { mark } });
 }
 
@@ -86,7 +86,7 @@ export async function release(resource: Resource, { purges, remedy }: Release): 
   const marks = Object.keys(shown.headers).filter((name) => name.startsWith(markPrefix));
   if (shown.headers[mark] !== 'created' || marks.length > 1) {
     const headers = { ...overwritten(resource, container), [mark]: '' };
-    await askSwift(resource, { method: 'POST', container, headers });
+    await callSwift(resource, { method: 'POST', container, headers });
     return done();
   }
   if (!purges && (await listVersions(resource, container, 1)).length > 0) {
@@ -97,7 +97,7 @@ export async function release(resource: Resource, { purges, remedy }: Release): 
   if (count > 0)
     return waiting({ progress: { purged: Number(resource.progress.purged ?? 0) + count } });
   try {
-    await askSwift(resource, { method: 'DELETE', container });
+    await callSwift(resource, { method: 'DELETE', container });
     return done();
   } catch (error) {
     return whileInUse(error, resource);

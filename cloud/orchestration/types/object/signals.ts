@@ -2,11 +2,11 @@
 import { createHmac } from 'node:crypto';
 import { Failure } from '#common';
 import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { gone, refused } from '../entity.ts';
-import { integer, needed, number, text } from '../schema.ts';
+import { refused, resourceNotFoundFailure } from '../entity.ts';
+import { integer, mandatory, number, text } from '../schema.ts';
 import { done, type Resource, type ResourceType, waiting } from '../type.ts';
 import { claim, release } from './ownership.ts';
-import { accountOf, askSwift, listVersions, showContainer, versionQuery } from './swift.ts';
+import { accountOf, callSwift, listVersions, showContainer, versionQuery } from './swift.ts';
 
 const object = 'signal';
 const signalsMax = 1_000;
@@ -33,7 +33,7 @@ export const swiftSignalHandle: ResourceType = {
     });
     if (!news.done) return news;
     const shown = await showContainer(resource, container);
-    if (shown === undefined) throw gone('container');
+    if (shown === undefined) throw resourceNotFoundFailure('container');
     const signed = `PUT\n${expires}\n/v1/${accountOf(resource)}/${container}/${object}`;
     const signature = createHmac('sha256', key).update(signed).digest('hex');
     const query = `temp_url_sig=${signature}&temp_url_expires=${expires}`;
@@ -49,7 +49,7 @@ export const swiftSignalHandle: ResourceType = {
   },
   check: async (resource) => {
     if ((await showContainer(resource, resource.physicalId ?? '')) === undefined)
-      throw gone('container');
+      throw resourceNotFoundFailure('container');
     return done();
   },
   reference: ({ data }) => data.endpoint ?? null,
@@ -83,7 +83,7 @@ async function bodiesOf(resource: Resource): Promise<Record<string, string>> {
     const query = versionQuery(version);
     const body =
       at(known, query) ??
-      (await askSwift(resource, { method: 'GET', container, object, query }))?.text;
+      (await callSwift(resource, { method: 'GET', container, object, query }))?.text;
     if (body !== undefined) bodies[query] = textOf(body);
   }
   return bodies;
@@ -117,8 +117,8 @@ export const swiftSignal: ResourceType = {
   name: 'OS::Heat::SwiftSignal',
   properties: {
     count: integer({ default: 1, constraints: [{ range: { min: 1, max: signalsMax } }] }),
-    handle: text(needed),
-    timeout: number({ ...needed, constraints: [{ range: { min: 1, max: 43_200 } }] }),
+    handle: text(mandatory),
+    timeout: number({ ...mandatory, constraints: [{ range: { min: 1, max: 43_200 } }] }),
   },
   attributes: { data: 'The data of the signals by their ids, as JSON text.' },
   adopts: false,

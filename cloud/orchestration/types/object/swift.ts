@@ -12,7 +12,7 @@ export interface SwiftRequest extends Pick<ServiceRequest, 'method' | 'headers'>
   readonly query?: string;
 }
 
-export interface SwiftAnswer {
+export interface SwiftResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
@@ -26,10 +26,10 @@ export const headersIn = (value: Value | undefined): Headers =>
 
 export const accountOf = ({ stack }: Resource): string => `AUTH_${stack.projectId}`;
 
-export async function askSwift(
+export async function callSwift(
   resource: Resource,
   { container, object, query, ...request }: SwiftRequest,
-): Promise<SwiftAnswer | undefined> {
+): Promise<SwiftResponse | undefined> {
   // Such a name would address the account or an object. Adoption data can contain any name.
   if (container === '' || container?.includes('/'))
     throw refused(`"${container}" is not a container name: it is empty or contains a slash`);
@@ -46,7 +46,7 @@ export async function askSwift(
 }
 
 export const showContainer = (resource: Resource, container: string) =>
-  askSwift(resource, { method: 'GET', container, query: 'limit=0' });
+  callSwift(resource, { method: 'GET', container, query: 'limit=0' });
 
 /** Lists the first objects with their versions and delete markers, newest version first. */
 export async function listVersions(
@@ -55,7 +55,7 @@ export async function listVersions(
   limit: number,
 ): Promise<ValueMap[]> {
   const query = `versions&format=json&limit=${limit}`;
-  const answer = await askSwift(resource, { method: 'GET', container, query });
+  const answer = await callSwift(resource, { method: 'GET', container, query });
   const entries = JSON.parse(answer?.text || '[]') as Value;
   return mapsIn(entries);
 }
@@ -66,13 +66,17 @@ export const versionQuery = ({ version_id: id = 'null' }: ValueMap): string =>
 const purgedAtOnce = 16;
 const purgedPerStep = 256;
 
-export async function purgeSome(resource: Resource, container: string, { headers }: SwiftAnswer) {
+export async function purgeSome(resource: Resource, container: string, { headers }: SwiftResponse) {
   // Otherwise each deletion would move an object out of, or into, the archive container.
   if ('x-versions-location' in headers || 'x-history-location' in headers)
-    await askSwift(resource, { method: 'POST', container, headers: { 'x-versions-location': '' } });
+    await callSwift(resource, {
+      method: 'POST',
+      container,
+      headers: { 'x-versions-location': '' },
+    });
   const entries = await listVersions(resource, container, purgedPerStep);
   const remove = (entry: ValueMap) =>
-    askSwift(resource, {
+    callSwift(resource, {
       method: 'DELETE',
       container,
       object: textOf(entry.name ?? ''),

@@ -1,8 +1,8 @@
 /** Containers of the key manager: named references to secrets. */
 import { isList, isMap, mapsIn, textOf, type ValueMap } from '../../template/value.ts';
-import { list, map, needed, type Schema, text } from '../schema.ts';
+import { list, mandatory, map, type Schema, text } from '../schema.ts';
 import { done, type ResourceType } from '../type.ts';
-import { actsOf, get, service } from './references.ts';
+import { get, keyManagerActions, service } from './references.ts';
 
 /** `private_key_ref` is the member `private_key`. */
 const membersOf = ({ name: _, secrets, ...references }: ValueMap): ValueMap[] => [
@@ -17,7 +17,7 @@ const membersOf = ({ name: _, secrets, ...references }: ValueMap): ValueMap[] =>
 ];
 
 const containerType = (name: string, type: string, members: Schema): ResourceType => ({
-  ...actsOf('container'),
+  ...keyManagerActions('container'),
   name,
   properties: { name: text(), ...members },
   attributes: {
@@ -51,7 +51,7 @@ const privateKey = { private_key_passphrase_ref: text(), private_key_ref: text()
 
 export const secretContainers: readonly ResourceType[] = [
   containerType('OS::Barbican::GenericContainer', 'generic', {
-    secrets: list(map({ name: text(needed), ref: text(needed) })),
+    secrets: list(map({ name: text(mandatory), ref: text(mandatory) })),
   }),
   containerType('OS::Barbican::RSAContainer', 'rsa', { ...privateKey, public_key_ref: text() }),
   containerType('OS::Barbican::CertificateContainer', 'certificate', {

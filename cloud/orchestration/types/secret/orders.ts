@@ -1,18 +1,18 @@
 /** Orders: keys that the key manager generates. */
 import { mapsIn, textOf } from '../../template/value.ts';
 import { inError } from '../entity.ts';
-import { integer, needed, oneOf, text, unsupported } from '../schema.ts';
+import { integer, mandatory, oneOf, text, unsupported } from '../schema.ts';
 import { done, type ResourceType, waiting } from '../type.ts';
-import { actsOf, get, pathOf, service } from './references.ts';
+import { get, keyManagerActions, pathOf, service } from './references.ts';
 
 const ofCertificates = text(unsupported('the key manager issues no certificates'));
 
 export const order: ResourceType = {
-  ...actsOf('order'),
+  ...keyManagerActions('order'),
   name: 'OS::Barbican::Order',
   properties: {
-    algorithm: text(needed),
-    bit_length: integer(needed),
+    algorithm: text(mandatory),
+    bit_length: integer(mandatory),
     ca_id: ofCertificates,
     expiration: text(),
     mode: text(),
@@ -24,7 +24,7 @@ export const order: ResourceType = {
     request_type: ofCertificates,
     source_container_ref: ofCertificates,
     subject_dn: ofCertificates,
-    type: oneOf(['key', 'asymmetric'], needed),
+    type: oneOf(['key', 'asymmetric'], mandatory),
   },
   attributes: {
     certificate: 'Null: the key manager issues no certificates.',

@@ -1,6 +1,6 @@
 /** Requests for containers and orders, which are named by URL. Deletion leaves their secrets. */
 import { textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { gone } from '../entity.ts';
+import { resourceNotFoundFailure } from '../entity.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
 export const service = 'key_manager';
@@ -14,11 +14,11 @@ export async function get(
   reference: Value | undefined = resource.physicalId,
 ): Promise<ValueMap> {
   const shown = await resource.get(service, pathOf(`${what}s`, reference));
-  if (shown === undefined) throw gone(what);
+  if (shown === undefined) throw resourceNotFoundFailure(what);
   return shown;
 }
 
-export const actsOf = (what: 'container' | 'order') =>
+export const keyManagerActions = (what: 'container' | 'order') =>
   ({
     remove: async (resource) => {
       if (resource.physicalId !== undefined)

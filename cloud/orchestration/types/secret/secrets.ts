@@ -1,6 +1,6 @@
 /** Secrets of the key manager. */
 import { at, textOf, type ValueMap } from '../../template/value.ts';
-import { gone } from '../entity.ts';
+import { resourceNotFoundFailure } from '../entity.ts';
 import { integer, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
@@ -52,7 +52,7 @@ export const secret: ResourceType = {
     return done();
   },
   check: async (resource) => {
-    if ((await secretOf(resource)) === undefined) throw gone('secret');
+    if ((await secretOf(resource)) === undefined) throw resourceNotFoundFailure('secret');
     return done();
   },
   attribute: async (resource, name) => {

@@ -1,8 +1,8 @@
 /** QoS specs of volumes, and their association with volume types. */
 import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { gone, idOf } from '../entity.ts';
-import { found, inPlace, list, map, needed, text } from '../schema.ts';
-import { type Act, done, type Resource, type ResourceType, waiting } from '../type.ts';
+import { idOf, resourceNotFoundFailure } from '../entity.ts';
+import { inPlace, list, lookupProperty, mandatory, map, text } from '../schema.ts';
+import { done, type Resource, type ResourceAction, type ResourceType, waiting } from '../type.ts';
 
 const service = 'volume';
 const pathOf = (id: Value | undefined) => `/qos-specs/${encodeURIComponent(textOf(id ?? ''))}`;
@@ -19,7 +19,7 @@ async function show(resource: Resource): Promise<ValueMap | undefined> {
 
 export const qosSpecs: ResourceType = {
   name: 'OS::Cinder::QoSSpecs',
-  properties: { name: text(), specs: map(undefined, { ...needed, ...inPlace }) },
+  properties: { name: text(), specs: map(undefined, { ...mandatory, ...inPlace }) },
   attributes: {},
   show,
   create: async (resource) => {
@@ -45,7 +45,7 @@ export const qosSpecs: ResourceType = {
     return done();
   },
   check: async (resource) => {
-    if ((await show(resource)) === undefined) throw gone('QoS spec');
+    if ((await show(resource)) === undefined) throw resourceNotFoundFailure('QoS spec');
     return done();
   },
 };
@@ -69,7 +69,7 @@ async function disassociate(resource: Resource, types: readonly string[]): Promi
 }
 
 /** A volume type has at most one QoS spec, so a replacement takes its predecessor's types. */
-const associate: Act = async (resource) => {
+const associate: ResourceAction = async (resource) => {
   const [desired, known] = [idsIn(resource.properties.volume_types), idsIn(resource.data.types)];
   if (resource.physicalId === undefined || desired.some((id) => !known.includes(id))) {
     const physicalId = `${textOf(resource.properties.qos_specs ?? '')}:volume_types`;
@@ -82,7 +82,7 @@ const associate: Act = async (resource) => {
     const path = `${pathOf(other)}/disassociate?vol_type_id=${id}`;
     if (other && resource.predecessors.length > 0) await resource.get(service, path);
     if ((await getBelow(resource, `associate?vol_type_id=${id}`)) === undefined)
-      throw gone('QoS spec');
+      throw resourceNotFoundFailure('QoS spec');
   }
   const dropped = known.filter((id) => !desired.includes(id));
   await disassociate(resource, dropped);
@@ -93,8 +93,8 @@ export const qosAssociation: ResourceType = {
   name: 'OS::Cinder::QoSAssociation',
   link: 'shared',
   properties: {
-    qos_specs: found('cinder.qos_specs', needed),
-    volume_types: list(found('cinder.vtype'), { ...needed, ...inPlace }),
+    qos_specs: lookupProperty('cinder.qos_specs', mandatory),
+    volume_types: list(lookupProperty('cinder.vtype'), { ...mandatory, ...inPlace }),
   },
   attributes: {},
   create: associate,

@@ -10,9 +10,9 @@ import {
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
-import { driftBetween, givenOf } from '../drift.ts';
-import { inError, retirementQuery, unready } from '../entity.ts';
-import { boolean, found, inPlace, integer, map, needed, text } from '../schema.ts';
+import { driftBetween, pickProperties } from '../drift.ts';
+import { inError, resourceNotReady, retirementQuery } from '../entity.ts';
+import { boolean, inPlace, integer, lookupProperty, mandatory, map, text } from '../schema.ts';
 import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 import { backUpVolume, restoredVolume } from './volume-backup.ts';
 
@@ -37,7 +37,8 @@ async function until(
   const more = id === undefined ? {} : { physicalId: id };
   if (statuses.includes(status)) return done(more);
   // These errors leave the contents intact.
-  if (status === 'error_extending' || status === 'error_deleting') throw unready('volume', status);
+  if (status === 'error_extending' || status === 'error_deleting')
+    throw resourceNotReady('volume', status);
   if (status === 'gone' || status === 'deleted' || status.startsWith('error'))
     throw inError(`The volume is ${status}. See \`openstack volume message list\` for the cause`);
   return waiting(more);
@@ -173,18 +174,18 @@ async function update(resource: Resource): Promise<Progress> {
 
 const volumeProperties = {
   availability_zone: text(),
-  backup_id: found('cinder.backup', inPlace),
+  backup_id: lookupProperty('cinder.backup', inPlace),
   description: text(inPlace),
-  image: found('glance.image', { formerly: ['imageRef'] }),
+  image: lookupProperty('glance.image', { formerly: ['imageRef'] }),
   metadata: map(undefined, { ...inPlace, default: {} }),
   multiattach: boolean({ default: false }),
   name: text(inPlace),
   read_only: boolean(inPlace),
   scheduler_hints: map(),
   size: integer({ ...inPlace, constraints: [{ range: { min: 1 } }] }),
-  snapshot_id: found('cinder.snapshot'),
-  source_volid: found('cinder.volume'),
-  volume_type: found('cinder.vtype', inPlace),
+  snapshot_id: lookupProperty('cinder.snapshot'),
+  source_volid: lookupProperty('cinder.volume'),
+  volume_type: lookupProperty('cinder.vtype', inPlace),
 };
 
 export const volume: ResourceType = {
@@ -262,7 +263,7 @@ export const volume: ResourceType = {
       resource.properties,
       (await volumeOf(resource)) ?? {},
       (properties) => ({
-        ...givenOf(properties, ['name', 'description']),
+        ...pickProperties(properties, ['name', 'description']),
         metadata: metadataOf(properties),
       }),
     ),
@@ -328,9 +329,9 @@ export const volumeAttachment: ResourceType = {
   name: 'OS::Cinder::VolumeAttachment',
   link: 'exclusive',
   properties: {
-    instance_uuid: text({ ...needed, ...inPlace }),
+    instance_uuid: text({ ...mandatory, ...inPlace }),
     mountpoint: text(inPlace),
-    volume_id: found('cinder.volume', { ...needed, ...inPlace }),
+    volume_id: lookupProperty('cinder.volume', { ...mandatory, ...inPlace }),
   },
   attributes: {},
   create: attach,

@@ -4,8 +4,8 @@ import { isFailure } from '#common';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { setWorked, visibleRow } from '../../rows.ts';
-import { sayStatus, statusSaid } from '../../status/said-status.ts';
+import { setOperationColumns, visibleRow } from '../../rows.ts';
+import { overrideStatus, parseStatusOverride } from '../../status/said-status.ts';
 import { unmanage } from '../manage/manage-volumes.ts';
 import { poolOf } from '../volume-views.ts';
 import { beginDelete } from '../volumes.ts';
@@ -32,10 +32,12 @@ export function adminActions(core: VolumeCore): readonly Action[] {
           });
         // `attach_status` is derived and volumes never migrate, so both fields are ignored.
         if (!status) return accepted;
-        const override = statusSaid('volume', status);
+        const override = parseStatusOverride('volume', status);
         if (override === 'available') await recheckVolume(core, volume.id);
         else
-          await core.change((transaction) => sayStatus(transaction, 'volume', volume.id, override));
+          await core.change((transaction) =>
+            overrideStatus(transaction, 'volume', volume.id, override),
+          );
         return accepted;
       },
     }),
@@ -94,7 +96,7 @@ export function adminActions(core: VolumeCore): readonly Action[] {
 async function recheckVolume(core: VolumeCore, id: string): Promise<void> {
   const there = await isThere(core, id);
   await core.change((transaction) =>
-    setWorked(transaction, 'volume', id, {
+    setOperationColumns(transaction, 'volume', id, {
       made: there ? 1 : 0,
       failure: there ? null : 'The volume is not in the store.',
       said_status: null,

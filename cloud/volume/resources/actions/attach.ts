@@ -13,7 +13,7 @@ import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import type { AttachmentRow, VolumeRow } from '../../tables.ts';
-import { factsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-facts.ts';
 import { connector, connectorOf } from '../attachments.ts';
 import { type Action, accepted, action } from './action.ts';
 
@@ -30,7 +30,7 @@ export function attachActions(core: VolumeCore): readonly Action[] {
   const move = async (volume: VolumeRow, from: readonly string[], to: string) => {
     const rows = (await own(volume)).filter((row) => from.includes(row.stage));
     if (rows.length === 0) {
-      const { status } = await factsOf(core.db, volume);
+      const { status } = await volumeDetailsOf(core.db, volume);
       throw volumeFailure('invalid-volume', {
         why: `Volume ${volume.id} is ${status}, which does not allow this action. Check its attachments and retry.`,
       });

@@ -4,15 +4,15 @@ import { flagOf, parameter, type Request } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { hold, refuseTooLarge, volumeAmounts } from '../../quotas.ts';
+import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
 import { visibleRow } from '../../rows.ts';
-import { begin } from '../../status/operations.ts';
+import { beginRowOperation } from '../../status/operations.ts';
 import { snapshotStatus } from '../../status/status.ts';
 import type { VolumeRow } from '../../tables.ts';
-import { factsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-facts.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
 import { restoreVolume } from '../discarded.ts';
-import { refuseCopied } from '../volumes.ts';
+import { refuseWhileCloning } from '../volumes.ts';
 import { type Action, accepted, action } from './action.ts';
 
 export function changeActions(core: VolumeCore): readonly Action[] {
@@ -56,7 +56,7 @@ export function changeActions(core: VolumeCore): readonly Action[] {
       policy: 'volume:update_readonly_flag',
       body: Type.Object({ readonly: fields.flag }),
       run: async (_request, volume, { readonly }) => {
-        const { status } = await factsOf(core.db, volume);
+        const { status } = await volumeDetailsOf(core.db, volume);
         // Clients send this right after the create request, so it need not wait for the volume.
         if (!['available', 'creating', 'downloading'].includes(status))
           throw volumeFailure('invalid-volume', {
@@ -86,7 +86,7 @@ async function beginExtend(
 ): Promise<void> {
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
-    const { status } = await factsOf(transaction, volume);
+    const { status } = await volumeDetailsOf(transaction, volume);
     const attached = status === 'in-use' && request.version.minor >= 42;
     if (status !== 'available' && !attached)
       throw volumeFailure('invalid-volume', {
@@ -103,11 +103,11 @@ async function beginExtend(
         why: `New size for extend must be greater than current size. (current: ${fromGib}, extended: ${toGib}).`,
       });
     // The volume would outgrow its pending clone.
-    await refuseCopied(transaction, 'source_volid', volumeId);
+    await refuseWhileCloning(transaction, 'source_volid', volumeId);
     await refuseTooLarge(core, volume.project_id, toGib, transaction);
     const amounts = volumeAmounts(await typeNameOf(transaction, volume.type_id), toGib);
-    await hold(core, transaction, volume.project_id, volumeId, amounts);
-    await begin(core, transaction, request, {
+    await reserveVolumeQuota(core, transaction, volume.project_id, volumeId, amounts);
+    await beginRowOperation(core, transaction, request, {
       table: 'volume',
       id: volumeId,
       kind: 'volume.extend',
@@ -138,12 +138,12 @@ async function beginRevert(core: VolumeCore, request: Request, snapshotId: strin
       throw volumeFailure('refused', {
         why: `Can't revert volume ${volumeId} to its latest snapshot ${snapshotId}. The volume size must be equal to the snapshot size.`,
       });
-    const { status } = await factsOf(transaction, volume);
+    const { status } = await volumeDetailsOf(transaction, volume);
     if (status !== 'available' || snapshotStatus(latest) !== 'available')
       throw volumeFailure('refused-conflict', {
         why: `Can't revert volume ${volumeId}: volume and snapshot must be available.`,
       });
-    await begin(core, transaction, request, {
+    await beginRowOperation(core, transaction, request, {
       table: 'volume',
       id: volumeId,
       kind: 'volume.revert',

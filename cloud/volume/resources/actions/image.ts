@@ -9,9 +9,9 @@ import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseReimage, reimageInput } from '../../reimage.ts';
 import { visibleRow } from '../../rows.ts';
-import { begin } from '../../status/operations.ts';
+import { beginRowOperation } from '../../status/operations.ts';
 import type { VolumeRow } from '../../tables.ts';
-import { factsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-facts.ts';
 import { findImage } from '../create-volume.ts';
 import { type Action, accepted, action } from './action.ts';
 
@@ -125,14 +125,14 @@ async function upload(
     throw volumeFailure('refused', {
       why: 'An encrypted volume can only be uploaded as a raw image. Set disk_format to raw.',
     });
-  const { status, type } = await factsOf(core.db, volume);
+  const { status, type } = await volumeDetailsOf(core.db, volume);
   if (status !== 'available' && !(status === 'in-use' && force))
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} status must be available${force ? ' or in-use' : ''}, but current status is: ${status}.`,
     });
   const imageId = await createImage(core, request, image);
   await core.change((transaction) =>
-    begin(core, transaction, request, {
+    beginRowOperation(core, transaction, request, {
       table: 'volume',
       id: volume.id,
       kind: 'volume.upload',
@@ -183,7 +183,7 @@ async function beginReimage(
   const image = await findImage(core, request, imageId);
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
-    const { status } = await factsOf(transaction, volume);
+    const { status } = await volumeDetailsOf(transaction, volume);
     const fits =
       status === 'available' || status === 'error' || (reserved && status === 'reserved');
     if (!fits)
@@ -191,7 +191,7 @@ async function beginReimage(
         why: `Volume ${volumeId} status must be available, error${reserved ? ' or reserved' : ''} to reimage, but current status is: ${status}.`,
       });
     await refuseReimage(transaction, volume, image);
-    await begin(core, transaction, request, {
+    await beginRowOperation(core, transaction, request, {
       table: 'volume',
       id: volumeId,
       kind: 'volume.reimage',

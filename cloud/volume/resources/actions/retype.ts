@@ -6,15 +6,15 @@ import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseWithoutTarget } from '../../mirrors/mirror-rules.ts';
-import { hold, volumeAmounts } from '../../quotas.ts';
+import { reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
 import { visibleRow } from '../../rows.ts';
 import { typeAllowsMultiattach } from '../../specs.ts';
-import { begin } from '../../status/operations.ts';
+import { beginRowOperation } from '../../status/operations.ts';
 import type { VolumeRow } from '../../tables.ts';
-import { factsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-facts.ts';
 import { encryptionOf } from '../types/type-encryption.ts';
 import { visibleType } from '../types/types.ts';
-import { refuseCopied } from '../volumes.ts';
+import { refuseWhileCloning } from '../volumes.ts';
 import { type Action, accepted, action } from './action.ts';
 
 export function retypeActions(core: VolumeCore): readonly Action[] {
@@ -56,7 +56,7 @@ async function beginRetype(
   await refuseWithoutTarget(core, type);
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
-    const { status, type: before } = await factsOf(transaction, volume);
+    const { status, type: before } = await volumeDetailsOf(transaction, volume);
     refuseUnlessThere(volume, status, 'retype');
     if (before === undefined || before.id === type.id)
       throw volumeFailure('invalid-input', {
@@ -72,8 +72,8 @@ async function beginRetype(
     if (converts) await refuseUnlessCopied(transaction, volume, status, input.mayCopy);
     // During the retype, the volume counts against both types' quotas.
     const amounts = volumeAmounts(type.name, volume.size_gib);
-    await hold(core, transaction, volume.project_id, volumeId, amounts);
-    await begin(core, transaction, request, {
+    await reserveVolumeQuota(core, transaction, volume.project_id, volumeId, amounts);
+    await beginRowOperation(core, transaction, request, {
       table: 'volume',
       id: volumeId,
       kind: 'volume.retype',
@@ -108,19 +108,19 @@ async function refuseUnlessCopied(
   const snapshot = await findRow(transaction, 'volume_snapshot', { volume_id: volume.id }, ['id']);
   if (snapshot !== undefined)
     throw volumeFailure('invalid-volume', { why: 'Volume must not have snapshots.' });
-  await refuseCopied(transaction, 'source_volid', volume.id);
+  await refuseWhileCloning(transaction, 'source_volid', volume.id);
 }
 
 async function beginRekey(core: VolumeCore, request: Request, volumeId: string): Promise<void> {
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
-    const { status } = await factsOf(transaction, volume);
+    const { status } = await volumeDetailsOf(transaction, volume);
     refuseUnlessThere(volume, status, 'rotate its key');
     if (volume.encryption_key_id === null)
       throw volumeFailure('invalid-volume', {
         why: `Volume ${volumeId} is not encrypted. Retype it to an encrypted type first.`,
       });
-    await begin(core, transaction, request, {
+    await beginRowOperation(core, transaction, request, {
       table: 'volume',
       id: volumeId,
       kind: 'volume.rekey',

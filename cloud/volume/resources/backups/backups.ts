@@ -21,17 +21,17 @@ import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { holdKey } from '../../key-holders.ts';
 import { listRows, type Page } from '../../listing.ts';
-import { backupAmounts, hold } from '../../quotas.ts';
-import { setWorked, targetOf, visibleRow } from '../../rows.ts';
-import { begin } from '../../status/operations.ts';
-import { sayStatus } from '../../status/said-status.ts';
-import { follow, relabel } from '../../status/usage.ts';
+import { backupAmounts, reserveVolumeQuota } from '../../quotas.ts';
+import { setOperationColumns, targetOf, visibleRow } from '../../rows.ts';
+import { beginRowOperation } from '../../status/operations.ts';
+import { overrideStatus } from '../../status/said-status.ts';
+import { recordVolumeUsage, relabel } from '../../status/usage.ts';
 import type { BackupRow } from '../../tables.ts';
 import { atLeast } from '../../versions.ts';
 import { pageReply } from '../../views.ts';
-import { parseRecord, sharersOf } from '../../workflows/backup-records.ts';
+import { backupsSharingContainer, parseRecord } from '../../workflows/backup-records.ts';
 import { backupDetail, backupSummary, readDependents } from './backup-views.ts';
-import { beginBackup, checkPlace, createBackupBody } from './create-backup.ts';
+import { beginBackup, checkBackupContainer, createBackupBody } from './create-backup.ts';
 import { beginRestore } from './restore-backup.ts';
 
 /** Segments separated by slashes. None may be empty, `.` or `..`. */
@@ -205,13 +205,13 @@ export async function beginBackupDelete(
     throw volumeFailure('invalid-backup', { why: 'Backup status must be available or error' });
   const child = await findRow(transaction, 'volume_backup', { parent_id: row.id }, ['id']);
   // Imported backups have no parent row, but may still need this one's objects.
-  const others = await sharersOf(transaction, row);
+  const others = await backupsSharingContainer(transaction, row);
   const own = row.record_json === null ? undefined : parseRecord(row.record_json).prefix;
   if (child !== undefined || others.some(({ chain }) => own !== undefined && chain.includes(own)))
     throw volumeFailure('invalid-backup', {
       why: 'Incremental backups exist for this backup.',
     });
-  await begin(core, transaction, request, {
+  await beginRowOperation(core, transaction, request, {
     table: 'volume_backup',
     id: row.id,
     kind: 'backup.delete',
@@ -240,10 +240,10 @@ async function backupAction(
     const input: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
     if (name === 'os-force_delete')
       return beginBackupDelete(core, transaction, request, row, { force: true });
-    await sayStatus(transaction, 'volume_backup', row.id, input);
+    await overrideStatus(transaction, 'volume_backup', row.id, input);
     // A backup exists if it has a record.
     const made = row.record_json === null ? 0 : 1;
-    await setWorked(transaction, 'volume_backup', row.id, { made });
+    await setOperationColumns(transaction, 'volume_backup', row.id, { made });
   });
   return { status: 202 };
 }
@@ -322,9 +322,9 @@ async function importRecord(
     const present = await findRow(transaction, 'volume_backup', { id: row.id }, ['id']);
     if (present !== undefined)
       throw volumeFailure('invalid-backup', { why: `Backup already exists in database.` });
-    await hold(core, transaction, projectId, row.id, backupAmounts(row.size_gib));
+    await reserveVolumeQuota(core, transaction, projectId, row.id, backupAmounts(row.size_gib));
     await insertRows(transaction, 'volume_backup', row);
-    await follow(core, transaction, 'backup', row.id);
+    await recordVolumeUsage(core, transaction, 'backup', row.id);
   });
   await holdKey(core, keyId, { kind: 'backups', id: row.id });
   return row;
@@ -365,7 +365,7 @@ async function containerOf(
   let refusal: unknown;
   for (const name of new Set([container, bucket])) {
     try {
-      checkPlace(core, projectId, name);
+      checkBackupContainer(core, projectId, name);
       const store = core.backups.open(projectId, name);
       for (const prefix of [...record.chain, record.prefix]) await store.get(`${prefix}/manifest`);
       return name;

@@ -2,19 +2,19 @@
 import Type, { type Static } from 'typebox';
 import { closedObject } from '#cloud/api';
 import { isFailure } from '#common';
-import { keptOf } from '../../backed-up-volume.ts';
+import { backupAttributesOf } from '../../backed-up-volume.ts';
 import { callerOf, flagOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { backupAmounts, hold } from '../../quotas.ts';
+import { backupAmounts, reserveVolumeQuota } from '../../quotas.ts';
 import { visibleRow } from '../../rows.ts';
-import { begin, take } from '../../status/operations.ts';
+import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import { snapshotStatus } from '../../status/status.ts';
-import { follow } from '../../status/usage.ts';
+import { recordVolumeUsage } from '../../status/usage.ts';
 import type { BackupRow } from '../../tables.ts';
 import { atLeast } from '../../versions.ts';
-import { factsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-facts.ts';
 
 export const createBackupBody = closedObject({
   backup: closedObject({
@@ -38,10 +38,10 @@ export async function beginBackup(
 ): Promise<BackupRow> {
   const force = flagOf(spec.force, 'force');
   const first = await visibleRow(core.db, request, 'volume', spec.volume_id);
-  if (spec.container) checkPlace(core, first.project_id, spec.container);
+  if (spec.container) checkBackupContainer(core, first.project_id, spec.container);
   return await core.changeOf(first.project_id, async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', spec.volume_id);
-    const { status } = await factsOf(transaction, volume);
+    const { status } = await volumeDetailsOf(transaction, volume);
     const fromSnapshot = spec.snapshot_id !== undefined && spec.snapshot_id !== null;
     if (status !== 'available' && !(status === 'in-use' && (force || fromSnapshot)))
       throw volumeFailure('invalid-volume', {
@@ -53,7 +53,7 @@ export async function beginBackup(
       : undefined;
     // An incremental backup must be in its parent's container.
     const container = spec.container || (parent?.container ?? core.settings.backupContainer);
-    if (!spec.container) checkPlace(core, volume.project_id, container);
+    if (!spec.container) checkBackupContainer(core, volume.project_id, container);
     const now = core.clock.nowUs();
     const id = core.newId();
     const row: BackupRow = {
@@ -73,7 +73,7 @@ export async function beginBackup(
       ),
       record_json: null,
       encryption_key_id: volume.encryption_key_id,
-      volume_json: keptOf(volume),
+      volume_json: backupAttributesOf(volume),
       zone: core.settings.zone,
       data_at_us: snapshot?.created_at_us ?? now,
       created_at_us: now,
@@ -87,10 +87,10 @@ export async function beginBackup(
       throw volumeFailure('invalid-backup', {
         why: `the parent backup is stored in container ${parent.container}. Use that container, or create a full backup.`,
       });
-    await hold(core, transaction, row.project_id, id, backupAmounts(row.size_gib));
+    await reserveVolumeQuota(core, transaction, row.project_id, id, backupAmounts(row.size_gib));
     await transaction.insertInto('volume_backup').values(row).execute();
-    await follow(core, transaction, 'backup', row.id);
-    const operationId = await begin(core, transaction, request, {
+    await recordVolumeUsage(core, transaction, 'backup', row.id);
+    const operationId = await beginRowOperation(core, transaction, request, {
       table: 'volume_backup',
       id,
       kind: 'backup.create',
@@ -99,12 +99,12 @@ export async function beginBackup(
       projectId: row.project_id,
     });
     // The backup reads the pin, so a guest can keep writing.
-    await take(transaction, 'volume', volume.id, operationId, 'volume.backup');
+    await lockRowForOperation(transaction, 'volume', volume.id, operationId, 'volume.backup');
     return { ...row, operation_id: operationId, operation_kind: 'backup.create' };
   });
 }
 
-export function checkPlace(core: VolumeCore, projectId: string, container: string): void {
+export function checkBackupContainer(core: VolumeCore, projectId: string, container: string): void {
   try {
     core.backups.check(projectId, container);
   } catch (error) {

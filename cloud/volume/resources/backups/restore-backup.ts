@@ -5,14 +5,14 @@ import { restoredColumns, restoredNames } from '../../backed-up-volume.ts';
 import { callerOf, projectOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
-import { hold, refuseTooLarge, volumeAmounts } from '../../quotas.ts';
+import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
 import { visibleRow } from '../../rows.ts';
-import { begin, take } from '../../status/operations.ts';
-import { follow } from '../../status/usage.ts';
+import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
+import { recordVolumeUsage } from '../../status/usage.ts';
 import type { BackupRow, VolumeRow } from '../../tables.ts';
-import { factsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-facts.ts';
 import { defaultType } from '../types/types.ts';
-import { refuseCopied } from '../volumes.ts';
+import { refuseWhileCloning } from '../volumes.ts';
 
 export async function beginRestore(
   core: VolumeCore,
@@ -55,10 +55,16 @@ export async function beginRestore(
     ...(spec.name ? {} : restoredNames(backup.volume_json)),
   };
   await core.changeOf(projectId, async (transaction) => {
-    await hold(core, transaction, projectId, row.id, volumeAmounts(type.name, row.size_gib));
+    await reserveVolumeQuota(
+      core,
+      transaction,
+      projectId,
+      row.id,
+      volumeAmounts(type.name, row.size_gib),
+    );
     await insertRows(transaction, 'volume', row);
-    await follow(core, transaction, 'volume', row.id);
-    await begin(core, transaction, request, {
+    await recordVolumeUsage(core, transaction, 'volume', row.id);
+    await beginRowOperation(core, transaction, request, {
       table: 'volume',
       id: row.id,
       kind: 'volume.restore',
@@ -78,7 +84,7 @@ async function overwrite(
 ): Promise<VolumeRow> {
   return await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
-    const { status } = await factsOf(transaction, volume);
+    const { status } = await volumeDetailsOf(transaction, volume);
     if (status !== 'available')
       throw volumeFailure('invalid-volume', { why: 'Volume to be restored to must be available' });
     if (backup.size_gib > volume.size_gib)
@@ -86,8 +92,8 @@ async function overwrite(
         why: `volume size ${volume.size_gib} is too small to restore backup of size ${backup.size_gib}.`,
       });
     await refuseWithSnapshots(transaction, volumeId);
-    await refuseCopied(transaction, 'source_volid', volumeId);
-    const operationId = await begin(core, transaction, request, {
+    await refuseWhileCloning(transaction, 'source_volid', volumeId);
+    const operationId = await beginRowOperation(core, transaction, request, {
       table: 'volume',
       id: volumeId,
       kind: 'volume.restore',
@@ -95,7 +101,13 @@ async function overwrite(
       input: { backupId: backup.id, volumeId },
       projectId: volume.project_id,
     });
-    await take(transaction, 'volume_backup', backup.id, operationId, 'backup.restore');
+    await lockRowForOperation(
+      transaction,
+      'volume_backup',
+      backup.id,
+      operationId,
+      'backup.restore',
+    );
     return volume;
   });
 }

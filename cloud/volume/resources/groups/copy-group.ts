@@ -6,11 +6,11 @@ import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseMirror } from '../../mirrors/mirror-rules.ts';
-import { hold, volumeAmounts } from '../../quotas.ts';
+import { reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
 import { visibleRow } from '../../rows.ts';
-import { begin } from '../../status/operations.ts';
+import { beginRowOperation } from '../../status/operations.ts';
 import { groupSnapshotStatus } from '../../status/status.ts';
-import { follow } from '../../status/usage.ts';
+import { recordVolumeUsage } from '../../status/usage.ts';
 import type { GroupRow, VolumeRow } from '../../tables.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
 import type { CreateInput } from '../../workflows/create-volume.ts';
@@ -44,7 +44,7 @@ export async function copyVolumes(
     source_group_id: spec.source_group_id ?? null,
   });
   await core.changeOf(row.project_id, async (transaction) => {
-    await hold(core, transaction, row.project_id, row.id, { groups: 1 });
+    await reserveVolumeQuota(core, transaction, row.project_id, row.id, { groups: 1 });
     await insertRows(transaction, 'volume_group', row);
     for (const copy of copies) await beginCopy(core, transaction, request, row, copy);
   });
@@ -126,10 +126,10 @@ async function beginCopy(
     ...copy.row,
   };
   const amounts = volumeAmounts(await typeNameOf(transaction, row.type_id), row.size_gib);
-  await hold(core, transaction, row.project_id, row.id, amounts);
+  await reserveVolumeQuota(core, transaction, row.project_id, row.id, amounts);
   await insertRows(transaction, 'volume', row);
-  await follow(core, transaction, 'volume', row.id);
-  await begin(core, transaction, request, {
+  await recordVolumeUsage(core, transaction, 'volume', row.id);
+  await beginRowOperation(core, transaction, request, {
     table: 'volume',
     id: row.id,
     kind: 'volume.create',

@@ -6,13 +6,13 @@ import type { Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseMirror } from '../../mirrors/mirror-rules.ts';
-import { hold } from '../../quotas.ts';
+import { reserveVolumeQuota } from '../../quotas.ts';
 import { findRow, visibleRow } from '../../rows.ts';
-import { unfitSpec } from '../../specs.ts';
+import { findUnmetSpec } from '../../specs.ts';
 import { refuseConnected } from '../../status/connected.ts';
-import { begin, take } from '../../status/operations.ts';
+import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import type { GroupRow, VolumeRow } from '../../tables.ts';
-import { factsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-facts.ts';
 import { visibleType } from '../types/types.ts';
 import { visibleGroupType } from './group-types.ts';
 
@@ -37,7 +37,7 @@ export async function createGroup(
   spec: NewGroup,
 ): Promise<GroupRow> {
   const groupType = await visibleGroupType(core.db, request, spec.group_type);
-  const unfit = unfitSpec(groupType.specs_json, core.regions?.isJoined());
+  const unfit = findUnmetSpec(groupType.specs_json, core.regions?.isJoined());
   if (unfit !== undefined)
     throw volumeFailure('refused', {
       why: `No valid backend was found: the group type requires ${unfit}, which is not supported. Remove that group spec.`,
@@ -51,7 +51,7 @@ export async function createGroup(
     type_ids_json: JSON.stringify([...new Set(types.map(({ id }) => id))]),
   });
   await core.changeOf(row.project_id, async (transaction) => {
-    await hold(core, transaction, row.project_id, row.id, { groups: 1 });
+    await reserveVolumeQuota(core, transaction, row.project_id, row.id, { groups: 1 });
     await insertRows(transaction, 'volume_group', row);
   });
   return row;
@@ -104,7 +104,7 @@ const idsOf = (text: string | null | undefined) =>
 
 async function join(transaction: Tx, request: Request, group: GroupRow, id: string): Promise<void> {
   const volume = await visibleRow(transaction, request, 'volume', id);
-  const { status } = await factsOf(transaction, volume);
+  const { status } = await volumeDetailsOf(transaction, volume);
   const fits = fields.parseList(group.type_ids_json).includes(volume.type_id);
   if (
     volume.group_id !== null ||
@@ -158,7 +158,7 @@ export async function beginGroupDelete(
       why: `Group ${group.id} still contains volumes. The delete-volumes flag is required to delete it.`,
     });
   for (const volume of volumes) await refuseUndeletable(transaction, volume);
-  const operationId = await begin(core, transaction, request, {
+  const operationId = await beginRowOperation(core, transaction, request, {
     table: 'volume_group',
     id: group.id,
     kind: 'group.delete',
@@ -166,11 +166,12 @@ export async function beginGroupDelete(
     input: { groupId: group.id, volumeIds: volumes.map(({ id }) => id) },
     projectId: group.project_id,
   });
-  for (const { id } of volumes) await take(transaction, 'volume', id, operationId, 'volume.delete');
+  for (const { id } of volumes)
+    await lockRowForOperation(transaction, 'volume', id, operationId, 'volume.delete');
 }
 
 async function refuseUndeletable(transaction: Tx, volume: VolumeRow): Promise<void> {
-  const { status } = await factsOf(transaction, volume);
+  const { status } = await volumeDetailsOf(transaction, volume);
   const snapshot = await transaction
     .selectFrom('volume_snapshot')
     .select('id')

@@ -7,10 +7,10 @@ import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { listRows, type Page } from '../../listing.ts';
 import { visibleRow } from '../../rows.ts';
-import { begin, take } from '../../status/operations.ts';
+import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import { groupSnapshotStatus } from '../../status/status.ts';
 import type { GroupSnapshotRow } from '../../tables.ts';
-import { factsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-facts.ts';
 import { writeSnapshot } from '../snapshots.ts';
 import { volumesOf } from './group-changes.ts';
 
@@ -51,7 +51,7 @@ export async function createGroupSnapshot(
     await insertRows(transaction, 'volume_group_snapshot', row);
     const snapshots = [];
     for (const volume of volumes) {
-      const { status } = await factsOf(transaction, volume);
+      const { status } = await volumeDetailsOf(transaction, volume);
       if (status !== 'available' && status !== 'in-use')
         throw volumeFailure('refused', {
           why: `Volume ${volume.id} of the group is ${status}. Wait until it is available or in-use.`,
@@ -65,7 +65,7 @@ export async function createGroupSnapshot(
       snapshots.push({ id, volumeId: volume.id });
     }
     const kind = 'group_snapshot.create';
-    const operationId = await begin(core, transaction, request, {
+    const operationId = await beginRowOperation(core, transaction, request, {
       table: 'volume_group_snapshot',
       id: row.id,
       kind,
@@ -74,7 +74,7 @@ export async function createGroupSnapshot(
       projectId: row.project_id,
     });
     for (const { id } of snapshots)
-      await take(transaction, 'volume_snapshot', id, operationId, 'snapshot.create');
+      await lockRowForOperation(transaction, 'volume_snapshot', id, operationId, 'snapshot.create');
     return row;
   });
 }
@@ -86,7 +86,7 @@ export async function beginGroupSnapshotDelete(
   row: GroupSnapshotRow,
 ): Promise<void> {
   const kind = 'group_snapshot.delete';
-  await begin(core, transaction, request, {
+  await beginRowOperation(core, transaction, request, {
     table: 'volume_group_snapshot',
     id: row.id,
     kind,

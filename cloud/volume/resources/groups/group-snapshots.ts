@@ -5,7 +5,7 @@ import { parameter, type Request, scoped, type VolumeCaller } from '../../caller
 import type { Tx, VolumeCore } from '../../core.ts';
 import * as fields from '../../fields.ts';
 import { targetOf, visibleRow } from '../../rows.ts';
-import { sayStatus } from '../../status/said-status.ts';
+import { overrideStatus } from '../../status/said-status.ts';
 import type { GroupSnapshotRow } from '../../tables.ts';
 import { atLeast } from '../../versions.ts';
 import { pageReply, type View } from '../../views.ts';
@@ -115,7 +115,7 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         const { id } = await theSnapshot(request);
         const { status } = request.body.reset_status;
         await core.change((transaction) =>
-          sayStatus(transaction, 'volume_group_snapshot', id, status),
+          overrideStatus(transaction, 'volume_group_snapshot', id, status),
         );
         return { status: 202 };
       },

@@ -7,7 +7,7 @@ import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { listRows } from '../../listing.ts';
 import { targetOf, visibleRow } from '../../rows.ts';
-import { sayStatus } from '../../status/said-status.ts';
+import { overrideStatus } from '../../status/said-status.ts';
 import { groupStatus } from '../../status/status.ts';
 import type { GroupRow } from '../../tables.ts';
 import { atLeast } from '../../versions.ts';
@@ -167,7 +167,9 @@ async function groupAction(
     );
   } else if (name === 'reset_status') {
     const input: unknown = Reflect.get(Reflect.get(request.body, name) ?? {}, 'status');
-    await core.change((transaction) => sayStatus(transaction, 'volume_group', group.id, input));
+    await core.change((transaction) =>
+      overrideStatus(transaction, 'volume_group', group.id, input),
+    );
   } else return replicationAction(core, group, { name, body: Reflect.get(request.body, name) });
   return { status: 202 };
 }

@@ -5,17 +5,17 @@ import { callerOf, type Request, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { hold, snapshotAmounts } from '../../quotas.ts';
+import { reserveVolumeQuota, snapshotAmounts } from '../../quotas.ts';
 import { visibleRow } from '../../rows.ts';
 import { snapshotStatus } from '../../status/status.ts';
-import { follow } from '../../status/usage.ts';
+import { recordVolumeUsage } from '../../status/usage.ts';
 import type { SnapshotRow } from '../../tables.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
 import { onDuplicate } from '../removal.ts';
 import { snapshotView } from '../snapshots.ts';
-import { refuseCopied } from '../volumes.ts';
+import { refuseWhileCloning } from '../volumes.ts';
 import { byReference, manageableSnapshots, snapshotsOf } from './manageable.ts';
-import { adopted, manageableRoutes } from './manageable-routes.ts';
+import { manageableRoutes, managedResourceColumns } from './manageable-routes.ts';
 
 const body = closedObject({
   snapshot: closedObject({
@@ -62,7 +62,7 @@ async function manage(
     size_gib: candidate.sizeGib,
     metadata_json: JSON.stringify(spec.metadata ?? {}),
     group_snapshot_id: null,
-    ...adopted(core),
+    ...managedResourceColumns(core),
   };
   const amounts = snapshotAmounts(await typeNameOf(core.db, volume.type_id), row.size_gib);
   const taken = () => volumeFailure('invalid-snapshot', { why: 'it is already managed' });
@@ -74,9 +74,9 @@ async function manage(
         throw volumeFailure('invalid-volume', {
           why: "the snapshot's volume changed during the request. Retry it.",
         });
-      await hold(core, transaction, row.project_id, row.id, amounts);
+      await reserveVolumeQuota(core, transaction, row.project_id, row.id, amounts);
       await transaction.insertInto('volume_snapshot').values(row).execute();
-      await follow(core, transaction, 'snapshot', row.id);
+      await recordVolumeUsage(core, transaction, 'snapshot', row.id);
     }),
   );
   return row;
@@ -92,8 +92,8 @@ export async function unmanageSnapshot(
     throw volumeFailure('invalid-snapshot', {
       why: 'Snapshot status must be available or error and must not be part of a group.',
     });
-  await refuseCopied(transaction, 'snapshot_id', row.id);
+  await refuseWhileCloning(transaction, 'snapshot_id', row.id);
   await transaction.deleteFrom('volume_snapshot').where('id', '=', row.id).execute();
   await core.quotas.release(transaction, row.id);
-  await follow(core, transaction, 'snapshot', row.id);
+  await recordVolumeUsage(core, transaction, 'snapshot', row.id);
 }

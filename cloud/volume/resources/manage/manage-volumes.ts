@@ -6,22 +6,22 @@ import { callerOf, projectOf, type Request, type VolumeCaller } from '../../call
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { hold, volumeAmounts } from '../../quotas.ts';
+import { reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
 import { visibleRow } from '../../rows.ts';
 import { typeAllowsMultiattach } from '../../specs.ts';
-import { follow } from '../../status/usage.ts';
+import { recordVolumeUsage } from '../../status/usage.ts';
 import type { VolumeRow } from '../../tables.ts';
-import { factsOf } from '../../volume-facts.ts';
-import { termsOf } from '../../workflows/create-volume.ts';
+import { volumeDetailsOf } from '../../volume-facts.ts';
+import { typeSettingsOf } from '../../workflows/create-volume.ts';
 import { removeRows } from '../../workflows/delete-volume.ts';
-import { missingIsDone } from '../../workflows/missing.ts';
+import { ignoreMissingResource } from '../../workflows/missing.ts';
 import { onDuplicate } from '../removal.ts';
 import { encryptionOf } from '../types/type-encryption.ts';
 import { defaultType, visibleType } from '../types/types.ts';
 import { volumeDetail } from '../volume-views.ts';
-import { refuseCopied } from '../volumes.ts';
+import { refuseWhileCloning } from '../volumes.ts';
 import { bootableOf, byReference, checkHost, manageableVolumes } from './manageable.ts';
-import { adopted, manageableRoutes } from './manageable-routes.ts';
+import { manageableRoutes, managedResourceColumns } from './manageable-routes.ts';
 
 const body = closedObject({
   volume: closedObject({
@@ -50,7 +50,7 @@ export function manageVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     list: (request) => manageableVolumes(core, request),
     manage: async (request) => {
       const row = await manage(core, request, request.body.volume);
-      const details = await factsOf(core.db, row);
+      const details = await volumeDetailsOf(core.db, row);
       return { status: 202, body: { volume: volumeDetail(core, request, details) } };
     },
   });
@@ -88,7 +88,7 @@ async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Pro
     source_volid: null,
     group_id: null,
     encryption_key_id: null,
-    ...adopted(core),
+    ...managedResourceColumns(core),
   };
   const taken = () =>
     volumeFailure('invalid-volume', {
@@ -96,12 +96,18 @@ async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Pro
     });
   await onDuplicate(taken, () =>
     core.changeOf(projectId, async (transaction) => {
-      await hold(core, transaction, projectId, row.id, volumeAmounts(type.name, row.size_gib));
+      await reserveVolumeQuota(
+        core,
+        transaction,
+        projectId,
+        row.id,
+        volumeAmounts(type.name, row.size_gib),
+      );
       await insertRows(transaction, 'volume', row);
-      await follow(core, transaction, 'volume', row.id);
+      await recordVolumeUsage(core, transaction, 'volume', row.id);
     }),
   );
-  await core.engine.change(row.id, await termsOf(core, type.id));
+  await core.engine.change(row.id, await typeSettingsOf(core, type.id));
   return row;
 }
 
@@ -109,7 +115,7 @@ async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Pro
 export async function unmanage(core: VolumeCore, request: Request, id: string): Promise<void> {
   const check = async (from: VolumeCore['db'] | Parameters<typeof removeRows>[1]) => {
     const row = await visibleRow(from, request, 'volume', id);
-    const { status } = await factsOf(from, row);
+    const { status } = await volumeDetailsOf(from, row);
     if (row.encryption_key_id !== null)
       throw volumeFailure('refused', { why: 'Unmanaging encrypted volumes is not supported.' });
     const snapshot = await findRow(from, 'volume_snapshot', { volume_id: id }, ['id']);
@@ -129,9 +135,9 @@ export async function unmanage(core: VolumeCore, request: Request, id: string): 
   await core.engine.change(id, { project: projectOf(request) });
   await core.change(async (transaction) => {
     await check(transaction);
-    await refuseCopied(transaction, 'source_volid', id);
+    await refuseWhileCloning(transaction, 'source_volid', id);
     await removeRows(core, transaction, id);
   });
   for (const { pin_id: pin } of pins)
-    await missingIsDone(() => core.engine.deleteSnapshot(id, pin));
+    await ignoreMissingResource(() => core.engine.deleteSnapshot(id, pin));
 }

@@ -50,7 +50,7 @@ export function manageableRoutes<const S extends TSchema>(
 }
 
 /** The columns of a resource that exists and has no running operation. */
-export function adopted(core: VolumeCore) {
+export function managedResourceColumns(core: VolumeCore) {
   const now = core.clock.nowUs();
   return {
     created_at_us: now,

@@ -8,7 +8,7 @@ import { wholeNumber } from '#cloud/api';
 import { findRow, findRows } from '#cloud/state';
 import { flagOf, isVisible, projectOf, type Request } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
-import type { EngineListed, EngineVolume } from '../../engine.ts';
+import type { EngineVolume, EngineVolumeEntry } from '../../engine.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { isMirrorPin } from '../../mirrors/mirror-rules.ts';
@@ -33,7 +33,7 @@ const uuid = new RegExp(fields.uuidPattern);
 
 /** All of the engine's volumes in the caller's project. */
 export async function manageableVolumes(core: VolumeCore, request: Request): Promise<Manageable[]> {
-  const listed: EngineListed[] = [];
+  const listed: EngineVolumeEntry[] = [];
   for (let marker: string | undefined; listed.length < scannedMax; ) {
     const page = await core.engine.list(projectOf(request), marker === undefined ? {} : { marker });
     listed.push(...page.entries);

@@ -5,7 +5,12 @@ import { type CreateContainer, type Fields, regionsOf } from '#objects';
 import { mayDo, mayInProject, ownerId, signedCaller } from '../../access/access.ts';
 import { aclField, decodeAcl, encodeAcl, isPublicAcl } from '../../access/acl.ts';
 import { aclOfHeaders } from '../../access/acl-document.ts';
-import { aclsCount, ownershipField, ownerships, rightsOf } from '../../access/bucket-rights.ts';
+import {
+  areAclsEnabled,
+  ownershipField,
+  ownerships,
+  rightsOf,
+} from '../../access/bucket-rights.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { changeSystem } from '../../config/bucket-document.ts';
 import { hasLock, lockWithoutDefault, objectLockDocument } from '../../config/object-lock.ts';
@@ -75,7 +80,8 @@ async function isRecreated(
     acl !== undefined &&
     rights.publicAccess.blockPublicAcls &&
     isPublicAcl(decodeAcl(acl, ownerId(account)));
-  if (isBlocked || !aclsCount(rights) || !mayDo(request, present, 's3:PutBucketAcl')) return false;
+  if (isBlocked || !areAclsEnabled(rights) || !mayDo(request, present, 's3:PutBucketAcl'))
+    return false;
   await changeSystem(present, services, { [aclField]: acl });
   return true;
 }

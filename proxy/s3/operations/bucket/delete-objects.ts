@@ -16,7 +16,7 @@ import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml, type XmlNode } from '../../xml/parse.ts';
 import { isTrue, malformedXml } from '../../xml/schema.ts';
 import { element, optionalElement, s3Document, wrap } from '../../xml/write.ts';
-import { bypassesGovernance, tellDeleted } from '../object/delete-object.ts';
+import { bypassesGovernance, notifyDeleted } from '../object/delete-object.ts';
 
 const keysMax = 1000;
 
@@ -126,7 +126,7 @@ async function deleteOne(
       ...(versionId === undefined ? {} : { versionId }),
       ...(conditions === undefined ? {} : { conditions }),
     });
-    tellDeleted(request, services, { container, key, done });
+    notifyDeleted(request, services, { container, key, done });
     return { done };
   } catch (thrown) {
     return { thrown };

@@ -14,7 +14,7 @@ import { listingDate } from '../../request/http-date.ts';
 import { standardClass } from '../../storage-class.ts';
 import { element, escapeXml, s3Frame, wrap } from '../../xml/write.ts';
 
-export interface ListQuestion {
+export interface ListPageRequest {
   readonly prefix: string;
   readonly delimiter: string;
   readonly limit: number;
@@ -23,10 +23,10 @@ export interface ListQuestion {
 
 const emptyPage: Page<ObjectListEntry> = { entries: [], more: false };
 
-export async function askPage(
+export async function fetchListPage(
   services: S3Services,
   container: Container,
-  question: ListQuestion,
+  question: ListPageRequest,
 ): Promise<Page<ObjectListEntry>> {
   const { prefix, delimiter, limit, start } = question;
   const from = start === undefined ? {} : startOf(start);

@@ -7,7 +7,7 @@ import { decodeToken, encodeToken, type ListPosition } from '../../request/conti
 import { pageLimit } from '../../request/numbers.ts';
 import { element, optionalElement } from '../../xml/write.ts';
 import {
-  askPage,
+  fetchListPage,
   nameEncoder,
   positionAfter,
   positionOf,
@@ -24,7 +24,7 @@ export const listObjectsV2: Operation = async (request, services) => {
   const encode = nameEncoder(query);
   refuseUnordered(query, delimiter);
   const start = startPosition(query, prefix, delimiter);
-  const page = await askPage(services, container, { prefix, delimiter, limit, start });
+  const page = await fetchListPage(services, container, { prefix, delimiter, limit, start });
   const owner =
     query.get('fetch-owner') === 'true'
       ? await ownerElementsOf(page.entries, container.account, services)

@@ -6,7 +6,7 @@ import { xmlReply } from '../../reply/reply.ts';
 import { pageLimit } from '../../request/numbers.ts';
 import { element } from '../../xml/write.ts';
 import {
-  askPage,
+  fetchListPage,
   nameEncoder,
   plainOrEncoded,
   positionOf,
@@ -24,7 +24,7 @@ export const listObjects: Operation = async (request, services) => {
   const encode = nameEncoder(query);
   refuseUnordered(query, delimiter);
   const start = marker === '' ? undefined : positionOf(marker, prefix, delimiter);
-  const page = await askPage(services, container, { prefix, delimiter, limit, start });
+  const page = await fetchListPage(services, container, { prefix, delimiter, limit, start });
   const owner = await ownerElementsOf(page.entries, container.account, services);
   const last = page.entries.at(-1);
   const next = page.more && delimiter !== '' ? (last?.prefix ?? last?.name) : undefined;

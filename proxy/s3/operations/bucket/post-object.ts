@@ -10,7 +10,7 @@ import type { ObjectInfo } from '#objects';
 import { encodeTags } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
-import { checkedSums } from '../../body/open-body.ts';
+import { verifyChecksums } from '../../body/open-body.ts';
 import { objectTagsMax, parseTagSet } from '../../config/tags.ts';
 import type { Operation } from '../../context.ts';
 import { checkPostPolicy, parsePostPolicy, withinLengths } from '../../post/post-policy.ts';
@@ -59,7 +59,7 @@ export const postObject: Operation = async (sent, services) => {
   const encryption = await writeKeyOf(request, container, services);
   const file = withinLengths(form.file, policy?.lengths);
   const fallback = fallbackAlgorithm(services.settings.defaultChecksum);
-  const summed = await checkedSums(request.head, file, fallback);
+  const summed = await verifyChecksums(request.head, file, fallback);
   const { info } = await services.objects.objects.put({
     container,
     name: request.key,

@@ -4,7 +4,7 @@ import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
 import { namedAlgorithm } from '../../body/declared-checksum.ts';
 import { bodyBytesMax } from '../../body/open-body.ts';
-import { sumUp } from '../../body/sum-up.ts';
+import { computeChecksum } from '../../body/sum-up.ts';
 import type { Operation } from '../../context.ts';
 import { expirationHeaders } from '../../lifecycle/expiration-header.ts';
 import { parseFields } from '../../object-fields.ts';
@@ -40,7 +40,7 @@ export const copyObject: Operation = async (request, services) => {
   // The copy has no parts, so a multipart source's checksum is computed again over all bytes.
   const stored = info.kind === 'multipart' ? {} : info.checksums;
   const needed = algorithm !== undefined && stored[algorithm] === undefined ? algorithm : undefined;
-  const summed = await sumUp(source.object.read(0, info.size), needed);
+  const summed = await computeChecksum(source.object.read(0, info.size), needed);
   const conditions = writeConditions(head);
   const put: PutObject = {
     container,

@@ -25,7 +25,7 @@ export const deleteObject: Operation = async (request, services) => {
       },
     );
   const done = await conditionally(remove, conditions);
-  tellDeleted(request, services, { container, key, done });
+  notifyDeleted(request, services, { container, key, done });
   return emptyReply(204, {
     ...(done.versionId === undefined ? {} : { 'x-amz-version-id': done.versionId }),
     ...(done.deleteMarker === true ? { 'x-amz-delete-marker': 'true' } : {}),
@@ -41,7 +41,7 @@ export function bypassesGovernance(request: S3Request, container: Container, key
   );
 }
 
-export function tellDeleted(
+export function notifyDeleted(
   request: S3Request,
   services: S3Services,
   {

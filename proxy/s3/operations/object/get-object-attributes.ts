@@ -2,12 +2,12 @@
 import type { ObjectInfo } from '#objects';
 import { checksumOfPart } from '../../body/multipart-checksum.ts';
 import type { Operation } from '../../context.ts';
-import { describeObject, readWanted } from '../../find-object.ts';
+import { describeObject, readLookupOf } from '../../find-object.ts';
 import { checksumElements } from '../../reply/checksum-headers.ts';
 import { xmlReply } from '../../reply/reply.ts';
 import { invalidArgument, S3Failure } from '../../reply/s3-failure.ts';
 import { versionHeader } from '../../reply/serve-object.ts';
-import { judge, readConditions } from '../../request/conditions.ts';
+import { evaluateReadConditions, readConditions } from '../../request/conditions.ts';
 import { httpDate } from '../../request/http-date.ts';
 import type { S3Request } from '../../request/request.ts';
 import { storageClassOf } from '../../storage-class.ts';
@@ -19,9 +19,10 @@ type Attribute = (typeof knownAttributes)[number];
 export const getObjectAttributes: Operation = async (request, services) => {
   const attributes = parseAttributes(request);
   pageOf(request);
-  const lookup = readWanted(request, 's3:GetObjectAttributes', 's3:GetObjectVersionAttributes');
+  const lookup = readLookupOf(request, 's3:GetObjectAttributes', 's3:GetObjectVersionAttributes');
   const { object: info } = await describeObject(lookup, request, services);
-  if (judge(readConditions(request.head), info) !== 'go') throw new S3Failure('PreconditionFailed');
+  if (evaluateReadConditions(readConditions(request.head), info) !== 'go')
+    throw new S3Failure('PreconditionFailed');
   const inner = attributes.map((attribute) => render[attribute](info, request)).join('');
   const headers = { 'last-modified': httpDate(info.modifiedUs), ...versionHeader(info) };
   return xmlReply(200, s3Document('GetObjectAttributesResponse', inner), headers);

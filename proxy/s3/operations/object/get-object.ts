@@ -2,16 +2,16 @@
 
 import { giveBack, shareLoan } from '#common';
 import type { Operation } from '../../context.ts';
-import { openObject, readWanted } from '../../find-object.ts';
+import { openObject, readLookupOf } from '../../find-object.ts';
 import { withReplicationStatus } from '../../replication/status.ts';
-import { planServing } from '../../reply/serve-object.ts';
+import { planReadResponse } from '../../reply/serve-object.ts';
 import { refuseEncryptionOnRead } from '../../sse.ts';
 
 export const getObject: Operation = async (request, services) => {
   refuseEncryptionOnRead(request.head);
-  const lookup = readWanted(request, 's3:GetObject', 's3:GetObjectVersion');
+  const lookup = readLookupOf(request, 's3:GetObject', 's3:GetObjectVersion');
   const { container, object } = await openObject(lookup, request, services);
-  const { status, range, headers: own } = planServing(request, container, object.info);
+  const { status, range, headers: own } = planReadResponse(request, container, object.info);
   const headers = withReplicationStatus(own, services.objects, { container, info: object.info });
   if (status === 304) {
     if (object.inline !== undefined) giveBack(object.inline);

@@ -3,15 +3,15 @@
 import { ownerId } from '../../access/access.ts';
 import { aclField, decodeAcl, encodeAcl, isPublicAcl } from '../../access/acl.ts';
 import { aclOfRequest, renderAcl } from '../../access/acl-document.ts';
-import { aclsCount, rightsOf } from '../../access/bucket-rights.ts';
+import { areAclsEnabled, rightsOf } from '../../access/bucket-rights.ts';
 import { changeObject } from '../../change-object.ts';
 import type { Operation } from '../../context.ts';
-import { describeStored, wantedOf } from '../../find-object.ts';
+import { describeStored, objectLookupOf } from '../../find-object.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
 
 export const getObjectAcl: Operation = async (request, services) => {
-  const lookup = wantedOf(request, 's3:GetObjectAcl', 's3:GetObjectVersionAcl');
+  const lookup = objectLookupOf(request, 's3:GetObjectAcl', 's3:GetObjectVersionAcl');
   const { container, object } = await describeStored(lookup, request, services);
   const acl = decodeAcl(object.system[aclField], ownerId(container.account));
   const version = object.versionId === undefined ? {} : { 'x-amz-version-id': object.versionId };
@@ -19,13 +19,13 @@ export const getObjectAcl: Operation = async (request, services) => {
 };
 
 export const putObjectAcl: Operation = async (request, services) => {
-  const lookup = wantedOf(request, 's3:PutObjectAcl', 's3:PutObjectVersionAcl');
+  const lookup = objectLookupOf(request, 's3:PutObjectAcl', 's3:PutObjectVersionAcl');
   const { container, object } = await describeStored(lookup, request, services);
   const rights = rightsOf(container);
   const bucketOwner = ownerId(container.account);
   const { owner } = decodeAcl(object.system[aclField], bucketOwner);
   const acl = await aclOfRequest(request, services, { owner, bucketOwner });
-  if (!aclsCount(rights)) throw new S3Failure('AccessControlListNotSupported');
+  if (!areAclsEnabled(rights)) throw new S3Failure('AccessControlListNotSupported');
   if (rights.publicAccess.blockPublicAcls && isPublicAcl(acl)) throw new S3Failure('AccessDenied');
   const changed = await changeObject(services, { container, wanted: lookup }, () => ({
     [aclField]: encodeAcl(acl),

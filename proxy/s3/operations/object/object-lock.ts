@@ -9,10 +9,10 @@ import {
 } from '#objects';
 import { readDocument } from '../../body/read-document.ts';
 import { changeObject } from '../../change-object.ts';
-import { wordOf } from '../../config/bucket-document.ts';
+import { enumText } from '../../config/bucket-document.ts';
 import { checkHasLock, untilDate, untilSeconds } from '../../config/object-lock.ts';
 import type { Operation } from '../../context.ts';
-import { describeStored, wantedOf } from '../../find-object.ts';
+import { describeStored, objectLookupOf } from '../../find-object.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
 import { xmlSchemas } from '../../xml/documents.ts';
@@ -22,7 +22,7 @@ import { element, s3Document } from '../../xml/write.ts';
 import { bypassesGovernance } from './delete-object.ts';
 
 export const getObjectRetention: Operation = async (request, services) => {
-  const lookup = wantedOf(request, 's3:GetObjectRetention', 's3:GetObjectRetention');
+  const lookup = objectLookupOf(request, 's3:GetObjectRetention', 's3:GetObjectRetention');
   const { container, object } = await describeStored(lookup, request, services);
   checkHasLock(container);
   const { [lockModeField]: mode, [lockUntilField]: until } = object.system;
@@ -38,7 +38,7 @@ interface Retention {
 }
 
 export const putObjectRetention: Operation = async (request, services) => {
-  const lookup = wantedOf(request, 's3:PutObjectRetention', 's3:PutObjectRetention');
+  const lookup = objectLookupOf(request, 's3:PutObjectRetention', 's3:PutObjectRetention');
   const document = await readDocument(request, services.settings.documentBytesMax);
   const retention = parseRetention(document);
   const requestLock = lockNames(retention);
@@ -63,7 +63,7 @@ function parseRetention(document: Buffer): Retention | undefined {
   const root = parseXml(document, xmlSchemas.retention);
   const until = root.childText('RetainUntilDate')?.trim();
   if (root.child('Mode') === undefined && until === undefined) return undefined;
-  const mode = wordOf(root, 'Mode', ['GOVERNANCE', 'COMPLIANCE']);
+  const mode = enumText(root, 'Mode', ['GOVERNANCE', 'COMPLIANCE']);
   if (until === undefined) throw malformedXml('Retention has no RetainUntilDate');
   return { mode, until };
 }
@@ -95,7 +95,7 @@ function checkRetention(
 }
 
 export const getObjectLegalHold: Operation = async (request, services) => {
-  const lookup = wantedOf(request, 's3:GetObjectLegalHold', 's3:GetObjectLegalHold');
+  const lookup = objectLookupOf(request, 's3:GetObjectLegalHold', 's3:GetObjectLegalHold');
   const { container, object } = await describeStored(lookup, request, services);
   checkHasLock(container);
   const hold = object.system[legalHoldField];
@@ -104,9 +104,9 @@ export const getObjectLegalHold: Operation = async (request, services) => {
 };
 
 export const putObjectLegalHold: Operation = async (request, services) => {
-  const lookup = wantedOf(request, 's3:PutObjectLegalHold', 's3:PutObjectLegalHold');
+  const lookup = objectLookupOf(request, 's3:PutObjectLegalHold', 's3:PutObjectLegalHold');
   const document = await readDocument(request, services.settings.documentBytesMax);
-  const status = wordOf(parseXml(document, xmlSchemas.legalHold), 'Status', ['ON', 'OFF']);
+  const status = enumText(parseXml(document, xmlSchemas.legalHold), 'Status', ['ON', 'OFF']);
   const requestLock = { 'x-amz-object-lock-legal-hold': status };
   const { container } = await describeStored(lookup, { ...request, requestLock }, services);
   checkHasLock(container);

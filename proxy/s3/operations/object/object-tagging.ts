@@ -7,7 +7,7 @@ import { readDocument } from '../../body/read-document.ts';
 import { changeObject } from '../../change-object.ts';
 import { objectTagsMax, parseTagSet, renderTagSet, tagsOf } from '../../config/tags.ts';
 import type { Operation } from '../../context.ts';
-import { describeStored, wantedOf } from '../../find-object.ts';
+import { describeStored, objectLookupOf } from '../../find-object.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
@@ -18,14 +18,14 @@ function versionHeader({ versionId }: ObjectInfo): Record<string, string> {
 }
 
 export const getObjectTagging: Operation = async (request, services) => {
-  const lookup = wantedOf(request, 's3:GetObjectTagging', 's3:GetObjectVersionTagging');
+  const lookup = objectLookupOf(request, 's3:GetObjectTagging', 's3:GetObjectVersionTagging');
   const { object } = await describeStored(lookup, request, services);
   const inner = renderTagSet(tagsOf(object.system));
   return xmlReply(200, s3Document('Tagging', inner), versionHeader(object));
 };
 
 export const putObjectTagging: Operation = async (request, services) => {
-  const lookup = wantedOf(request, 's3:PutObjectTagging', 's3:PutObjectVersionTagging');
+  const lookup = objectLookupOf(request, 's3:PutObjectTagging', 's3:PutObjectVersionTagging');
   const document = await readDocument(request, services.settings.documentBytesMax);
   const root = parseXml(document, xmlSchemas.tagging);
   const requestTags = parseTagSet(root, objectTagsMax);
@@ -41,7 +41,7 @@ export const putObjectTagging: Operation = async (request, services) => {
 };
 
 export const deleteObjectTagging: Operation = async (request, services) => {
-  const lookup = wantedOf(request, 's3:DeleteObjectTagging', 's3:DeleteObjectVersionTagging');
+  const lookup = objectLookupOf(request, 's3:DeleteObjectTagging', 's3:DeleteObjectVersionTagging');
   const { container } = await describeStored(lookup, request, services);
   const changed = await changeObject(services, { container, wanted: lookup }, () => ({
     [tagsField]: undefined,

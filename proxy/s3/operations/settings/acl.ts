@@ -3,7 +3,7 @@
 import { findBucket, mayDo, ownerId } from '../../access/access.ts';
 import { aclField, encodeAcl, isPublicAcl } from '../../access/acl.ts';
 import { aclOfRequest, renderAcl } from '../../access/acl-document.ts';
-import { aclsCount, rightsOf } from '../../access/bucket-rights.ts';
+import { areAclsEnabled, rightsOf } from '../../access/bucket-rights.ts';
 import { changeSystem } from '../../config/bucket-document.ts';
 import type { Operation } from '../../context.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
@@ -30,7 +30,7 @@ export const putBucketAcl: Operation = async (request, services) => {
   const rights = rightsOf(container);
   const owner = ownerId(container.account);
   const acl = await aclOfRequest(request, services, { owner, bucketOwner: owner });
-  if (!aclsCount(rights)) throw new S3Failure('AccessControlListNotSupported');
+  if (!areAclsEnabled(rights)) throw new S3Failure('AccessControlListNotSupported');
   if (rights.publicAccess.blockPublicAcls && isPublicAcl(acl)) throw new S3Failure('AccessDenied');
   await changeSystem(container, services, { [aclField]: encodeAcl(acl) });
   return emptyReply(200);

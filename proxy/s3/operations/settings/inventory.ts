@@ -1,7 +1,7 @@
 /** Gets, lists, puts and deletes a bucket's inventory configurations. */
 
 import { isFailure } from '#common';
-import { placeOf } from '#objects';
+import { containerNameOf } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { changeSystem } from '../../config/bucket-document.ts';
@@ -60,7 +60,7 @@ export const putInventory: Operation = async (request, services) => {
   };
   if (Object.keys(all).length > inventoriesMax) throw new S3Failure('TooManyConfigurations');
   await changeSystem(container, services, { [inventoryField]: JSON.stringify(all) });
-  await services.objects.duties.ensure(inventoryDuty, placeOf(container));
+  await services.objects.duties.ensure(inventoryDuty, containerNameOf(container));
   return emptyReply(200);
 };
 

@@ -3,7 +3,7 @@
 import { openBucket } from '../../access/access.ts';
 import { isPublicAcl } from '../../access/acl.ts';
 import {
-  aclsCount,
+  areAclsEnabled,
   policyConfirmedField,
   policyField,
   rightsOf,
@@ -53,7 +53,7 @@ export const getBucketPolicyStatus: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:GetBucketPolicyStatus');
   const rights = rightsOf(container);
   const byAcl =
-    aclsCount(rights) && !rights.publicAccess.ignorePublicAcls && isPublicAcl(rights.acl);
+    areAclsEnabled(rights) && !rights.publicAccess.ignorePublicAcls && isPublicAcl(rights.acl);
   const byPolicy = rights.isPolicyPublic && !rights.publicAccess.restrictPublicBuckets;
   const inner = element('IsPublic', byAcl || byPolicy);
   return xmlReply(200, s3Document('PolicyStatus', inner));

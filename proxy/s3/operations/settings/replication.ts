@@ -1,5 +1,5 @@
 /** PutBucketReplication. */
-import { type Container, placeOf, versioningOf } from '#objects';
+import { type Container, containerNameOf, versioningOf } from '#objects';
 import { isDenied, mayDo, openBucket } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
 import {
@@ -25,7 +25,7 @@ export const putReplication: Operation = async (request, services) => {
   const document = parse(parseXml(bytes, schema));
   checkVersioned(container);
   for (const rule of document.rules) await checkRule(rule, container, request, services);
-  await objects.replication.follow(placeOf(container));
+  await objects.replication.follow(containerNameOf(container));
   await objects.containers.update(container.account, container.name, (present) => {
     checkVersioned(present);
     const since = startTimes(present, document.rules, request.nowMs * 1000);

@@ -3,7 +3,7 @@
 import { versioningOf, withVersioning } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
-import { wordOf } from '../../config/bucket-document.ts';
+import { enumText } from '../../config/bucket-document.ts';
 import { hasLock } from '../../config/object-lock.ts';
 import { replicationDocument } from '../../config/replication.ts';
 import type { Operation } from '../../context.ts';
@@ -31,7 +31,7 @@ export const putBucketVersioning: Operation = async (request, services) => {
     });
   if (!root.childText('Status')?.trim())
     throw new S3Failure('IllegalVersioningConfigurationException');
-  const status = wordOf(root, 'Status', ['Enabled', 'Suspended']);
+  const status = enumText(root, 'Status', ['Enabled', 'Suspended']);
   if (status === 'Suspended' && hasLock(container))
     throw new S3Failure('InvalidBucketState', {
       message:

@@ -35,7 +35,7 @@ import { parseXml, type XmlNode } from '../../xml/parse.ts';
 import { malformedXml } from '../../xml/schema.ts';
 import { element, s3Document } from '../../xml/write.ts';
 import { versionOf } from '../object/put-object.ts';
-import { checkClaims, checkSize, checkWhole } from './completion-claims.ts';
+import { checkClaims, checkObjectChecksum, checkSize } from './completion-claims.ts';
 
 export const completeMultipartUpload: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:PutObject');
@@ -53,7 +53,7 @@ export const completeMultipartUpload: Operation = async (request, services) => {
       const size = stored.reduce((sum, part) => sum + part.size, 0);
       checkSize(request.head, size);
       const checksums = combineParts(plan ?? fallback, stored, { told: parts, start });
-      checkWhole(request.head, plan, checksums);
+      checkObjectChecksum(request.head, plan, checksums);
       return { checksums: { ...checksums, ...partChecksums(plan, stored) } };
     },
     ...(conditions === undefined ? {} : { conditions }),

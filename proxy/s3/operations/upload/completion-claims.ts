@@ -98,7 +98,7 @@ export function checkSize(head: RequestHead, size: number): void {
 }
 
 /** An upload begun without a checksum has none to compare with. */
-export function checkWhole(
+export function checkObjectChecksum(
   head: RequestHead,
   plan: ChecksumPlan | undefined,
   checksums: Fields,

@@ -4,7 +4,7 @@ import { openBucket } from '../../access/access.ts';
 import {
   type ChecksumPlan,
   checksumPlanOf,
-  shownChecksums,
+  visibleChecksums,
 } from '../../body/multipart-checksum.ts';
 import type { Operation } from '../../context.ts';
 import { checksumElements } from '../../reply/checksum-headers.ts';
@@ -57,6 +57,6 @@ function renderPart(part: UploadedPart, plan: ChecksumPlan | undefined): string 
     element('LastModified', listingDate(part.modifiedUs)) +
     element('ETag', `"${part.etag}"`) +
     element('Size', part.size) +
-    checksumElements(shownChecksums(part.checksums, plan), false);
+    checksumElements(visibleChecksums(part.checksums, plan), false);
   return wrap('Part', inner);
 }

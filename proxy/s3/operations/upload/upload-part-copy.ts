@@ -4,7 +4,7 @@ import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
 import { checksumPlanOf } from '../../body/multipart-checksum.ts';
 import { bodyBytesMax } from '../../body/open-body.ts';
-import { sumUp } from '../../body/sum-up.ts';
+import { computeChecksum } from '../../body/sum-up.ts';
 import type { Operation } from '../../context.ts';
 import { checksumElements } from '../../reply/checksum-headers.ts';
 import { xmlReply } from '../../reply/reply.ts';
@@ -27,7 +27,10 @@ export const uploadPartCopy: Operation = async (request, services) => {
   const { system } = (await services.objects.uploads.get(ref)).fields;
   const plan = checksumPlanOf(system);
   const fallback = fallbackAlgorithm(services.settings.defaultChecksum);
-  const summed = await sumUp(object.read(range.offset, range.length), plan?.algorithm ?? fallback);
+  const summed = await computeChecksum(
+    object.read(range.offset, range.length),
+    plan?.algorithm ?? fallback,
+  );
   const part = await services.objects.uploads.putPart({
     ...ref,
     number,

@@ -8,7 +8,7 @@ import {
   checksumPlanOf,
 } from '../../body/multipart-checksum.ts';
 import { openBody } from '../../body/open-body.ts';
-import { sumUpLate } from '../../body/sum-up.ts';
+import { computeChecksumLazily } from '../../body/sum-up.ts';
 import type { Operation } from '../../context.ts';
 import { checksumHeaders } from '../../reply/checksum-headers.ts';
 import { emptyReply } from '../../reply/reply.ts';
@@ -26,7 +26,7 @@ export const uploadPart: Operation = async (request, services) => {
   let plan: ChecksumPlan | undefined;
   const summed =
     opened.algorithm === undefined
-      ? sumUpLate(opened.body, () => plan?.algorithm ?? fallback)
+      ? computeChecksumLazily(opened.body, () => plan?.algorithm ?? fallback)
       : opened;
   const put: PutPart = {
     ...ref,

@@ -2,11 +2,11 @@
 // @needs python3-venv
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { pythonWithBoto3, run } from '../clients.ts';
-import { type S3World, startS3World } from '../s3-world.ts';
+import { type S3TestServer, startS3TestServer } from '../s3-world.ts';
 
-let world: S3World;
+let world: S3TestServer;
 beforeAll(async () => {
-  world = await startS3World({ s3: { baseDomains: 's3.test' } });
+  world = await startS3TestServer({ s3: { baseDomains: 's3.test' } });
 });
 afterAll(() => world.close());
 

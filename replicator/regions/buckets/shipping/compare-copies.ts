@@ -3,16 +3,16 @@ import { hash } from 'node:crypto';
 import type { StoredRow } from '#cluster';
 import type { Container, ObjectContext, ScanPage } from '#objects';
 import {
-  type Copy,
   decodeObjectRow,
   deletionsOf,
   encodeStamp,
   getRegions,
   objectTable,
+  type RegionCopy,
   stampOf,
   versionTable,
 } from '#objects/for-replicator';
-import type { RowRange, Site } from '../bucket-calls.ts';
+import type { BucketSite, RowRange } from '../bucket-calls.ts';
 import { bucketRef } from '../bucket-settings.ts';
 
 const pageRows = 1_000;
@@ -24,8 +24,8 @@ const lineOf = (row: StoredRow): string =>
 const digestOf = (lines: readonly string[]): string => hash('md5', lines.join());
 
 export async function scanDifferences(
-  { context, link }: Site,
-  { container, to }: { readonly container: Container; readonly to: Copy },
+  { context, link }: BucketSite,
+  { container, to }: { readonly container: Container; readonly to: RegionCopy },
   position: string,
 ): Promise<ScanPage> {
   const [phase, after] = [Number(position[0] ?? 0), position.slice(1)];

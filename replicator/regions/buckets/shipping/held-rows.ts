@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer';
 import type { StoredRow } from '#cluster';
 import { isFailure } from '#common';
-import type { DutyPlace, ObjectContext, ObjectRef, Page } from '#objects';
+import type { ContainerName, ObjectContext, ObjectRef, Page } from '#objects';
 import { objectFailure } from '#objects/failures';
 import {
   borrowedField,
@@ -30,7 +30,7 @@ const lifeUs = 7 * 86_400_000_000;
 const conflicts = { table: heldTable, partition: 'conflicts' };
 export const transfers = { table: heldTable, partition: 'transfers' };
 
-const prefixOf = ({ account, name }: DutyPlace) => `${account}/${name}/`;
+const prefixOf = ({ account, name }: ContainerName) => `${account}/${name}/`;
 const conflictRef = ({ container, name }: ObjectRef, id: string) => ({
   ...conflicts,
   sort: `${prefixOf(container)}${name}\0${id}`,
@@ -65,7 +65,7 @@ export async function keepConflict(
 
 export async function listConflicts(
   { tables }: ObjectContext,
-  container: DutyPlace,
+  container: ContainerName,
   { prefix, limit }: { readonly prefix: string; readonly limit: number },
 ): Promise<Page<Conflict>> {
   const page = await tables.list({ ...conflicts, prefix: prefixOf(container) + prefix, limit });

@@ -15,13 +15,14 @@ import {
 } from '#objects';
 import {
   borrowedField,
-  byPresentContainer,
+  type CurrentContainer,
   changeVersions,
   compareStamps,
   compareWrites,
   copyOf,
   decodeStamp,
-  dropPrevious,
+  deferredFailure,
+  discardReplaced,
   type Entry,
   encodeObjectRow,
   encodeStamp,
@@ -29,56 +30,55 @@ import {
   follows,
   getRegions,
   impliedOrder,
-  notYet,
+  insertVersion,
   objectRef,
-  type PresentContainer,
-  placeVersion,
   recordDeletion,
   reviseVersion,
   type Stamp,
   stampOf,
   stopwatch,
   swapRow,
-  tooSlow,
   toVersionRow,
+  uploadTimedOut,
   type VersionRow,
+  withCurrentContainer,
 } from '#objects/for-replicator';
-import type { Offer, Verdict } from '../bucket-calls.ts';
+import type { Offer, OfferVerdict } from '../bucket-calls.ts';
 import { keepConflict } from './held-rows.ts';
-import { type Bytes, receiveBytes, receiveFields } from './receive-content.ts';
+import { type ReceivedBytes, receiveBytes, receiveFields } from './receive-content.ts';
 
-export interface Merging {
+export interface MergeRequest {
   readonly container: Container;
   readonly offer: Offer;
   /** Checks with the sender that it still has the offered version. */
   readonly isStillHeld: () => Promise<boolean>;
   readonly isConfirmation?: boolean;
   /** Set if this region has already stored the bytes. */
-  readonly bytes?: Bytes;
+  readonly bytes?: ReceivedBytes;
 }
 
 /** Without `next` or `revised`, the version is deleted. */
 type Plan =
-  | { readonly verdict: Verdict }
+  | { readonly verdict: OfferVerdict }
   | { readonly verdict?: never; readonly next?: Entry; readonly revised?: ObjectInfo };
 
-type Target = ObjectRef & PresentContainer;
+type Target = ObjectRef & CurrentContainer;
 type Planner = (present: VersionRow | undefined) => Promise<Plan>;
 
 export const isLocalField = (name: string): boolean =>
   name === borrowedField || name.startsWith(receiptPrefix);
 
-export function mergeOffer(context: ObjectContext, merging: Merging): Promise<Verdict> {
+export function mergeOffer(context: ObjectContext, merging: MergeRequest): Promise<OfferVerdict> {
   const { container, offer } = merging;
   const tookMs = stopwatch(context.clock);
   let { bytes } = merging;
   const bytesOf = async (info: ObjectInfo) => {
     // Garbage collection may already treat the blobs of a slower transfer as unreferenced.
-    if (tookMs() > context.settings.bodyDurationMsMax) throw tooSlow(context.settings);
+    if (tookMs() > context.settings.bodyDurationMsMax) throw uploadTimedOut(context.settings);
     bytes ??= await receiveBytes(context, container, { ...offer, info });
     return bytes;
   };
-  return byPresentContainer(context, { container }, (now) => {
+  return withCurrentContainer(context, { container }, (now) => {
     const target = { ...now, name: offer.name };
     const planner: Planner = (present) =>
       plan(context, { ...merging, container: now.container, bytesOf }, present);
@@ -94,7 +94,9 @@ export function mergeOffer(context: ObjectContext, merging: Merging): Promise<Ve
 
 async function plan(
   context: ObjectContext,
-  merging: Merging & { readonly bytesOf: (info: ObjectInfo) => Promise<Bytes | undefined> },
+  merging: MergeRequest & {
+    readonly bytesOf: (info: ObjectInfo) => Promise<ReceivedBytes | undefined>;
+  },
   present: VersionRow | undefined,
 ): Promise<Plan> {
   const { container, offer } = merging;
@@ -145,11 +147,11 @@ async function mergeUnversioned(
   target: Target,
   offer: Offer,
   planner: Planner,
-): Promise<Verdict> {
+): Promise<OfferVerdict> {
   const unaware = () =>
-    notYet(`This region has not yet heard that ${target.container.name} keeps versions`);
+    deferredFailure(`This region has not yet heard that ${target.container.name} keeps versions`);
   if (offer.versionId !== 'null') throw unaware();
-  let verdict: Verdict = 'held';
+  let verdict: OfferVerdict = 'held';
   let written: Entry | undefined;
   const previous = await swapRow(context, { ...target, needsBody: true }, async (stored) => {
     const present = stored && toVersionRow(stored);
@@ -162,7 +164,7 @@ async function mergeUnversioned(
     if (version.order !== impliedOrder(row.info)) throw unaware();
     return { meta: encodeObjectRow(row), bytes: row.info.size, body };
   });
-  dropPrevious(context, objectRef(target.container, target.name), previous, written);
+  discardReplaced(context, objectRef(target.container, target.name), previous, written);
   return verdict;
 }
 
@@ -171,15 +173,15 @@ function mergeVersioned(
   target: Target,
   offer: Offer,
   planner: Planner,
-): Promise<Verdict> {
-  return changeVersions<Verdict>(context, target, async (versions, top) => {
+): Promise<OfferVerdict> {
+  return changeVersions<OfferVerdict>(context, target, async (versions, top) => {
     const present = await versions.find(offer.versionId);
     const planned = await planner(present);
     if (planned.verdict !== undefined) return { answer: planned.verdict };
     const change =
       present && planned.revised
         ? reviseVersion(top, present, planned.revised)
-        : await placeVersion(versions, top, { add: planned.next, remove: present });
+        : await insertVersion(versions, top, { add: planned.next, remove: present });
     return change && { answer: 'held', change: { ...change, under: target, isMerge: true } };
   });
 }

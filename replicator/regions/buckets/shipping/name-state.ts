@@ -15,14 +15,14 @@ import {
   writePending,
 } from '#objects/for-replicator';
 
-export interface Held extends Deletion {
+export interface StampedVersion extends Deletion {
   /** Absent for a deletion. Only the head's has its inline body. */
   readonly row?: VersionRow;
 }
 
 export interface NameState {
   /** Newest version first, then deletions, so that a peer never shows an old one as current. */
-  readonly held: readonly Held[];
+  readonly held: readonly StampedVersion[];
   /** Swift has made an older version current, or none, before the bucket had copies. */
   readonly isIrregular: boolean;
 }
@@ -41,14 +41,14 @@ export async function readName(context: ObjectContext, ref: ObjectRef): Promise<
     ? []
     : await rowsOf(await NameVersions.read(context, ref, true));
   const rows = [...after, ...before].filter(({ version }) => version.kind !== 'absence');
-  const byId = new Map<string, Held>();
+  const byId = new Map<string, StampedVersion>();
   for (const held of [...rows.map(heldOf), ...deletions])
     if (!byId.has(held.versionId)) byId.set(held.versionId, held);
   const isIrregular = head?.version.restored === true || before[0]?.version.kind === 'absence';
   return { held: [...byId.values()], isIrregular };
 }
 
-const heldOf = (row: VersionRow): Held => ({
+const heldOf = (row: VersionRow): StampedVersion => ({
   name: row.info.name,
   versionId: publicVersionId(row.version),
   stamp: stampOf(row.info),

@@ -2,19 +2,19 @@
 import { type ObjectContext, type ObjectInfo, type ObjectRef, versioningOf } from '#objects';
 import {
   borrowedField,
-  byPresentContainer,
-  bytelessEntry,
-  type Change,
   changeVersions,
   type Entry,
+  entryWithoutBody,
   type NameVersions,
   rewriteBlobs,
+  type VersionChange,
   type VersionedRef,
   versionMissing,
+  withCurrentContainer,
 } from '#objects/for-replicator';
 
 export function restoreAsCopy(context: ObjectContext, ref: VersionedRef): Promise<ObjectInfo> {
-  return byPresentContainer(context, ref, (under) =>
+  return withCurrentContainer(context, ref, (under) =>
     changeVersions<ObjectInfo>(context, { ...ref, ...under }, async (versions) => {
       const row = await versions.find(ref.versionId);
       if (versioningOf(under.container) === 'off' || row?.version.kind !== 'object')
@@ -27,11 +27,11 @@ export function restoreAsCopy(context: ObjectContext, ref: VersionedRef): Promis
 }
 
 /** Makes the newest version current in a name that Swift changed before the bucket had copies. */
-export function makeRegular(context: ObjectContext, ref: ObjectRef): Promise<void> {
+export function makeNewestCurrent(context: ObjectContext, ref: ObjectRef): Promise<void> {
   return changeVersions<void>(context, ref, async (versions, top) => {
     if (top?.version.restored !== true && top?.version.kind !== 'absence')
       return { answer: undefined };
-    const change: Change = { top: await copyOnTop(versions, top) };
+    const change: VersionChange = { top: await copyOnTop(versions, top) };
     return { answer: undefined, change };
   });
 }
@@ -42,7 +42,7 @@ async function copyOnTop(
 ): Promise<Entry> {
   const { context, ref } = versions;
   const next = { order: await versions.nextOrder(), isNull: false, kind: version.kind };
-  if (version.kind !== 'object') return bytelessEntry(ref.name, next);
+  if (version.kind !== 'object') return entryWithoutBody(ref.name, next);
   const { [borrowedField]: _, ...system } = info.system;
   const code = context.coding.codeFor(ref.container.policy, system);
   const copied = await rewriteBlobs(context, blobs, code, async (written) => written);

@@ -1,11 +1,11 @@
 /** Gathers the small offers of one bucket to one peer into few calls. */
 import type { Container } from '#objects';
-import type { Offer, Site, Verdict } from '../bucket-calls.ts';
+import type { BucketSite, Offer, OfferVerdict } from '../bucket-calls.ts';
 import { bucketRef } from '../bucket-settings.ts';
 
 interface Batch {
   readonly offers: Offer[];
-  readonly verdicts: Promise<readonly Verdict[]>;
+  readonly verdicts: Promise<readonly OfferVerdict[]>;
   bytes: number;
 }
 
@@ -14,14 +14,18 @@ const batchBytesMax = 256 * 1024;
 const gatherMs = 2;
 
 export class OfferBatches {
-  private readonly site: Site;
+  private readonly site: BucketSite;
   private readonly open = new Map<string, Batch>();
 
-  constructor(site: Site) {
+  constructor(site: BucketSite) {
     this.site = site;
   }
 
-  async send(container: Container, region: string, offer: Offer): Promise<Verdict | undefined> {
+  async send(
+    container: Container,
+    region: string,
+    offer: Offer,
+  ): Promise<OfferVerdict | undefined> {
     const key = `${region} ${container.id}`;
     const batch = this.open.get(key) ?? this.begin(key, container, region);
     const index = batch.offers.push(offer) - 1;

@@ -21,9 +21,9 @@ import {
   stampOf,
 } from '#objects/for-replicator';
 import { sameVersion } from '#wire';
-import type { Site } from '../bucket-calls.ts';
+import type { BucketSite } from '../bucket-calls.ts';
 import { throughUsOf } from '../bucket-lag.ts';
-import { bucketRef, changeRegions, outwaitWriters } from '../bucket-settings.ts';
+import { bucketRef, changeRegions, waitForStaleWriters } from '../bucket-settings.ts';
 import { offersMax } from './offer-batches.ts';
 import { offerOf } from './shipper.ts';
 
@@ -33,7 +33,7 @@ const inFlightMax = 16;
 
 /** Returns where the next page begins. */
 export async function purgeDeletions(
-  site: Site,
+  site: BucketSite,
   container: Container,
   marker: string,
 ): Promise<string | undefined> {
@@ -54,7 +54,7 @@ export async function purgeDeletions(
     await changeRegions(site, container, ({ floorUs }) => ({
       floorUs: Math.max(floorUs, ...confirmed.map(timeOf)),
     }));
-    await outwaitWriters(site, container);
+    await waitForStaleWriters(site, container);
   }
   await inParallel(confirmed, inFlightMax, ({ sort, version }) =>
     tables.update({ ...deletionsOf(regions), sort }, (row) =>
@@ -65,7 +65,7 @@ export async function purgeDeletions(
 }
 
 async function confirm(
-  { context, link }: Site,
+  { context, link }: BucketSite,
   container: Container,
   due: readonly StoredRow[],
 ): Promise<readonly StoredRow[]> {

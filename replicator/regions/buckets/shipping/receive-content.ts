@@ -11,17 +11,17 @@ import {
   type BodyBlob,
   codeForLength,
   decodeObjectRow,
+  deferredFailure,
   encodeObjectRow,
   infoOf,
   listAll,
-  notYet,
   type ObjectRow,
 } from '#objects/for-replicator';
 import { noVersion } from '#wire';
-import type { Content, Piece } from '../bucket-calls.ts';
+import type { OfferContent, Piece } from '../bucket-calls.ts';
 import { transfers } from './held-rows.ts';
 
-export interface Bytes extends Pick<ObjectRow, 'blobs' | 'uploadId'> {
+export interface ReceivedBytes extends Pick<ObjectRow, 'blobs' | 'uploadId'> {
   readonly body: Buffer;
 }
 
@@ -44,8 +44,8 @@ export async function receiveFields(
 export async function receiveBytes(
   context: ObjectContext,
   container: Container,
-  { body, transfer, info }: Partial<Content> & { readonly info: ObjectInfo },
-): Promise<Bytes | undefined> {
+  { body, transfer, info }: Partial<OfferContent> & { readonly info: ObjectInfo },
+): Promise<ReceivedBytes | undefined> {
   const blobs: BodyBlob[] = [];
   if (transfer !== undefined)
     for await (const row of listAll(context.tables, piecesOf(container, transfer)))
@@ -55,7 +55,7 @@ export async function receiveBytes(
     return { blobs, body };
   else blobs.push(await storeBlob(context, container, info.system, body));
   if (blobs.reduce((sum, { length }) => sum + length, 0) !== info.size)
-    throw notYet(`Object ${info.name} has not arrived whole. It will be sent again`);
+    throw deferredFailure(`Object ${info.name} has not arrived whole. It will be sent again`);
   return { blobs, body: noBytes };
 }
 

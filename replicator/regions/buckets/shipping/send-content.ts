@@ -3,11 +3,11 @@ import { Buffer } from 'node:buffer';
 import { Gate, giveBack, inParallel } from '#common';
 import { type Container, storageClassField } from '#objects';
 import { encodeObjectRow, type ObjectRow, readBlobs } from '#objects/for-replicator';
-import type { Content, Site } from '../bucket-calls.ts';
+import type { BucketSite, OfferContent } from '../bucket-calls.ts';
 import { bucketRef } from '../bucket-settings.ts';
 import { isLocalField } from './merge-offer.ts';
 
-export interface Sending {
+export interface OutgoingContent {
   readonly container: Container;
   readonly region: string;
   readonly row: ObjectRow & { readonly body?: Buffer | undefined };
@@ -23,7 +23,10 @@ const piecesInFlightMax = 6;
 const piecesMax = 160_000;
 const waitingMax = 100_000;
 
-export async function metaOf({ context }: Site, { info, version }: ObjectRow): Promise<Buffer> {
+export async function metaOf(
+  { context }: BucketSite,
+  { info, version }: ObjectRow,
+): Promise<Buffer> {
   const fields = Object.entries(info.system).filter(([name]) => !isLocalField(name));
   const system = await context.encryption.unwrap(Object.fromEntries(fields));
   const shared = version && {
@@ -38,14 +41,17 @@ export async function metaOf({ context }: Site, { info, version }: ObjectRow): P
 }
 
 export class ContentSender {
-  private readonly site: Site;
+  private readonly site: BucketSite;
   private readonly windows = new Map<string, Gate>();
 
-  constructor(site: Site) {
+  constructor(site: BucketSite) {
     this.site = site;
   }
 
-  async send<T>(sending: Sending, commit: (content: Content) => Promise<T>): Promise<T> {
+  async send<T>(
+    sending: OutgoingContent,
+    commit: (content: OfferContent) => Promise<T>,
+  ): Promise<T> {
     const { row, transfer } = sending;
     const { size } = row.info;
     const meta = await metaOf(this.site, row);
@@ -63,7 +69,7 @@ export class ContentSender {
     return await commit({ meta, transfer });
   }
 
-  private async stage(sending: Sending): Promise<void> {
+  private async stage(sending: OutgoingContent): Promise<void> {
     const { container, region, transfer } = sending;
     const { size, system } = sending.row.info;
     const [peer, bucket] = [this.site.link.call(region, false), bucketRef(container)];
@@ -87,7 +93,7 @@ export class ContentSender {
 
   /** A bucket queues at most one window for the link, so buckets take turns. */
   private withRange<T>(
-    { container, region, row, signal }: Sending,
+    { container, region, row, signal }: OutgoingContent,
     { offset, length }: { readonly offset: number; readonly length: number },
     use: (bytes: Buffer) => Promise<T>,
   ): Promise<T> {

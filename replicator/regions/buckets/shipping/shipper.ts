@@ -10,23 +10,23 @@ import { LRUCache } from 'lru-cache';
 import { Failure, inParallel } from '#common';
 import type { ObjectRef } from '#objects';
 import {
-  type Copy,
+  deferredFailure,
   encodeStamp,
   getRegions,
   NameVersions,
-  notYet,
+  type RegionCopy,
   withStamp,
 } from '#objects/for-replicator';
-import type { Offer, Site, Verdict } from '../bucket-calls.ts';
+import type { BucketSite, Offer, OfferVerdict } from '../bucket-calls.ts';
 import { bucketRef } from '../bucket-settings.ts';
 import { mergeOffer } from './merge-offer.ts';
-import { type Held, readName } from './name-state.ts';
-import { makeRegular } from './newest-is-current.ts';
+import { readName, type StampedVersion } from './name-state.ts';
+import { makeNewestCurrent } from './newest-is-current.ts';
 import { OfferBatches } from './offer-batches.ts';
 import { ContentSender, metaOf } from './send-content.ts';
 
 export interface Shipment extends ObjectRef {
-  readonly to: Copy;
+  readonly to: RegionCopy;
   /** A client waits for it. */
   readonly isForced?: boolean;
   /** The ID of a proposal that is left out. */
@@ -40,7 +40,7 @@ export const urgentBytesMax = 65_536;
 const versionsInFlightMax = 16;
 const knownMax = 50_000;
 
-export const offerOf = ({ name, versionId, stamp, row }: Held): Offer => ({
+export const offerOf = ({ name, versionId, stamp, row }: StampedVersion): Offer => ({
   name,
   versionId,
   stamp: encodeStamp(stamp),
@@ -49,29 +49,29 @@ export const offerOf = ({ name, versionId, stamp, row }: Held): Offer => ({
 
 export class Shipper {
   readonly content: ContentSender;
-  private readonly site: Site;
+  private readonly site: BucketSite;
   private readonly batches: OfferBatches;
   /** What peers have confirmed, so that a name's old versions are not offered with each new one. */
   private readonly known = new LRUCache<string, true>({ max: knownMax });
 
-  constructor(site: Site) {
+  constructor(site: BucketSite) {
     this.site = site;
     this.content = new ContentSender(site);
     this.batches = new OfferBatches(site);
   }
 
   /** Returns the name's versions and deletions. */
-  async ship(shipment: Shipment): Promise<readonly Held[]> {
+  async ship(shipment: Shipment): Promise<readonly StampedVersion[]> {
     const { context } = this.site;
     const { to, except } = shipment;
     const first = await readName(context, shipment);
-    if (first.isIrregular) await makeRegular(context, shipment);
+    if (first.isIrregular) await makeNewestCurrent(context, shipment);
     const { held } = first.isIrregular ? await readName(context, shipment) : first;
     const [newest, ...others] = held.filter(
       ({ stamp }) => (stamp.reviser || stamp.origin) !== to.tag && stamp.proposal !== except,
     );
     const errors: unknown[] = [];
-    const send = (one: Held) =>
+    const send = (one: StampedVersion) =>
       this.shipOnce(shipment, one).catch((error: unknown) => errors.push(error));
     if (newest !== undefined) await send(newest);
     await inParallel(others, versionsInFlightMax, send);
@@ -79,7 +79,7 @@ export class Shipper {
     return held;
   }
 
-  private async shipOnce(shipment: Shipment, held: Held): Promise<void> {
+  private async shipOnce(shipment: Shipment, held: StampedVersion): Promise<void> {
     const key =
       held.versionId === 'null'
         ? undefined
@@ -91,7 +91,7 @@ export class Shipper {
     if (verdict === 'held') {
       if (key !== undefined) this.known.set(key, true);
     } else if (typeof verdict !== 'object') {
-      throw notYet(
+      throw deferredFailure(
         `Object ${held.name} is still on its way to region ${region}. Retry the request`,
       );
     } else if ('error' in verdict) {
@@ -110,7 +110,10 @@ export class Shipper {
     }
   }
 
-  private async negotiate(shipment: Shipment, held: Held): Promise<Verdict | undefined> {
+  private async negotiate(
+    shipment: Shipment,
+    held: StampedVersion,
+  ): Promise<OfferVerdict | undefined> {
     const { container, to, signal, isForced = false } = shipment;
     const { context } = this.site;
     const { stamp } = held;
@@ -142,7 +145,7 @@ export class Shipper {
   private async offer(
     { container, to, isForced = false }: Shipment,
     offer: Offer,
-  ): Promise<Verdict | undefined> {
+  ): Promise<OfferVerdict | undefined> {
     const isSmall = (offer.body?.length ?? 0) <= urgentBytesMax && offer.transfer === undefined;
     if (isSmall && !isForced) return await this.batches.send(container, to.region, offer);
     const peer = this.site.link.call(to.region, isSmall);

@@ -9,7 +9,7 @@ import {
   isNewerCopy,
 } from '#membership/members/identity/identity-replica';
 import { isNewer, type RecordState, ReplicatedRecord } from '#membership/record/replicated-record';
-import type { Scene } from '../../failover/scene.ts';
+import type { SimulationRun } from '../../failover/scene.ts';
 
 /** A map is reduced to its epoch, a unique ID, and the ID of the map before it. */
 export interface SimMap {
@@ -27,7 +27,7 @@ export interface MemberDisk {
 }
 
 export interface SimCluster {
-  readonly scene: Scene;
+  readonly scene: SimulationRun;
   call<T>(from: SimMember, to: string, work: (member: SimMember) => Promise<T>): Promise<T>;
   tookEffect(map: SimMap): void;
 }

@@ -3,7 +3,7 @@
  * they crash and their links are cut or slow. Checked: the maps that take effect anywhere form one
  * chain, and no member with a lease lacks an acknowledged revocation.
  */
-import { Scene } from '../../failover/scene.ts';
+import { SimulationRun } from '../../failover/scene.ts';
 import { drive } from '../../simulation/drive.ts';
 import type { SimulationOptions, SimulationReport } from '../../simulation/simulation.ts';
 import { type SimCluster, type SimMap, SimMember, unreachable } from './sim-member.ts';
@@ -12,13 +12,13 @@ const names = ['a', 'b', 'c', 'd', 'e'];
 const timeoutMs = 3_500;
 
 export async function simulateMemberRecord(options: SimulationOptions): Promise<SimulationReport> {
-  const cluster = new Members(new Scene(options));
+  const cluster = new Members(new SimulationRun(options));
   await drive(cluster.scene.clock, { failure: undefined }, cluster.run());
   return cluster.scene.report();
 }
 
 class Members implements SimCluster {
-  readonly scene: Scene;
+  readonly scene: SimulationRun;
   private readonly members = new Map<string, SimMember>();
   /** By sender and receiver. */
   private readonly cuts = new Set<string>();
@@ -28,7 +28,7 @@ class Members implements SimCluster {
   private newest: SimMap = { members: names.slice(0, 3), epoch: 1, id: 1, parent: 0 };
   private lastId = 1;
 
-  constructor(scene: Scene) {
+  constructor(scene: SimulationRun) {
     this.scene = scene;
     const promised = { term: 1, controller: 'a' };
     const voters = this.newest.members;

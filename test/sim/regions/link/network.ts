@@ -8,7 +8,7 @@ import type {
   Transport,
 } from '#replicator/regions/link/transport';
 import type { CertificateAndKey } from '#wire';
-import type { Scene } from '../../failover/scene.ts';
+import type { SimulationRun } from '../../failover/scene.ts';
 import type { HostClock } from '../../simulation/host-clock.ts';
 
 export interface NetworkHost {
@@ -22,7 +22,7 @@ interface Server extends NetworkHost {
   serve(request: IncomingRequest): Promise<void>;
 }
 
-type NetworkScene = Pick<Scene, 'clock' | 'random' | 'messages'>;
+type NetworkScene = Pick<SimulationRun, 'clock' | 'random' | 'messages'>;
 
 const retransmitMs = 1_000;
 

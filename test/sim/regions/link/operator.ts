@@ -1,7 +1,7 @@
 /** An operator who runs one `pileus region` command at a time, and repeats it until it succeeds. */
 import { pollUntil } from '#common';
 import type { RegionHandlers } from '#replicator/regions/call-table';
-import type { Scene } from '../../failover/scene.ts';
+import type { SimulationRun } from '../../failover/scene.ts';
 import type { SimRegion } from './sim-region.ts';
 
 type Command = (commands: RegionHandlers) => Promise<unknown> | unknown;
@@ -12,11 +12,11 @@ const quiet = () => {};
 export class RegionOperator {
   /** The regions that should be in the directory. */
   joined: readonly SimRegion[];
-  private readonly scene: Scene;
+  private readonly scene: SimulationRun;
   private readonly all: readonly SimRegion[];
   private readonly usedTokens: string[] = [];
 
-  constructor(scene: Scene, all: readonly SimRegion[]) {
+  constructor(scene: SimulationRun, all: readonly SimRegion[]) {
     this.scene = scene;
     this.all = all;
     this.joined = all.slice(0, 1);

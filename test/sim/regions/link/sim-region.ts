@@ -6,12 +6,12 @@ import { type LinkEndpoint, openLinkEndpoint } from '#replicator/regions/link-en
 import type { IdentityControl, Regions } from '#replicator/regions/region-interfaces';
 import { RegionRecord, RegionStore } from '#replicator/regions/region-store';
 import { MemoryStore } from '../../../../block-gateway/testing/memory-store.ts';
-import type { Scene } from '../../failover/scene.ts';
+import type { SimulationRun } from '../../failover/scene.ts';
 import { HostClock } from '../../simulation/host-clock.ts';
 import type { NetworkHost, RegionNetwork } from './network.ts';
 
-export interface LinkWorld {
-  readonly scene: Scene;
+export interface LinkEnvironment {
+  readonly scene: SimulationRun;
   readonly network: RegionNetwork;
   /** Keyed by `from to`: the time up to which `to` has received the writes of `from`. */
   readonly receivedUntilUs: Map<string, number>;
@@ -26,7 +26,7 @@ const port = 8096;
 
 export class SimRegion {
   readonly name: string;
-  readonly world: LinkWorld;
+  readonly world: LinkEnvironment;
   readonly tables: Rows = new MemoryStore().tables;
   readonly skew: { us: number };
   readonly members: RegionMember[] = [];
@@ -35,7 +35,7 @@ export class SimRegion {
   /** The last moment at which a controller claimed the sender's lease. */
   claimedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(name: string, world: LinkWorld) {
+  constructor(name: string, world: LinkEnvironment) {
     this.name = name;
     this.world = world;
     this.skew = { us: world.scene.pick([0, 0.3, -2, 600, -86_400]) * 1e6 };

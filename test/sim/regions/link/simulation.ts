@@ -1,5 +1,5 @@
 /** Three regions join, leave and rejoin over the real link, under faults (../DESIGN.md). */
-import { Scene } from '../../failover/scene.ts';
+import { SimulationRun } from '../../failover/scene.ts';
 import { drive } from '../../simulation/drive.ts';
 import type { SimulationOptions, SimulationReport } from '../../simulation/simulation.ts';
 import { checkConverged, checkInvariants } from './checks.ts';
@@ -16,7 +16,7 @@ const faultsPerEpisode = 12;
 const recoveryMs = 25_000;
 
 export async function simulateRegionLink(options: SimulationOptions): Promise<SimulationReport> {
-  const scene = new Scene({ ...options, days: Math.min(options.days, daysMax) });
+  const scene = new SimulationRun({ ...options, days: Math.min(options.days, daysMax) });
   const world = { scene, network: new RegionNetwork(scene), receivedUntilUs: new Map() };
   const regions = ['paris', 'oslo', 'rome'].map((name) => new SimRegion(name, world));
   for (const region of regions) await region.createRecord();
@@ -24,7 +24,11 @@ export async function simulateRegionLink(options: SimulationOptions): Promise<Si
   return scene.report();
 }
 
-async function run(scene: Scene, regions: readonly SimRegion[], without: readonly string[]) {
+async function run(
+  scene: SimulationRun,
+  regions: readonly SimRegion[],
+  without: readonly string[],
+) {
   for (const region of regions) {
     const size = scene.pick([1, 2, 2, 3]);
     await Promise.all(Array.from({ length: size }, (_, index) => region.start(index)));
@@ -45,7 +49,7 @@ async function run(scene: Scene, regions: readonly SimRegion[], without: readonl
 }
 
 async function injectFaults(
-  scene: Scene,
+  scene: SimulationRun,
   regions: readonly SimRegion[],
   without: readonly string[],
 ): Promise<void> {

@@ -13,7 +13,7 @@ import {
   type ValueMap,
 } from '../../value.ts';
 
-export interface Called {
+export interface YaqlCall {
   readonly name: string;
   /** Counts the receiver and the arguments. */
   readonly count: number;
@@ -22,7 +22,7 @@ export interface Called {
   about(index: number, item: Value): Value;
 }
 
-type YaqlFunction = (call: Called) => Value;
+type YaqlFunction = (call: YaqlCall) => Value;
 
 export const listOf = (value: Value, name: string): readonly Value[] => {
   if (isList(value)) return value;
@@ -45,8 +45,8 @@ export function order(one: Value, other: Value): number {
   throw problem(`${jsonOf(one)} and ${jsonOf(other)} cannot be compared`);
 }
 
-const list = (call: Called) => listOf(call.value(0), call.name);
-const text = (call: Called, index = 0): string => {
+const list = (call: YaqlCall) => listOf(call.value(0), call.name);
+const text = (call: YaqlCall, index = 0): string => {
   const value = call.value(index);
   if (typeof value === 'string') return value;
   throw problem(`No function "${call.name}" matches supplied arguments`);
@@ -70,7 +70,7 @@ function whole(value: Value): Value {
   return Math.trunc(number);
 }
 
-function entry(call: Called, index: number): Value {
+function entry(call: YaqlCall, index: number): Value {
   const element = list(call).at(index);
   if (element !== undefined) return element;
   if (call.count > 1) return call.value(1);
@@ -88,10 +88,10 @@ const merged = (one: ValueMap, other: ValueMap): ValueMap => {
   return both;
 };
 
-const ordered = (call: Called, sign: 1 | -1): Value =>
+const ordered = (call: YaqlCall, sign: 1 | -1): Value =>
   [...list(call)].sort((one, other) => sign * order(call.about(1, one), call.about(1, other)));
 
-const extreme = (call: Called, sign: 1 | -1): Value => {
+const extreme = (call: YaqlCall, sign: 1 | -1): Value => {
   const items =
     call.count > 1 && !isList(call.value(0)) ? [call.value(0), call.value(1)] : list(call);
   const best = [...items].sort((one, other) => sign * order(one, other))[0];
