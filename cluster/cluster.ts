@@ -105,7 +105,7 @@ export function createCluster(parts: ClusterParts): Cluster {
     health: () => ({
       devices: core.all.map((replica) => ({
         device: replica.device,
-        state: replica.aside ? 'aside' : 'ok',
+        state: replica.isSuspended ? 'aside' : 'ok',
         inFlight: replica.inFlight,
         lastError: replica.lastError,
       })),

@@ -84,7 +84,8 @@ export class Core {
   /** Resolves when all operations that started under an earlier placement have ended. */
   follow(placement: Placement, devices: ReadonlyMap<number, DeviceService>): Promise<void> {
     for (const [device, service] of devices)
-      if (this.replicas.get(device)?.isWayTo(service) !== true) this.addReplica(device, service);
+      if (this.replicas.get(device)?.usesService(service) !== true)
+        this.addReplica(device, service);
     for (const device of this.replicas.keys())
       if (!devices.has(device)) this.replicas.delete(device);
     this.placement = placement;
@@ -108,7 +109,9 @@ export class Core {
     if (staying === undefined) return owners;
     const stays = ({ device }: Replica) => staying.includes(device);
     if (owners.some((owner) => stays(owner) && owner.isDown)) return owners;
-    const nonVoting = owners.filter((owner) => !stays(owner) && !owner.aside && !owner.isSilent);
+    const nonVoting = owners.filter(
+      (owner) => !stays(owner) && !owner.isSuspended && !owner.isSilent,
+    );
     return Object.assign(owners.filter(stays), { newcomers: 0, nonVoting });
   }
 
@@ -130,7 +133,7 @@ export class Core {
   }
 
   /** Backoff with full jitter, so that conflicting writers do not collide again. */
-  rest(attempt: number): Promise<void> {
+  backOff(attempt: number): Promise<void> {
     return this.clock.sleep(this.random.unit() * backoffMs(attempt, conflictBackoff));
   }
 

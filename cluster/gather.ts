@@ -43,7 +43,7 @@ export function skipSuspended(
   deferred?: readonly number[],
 ): WriteTargets {
   const aside = replicas.filter(
-    (replica) => replica.aside || replica.isSilent || deferred?.includes(replica.device),
+    (replica) => replica.isSuspended || replica.isSilent || deferred?.includes(replica.device),
   );
   if (aside.length === 0 || replicas.length - aside.length < quorum.thresholds.majority)
     return { replicas };
@@ -86,7 +86,7 @@ export function gather<T>(gathering: QuorumRequest<T>): Promise<Verdict> {
       if (verdict !== 'wait') {
         grace?.cancel();
         resolve(verdict);
-      } else if (quorum.hasHeardMajority) grace ??= afterGrace(waiting, leaveStragglers);
+      } else if (quorum.hasMajorityReplied) grace ??= afterGrace(waiting, leaveStragglers);
     };
     const sendTo = (replica: Replica): void => {
       const failed = (error: unknown) => {
@@ -144,7 +144,7 @@ export interface HedgedOutcome<T> {
   readonly enough: boolean;
   readonly answers: readonly ReplicaAnswer<T>[];
   readonly failures: readonly ReplicaFailure[];
-  readonly unasked: readonly Replica[];
+  readonly unused: readonly Replica[];
 }
 
 // The hedge delay of the fastest replica, so that a consistently slow one is still hedged.
@@ -281,7 +281,7 @@ class HedgedRound<T> {
       enough,
       answers: this.answers,
       failures: this.failures,
-      unasked: this.request.candidates.slice(this.next),
+      unused: this.request.candidates.slice(this.next),
     });
   }
 }

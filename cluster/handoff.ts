@@ -52,7 +52,7 @@ export function chooseHandoffs({ targets, dispersion, candidates }: HandoffChoic
   return (failed) => {
     const slot = current.indexOf(failed);
     for (const candidate of candidates()) {
-      if (used.has(candidate) || candidate.aside || candidate.isSilent) continue;
+      if (used.has(candidate) || candidate.isSuspended || candidate.isSilent) continue;
       if (!hasRoom(candidate, slot)) continue;
       used.add(candidate);
       current[slot] = candidate;

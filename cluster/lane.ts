@@ -85,7 +85,7 @@ export class ReplicaStream {
 
   private async open(): Promise<void> {
     const { key, options, spare } = this.parts;
-    if (this.replica.aside || this.replica.isSilent)
+    if (this.replica.isSuspended || this.replica.isSilent)
       this.replica = spare(this.replica) ?? this.replica;
     for (;;) {
       try {

@@ -104,7 +104,7 @@ export class Quorum<T> {
     return this.total - this.answers.length - this.refusals - this.lost;
   }
 
-  get hasHeardMajority(): boolean {
+  get hasMajorityReplied(): boolean {
     const fenced = this.failures.filter(
       ({ error }) => error instanceof Failure && error.code === 'row-fenced',
     );

@@ -70,7 +70,7 @@ export class Replica {
     this.latency = { row: new Latency(bounds), scan, blob: new Latency(bounds) };
   }
 
-  isWayTo(service: DeviceService): boolean {
+  usesService(service: DeviceService): boolean {
     return this.parts.service === service;
   }
 
@@ -79,7 +79,7 @@ export class Replica {
   }
 
   /** Suspended after failures, so callers need not wait for it. */
-  get aside(): boolean {
+  get isSuspended(): boolean {
     if (!this.isFailing) return false;
     // After the delay, a device with nothing in flight may receive one call as a probe.
     return this.inFlightCalls > 0 || this.parts.clock.monotonicMs() < this.asideUntilMs;
@@ -147,7 +147,9 @@ export class Replica {
 
   /** Reads should try this device last. */
   get suspect(): boolean {
-    return this.overtakenInRow >= overtakenMax || this.aside || this.isSilent || this.isRefilling;
+    return (
+      this.overtakenInRow >= overtakenMax || this.isSuspended || this.isSilent || this.isRefilling
+    );
   }
 
   private get isRefilling(): boolean {

@@ -168,7 +168,7 @@ export interface ServerPorts {
 
 /** Checks that a caller is still authorized for a long-running session. */
 export interface AuthorizationChecks {
-  stands(standing: string): Promise<boolean>;
+  isStillAuthorized(standing: string): Promise<boolean>;
   /** Returns a function that removes the listener. */
   onRevoked(listener: () => void): () => void;
 }

@@ -30,7 +30,8 @@ function ringOf(count: number): Ring {
   return buildRing(parseRingSpec({ part_power: 4, replicas: 3, overload: 0, devices })).ring;
 }
 
-const nextDeviceId = (folder: DataFolder, map: ClusterMap) => new DeviceIds(folder).give(map, 1)[0];
+const nextDeviceId = (folder: DataFolder, map: ClusterMap) =>
+  new DeviceIds(folder).allocate(map, 1)[0];
 
 const mapOf = (ring: Ring) => ({ clusterId, epoch: 1, ring, nodes: [] });
 
@@ -58,7 +59,7 @@ test('IDs are not reused when an old ring file has dropped its trailing empty sl
 test('machines that join at the same time get distinct device IDs', () => {
   const ids = new DeviceIds(dataFolder(root));
   const map = mapOf(ringOf(4));
-  expect([ids.give(map, 2), ids.give(map, 1)]).toEqual([[4, 5], [6]]);
+  expect([ids.allocate(map, 2), ids.allocate(map, 1)]).toEqual([[4, 5], [6]]);
 });
 
 test("a former device's disk is refused as a new device, with a remedy", () => {

@@ -18,7 +18,7 @@ export class DeviceIds {
     this.folder = folder;
   }
 
-  give(map: ClusterMap, count: number): readonly number[] {
+  allocate(map: ClusterMap, count: number): readonly number[] {
     const path = this.folder.path('ring', 'next-device');
     const stored = Number(ifThere(() => fs.readFileSync(path, 'utf8'))) || 0;
     const first = Math.max(stored, nextDeviceId(this.folder, map));

@@ -7,7 +7,7 @@ test('a new map becomes current only after all users of the old one have finishe
   const devices = [{ id: 0, region: 1, zone: 1, ip: '10.0.0.1', port: 1, device: 'd1', weight: 1 }];
   const { ring } = buildRing(parseRingSpec({ part_power: 2, replicas: 1, overload: 0, devices }));
   const membership = new Membership({
-    keep: () => undefined,
+    saveMap: () => undefined,
     local: new Map(),
     clock: new VirtualClock(),
     map: { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] },

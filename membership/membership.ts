@@ -19,7 +19,7 @@ import { type ClusterMap, type ClusterNode, viewOf } from './cluster-map.ts';
 /** Sends a map to a group of peers, such as the members or the connected nodes. */
 export interface MapPublisher {
   /** Returns the names of the peers that have adopted it. */
-  tell(map: ClusterMap): Promise<ReadonlySet<string>>;
+  publish(map: ClusterMap): Promise<ReadonlySet<string>>;
 }
 
 /** A user of the ring. `follow` resolves when no operation uses the previous ring. */
@@ -34,7 +34,7 @@ export interface RingFollower {
 export interface MembershipParts {
   readonly map: ClusterMap;
   /** Persists a new map before it is used. */
-  keep(map: ClusterMap): Promise<void> | void;
+  saveMap(map: ClusterMap): Promise<void> | void;
   /** Devices of this process, by ring id. */
   readonly local: Map<number, DeviceService>;
   connect(node: ClusterNode, ringEpoch: number): NodeClient;
@@ -133,7 +133,7 @@ export class Membership {
     this.followers = followers;
   }
 
-  tells(publishers: readonly MapPublisher[]): void {
+  publishTo(publishers: readonly MapPublisher[]): void {
     this.publishers = publishers;
   }
 
@@ -187,7 +187,7 @@ export class Membership {
   }
 
   private async activate(map: ClusterMap): Promise<void> {
-    await this.parts.keep(map);
+    await this.parts.saveMap(map);
     const view = viewOf(map);
     this.updateConnections(map, view);
     await Promise.all(this.followers.map((one) => one.follow(view, this.devices, map)));
@@ -207,7 +207,7 @@ export class Membership {
       this.mustLead();
       const names = new Set<string>();
       for (const publishers of this.publishers)
-        for (const name of await publishers.tell(this.current)) names.add(name);
+        for (const name of await publishers.publish(this.current)) names.add(name);
       const missing = this.current.nodes.filter(({ name }) => !names.has(name));
       this.waitsFor = isCovered(this.current, missing) ? [] : missing.map(({ name }) => name);
       if (this.waitsFor.length === 0) return;

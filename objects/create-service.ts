@@ -165,7 +165,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     encryption,
     keys,
     codingPolicies: context.coding.all,
-    duties: createWorkIndex(context),
+    workIndex: createWorkIndex(context),
     records: createRecords(context),
     shards,
     invalidations,

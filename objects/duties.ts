@@ -22,8 +22,8 @@ export interface WorkIndex {
   list(kind: string, after: ContainerName | undefined, limit: number): Promise<Page<ContainerName>>;
   count(kind: string): Promise<number>;
   /** The text that `note` last stored under this name. */
-  recall(name: string): Promise<string | undefined>;
-  note(name: string, text: string): Promise<void>;
+  readCursor(name: string): Promise<string | undefined>;
+  writeCursor(name: string, text: string): Promise<void>;
 }
 
 export function containerNameOf({ account, name }: Container): ContainerName {
@@ -75,11 +75,11 @@ export function createWorkIndex({ tables }: Pick<ObjectContext, 'tables'>): Work
       return { entries, more: page.more };
     },
     count: async (kind) => (await tables.totals(workIndexTable, kind)).rows,
-    recall: async (name) => {
+    readCursor: async (name) => {
       const row = await tables.get(noteRef(name));
       return row === undefined ? undefined : new JsonRow('d', row.meta).text('text');
     },
-    note: async (name, text) => {
+    writeCursor: async (name, text) => {
       await tables.put(noteRef(name), rowOf(text), usesReserve);
     },
   };

@@ -310,7 +310,7 @@ export interface ObjectService {
   /** Provides the keys for encrypted writes. */
   readonly encryption: ObjectEncryption;
   readonly keys: KeyStore;
-  readonly duties: WorkIndex;
+  readonly workIndex: WorkIndex;
   /** The erasure-coded storage policies. */
   readonly codingPolicies: readonly CodingPolicy[];
   readonly records: Records;

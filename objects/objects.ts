@@ -134,7 +134,8 @@ async function putObject(context: ObjectContext, request: PutObject): Promise<Pu
     const body = { size: stored.size, etag: stored.md5, kind: request.kind ?? 'plain' };
     info = infoOf(request.name, body, fields, request.modifiedUs ?? context.clock.nowUs());
     const { encryption } = request;
-    if (encryption?.encryptsMetadata === true) info = context.encryption.seal(info, encryption.key);
+    if (encryption?.encryptsMetadata === true)
+      info = context.encryption.encryptFields(info, encryption.key);
   } catch (error) {
     discard(stored.blobs);
     giveBack(stored.inline);

@@ -61,7 +61,7 @@ export async function updateObject(
       ...(parts === undefined ? {} : { parts }),
       ...(id === undefined ? {} : { versionId: id }),
     };
-    const after = key === undefined ? info : context.encryption.seal(info, key);
+    const after = key === undefined ? info : context.encryption.encryptFields(info, key);
     const stamped = stampRevision(context, container, { before: old.info, after });
     return {
       ...old,

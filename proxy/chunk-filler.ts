@@ -18,7 +18,7 @@ export class ChunkFiller {
   }
 
   /** Lends the unfilled space for a socket read. The bytes read must be passed to `add`. */
-  lendRoom(bytesMax: number): Buffer {
+  lendSpace(bytesMax: number): Buffer {
     const { memory, filledBytes } = this;
     return shareLoan(memory, filledBytes, Math.min(memory.length, filledBytes + bytesMax));
   }

@@ -46,11 +46,11 @@ export class RebalanceState {
     this.partitions = input.state.length;
     this.floating = input.rows.map((row) => new Uint8Array(row.length));
     this.held = countHeld(input.tree, input.rows);
-    this.need = new Int32Array(input.tree.spots);
+    this.need = new Int32Array(input.tree.domains);
     this.least = input.quotas.map((quota) => Math.floor(quota / this.partitions));
     this.most = input.quotas.map((quota) => Math.ceil(quota / this.partitions));
-    this.here = new Int32Array(input.tree.spots);
-    for (let domain = 0; domain < this.tree.spots; domain++) {
+    this.here = new Int32Array(input.tree.domains);
+    for (let domain = 0; domain < this.tree.domains; domain++) {
       if (this.tree.deviceAt[domain] !== -1)
         this.addNeed(domain, Math.max(0, -this.overBy(domain)));
     }
@@ -79,12 +79,12 @@ export class RebalanceState {
     return (this.rows[row] as Uint16Array)[partition] as number;
   }
 
-  isFloating(row: number, partition: number): boolean {
+  isNewlyPlaced(row: number, partition: number): boolean {
     return (this.floating[row] as Uint8Array)[partition] === 1;
   }
 
   /** Selects the partition that the methods below refer to, until `clear`. */
-  lay(partition: number): void {
+  select(partition: number): void {
     this.tally(partition, 1);
   }
 
@@ -279,7 +279,7 @@ export function addAlongPath(tree: Tree, sums: Int32Array, leaf: number, change:
 }
 
 export function countHeld(tree: Tree, rows: readonly Uint16Array[]): Int32Array {
-  const held = new Int32Array(tree.spots);
+  const held = new Int32Array(tree.domains);
   for (const row of rows) {
     for (let partition = 0; partition < row.length; partition++) {
       const device = row[partition] as number;

@@ -54,7 +54,7 @@ describe('a new ring', () => {
         const { held } = measureRing(ring);
         const tree = buildTree(spec.devices);
         const targets = weightTargets(tree, ring.replicaCount);
-        for (let domain = 0; domain < tree.spots; domain++) {
+        for (let domain = 0; domain < tree.domains; domain++) {
           const id = tree.deviceAt[domain] ?? -1;
           if (id === -1) continue;
           const wanted = (targets[domain] ?? 0) * ring.partitionCount;

@@ -116,7 +116,7 @@ function growRows(spec: RingSpec, old: Ring | undefined, tree: Tree): Uint16Arra
   const lengths = Array.from({ length: wholeRows }, () => partitions);
   if (partial > 0) lengths.push(partial);
   const present = new Uint8Array(noDevice + 1);
-  for (let domain = 0; domain < tree.spots; domain++) {
+  for (let domain = 0; domain < tree.domains; domain++) {
     const id = tree.deviceAt[domain] as number;
     if (id !== -1) present[id] = 1;
   }

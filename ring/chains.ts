@@ -51,7 +51,7 @@ class Round {
   constructor(board: RebalanceState, paid: number) {
     this.board = board;
     this.paid = paid;
-    this.distance = new Int32Array(board.tree.spots).fill(-1);
+    this.distance = new Int32Array(board.tree.domains).fill(-1);
     this.slots = indexSlots(board);
     this.next = this.slots.start.slice();
   }
@@ -62,7 +62,7 @@ class Round {
     this.buildLevels(nearest);
     const { board } = this;
     let carried = 0;
-    for (let leaf = 0; leaf < board.tree.spots; leaf++) {
+    for (let leaf = 0; leaf < board.tree.domains; leaf++) {
       while (this.distance[leaf] === 0 && board.overBy(leaf) > 0) {
         const chain: ChainStep[] = [];
         this.onChain.clear();
@@ -77,9 +77,9 @@ class Round {
   /** Returns the distance to the nearest underfull device, or -1 if none is reachable. */
   private measure(): number {
     const { board, distance } = this;
-    const unseen = new Int32Array(board.tree.spots);
+    const unseen = new Int32Array(board.tree.domains);
     let frontier: number[] = [];
-    for (let leaf = 0; leaf < board.tree.spots; leaf++) {
+    for (let leaf = 0; leaf < board.tree.domains; leaf++) {
       if (board.tree.deviceAt[leaf] === -1) continue;
       if (board.overBy(leaf) > 0) {
         distance[leaf] = 0;
@@ -104,7 +104,7 @@ class Round {
       const partition = slots.partition[at] as number;
       if (!this.movable(row, partition, links)) continue;
       const device = board.deviceIn(row, partition);
-      board.lay(partition);
+      board.select(partition);
       board.lift(device);
       for (let to = board.seek(unseen, device); to >= 0; to = board.seek(unseen, device)) {
         this.distance[to] = links;
@@ -119,14 +119,14 @@ class Round {
 
   /** `link` counts from 1. */
   private movable(row: number, partition: number, link: number): boolean {
-    if (this.board.isFloating(row, partition)) return true;
+    if (this.board.isNewlyPlaced(row, partition)) return true;
     return link <= this.paid && this.board.state[partition] === untouched;
   }
 
   private buildLevels(nearest: number): void {
     const { board, distance } = this;
-    this.levels = Array.from({ length: nearest + 1 }, () => new Int32Array(board.tree.spots));
-    for (let leaf = 0; leaf < board.tree.spots; leaf++) {
+    this.levels = Array.from({ length: nearest + 1 }, () => new Int32Array(board.tree.domains));
+    for (let leaf = 0; leaf < board.tree.domains; leaf++) {
       const links = distance[leaf] as number;
       if (links < 1 || links > nearest || (links === nearest && board.overBy(leaf) >= 0)) continue;
       addAlongPath(board.tree, this.levels[links] as Int32Array, leaf, 1);
@@ -166,7 +166,7 @@ class Round {
   private seek(row: number, partition: number, level: Int32Array): number {
     const { board } = this;
     const device = board.deviceIn(row, partition);
-    board.lay(partition);
+    board.select(partition);
     board.lift(device);
     const leaf = board.seek(level, device);
     board.unlift(device);
@@ -176,7 +176,7 @@ class Round {
 
   private apply(link: ChainStep): void {
     const { board } = this;
-    board.lay(link.partition);
+    board.select(link.partition);
     board.lift(board.deviceIn(link.row, link.partition));
     board.place(link.row, link.partition, link.to);
     board.clear(link.partition);
@@ -198,9 +198,9 @@ interface SlotIndex {
 
 function indexSlots(board: RebalanceState): SlotIndex {
   const { rows, tree } = board;
-  const start = new Int32Array(tree.spots);
+  const start = new Int32Array(tree.domains);
   let slots = 0;
-  for (let leaf = 0; leaf < tree.spots; leaf++) {
+  for (let leaf = 0; leaf < tree.domains; leaf++) {
     start[leaf] = slots;
     slots += board.held[leaf] as number;
   }

@@ -58,8 +58,8 @@ class Assigner {
     this.partitions = partitions;
     this.owed = quotas.slice();
     this.random = random;
-    this.given = new Int32Array(tree.spots);
-    this.extra = new Int32Array(tree.spots);
+    this.given = new Int32Array(tree.domains);
+    this.extra = new Int32Array(tree.domains);
   }
 
   deal(replicas: number, partitionsLeft: number, ids: Int32Array): void {

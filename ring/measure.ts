@@ -46,7 +46,7 @@ function countAtRisk(ring: Ring, devices: readonly RingDevice[]): number {
   const tree = buildTree(devices);
   // Every step down rounds up; domains without weighted devices may hold nothing.
   const allowed = evenSplit(tree, ring.replicaCount, Math.ceil);
-  const partitionCounts = new Int32Array(tree.spots);
+  const partitionCounts = new Int32Array(tree.domains);
   const excess = new Int32Array(depthMax);
   let atRisk = 0;
   for (let partition = 0; partition < ring.partitionCount; partition++) {

@@ -19,7 +19,7 @@ export function placeUnassigned(
     if (!hasHole(board, partition)) return;
     const stateBefore = board.state[partition] as number;
     let lost = false;
-    board.lay(partition);
+    board.select(partition);
     for (let row = 0; row < board.replicasOf(partition); row++) {
       if (board.deviceIn(row, partition) !== noDevice) continue;
       const needy = board.seekNeediest(noDevice);
@@ -41,7 +41,7 @@ function hasHole(board: RebalanceState, partition: number): boolean {
 /** Moves replicas off drained devices and out of domains above their ceiling. */
 export function disperse(board: RebalanceState): void {
   forEachPartition(board, (partition) => {
-    board.lay(partition);
+    board.select(partition);
     const row = mostCrowded(board, partition);
     if (row >= 0) moveOut(board, row, partition);
     board.clear(partition);
@@ -81,7 +81,7 @@ function moveOut(board: RebalanceState, row: number, partition: number): void {
 export function balanceDirectly(board: RebalanceState): void {
   forEachPartition(board, (partition) => {
     if (board.state[partition] !== untouched || !hasFull(board, partition)) return;
-    board.lay(partition);
+    board.select(partition);
     moveOneDown(board, partition);
     board.clear(partition);
   });

@@ -19,7 +19,7 @@ function plan({ devices, partPower, replicas, overload }: RingSpec, held?: Int32
     allowed,
     partitions,
     slots,
-    held: held ?? new Int32Array(tree.spots),
+    held: held ?? new Int32Array(tree.domains),
   };
   return planQuotas(of).map((quota, domain) => (tree.deviceAt[domain] === -1 ? 0 : quota));
 }

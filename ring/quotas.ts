@@ -86,9 +86,9 @@ function crowding({ targets, allowed }: QuotaInput, quotas: Int32Array): number 
 
 function planFrom(input: QuotaInput): Plan {
   const { tree, targets, partitions } = input;
-  const quotas = new Int32Array(tree.spots);
+  const quotas = new Int32Array(tree.domains);
   const choices: Choice[] = [];
-  for (let domain = 0; domain < tree.spots; domain++) {
+  for (let domain = 0; domain < tree.domains; domain++) {
     if (tree.deviceAt[domain] === -1) continue;
     const exact = (targets[domain] as number) * partitions;
     quotas[domain] = Math.floor(exact + epsilon);
@@ -143,10 +143,10 @@ function chooseBounds(
 /** The worst deviation of plain rounding: floors first, then the rest to the smallest targets. */
 function plainWorst(input: QuotaInput): number {
   const { tree, targets, partitions } = input;
-  const shares = new Int32Array(tree.spots);
+  const shares = new Int32Array(tree.domains);
   shares[0] = input.slots;
   let worst = 0;
-  for (let domain = 0; domain < tree.spots; domain++) {
+  for (let domain = 0; domain < tree.domains; domain++) {
     const children = weightedChildren(tree, domain);
     let rest = shares[domain] as number;
     for (const child of children) {
@@ -200,9 +200,9 @@ class Extras {
   constructor(input: QuotaInput, floors: Int32Array, crowdedDown: boolean) {
     const { tree, targets, partitions } = input;
     this.tree = tree;
-    this.least = new Int32Array(tree.spots);
-    this.most = new Int32Array(tree.spots);
-    for (let domain = 0; domain < tree.spots; domain++) {
+    this.least = new Int32Array(tree.domains);
+    this.most = new Int32Array(tree.domains);
+    for (let domain = 0; domain < tree.domains; domain++) {
       const exact = (targets[domain] as number) * partitions;
       this.least[domain] = Math.floor(exact + epsilon) - (floors[domain] as number);
       const down = crowdedDown && (targets[domain] as number) > (input.allowed[domain] as number);
@@ -217,9 +217,9 @@ class Extras {
   /** The leaves to round up; undefined when the bounds cannot all be kept. */
   take(order: readonly Choice[]): Set<number> | undefined {
     const { tree } = this;
-    const taken = new Int32Array(tree.spots);
-    const owedBelow = new Int32Array(tree.spots);
-    for (let domain = tree.spots - 1; domain > 0; domain--) {
+    const taken = new Int32Array(tree.domains);
+    const owedBelow = new Int32Array(tree.domains);
+    for (let domain = tree.domains - 1; domain > 0; domain--) {
       const parent = tree.parent[domain] as number;
       const remaining = this.remaining(
         domain,

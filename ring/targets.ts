@@ -39,7 +39,7 @@ export function requiredOverload(
   bySpread: Float64Array,
 ): number {
   let needed = 0;
-  for (let domain = 0; domain < tree.spots; domain++) {
+  for (let domain = 0; domain < tree.domains; domain++) {
     if (tree.deviceAt[domain] === -1 || tree.weighted[domain] === 0) continue;
     const fair = byWeight[domain] as number;
     needed = Math.max(needed, ((bySpread[domain] as number) - fair) / fair);
@@ -49,16 +49,16 @@ export function requiredOverload(
 
 export function weightTargets(tree: Tree, replicas: number): Float64Array {
   const leaves: number[] = [];
-  for (let domain = 0; domain < tree.spots; domain++) {
+  for (let domain = 0; domain < tree.domains; domain++) {
     if (tree.deviceAt[domain] !== -1 && tree.weighted[domain] === 1) leaves.push(domain);
   }
   const shares = splitByWeight(
     leaves.map((domain) => ({ weight: tree.weight[domain] as number, least: 0, most: 1 })),
     replicas,
   );
-  const targets = new Float64Array(tree.spots);
+  const targets = new Float64Array(tree.domains);
   for (const [index, domain] of leaves.entries()) targets[domain] = shares[index] as number;
-  for (let domain = tree.spots - 1; domain > 0; domain--) {
+  for (let domain = tree.domains - 1; domain > 0; domain--) {
     const parent = tree.parent[domain] as number;
     targets[parent] = (targets[parent] as number) + (targets[domain] as number);
   }
@@ -67,9 +67,9 @@ export function weightTargets(tree: Tree, replicas: number): Float64Array {
 
 export function spreadTargets(tree: Tree, replicas: number, byWeight: Float64Array): Float64Array {
   const even = evenSplit(tree, replicas);
-  const targets = new Float64Array(tree.spots);
+  const targets = new Float64Array(tree.domains);
   targets[0] = replicas;
-  for (let domain = 0; domain < tree.spots; domain++) {
+  for (let domain = 0; domain < tree.domains; domain++) {
     const children = weightedChildren(tree, domain);
     if (children.length === 0) continue;
     const bounds = children.map((child) => {
@@ -101,9 +101,9 @@ export function evenSplit(
   replicas: number,
   round: (share: number) => number = (share) => share,
 ): Float64Array {
-  const even = new Float64Array(tree.spots);
+  const even = new Float64Array(tree.domains);
   even[0] = replicas;
-  for (let domain = 0; domain < tree.spots; domain++) {
+  for (let domain = 0; domain < tree.domains; domain++) {
     const children = weightedChildren(tree, domain);
     for (const child of children) {
       const share = round((even[domain] as number) / children.length);

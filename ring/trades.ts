@@ -63,7 +63,7 @@ class QuotaTrader {
   leaves(): number[] {
     const { tree } = this;
     const leaves: number[] = [];
-    for (let domain = 0; domain < tree.spots; domain++) {
+    for (let domain = 0; domain < tree.domains; domain++) {
       if (tree.deviceAt[domain] !== -1 && (tree.weighted[domain] as number) > 0)
         leaves.push(domain);
     }

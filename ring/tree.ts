@@ -10,7 +10,7 @@ import type { RingDevice } from './device.ts';
 export const depthMax = 4;
 
 export interface Tree {
-  readonly spots: number;
+  readonly domains: number;
   readonly parent: Int32Array;
   readonly depth: Uint8Array;
   /** The children of domain d are firstChild[d] up to, not including, firstChild[d + 1]. */
@@ -66,19 +66,19 @@ function split(branch: Branch, depth: number, parent: number): Branch[] {
 
 function fillTree(
   levels: readonly Branch[][],
-  spots: number,
+  domains: number,
   devices: readonly RingDevice[],
 ): Tree {
   const idMax = devices.reduce((most, device) => Math.max(most, device.id), -1);
   const tree = {
-    spots,
-    parent: new Int32Array(spots).fill(-1),
-    depth: new Uint8Array(spots),
-    firstChild: new Int32Array(spots + 1).fill(spots),
-    deviceAt: new Int32Array(spots).fill(-1),
+    domains,
+    parent: new Int32Array(domains).fill(-1),
+    depth: new Uint8Array(domains),
+    firstChild: new Int32Array(domains + 1).fill(domains),
+    deviceAt: new Int32Array(domains).fill(-1),
     pathOf: new Int32Array((idMax + 1) * depthMax).fill(-1),
-    weight: new Float64Array(spots),
-    weighted: new Int32Array(spots),
+    weight: new Float64Array(domains),
+    weighted: new Int32Array(domains),
   };
   let domain = 0;
   for (const [depth, level] of levels.entries()) {
@@ -100,11 +100,11 @@ function fillTree(
 
 /** A domain without children gets an empty range, at the start of the next one's. */
 function linkChildren(tree: Tree): void {
-  let next = tree.spots;
-  const first = new Int32Array(tree.spots).fill(-1);
-  for (let domain = tree.spots - 1; domain > 0; domain--)
+  let next = tree.domains;
+  const first = new Int32Array(tree.domains).fill(-1);
+  for (let domain = tree.domains - 1; domain > 0; domain--)
     first[tree.parent[domain] as number] = domain;
-  for (let domain = tree.spots - 1; domain >= 0; domain--) {
+  for (let domain = tree.domains - 1; domain >= 0; domain--) {
     const own = first[domain] as number;
     if (own >= 0) next = own;
     tree.firstChild[domain] = next;
@@ -113,7 +113,7 @@ function linkChildren(tree: Tree): void {
 
 /** Adds each leaf's value to all domains above it, in place. */
 export function sumUp(tree: Tree, values: Int32Array | Float64Array): void {
-  for (let domain = tree.spots - 1; domain > 0; domain--) {
+  for (let domain = tree.domains - 1; domain > 0; domain--) {
     const parent = tree.parent[domain] as number;
     values[parent] = (values[parent] as number) + (values[domain] as number);
   }

@@ -131,7 +131,7 @@ async function main(checkout: string, signal: AbortSignal): Promise<void> {
   try {
     await withLoopDisks({ folder, count: 4, mebibytes: 8192 }, async (disks) => {
       try {
-        const mounts = disks.map(({ place }) => place);
+        const mounts = disks.map(({ mountPoint }) => mountPoint);
         const sides: Side[] = [];
         for (const [at, cloud] of clouds.entries())
           sides.push(await start(cloud, mounts, `cloud-${at}`));

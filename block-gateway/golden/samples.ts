@@ -129,7 +129,7 @@ export function packedSegment(dataCipher?: SegmentCipher): Buffer {
     previous: { entries: 7, dataBytes: 4096 },
     together: 3,
     entries: list,
-    lineEnds: blockEndsOf(lines),
+    blockEnds: blockEndsOf(lines),
   });
   return Buffer.concat([header, ...encodeBlocks(lines, { number: 9, epoch: 3 }, dataCipher)]);
 }

@@ -78,7 +78,7 @@ export class Connection {
         },
         cut: () => this.destroy(),
         // Opening the volume may need a recovery, which must not count against the client.
-        onOurTime: async (work) => {
+        withoutTimeout: async (work) => {
           timer.cancel();
           try {
             return await work();

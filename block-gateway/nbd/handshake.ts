@@ -37,7 +37,7 @@ export interface HandshakeOptions {
   /** Upgrades the stream to TLS. Absent if TLS is not offered. */
   readonly secure?: () => Promise<Pick<NbdClient, 'tls' | 'identity' | 'subject'>>;
   /** Runs server-side work with the handshake timeout suspended. */
-  readonly onOurTime: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly withoutTimeout: <T>(work: () => Promise<T>) => Promise<T>;
   readonly cut: () => void;
 }
 
@@ -221,10 +221,10 @@ async function attach(
 ): Promise<Negotiated> {
   const { structured, client } = session;
   const mine = structured && session.contexts?.name === name ? session.contexts.chosen : [];
-  const { cut, exports, onOurTime } = options;
+  const { cut, exports, withoutTimeout } = options;
   const here = () => exports.attach(name, { client, contexts: extraContexts(mine), cut });
   const request = { name, client, structured, contexts: mine };
-  const attachment = await onOurTime(() => exports.route?.(request, here) ?? here());
+  const attachment = await withoutTimeout(() => exports.route?.(request, here) ?? here());
   return { attachment, structured, contexts: mine };
 }
 

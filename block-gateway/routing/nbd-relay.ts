@@ -79,12 +79,12 @@ export async function openRelay(stream: Duplex, request: ExportRequest): Promise
 
 /** `via` must be an authenticated member, because its description of the client is trusted. */
 export function acceptRelay(server: Pick<NbdServer, 'accept'>, stream: Duplex, via: string): void {
-  const handshake: Handshake = async ({ input, send, exports, onOurTime, cut }) => {
+  const handshake: Handshake = async ({ input, send, exports, withoutTimeout, cut }) => {
     const { name, structured, ...request } = await readFrame(input, Request);
     const contexts = request.contexts.map((context) => context ?? undefined);
     const options = { client: { ...request.client, via }, contexts: extraContexts(contexts), cut };
     try {
-      const attachment = await onOurTime(() => exports.attach(name, options));
+      const attachment = await withoutTimeout(() => exports.attach(name, options));
       send(frameOf({ sizeBytes: attachment.device.sizeBytes, readOnly: attachment.readOnly }));
       return { attachment, structured, contexts };
     } catch (error) {

@@ -27,21 +27,21 @@ export class PausingBarrier implements GroupBarrier {
     this.clock = clock;
   }
 
-  seat(): BarrierParticipant {
+  join(): BarrierParticipant {
     let deadline: Timer | undefined;
     return {
       arrive: async () => {
         // A retry at the volume's next holder would cut at a later instant.
         if (deadline !== undefined) throw contended();
-        deadline = this.clock.after(readyMsMax, () => this.callOff(contended()));
+        deadline = this.clock.after(readyMsMax, () => this.cancel(contended()));
         await this.ready.arrive().finally(() => deadline?.cancel());
       },
       paused: () => this.paused.arrive(),
     };
   }
 
-  callOff(why: unknown): void {
-    this.ready.callOff(why);
-    this.paused.callOff(why);
+  cancel(why: unknown): void {
+    this.ready.cancel(why);
+    this.paused.cancel(why);
   }
 }

@@ -29,8 +29,8 @@ export interface EngineContext {
   /** Limits boot prefetch to one volume at a time. */
   readonly boots: Gate;
   readonly logFiles: LogFiles;
-  readonly openNotes: OpenMarkers;
-  readonly kept: SharedSegments;
+  readonly openMarkers: OpenMarkers;
+  readonly sharedSegments: SharedSegments;
   readonly keys: KeyStore;
   readonly compress: Compress;
   /** This gateway's name in head rows. */

@@ -63,7 +63,7 @@ export async function createEngine(options: EngineOptions): Promise<Engine> {
     filesMax: settings.logFilesMax,
     log,
   });
-  const kept = new SharedSegments({
+  const sharedSegments = new SharedSegments({
     memory: options.memory,
     segmentBytes: settings.segmentBytes,
     draftBytes: pieceBytesOf(settings),
@@ -78,10 +78,10 @@ export async function createEngine(options: EngineOptions): Promise<Engine> {
     log,
     gateway: options.gateway,
     buffers: new BufferPool({
-      memory: kept,
+      memory: sharedSegments,
       bufferBytes: settings.segmentBytes,
       buffersMax: buffersMaxOf(options),
-      keptMax: settings.segmentBuffersKept,
+      retainedMax: settings.segmentBuffersKept,
       idleMs: settings.segmentBuffersIdleMs,
       clock: options.clock,
     }),
@@ -95,8 +95,8 @@ export async function createEngine(options: EngineOptions): Promise<Engine> {
     }),
     fetcher: new BlockFetcher({ blobs, cache, readsMax: settings.storeReadsMax }),
     logFiles,
-    openNotes: await OpenMarkers.open({ disk, folder, log }),
-    kept,
+    openMarkers: await OpenMarkers.open({ disk, folder, log }),
+    sharedSegments,
     keys: options.keys ?? noKeyStore,
     compress: options.compress ?? zstd,
   };
@@ -105,7 +105,7 @@ export async function createEngine(options: EngineOptions): Promise<Engine> {
     open: (volumeId, mayOpen) => Volume.open(context, volumeId, mayOpen),
     close: () => {
       context.buffers.close();
-      kept.close();
+      sharedSegments.close();
       return logFiles.close();
     },
   };

@@ -153,7 +153,7 @@ export class Flusher implements SegmentListener {
         if (pending.logFile === undefined) return false;
       }
       // Invariant: a write group is frozen before any of its segments is logged.
-      assert(!pending.segment.absorbs, 'logged data is never overwritten in place');
+      assert(!pending.segment.isOverwritable, 'logged data is never overwritten in place');
       // Invariant: nothing is logged until the head names this epoch's run (`log/backlog.ts`).
       assert(!pending.isRecovered, 'a recovered segment is never logged again');
       const { entries, previous, together } = pending;

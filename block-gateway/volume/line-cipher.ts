@@ -12,7 +12,7 @@ const logMark = 0x80000000;
 export interface BlockTweak {
   readonly number: number;
   readonly epoch: number;
-  readonly line: number;
+  readonly block: number;
 }
 
 export class SegmentCipher {
@@ -31,20 +31,12 @@ export class SegmentCipher {
   }
 
   /** A batch of the write log, which begins `sector` sectors into the segment's data. */
-  encryptBatch(data: Buffer, position: Omit<BlockTweak, 'line'>, sector: number): Buffer {
-    return this.units(
-      data,
-      (unit, block) => this.encrypt(unit, { ...position, line: block }),
-      sector,
-    );
+  encryptBatch(data: Buffer, position: Omit<BlockTweak, 'block'>, sector: number): Buffer {
+    return this.units(data, (unit, block) => this.encrypt(unit, { ...position, block }), sector);
   }
 
-  decryptBatch(data: Buffer, position: Omit<BlockTweak, 'line'>, sector: number): Buffer {
-    return this.units(
-      data,
-      (unit, block) => this.decrypt(unit, { ...position, line: block }),
-      sector,
-    );
+  decryptBatch(data: Buffer, position: Omit<BlockTweak, 'block'>, sector: number): Buffer {
+    return this.units(data, (unit, block) => this.decrypt(unit, { ...position, block }), sector);
   }
 
   private units(
@@ -73,6 +65,6 @@ function tweakOf(position: BlockTweak): Buffer {
   tweak.writeUInt32LE(position.number % 2 ** 32, 0);
   tweak.writeUInt32LE(Math.floor(position.number / 2 ** 32), 4);
   tweak.writeUInt32LE(position.epoch % 2 ** 32, 8);
-  tweak.writeUInt32LE(position.line, 12);
+  tweak.writeUInt32LE(position.block, 12);
   return tweak;
 }

@@ -43,7 +43,7 @@ export class PendingSegment {
   notedMs = 0;
   usedBytes: number;
   /** The cache blocks that hold only moved data and may be compressed. Empty if there is none. */
-  coldLines: readonly boolean[] = [];
+  coldBlocks: readonly boolean[] = [];
   /** The number of later segments in the same write group. */
   together = 0;
   logFile: LogFile | undefined;
@@ -113,7 +113,7 @@ export class PendingSegment {
     assert(usedBytes <= this.capacityBytes, 'the data of a segment fits its buffer');
     const cold = mayPack ? findColdBlocks(entries, usedBytes) : [];
     segment.packed = cold.includes(true);
-    if (segment.packed) this.coldLines = cold;
+    if (segment.packed) this.coldBlocks = cold;
     segment.headerBytes = segmentHeaderBytes(entries.count, segment.packed ? usedBytes : 0);
     segment.dataBytes = usedBytes;
   }

@@ -193,7 +193,7 @@ describe('a volume', () => {
       memory,
       bufferBytes: 4096,
       buffersMax: 8,
-      keptMax: 2,
+      retainedMax: 2,
       idleMs: 1000,
       clock,
     });
@@ -204,9 +204,9 @@ describe('a volume', () => {
     expect(pool.pressure).toBe(1);
     for (const buffer of taken) if (buffer !== undefined) pool.giveBack(buffer);
     await clock.advance(500);
-    expect(pool.made).toBe(8);
+    expect(pool.allocated).toBe(8);
     await clock.advance(2000);
-    expect(pool.made).toBe(2);
+    expect(pool.allocated).toBe(2);
     pool.close();
   });
 

@@ -99,7 +99,7 @@ export class Volume {
       turn: (work) => context.boots.within(work),
       read: (offset, length, target) => this.reader.read(offset, length, target, 0),
     });
-    context.kept.opened(this.id, epoch);
+    context.sharedSegments.opened(this.id, epoch);
     const cipher = ciphers.of(this.id);
     const shared = { context, state, volumeId: this.id, epoch, cipher, pins, keeper: this.keeper };
     const queue = new SegmentQueue({
@@ -144,14 +144,14 @@ export class Volume {
     this.freer.wake(this.backlog.isPending ? 0 : undefined);
   }
 
-  private newMover(room: () => Promise<boolean>): SegmentMover {
+  private newMover(waitForBuffer: () => Promise<boolean>): SegmentMover {
     const { context, state, reader, id: volumeId } = this;
     return new SegmentMover({
       context,
       state,
       reader,
       volumeId,
-      room,
+      waitForBuffer,
       write: ({ offset, data, from, length, kind }) => {
         this.check(offset, length);
         return this.writer.writeNow(offset, data, from, length, kind);
@@ -468,13 +468,13 @@ export class Volume {
     timedOut.throwIfAborted();
     await this.keeper.change(closedHead);
     timedOut.throwIfAborted();
-    await this.context.openNotes.remove(this.id);
+    await this.context.openMarkers.remove(this.id);
   }
 
   /** Releases the resources that are shared with other volumes. */
   private releaseShared(): void {
-    const { buffers, cache, kept } = this.context;
-    kept.closed(this.id, this.epoch);
+    const { buffers, cache, sharedSegments } = this.context;
+    sharedSegments.closed(this.id, this.epoch);
     this.queue.release();
     for (const segment of this.state.segments.all()) buffers.forget(segment);
     this.state.segments.clear((cacheId) => cache.drop(cacheId));

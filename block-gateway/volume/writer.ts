@@ -53,7 +53,7 @@ export class Writer {
     const open = queue.withSpace(length, !isGuests);
     if (open === undefined) return false;
     // An overwrite of moved data would inherit its birth, and backups would miss the change.
-    if (!isGuests) open.segment.absorbs = false;
+    if (!isGuests) open.segment.isOverwritable = false;
     copyToBlocks(open.buffer, open.usedBytes, { buffer: source, at: from, length });
     this.append(open, start, sectors, kind);
     return true;
@@ -142,7 +142,7 @@ export class Writer {
   /** Stages the bytes in shared memory, in case the process is killed during the overwrite. */
   private draft({ start, sectors, source, from }: Overwrite): SharedRecord | undefined {
     const { context, queue } = this.options;
-    const { draft } = context.kept;
+    const { draft } = context.sharedSegments;
     if (draft === undefined) return undefined;
     copyToBlocks(draft.data, 0, { buffer: source, at: from, length: sectors * sectorBytes });
     draft.hold(queue.following, start, sectors);

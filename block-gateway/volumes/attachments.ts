@@ -125,12 +125,12 @@ export class Attachments {
   }
 
   /** Revokes the attachment's credentials. */
-  async forget(volume: string, id: string): Promise<void> {
+  async revoke(volume: string, id: string): Promise<void> {
     await this.options.tables.delete(refOf(volume, id));
   }
 
   async forgetAll(volume: string): Promise<void> {
-    for (const { id } of await this.list(volume)) await this.forget(volume, id);
+    for (const { id } of await this.list(volume)) await this.revoke(volume, id);
   }
 
   /** The attachment for an export name. Undefined if the name is invalid or revoked. */

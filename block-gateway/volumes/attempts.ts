@@ -37,7 +37,7 @@ export class Attempts {
   }
 
   /** Returns the volume if an earlier attempt completed it, and deletes a partial one. */
-  async madeBefore(id: string | undefined): Promise<VolumeHead | undefined> {
+  async findCompleted(id: string | undefined): Promise<VolumeHead | undefined> {
     if (id === undefined || !isVolumeId(id)) return undefined;
     const present = await findHead(this.options.tables, id);
     if (present === undefined) return undefined;

@@ -73,7 +73,7 @@ export class Cloning {
     // The source may have been smaller when it was pinned.
     const sizeBytes = sectorAlignedSize(request.sizeBytes ?? (pin ?? source).sizeBytes);
     const initial = await newHead({
-      wanted: { ...request, id },
+      request: { ...request, id },
       sizeBytes,
       source,
       nowUs: attempts.nextUs(),

@@ -14,7 +14,7 @@ const retentionSMax = 366 * 86_400;
 export type NewContent = CreateVolume & { readonly contentOf?: string };
 
 export interface NewHeadParts {
-  readonly wanted: NewContent;
+  readonly request: NewContent;
   readonly sizeBytes: number;
   readonly nowUs: number;
   readonly random: Random;
@@ -24,13 +24,13 @@ export interface NewHeadParts {
 }
 
 export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
-  const { wanted, sizeBytes, nowUs, random, keys, source } = parts;
-  const { name, project, from, sealed, qos, retentionS, durability, contentOf } = wanted;
-  checkVolumeRequest(wanted);
-  const id = wanted.id ?? randomUuid(random);
+  const { request, sizeBytes, nowUs, random, keys, source } = parts;
+  const { name, project, from, sealed, qos, retentionS, durability, contentOf } = request;
+  checkVolumeRequest(request);
+  const id = request.id ?? randomUuid(random);
   const filled = from !== undefined && ('stream' in from || 'file' in from);
   const from_ = source?.encryption;
-  const keyId = wanted.encryption?.keyId ?? from_?.keyId;
+  const keyId = request.encryption?.keyId ?? from_?.keyId;
   if (source !== undefined && (keyId === undefined) !== (from_ === undefined))
     throw badVolume('A clone must be encrypted if and only if its source is');
   const encryption =

@@ -115,11 +115,11 @@ export class Points {
             id: ids.get(head.id) ?? '',
             name: '',
             state: 'live',
-            meeting: meeting.seat(),
+            meeting: meeting.join(),
           };
           return await this.pin(head, request);
         } catch (error) {
-          meeting.callOff(error);
+          meeting.cancel(error);
           throw error;
         }
       }),

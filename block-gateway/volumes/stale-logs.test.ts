@@ -36,9 +36,9 @@ describe('log files and memory after a crash', () => {
       store: world.store,
       memory: world.memory.survivors(),
     }).engine();
-    const memory = engine.context.kept;
+    const memory = engine.context.sharedSegments;
     expect(memory.claimants().size).toBe(1);
-    await releaseStaleLogs({ tables, logFiles, kept: memory, log });
+    await releaseStaleLogs({ tables, logFiles, sharedSegments: memory, log });
     expect(memory.claimants().size).toBe(kept);
     expect(logFiles.claimants().size).toBe(kept);
   });

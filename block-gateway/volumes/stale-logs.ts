@@ -10,14 +10,14 @@ import { volumeIdText } from '../volume/words.ts';
 export interface StaleLogsOptions {
   readonly tables: Tables;
   readonly logFiles: LogFiles;
-  readonly kept: SharedSegments;
+  readonly sharedSegments: SharedSegments;
   readonly log: Logger;
 }
 
 /** Runs at startup. A volume whose head cannot be read keeps its files until the next start. */
 export async function releaseStaleLogs(options: StaleLogsOptions): Promise<void> {
-  const { tables, logFiles, kept, log } = options;
-  for (const volume of new Set([...logFiles.claimants(), ...kept.claimants()])) {
+  const { tables, logFiles, sharedSegments, log } = options;
+  for (const volume of new Set([...logFiles.claimants(), ...sharedSegments.claimants()])) {
     try {
       const head = await findHead(tables, volumeIdText(Buffer.from(volume, 'hex')));
       const run = head?.state === 'deleting' ? undefined : head?.tail.at(-1);
@@ -25,7 +25,7 @@ export async function releaseStaleLogs(options: StaleLogsOptions): Promise<void>
         const isNeeded = run !== undefined && run.end === undefined && mayFollow(file, run);
         if (!isNeeded) logFiles.release(file);
       }
-      kept.release(volume, run?.end === undefined ? run?.epoch : undefined);
+      sharedSegments.release(volume, run?.end === undefined ? run?.epoch : undefined);
     } catch (error) {
       if (!isFailure(error)) throw error;
       log.warn({ err: error, volume }, "could not check a volume's write-log files; keeping them");

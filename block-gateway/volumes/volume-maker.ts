@@ -53,7 +53,7 @@ export class VolumeCreator {
 
   async create(request: NewContent): Promise<VolumeHead> {
     checkVolumeRequest(request);
-    const present = await this.attempts.madeBefore(request.id);
+    const present = await this.attempts.findCompleted(request.id);
     if (present !== undefined) return present;
     const { from } = request;
     if (from !== undefined && 'volume' in from) return await this.cloning.clone(request, from);
@@ -136,7 +136,7 @@ export class VolumeCreator {
     const { random } = this.options;
     const { keys } = this.parts.engine.context;
     return await newHead({
-      wanted: request,
+      request,
       sizeBytes,
       nowUs: this.attempts.nextUs(),
       random,
@@ -146,7 +146,7 @@ export class VolumeCreator {
 
   async restore(request: RestoreRequest & Pick<NewContent, 'contentOf'>): Promise<VolumeHead> {
     const { id, contentOf, name, project, record } = request;
-    const present = await this.attempts.madeBefore(id);
+    const present = await this.attempts.findCompleted(id);
     if (present !== undefined) return present;
     const { keys } = this.parts.engine.context;
     const manifest = await readManifest(request, record.prefix);

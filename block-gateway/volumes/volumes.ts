@@ -418,7 +418,7 @@ export class VolumesOfGateway implements Volumes {
       // A concurrent deletion of the volume may have missed this attachment.
       checkReady(await this.head(request.volume));
     } catch (error) {
-      await this.attachments.forget(request.volume, credentials.id);
+      await this.attachments.revoke(request.volume, credentials.id);
       throw error;
     }
     return credentials;
@@ -437,7 +437,7 @@ export class VolumesOfGateway implements Volumes {
     attachment: string,
     options: { readonly force?: boolean } = {},
   ): Promise<void> {
-    await this.attachments.forget(volume, attachment);
+    await this.attachments.revoke(volume, attachment);
     await this.router.disconnect(volume, { attachment });
     if (options.force === true) await this.router.fence(volume, attachment);
   }

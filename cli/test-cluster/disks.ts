@@ -14,7 +14,7 @@ const heldMsMax = 60_000;
 export interface DiskImage {
   readonly file: string;
   /** The mount point, which is a device folder. */
-  readonly place: string;
+  readonly mountPoint: string;
 }
 
 /** Makes the mounts shared, so that an unmount reaches every mount namespace. */
@@ -29,8 +29,8 @@ export async function unshareMounts(folder: string): Promise<void> {
 }
 
 /** Creates a new sparse file, so that late writes to a replaced disk cannot reach it. */
-export function createDiskImage({ file, place }: DiskImage, mebibytes: number): void {
-  fs.mkdirSync(place, { recursive: true, mode: 0o700 });
+export function createDiskImage({ file, mountPoint }: DiskImage, mebibytes: number): void {
+  fs.mkdirSync(mountPoint, { recursive: true, mode: 0o700 });
   fs.rmSync(file, { force: true });
   fs.closeSync(fs.openSync(file, 'wx', 0o600));
   fs.truncateSync(file, mebibytes * mebibyte);
@@ -39,21 +39,21 @@ export function createDiskImage({ file, place }: DiskImage, mebibytes: number): 
 }
 
 /** Checks and mounts, as at boot. The file system turns read-only after an error. */
-export function mountDisk({ file, place }: DiskImage): void {
-  if (isMounted(place)) return;
+export function mountDisk({ file, mountPoint }: DiskImage): void {
+  if (isMounted(mountPoint)) return;
   const checked = tryToolSync(['e2fsck', '-p', file], { timeoutMs: Infinity });
   // Status 1 means that errors were corrected.
   if (checked.status === undefined || checked.status > 1)
     throw new Failure('corrupt', 'disk-damaged', `${file}: ${checked.stdout}`);
-  run('mount', '-o', 'loop,errors=remount-ro', file, place);
+  run('mount', '-o', 'loop,errors=remount-ro', file, mountPoint);
 }
 
 /**
  * Waits until the kernel releases the image. That can be later than `umount` returns: the mount
  * namespace of a process that has just exited may still write to the file system.
  */
-export async function unmountDisk({ file, place }: DiskImage): Promise<void> {
-  if (isMounted(place)) await unmount(place);
+export async function unmountDisk({ file, mountPoint }: DiskImage): Promise<void> {
+  if (isMounted(mountPoint)) await unmount(mountPoint);
   const polling = { clock: systemClock, everyMs: 20, limitMs: heldMsMax };
   if (await pollUntil(polling, () => !isHeld(file))) return;
   const message = `The disk image ${file} is still mounted. Stop the processes that use it, then retry`;
@@ -87,19 +87,19 @@ async function unmount(mountPoint: string): Promise<void> {
 }
 
 /** The kernel's name of the block device, such as `loop3`. */
-export function kernelNameOf({ place }: DiskImage): string {
-  const source = listMounts().find((one) => one.mountPoint === place)?.source ?? '';
+export function kernelNameOf({ mountPoint }: DiskImage): string {
+  const source = listMounts().find((one) => one.mountPoint === mountPoint)?.source ?? '';
   if (source.startsWith('/dev/')) return source.slice('/dev/'.length);
   throw new Failure(
     'missing',
     'not-mounted',
-    `Nothing is mounted on ${place}. Create the cluster with a disk for each device`,
+    `Nothing is mounted on ${mountPoint}. Create the cluster with a disk for each device`,
   );
 }
 
 export const diskOf = (folder: string, machine: string, device: string): DiskImage => ({
   file: join(folder, `${machine}-${device}.disk`),
-  place: join(folder, machine, 'devices', device),
+  mountPoint: join(folder, machine, 'devices', device),
 });
 
 function run(...command: string[]): void {

@@ -191,7 +191,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
         return { core: created, events, services: { '': service } };
       },
     });
-    core = cloud.made.core;
+    core = cloud.service.core;
   });
   afterEach(() => cloud.close());
 
@@ -300,7 +300,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
   it('triggers once for each event, under either event name', async () => {
     const emit = (type: string, projectId: string) =>
       cloud.state.transaction((tx) =>
-        cloud.made.events.emit(tx, { type, projectId, payload: { name: 'web' } }),
+        cloud.service.events.emit(tx, { type, projectId, payload: { name: 'web' } }),
       );
     await emit('server.create.end', one);
     const rule = { event_type: 'compute.instance.create.*' };
@@ -343,7 +343,7 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     });
     await cloud.state.transaction(async (tx) => {
       for (const projectId of [one, one, two])
-        await cloud.made.events.emit(tx, { type: 'volume.create.end', projectId });
+        await cloud.service.events.emit(tx, { type: 'volume.create.end', projectId });
     });
     await runOnce(eventAlarmEvaluator);
     expect(searches).toEqual([one, two]);

@@ -65,7 +65,7 @@ beforeEach(async () => {
 afterEach(() => cloud.close());
 
 it('exactly one process evaluates each period, and no operation stores an action URL', async () => {
-  const { core } = cloud.made;
+  const { core } = cloud.service;
   const all = () =>
     Promise.all(
       [1, 2, 3].map(() => thresholdAlarmEvaluator(core).step(new AbortController().signal)),

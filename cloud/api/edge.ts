@@ -363,7 +363,7 @@ export class RequestPipeline<C extends Caller> {
       globalRequestId: globalIdOf(request),
       remoteAddress: addressOf(request),
       // A close looks like a half-close until a write. In-process calls have no real socket.
-      hasLeft: () => request.raw.socket?.readable === false,
+      isDisconnected: () => request.raw.socket?.readable === false,
       may: (rule: string, target: PolicyTarget = {}) =>
         caller !== undefined && policy.allows(rule, caller.credentials, target),
     };

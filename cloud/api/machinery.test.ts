@@ -248,7 +248,7 @@ describe('every request', () => {
 
   it('fails an in-process call during shutdown as closed', async () => {
     const closing = await startTestServer({ routes });
-    const ask = () => closing.ask({ method: 'GET', path: '/by/x', headers: {} });
+    const ask = () => closing.call({ method: 'GET', path: '/by/x', headers: {} });
     expect((await ask()).status).toBe(200);
     await closing.close();
     await expect(ask()).rejects.toMatchObject({ kind: 'closed' });

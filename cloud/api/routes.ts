@@ -37,7 +37,7 @@ export interface ApiRequest<C extends Caller, B> {
   readonly globalRequestId: string | undefined;
   readonly remoteAddress: string;
   /** Whether the client has disconnected, so that long work can be abandoned. */
-  hasLeft(): boolean;
+  isDisconnected(): boolean;
   may(rule: string, target?: PolicyTarget): boolean;
 }
 

@@ -80,7 +80,7 @@ const asksAnother = route({
   policy: 'public',
   handle: async () => {
     await systemClock.sleep(20);
-    const reply = await server?.ask({ method: 'GET', path: '/under/open', headers: {} });
+    const reply = await server?.call({ method: 'GET', path: '/under/open', headers: {} });
     return { body: { neighbour: reply?.status } };
   },
 });

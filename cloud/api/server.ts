@@ -105,9 +105,9 @@ export interface ApiServerOptions {
 export interface ApiServer {
   readonly url: string;
   readonly port: number;
-  readonly ask: InProcessCall;
+  readonly call: InProcessCall;
   /** Calls a mounted service on behalf of a client of another listener in this process. */
-  readonly askFor: CallForClient;
+  readonly callFor: CallForClient;
   /** Serves a request that another listener of this process has accepted. */
   serve(request: IncomingMessage, response: ServerResponse): void;
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
@@ -214,8 +214,8 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   return {
     url: `${scheme}://${host}:${port}`,
     port,
-    ask: parts.ask,
-    askFor: clientCalls(app),
+    call: parts.ask,
+    callFor: clientCalls(app),
     serve: (request, response) => {
       app.server.emit('request', request, response);
     },

@@ -96,7 +96,7 @@ const provision = async (target: string) =>
   (await call('PUT', '/nodes/one/states/provision', { target })).status;
 const reaches = (provision_state: string) =>
   until(async () => expect(await node()).toMatchObject({ provision_state }));
-const isFree = async () => (await cloud.made.forServers.list(nodeId))[0]?.isFree;
+const isFree = async () => (await cloud.service.forServers.list(nodeId))[0]?.isFree;
 
 async function report(lines: string): Promise<void> {
   await reaches('clean wait');
@@ -178,7 +178,7 @@ test('deleting a server in mid-deployment cleans the node, and the old ramdisk c
   await provision('manage');
   await provision('provide');
   await report('result=ok');
-  const { forServers } = cloud.made;
+  const { forServers } = cloud.service;
   await forServers.deploy({
     nodeId,
     serverId: imageId,
@@ -213,7 +213,7 @@ test('deleting a server in mid-deployment cleans the node, and the old ramdisk c
 
 test('a node is not scheduled while its BMC fails', async () => {
   for (machine.isDown of [true, false]) {
-    await cloud.made.sync.step(new AbortController().signal);
+    await cloud.service.sync.step(new AbortController().signal);
     expect(await isFree()).toBe(!machine.isDown);
     expect((await node()).last_error).toEqual(
       machine.isDown ? expect.stringContaining('(******)') : null,

@@ -64,7 +64,7 @@ async function answer(
         { uuid: node.uuid, operation_id: job.id },
         changes,
       );
-      if (name === 'report') await core.parts.operations.hasten(job.id, transaction);
+      if (name === 'report') await core.parts.operations.wakeOperation(job.id, transaction);
     });
     response.end();
   } else return false;

@@ -27,7 +27,7 @@ export async function spendingOf(core: BillingCore, projectId: string): Promise<
     core.costs({ projectId, ...month }),
     core.costs({ projectId, ...month, foresees: true }),
   ]);
-  const book = await core.presentBook();
+  const book = await core.currentBook();
   return {
     currency: book?.currency ?? '',
     digits: book?.digits ?? 2,
@@ -81,7 +81,7 @@ async function warn(core: BillingCore, budget: BudgetRow, spending: Spending): P
     ...(foreseen && !before.foreseen && percent < 100 ? ['budget.foreseen'] : []),
   ];
   if (news.length === 0) return;
-  await core.changeAndTell(async (tx, emit) => {
+  await core.changeWithEvents(async (tx, emit) => {
     const { numUpdatedRows } = await tx
       .updateTable('billing_budget')
       .set({ told: JSON.stringify({ month, percent, foreseen }) })

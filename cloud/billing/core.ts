@@ -57,7 +57,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
     return super.change(work, 'billing');
   }
 
-  changeAndTell(
+  changeWithEvents(
     work: (transaction: Tx, emit: (event: NewEvent) => Promise<void>) => Promise<void>,
   ): Promise<void> {
     return this.state.transaction((untyped) =>
@@ -79,7 +79,7 @@ export class BillingCore extends ServiceCore<BillingTables> {
   }
 
   /** The price book in force; undefined before the first one. */
-  async presentBook(): Promise<PriceBook | undefined> {
+  async currentBook(): Promise<PriceBook | undefined> {
     const nowUs = this.nowUs();
     return (await this.priceBooks()).findLast(({ validFromUs }) => validFromUs <= nowUs);
   }

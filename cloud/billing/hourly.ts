@@ -10,7 +10,7 @@ export async function hourlyPrice(
   core: BillingCore,
   ids: readonly string[],
 ): Promise<{ readonly amount: number; readonly currency: string } | undefined> {
-  const book = await core.presentBook();
+  const book = await core.currentBook();
   if (book === undefined) return undefined;
   const spans = await core.usedNow(ids);
   const resources = spans.map(({ kind, facts }) => ({

@@ -46,7 +46,7 @@ export interface DashboardParts {
   readonly only: 'all' | 'storage';
   /** For the client configurations that the page shows. */
   readonly s3?: { readonly endpoint: string; readonly region: string };
-  readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'askFor'>;
+  readonly api: Pick<ApiServer, 'serve' | 'upgrade' | 'callFor'>;
   readonly authenticate: (token: string) => Promise<Caller | undefined>;
   readonly identity: Pick<Identity, 'endLogIn'>;
   readonly cookies: SessionCookies;
@@ -126,7 +126,7 @@ class DashboardRoutes {
 
   constructor(parts: DashboardParts) {
     this.parts = parts;
-    this.accounts = new Accounts(parts.api.askFor, parts.only);
+    this.accounts = new Accounts(parts.api.callFor, parts.only);
   }
 
   async answer(request: Request, response: Response): Promise<void> {

@@ -144,7 +144,7 @@ async function signOn(changes: Partial<SignOn> = {}): Promise<string | undefined
     url = new URL(response.headers.get('location') ?? '', url);
   }
   const arrived = await flow.end(url.searchParams, begun.cookie, origin);
-  const token = await new Accounts(cloud.server.askFor, 'all').signOn(arrived, '127.0.0.1');
+  const token = await new Accounts(cloud.server.callFor, 'all').signOn(arrived, '127.0.0.1');
   expect(await apiLogIn(arrived.bearer), 'a ticket is used once').toBe(401);
   return (await identity.validateToken(token))?.user.name;
 }

@@ -81,7 +81,7 @@ export interface Identity {
   setPassword(userName: string, password: string): Promise<void>;
   hasPassword(userName: string, password: string): Promise<boolean>;
   removeUser(userName: string): Promise<void>;
-  stands(authorization: string): Promise<boolean>;
+  isStillAuthorized(authorization: string): Promise<boolean>;
   /** Verifies an ID token; returns a single-use bearer ticket for the federated login route. */
   signOn(tokens: SignOnTokens): Promise<string>;
   /** Revokes all tokens of the same login, even if `token` itself is no longer valid. */
@@ -154,7 +154,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     setPassword: (userName, password) => accounts.setPassword(userName, password),
     hasPassword: (userName, password) => accounts.hasPassword(userName, password),
     removeUser: (userName) => accounts.remove(userName),
-    stands: (authorization) => isStillAuthorized(core, contexts, current(authorization)),
+    isStillAuthorized: (authorization) => isStillAuthorized(core, contexts, current(authorization)),
     signOn: (signedOn) => providers.signOn(signedOn),
     endLogIn: async (token) => {
       const auditChainId = (await core.keyring.verify(token))?.auditIds[1];

@@ -205,10 +205,10 @@ describe('a visible image', () => {
     const made = (token: string, visibility: string) =>
       forVolumes.create({ ...wanted, visibility }, token);
     for (const id of [ids.secret, ids.shared, nowhere])
-      await expect(forVolumes.look(id, mallory)).rejects.toMatchObject({ kind: 'missing' });
+      await expect(forVolumes.describe(id, mallory)).rejects.toMatchObject({ kind: 'missing' });
     const denied = { kind: 'denied' };
-    await expect(forVolumes.look(ids.secret, reader)).rejects.toMatchObject(denied);
-    expect((await forVolumes.look(ids.shared, member)).id).toBe(ids.shared);
+    await expect(forVolumes.describe(ids.secret, reader)).rejects.toMatchObject(denied);
+    expect((await forVolumes.describe(ids.shared, member)).id).toBe(ids.shared);
     await expect(made(owner, 'public')).rejects.toMatchObject(denied);
     await expect(made(reader, 'private')).rejects.toMatchObject(denied);
     await made(owner, 'community');

@@ -74,7 +74,7 @@ export class ImageCore extends ServiceCore<ImageTables> {
   }
 
   /** Writes an image event to the event feed. */
-  async tell(
+  async emitEvent(
     tx: Tx,
     verb: 'create' | 'update' | 'upload' | 'delete',
     image: { readonly id: string; readonly owner: string | null },

@@ -24,7 +24,7 @@ export interface BootableImage extends ImageSource {
 
 export interface ImagesForVolumes {
   /** Fails with `missing` if the caller may not see it, and `conflict` if it has no disk. */
-  look(imageId: string, token: string): Promise<ImageSource>;
+  describe(imageId: string, token: string): Promise<ImageSource>;
   /** Also returns the volume of the image's disk. */
   find(imageId: string, token: string): Promise<BootableImage>;
   /** Undefined while the volume is being created. Fails with `conflict` if it cannot be. */
@@ -74,7 +74,7 @@ export function imagesForVolumes(
     return image;
   };
   return {
-    look: async (imageId, token) => {
+    describe: async (imageId, token) => {
       const image = await visible(imageId, token);
       return imageSourceOf(image, await contentOf(core, image));
     },

@@ -17,7 +17,7 @@ export type Request<B = unknown> = ApiRequest<MeteringCaller, B>;
 
 /** The part of a request that reads need; in-process callers supply it too. */
 export type ReadRequest = Pick<Request, 'caller' | 'params' | 'query' | 'may'> &
-  Partial<Pick<Request, 'hasLeft'>>;
+  Partial<Pick<Request, 'isDisconnected'>>;
 
 export const route = routesFor<MeteringCaller>();
 

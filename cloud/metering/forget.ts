@@ -33,7 +33,7 @@ export async function purgeNextGroup(core: MeteringCore): Promise<boolean> {
     .where('series_group', '=', next.series_group)
     .limit(1)
     .executeTakeFirst();
-  if (user === undefined) await core.measures.forget(next.series_group);
+  if (user === undefined) await core.measures.purge(next.series_group);
   await deleteRows(core.db, 'metering_forgotten', { series_group: next.series_group });
   return true;
 }

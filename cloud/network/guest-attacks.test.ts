@@ -230,13 +230,13 @@ const attempts: Record<string, () => readonly [address: string, port: number]> =
   'another project’s router': () => ['10.2.0.1', 80],
   'something else than metadata at its address': () => [metadata, 22],
 };
-const floatingOf = (name: string) => String(cloud.made[`${name} floating`]?.floating_ip_address);
+const floatingOf = (name: string) => String(cloud.created[`${name} floating`]?.floating_ip_address);
 
 async function reachOut(): Promise<void> {
   const { world, lab, hosts } = cloud;
-  const external = cloud.made['green router']?.external_gateway_info;
+  const external = cloud.created['green router']?.external_gateway_info;
   for (const name of ['bob', 'shop']) {
-    cloud.made[`${name} floating`] = await world.make(bob, 'floatingips', 'floatingip', {
+    cloud.created[`${name} floating`] = await world.make(bob, 'floatingips', 'floatingip', {
       floating_network_id: external?.network_id,
       port_id: at(name).port.id,
     });
@@ -270,7 +270,7 @@ async function routed(token: string, name: string): Promise<Json> {
   const router = await world.make(token, 'routers', 'router', {
     external_gateway_info: { network_id: external?.id },
   });
-  cloud.made[`${name} router`] = router;
+  cloud.created[`${name} router`] = router;
   const subnet_id = cloud.id(`${name} subnet`);
   await world.call(token, 'PUT', `/v2.0/routers/${router.id}/add_router_interface`, { subnet_id });
   return router;

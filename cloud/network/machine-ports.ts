@@ -150,7 +150,7 @@ const isProvisioning = ({ name, project_id }: typeof provisioning) =>
 async function ensureNetwork(core: NetworkCore, tx: Tx): Promise<Network> {
   const existing = (await core.list(tx, 'network', { projectId: '' })).find(isProvisioning);
   if (existing !== undefined) return existing;
-  const change: WriteContext = { asker: systemActor(''), explicit: new Set() };
+  const change: WriteContext = { actor: systemActor(''), explicit: new Set() };
   const [network, subnet] = [networks(core), subnets(core)];
   const created = await network.create?.(
     tx,

@@ -129,7 +129,7 @@ test('only a VLAN-transparent network carries tagged frames between hosts', asyn
     ['opaque', false],
   ] as const) {
     const network = { name, project_id: 'aaaa', vlan_transparent };
-    cloud.made[name] = await world.make(admin, 'networks', 'network', network);
+    cloud.created[name] = await world.make(admin, 'networks', 'network', network);
     await cloud.subnet(alice, name, '10.5.0.0/24');
     const near = await cloud.server(alice, `${name}1`, name, hosts[0], open);
     const far = await cloud.server(alice, `${name}2`, name, hosts[1], open);

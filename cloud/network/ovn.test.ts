@@ -26,7 +26,7 @@ const guest = (name: string) => {
 
 beforeAll(async () => {
   cloud = await TwoHosts.open(`t${process.pid.toString(36)}`);
-  ({ lab, world, hosts, made: created } = cloud);
+  ({ lab, world, hosts, created } = cloud);
   await cloud.network(alice, 'red', '10.1.0.0/24');
   await cloud.network(bob, 'blue', '10.1.0.0/24');
   guests.a = await cloud.server(alice, 'a', 'red', hosts[0]);
@@ -64,7 +64,7 @@ describe('in one network', () => {
   });
 
   test("another project's guest with the same addresses receives nothing", async () => {
-    const arrived = await guest('c').guest.hears('icmp or arp', () =>
+    const arrived = await guest('c').guest.receives('icmp or arp', () =>
       guest('a').guest.reaches(addressOf(guest('c').port)),
     );
     expect(arrived).toBe(false);
@@ -138,7 +138,7 @@ describe('other network types', () => {
       expect(leases.map(({ ip }) => ip)).toEqual([addressOf(near.port), addressOf(far.port)]);
       await until(() => near.guest.reaches(addressOf(far.port)));
       const other = guest(type === 'flat' ? 'vlan2' : 'flat2').guest;
-      const arrived = await other.hears(`ether src ${near.port.macAddress}`, async () => {
+      const arrived = await other.receives(`ether src ${near.port.macAddress}`, async () => {
         // Forces new ARP requests.
         await near.guest.run('ip neighbour flush all');
         await until(() => near.guest.reaches(addressOf(far.port)));
@@ -326,7 +326,7 @@ except OSError: print("silent", flush=True)
     const set = (qos_policy_id: unknown) =>
       world.call(alice, 'PUT', port, { port: { qos_policy_id } });
     const marked = () =>
-      b.guest.hears('icmp[icmptype] == 8 and ip[1] >> 2 == 26', () =>
+      b.guest.receives('icmp[icmptype] == 8 and ip[1] >> 2 == 26', () =>
         a.guest.reaches(addressOf(b.port)),
       );
     expect(await marked()).toBe(false);

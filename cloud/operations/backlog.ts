@@ -35,7 +35,7 @@ export class Backlog {
     // Nested operations are never rejected, and their excess must not use up the reserve.
     let inUse = 0;
     for (const count of counts.values()) inUse += Math.min(count, activeMax - reserveOf(activeMax));
-    if (!isWithinShare({ placesMax: activeMax, inUse, held }))
+    if (!isWithinShare({ slotsMax: activeMax, inUse, held }))
       throw new Failure(
         'busy',
         'too-many-operations',

@@ -109,7 +109,7 @@ describe.each(engines)('operations on %s', (engine) => {
         asked.push('told');
         if (asked.includes('came')) return undefined;
         asked.push('came');
-        await room.state.transaction((tx) => room.operations.hasten(operation.id, tx));
+        await room.state.transaction((tx) => room.operations.wakeOperation(operation.id, tx));
         return { againAfterMs: 3_600_000 };
       }),
       step('sleep', async () => {
@@ -122,7 +122,7 @@ describe.each(engines)('operations on %s', (engine) => {
     const sleeping = async () => (await room.operations.find(id))?.state === 'waiting';
     await until(async () => asked.includes('asleep') && (await sleeping()));
     expect(asked).toEqual(['succeeded', 'succeeded', 'told', 'came', 'told', 'asleep']);
-    await room.state.transaction((tx) => room.operations.hasten(id, tx));
+    await room.state.transaction((tx) => room.operations.wakeOperation(id, tx));
     expect((await outcome(room, { id } as Operation)).state).toBe('succeeded');
   });
 

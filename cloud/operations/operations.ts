@@ -86,7 +86,7 @@ export interface Operations {
   /** Lets a held operation continue; fails `conflict` when it is not held. */
   release(id: string): Promise<Operation>;
   /** Wakes a waiting operation when `transaction` commits. */
-  hasten(id: string, transaction: AnyTransaction): Promise<void>;
+  wakeOperation(id: string, transaction: AnyTransaction): Promise<void>;
   /** Resolves when the operation has ended. A step that waits here holds no slot. */
   outcome(id: string, signal?: AbortSignal): Promise<Operation>;
   wake(): void;
@@ -315,7 +315,7 @@ class StoredOperations implements Operations {
     return operationOf(row);
   }
 
-  async hasten(id: string, transaction: AnyTransaction): Promise<void> {
+  async wakeOperation(id: string, transaction: AnyTransaction): Promise<void> {
     const nowUs = this.options.clock.nowUs();
     await this.store.hasten(tablesOf<OperationTables>(transaction), id, nowUs);
     this.options.state.afterCommit(transaction, () => this.wakeAll());

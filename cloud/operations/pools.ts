@@ -73,7 +73,8 @@ export function planStarts({ placesMax, holders, due, servedAt }: PoolState): Co
       if (one.granted === one.wanted || one.present >= placesMax) continue;
       if (next === undefined || compare(one, next) < 0) next = one;
     }
-    if (next === undefined || !isWithinShare({ placesMax, inUse, held: heldBy(next) })) break;
+    if (next === undefined || !isWithinShare({ slotsMax: placesMax, inUse, held: heldBy(next) }))
+      break;
     next.granted++;
     next.present++;
     held.set(next.projectId, heldBy(next) + 1);

@@ -142,10 +142,10 @@ test('a check detects drift, and an update repairs it', async () => {
     await byHand('POST', '/v2.0/security-group-rules', { security_group_rule: rule });
   };
   const isWhole = () => {
-    const { things } = cloud.services;
-    expect([things.get(net)?.name, things.get(deep)?.name]).toEqual(['mine', 'deep']);
-    expect(things.get(disk)?.description).toBe('mine');
-    expect([...things.values()]).not.toContainEqual(expect.objectContaining(rule));
+    const { resources } = cloud.services;
+    expect([resources.get(net)?.name, resources.get(deep)?.name]).toEqual(['mine', 'deep']);
+    expect(resources.get(disk)?.description).toBe('mine');
+    expect([...resources.values()]).not.toContainEqual(expect.objectContaining(rule));
   };
   await disturb();
   await cloud.call('member', 'POST', `${path}/actions`, { check: null });
@@ -183,8 +183,8 @@ test('a check detects drift, and an update repairs it', async () => {
   await cloud.call('member', 'PATCH', path, { converge: true });
   expect((await cloud.settled('drift')).stack_status).toBe('UPDATE_COMPLETE');
   const next = await pathOf('/v2.0/networks', 'net');
-  expect([next === net, cloud.services.things.get(next)?.name]).toEqual([false, 'mine']);
-  expect(cloud.services.things.get(deep)?.name).toBe('deep');
+  expect([next === net, cloud.services.resources.get(next)?.name]).toEqual([false, 'mine']);
+  expect(cloud.services.resources.get(deep)?.name).toBe('deep');
   await cloud.call('member', 'DELETE', path);
-  await until(() => expect(cloud.services.things.has(disk)).toBe(false));
+  await until(() => expect(cloud.services.resources.has(disk)).toBe(false));
 });

@@ -43,8 +43,9 @@ describe('a stack operation that crashes at every step', () => {
           start: (operations) => prepareStack(state, operations, services, change, template),
           check: async (operation: Operation, diedAt) => {
             const count = (path: string) =>
-              [...services.things.keys()].filter((one) => one.startsWith(path) && /-\d+$/.test(one))
-                .length;
+              [...services.resources.keys()].filter(
+                (one) => one.startsWith(path) && /-\d+$/.test(one),
+              ).length;
             const db = state.db.$extendTables<StackTables>();
             const { wanted, settled, failure } = await db
               .selectFrom('stack')

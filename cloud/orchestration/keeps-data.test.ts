@@ -35,7 +35,7 @@ const stackNamed = (name: string) =>
   );
 
 const exists = (id: string) =>
-  [...cloud.services.things.keys()].some((path) => path.endsWith(`/${id.split('/').at(-1)}`));
+  [...cloud.services.resources.keys()].some((path) => path.endsWith(`/${id.split('/').at(-1)}`));
 const isRetired = (id: string) => cloud.services.retired.some((path) => path.endsWith(`/${id}`));
 const lossesIn = (plan: readonly Parsed[]): string[] =>
   plan
@@ -130,9 +130,9 @@ test.concurrent('a cancelled update restores the original resources, unless its 
   // The update stops at a hook after the nested stack is complete.
   const disk = of('Heat::None', {}, { depends_on: 'within' });
   const update = { template: hot({ within: nested(template('b')), disk }), ...held('pre-update') };
-  await stack.ask('PUT', '', update);
+  await stack.request('PUT', '', update);
   const reason = async () =>
-    (await stack.ask('GET', '/resources/disk')).resource.resource_status_reason;
+    (await stack.request('GET', '/resources/disk')).resource.resource_status_reason;
   await until(async () => expect(await reason()).toContain('paused until Hook'));
   expect([await stack.act('cancel_update'), await stack.ids()]).toEqual([
     ...['ROLLBACK_COMPLETE', first],
@@ -140,7 +140,7 @@ test.concurrent('a cancelled update restores the original resources, unless its 
 
   await stack.update(template('a'));
   const { key } = await stack.ids();
-  await stack.ask('PUT', '', { template: hot(template('b')), ...held('pre-delete') });
+  await stack.request('PUT', '', { template: hot(template('b')), ...held('pre-delete') });
   await until(async () => expect(await exists(key)).toBe(false));
   await expect(stack.act('cancel_update')).rejects.toThrow('is deleting the replaced resources');
 });
@@ -204,7 +204,7 @@ test.concurrent('scaling in keeps the removed member restorable', async ({ expec
     }),
   });
   const oldest = (await stack.ids())['auto/0'];
-  await stack.ask('POST', '/resources/down/signal', {});
+  await stack.request('POST', '/resources/down/signal', {});
   await until(async () => expect(await isRetired(oldest)).toBe(true));
 });
 
@@ -218,7 +218,7 @@ test.concurrent('a rolling update that runs out of quota deletes the members tha
   expect(await stack.update(template(true), { disable_rollback: false })).toBe('ROLLBACK_COMPLETE');
   expect(await stack.ids()).toEqual(first);
   expect(await stack.update(template(true))).toBe('UPDATE_COMPLETE');
-  const routers = [...cloud.services.things].filter(([path]) => path.includes('/routers/'));
+  const routers = [...cloud.services.resources].filter(([path]) => path.includes('/routers/'));
   expect(routers.map(([, router]) => router.ha)).toEqual([true, true, true]);
 });
 
@@ -238,11 +238,11 @@ test('the backup image of a rebuilt disk expires, unless it has been renamed', a
   const { operations, services } = cloud;
   const stack = stackNamed('expires');
   await stack.create({});
-  const { id: stackId } = (await stack.ask('GET', '')).stack;
+  const { id: stackId } = (await stack.request('GET', '')).stack;
   const expire = async (name: string) => {
     const input = { stackId, service: 'image', path: '/v2/images/blank', name, atMs: 0 };
     await operations.outcome((await operations.start({ workflow: 'stack.expire', input })).id);
-    return services.things.has(input.path);
+    return services.resources.has(input.path);
   };
   expect([await expire('its former name'), await expire('blank')]).toEqual([true, false]);
 });

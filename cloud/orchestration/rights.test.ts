@@ -54,18 +54,18 @@ const scaling = (name = 'web'): Json => ({
 /** The tokens with which a signal creates a member of the group. */
 const scalesBy = (stack: StackDriver) =>
   tokensOf(async () => {
-    await stack.ask('POST', '/resources/grow/signal', {});
+    await stack.request('POST', '/resources/grow/signal', {});
     await until(async () => expect(await calls.some(({ method }) => method === 'POST')).toBe(true));
   });
 
 async function snapshot(stack: StackDriver): Promise<string> {
-  const { id } = await stack.ask('POST', '/snapshots', {});
+  const { id } = await stack.request('POST', '/snapshots', {});
   await stack.status();
   return id;
 }
 
-async function changed(stack: StackDriver, ...request: Parameters<StackDriver['ask']>) {
-  await stack.ask(...request);
+async function changed(stack: StackDriver, ...request: Parameters<StackDriver['request']>) {
+  await stack.request(...request);
   expect(await stack.status()).toMatch(/_COMPLETE$/);
 }
 
@@ -167,7 +167,11 @@ describe("an administrator's own content", () => {
 describe("another project's resources", () => {
   const port = '01234567-89ab-4def-8123-456789abcdef';
   const foreign = (path: string, more: Json = {}) =>
-    cloud.services.things.set(path, { id: path.replace(/.*\//, ''), tenant_id: 'theirs', ...more });
+    cloud.services.resources.set(path, {
+      id: path.replace(/.*\//, ''),
+      tenant_id: 'theirs',
+      ...more,
+    });
   const adopting = (resources: Json, known: Json) => ({
     adopt_stack_data: JSON.stringify({ template: hot(resources), resources: known }),
   });
@@ -190,7 +194,7 @@ describe("another project's resources", () => {
     const resources = {
       link: of('Neutron::FloatingIPAssociation', { floatingip_id: port, port_id: 'own' }),
     };
-    cloud.services.things.set('/v2.0/ports/own', { id: 'own' });
+    cloud.services.resources.set('/v2.0/ports/own', { id: 'own' });
     const by = newStack();
     await by('admin').create(resources, adopting(resources, { link: { resource_id: 'link' } }));
     calls.length = 0;

@@ -23,7 +23,7 @@ async function created(resources: Json, sections: Json = {}, more: Json = {}) {
   const name = `stack-${++count}`;
   const stack = new StackDriver((...request) => ask('member', ...request), name, cloud.ended);
   const status = await stack.create({}, { template: { ...hot(resources), ...sections }, ...more });
-  const path = `/stacks/${name}/${(await stack.ask('GET', '')).stack.id}`;
+  const path = `/stacks/${name}/${(await stack.request('GET', '')).stack.id}`;
   return { stack, status, path, name };
 }
 
@@ -122,7 +122,7 @@ describe('a secret that a stack generates', () => {
       outputsOf({ ...generated, plain: attribute('plain', 'value') }),
       { files: inner() },
     );
-    await stack.ask('POST', '/snapshots', {});
+    await stack.request('POST', '/snapshots', {});
     expect(await stack.status()).toBe('SNAPSHOT_COMPLETE');
     const { plain, ...secrets } = await outputs('member', path);
     const [members, readers] = [await answers('member', name), await answers('reader', name)];
@@ -152,8 +152,8 @@ describe('a secret that a stack generates', () => {
     const signal = async (one?: string) =>
       (await cloud.call('', 'POST', `/signals/${one}`, {})).status;
     const leaked = await token();
-    await stack.ask('PATCH', '/resources/grow', { mark_unhealthy: true });
-    await stack.ask('PATCH', '', {});
+    await stack.request('PATCH', '/resources/grow', { mark_unhealthy: true });
+    await stack.request('PATCH', '', {});
     expect(await stack.status()).toBe('UPDATE_COMPLETE');
     expect([await signal(leaked), await signal(await token())]).toEqual([401, 200]);
   });
@@ -182,7 +182,7 @@ describe('a hidden parameter', () => {
 
   test('is never shown to readers, and is masked in parameters and environments for members', async () => {
     const { stack, path, name } = await created(resources, sections, request);
-    await stack.ask('POST', '/snapshots', {});
+    await stack.request('POST', '/snapshots', {});
     await stack.status();
     const [members, readers] = [await answers('member', name), await answers('reader', name)];
     const inputs = new RegExp(`/environment$|/detail|/${name}-.*/template$`);
@@ -197,8 +197,8 @@ describe('a hidden parameter', () => {
       parameter_defaults: { two: mask, deep: mask, open: 'plain' },
     });
     // Clients send these back, and an adoption needs the values.
-    expect(await stack.ask('GET', '/template')).toEqual({ ...hot(resources), ...sections });
-    expect((await stack.ask('GET', '/export')).environment.parameters.one).toBe('by-request');
+    expect(await stack.request('GET', '/template')).toEqual({ ...hot(resources), ...sections });
+    expect((await stack.request('GET', '/export')).environment.parameters.one).toBe('by-request');
     expect(await outputs('member', path)).toEqual({ one: 'by-request' });
   });
 
@@ -252,7 +252,7 @@ describe('a hidden parameter', () => {
         .execute(),
     );
     expect(JSON.stringify(await Promise.all(tables))).not.toContain('no-such-net');
-    expect((await stack.ask('GET', '')).stack.stack_status_reason).toContain(mask);
+    expect((await stack.request('GET', '')).stack.stack_status_reason).toContain(mask);
   });
 });
 

@@ -86,7 +86,7 @@ describe('a stack', () => {
     expect((await cloud.call('member', 'GET', path)).body.stack.stack_status).toBe(
       'DELETE_COMPLETE',
     );
-    expect([...cloud.services.things.keys()].filter((one) => /-\d+$/.test(one))).toEqual([]);
+    expect([...cloud.services.resources.keys()].filter((one) => /-\d+$/.test(one))).toEqual([]);
   });
 
   test('is refused when a nested stack has an invalid template or names another region', async () => {
@@ -123,13 +123,13 @@ describe('a stack', () => {
         (one: { resource_name: string }) => one.resource_name === 'server',
       ).physical_resource_id;
     const first = await server();
-    expect(cloud.services.things.get(`/servers/${first}`)).toMatchObject({ key_name: 'mine' });
+    expect(cloud.services.resources.get(`/servers/${first}`)).toMatchObject({ key_name: 'mine' });
     await cloud.call('member', 'PUT', `/stacks/told/${id}`, {
       template: withUserData.replace('user_data: one', 'user_data: two'),
     });
     expect((await cloud.settled('told')).stack_status).toBe('UPDATE_COMPLETE');
     expect(await server()).not.toBe(first);
-    expect(cloud.services.things.has(`/servers/${first}`)).toBe(false);
+    expect(cloud.services.resources.has(`/servers/${first}`)).toBe(false);
     expect((await cloud.call('member', 'DELETE', `/stacks/told/${id}`)).status).toBe(204);
     await until(async () =>
       expect((await cloud.call('member', 'GET', '/stacks/told')).status).toBe(404),
@@ -195,7 +195,7 @@ describe('a stack', () => {
     });
     expect((await cloud.settled('less')).stack_status).toBe('UPDATE_COMPLETE');
     expect(
-      cloud.services.things.get(`/v2.0/subnets/${await physical('sub')}`)?.gateway_ip,
+      cloud.services.resources.get(`/v2.0/subnets/${await physical('sub')}`)?.gateway_ip,
     ).toBeNull();
     const changes = cloud.services.changes.slice(before).filter((one) => one.includes('ports'));
     expect(changes).toEqual([
@@ -225,10 +225,10 @@ describe('a stack', () => {
     });
     await cloud.call('member', 'PUT', await own('moves'), { template: template('10.1.0.0/24') });
     expect((await cloud.settled('moves')).stack_status).toBe('UPDATE_COMPLETE');
-    expect(cloud.services.things.get(port)?.fixed_ips).toEqual([
+    expect(cloud.services.resources.get(port)?.fixed_ips).toEqual([
       { subnet_id: await physical('sub') },
     ]);
-    expect(cloud.services.things.has(`/v2.0/subnets/${former}`)).toBe(false);
+    expect(cloud.services.resources.has(`/v2.0/subnets/${former}`)).toBe(false);
   });
 
   test('obeys the restricted_actions of its environment', async () => {
@@ -489,8 +489,8 @@ resources:
   deep: {type: OS::Heat::ResourceGroup, properties: {count: 1, resource_def: {type: OS::Heat::Stack, properties: {template: ${within}}}}}
 outputs: {refs: {value: {get_attr: [all, refs]}}}
 `;
-    const { things } = cloud.services;
-    const volumes = () => [...things].filter(([path]) => /^\/volumes\/.*-\d+$/.test(path));
+    const { resources } = cloud.services;
+    const volumes = () => [...resources].filter(([path]) => /^\/volumes\/.*-\d+$/.test(path));
     const others = volumes().length;
     await create('nest', template);
     await cloud.settled('nest');
@@ -521,7 +521,7 @@ outputs: {refs: {value: {get_attr: [all, refs]}}}
       expect(volumes()).toHaveLength(others + 3);
     }
     await cloud.call('member', 'DELETE', `${path}/snapshots/${id}`);
-    for (const [, backup] of saved) expect(things.has(`/backups/${backup}`)).toBe(false);
+    for (const [, backup] of saved) expect(resources.has(`/backups/${backup}`)).toBe(false);
 
     const outputs = (await cloud.settled('nest')).outputs;
     const changes = cloud.services.changes.length;

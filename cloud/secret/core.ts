@@ -23,7 +23,7 @@ export interface SecretCoreOptions extends ServiceParts {
 export class SecretCore extends ServiceCore<SecretTables> {
   readonly operations: Operations;
   readonly quotas: Quotas;
-  readonly sealing: PayloadCipher;
+  readonly cipher: PayloadCipher;
   readonly keyCopies: KeyCopies;
   readonly settings: SecretSettings;
 
@@ -32,7 +32,7 @@ export class SecretCore extends ServiceCore<SecretTables> {
     this.operations = options.operations;
     this.quotas = options.quotas;
     this.quotas.add(quotaDeclarations(options.settings));
-    this.sealing = new PayloadCipher(options.masterKeys, options.random);
+    this.cipher = new PayloadCipher(options.masterKeys, options.random);
     this.keyCopies = options.keyCopies;
     this.settings = options.settings;
   }

@@ -44,7 +44,7 @@ export async function findLostKey(core: SecretCore, id: string): Promise<KeyCopy
 export async function openKey(core: SecretCore, row: SecretRow): Promise<Buffer | undefined> {
   const { id, payload, sealed_key } = row;
   if (!payload || !sealed_key) return undefined;
-  const key = await core.sealing.open(id, { payload, sealed_key });
+  const key = await core.cipher.open(id, { payload, sealed_key });
   if (key.length * 8 === keyBits) return key;
   throw new Failure(
     'invalid',
@@ -59,7 +59,7 @@ export async function openKey(core: SecretCore, row: SecretRow): Promise<Buffer 
 export async function copyKey(core: SecretCore, row: SecretRow): Promise<void> {
   const { id, payload, sealed_key, project_id: projectId } = row;
   if (!payload || !sealed_key) return;
-  const key = await core.sealing.open(id, { payload, sealed_key });
+  const key = await core.cipher.open(id, { payload, sealed_key });
   // Any user can register the volume service as the consumer of an arbitrary secret.
   if (key.length * 8 !== keyBits) return;
   const present = await core.keyCopies.find(id);

@@ -16,7 +16,7 @@ export interface Secrets {
   readonly service: MountableService;
   readonly forVolumes: KeysForVolumes;
   /** For services that keep their own copy of a secret. */
-  readonly cipher: SecretCore['sealing'];
+  readonly cipher: SecretCore['cipher'];
   /** Brings the copies of volume keys in the store up to date. */
   readonly copying: BackgroundWork;
 }
@@ -28,7 +28,7 @@ export async function createSecrets(options: SecretsOptions): Promise<Secrets> {
   return {
     service: secretService(core, options.authenticate),
     forVolumes: keysForVolumes(core),
-    cipher: core.sealing,
+    cipher: core.cipher,
     copying: staleCopyWork(core),
   };
 }

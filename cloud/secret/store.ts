@@ -31,7 +31,7 @@ export async function encryptedRow(core: SecretCore, spec: NewSecretRow): Promis
   const encrypted =
     payload === undefined
       ? { payload: null, sealed_key: null }
-      : await core.sealing.seal(id, payload.bytes);
+      : await core.cipher.seal(id, payload.bytes);
   return {
     id,
     project_id: spec.projectId,
@@ -60,7 +60,7 @@ export async function storePayload(
   secretId: string,
   payload: Payload,
 ): Promise<boolean> {
-  const encrypted = await core.sealing.seal(secretId, payload.bytes);
+  const encrypted = await core.cipher.seal(secretId, payload.bytes);
   const { numUpdatedRows } = await core.db
     .updateTable('secret')
     .set({ ...encrypted, content_type: payload.contentType, updated_at_us: core.nowUs() })

@@ -8,8 +8,8 @@ import { writeStoredBytes } from './stored-bytes.ts';
 function memoryNotes() {
   const notes = new Map<string, string>();
   return {
-    recall: async (name: string) => notes.get(name),
-    note: async (name: string, text: string) => void notes.set(name, text),
+    readCursor: async (name: string) => notes.get(name),
+    writeCursor: async (name: string, text: string) => void notes.set(name, text),
   };
 }
 

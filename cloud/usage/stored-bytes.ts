@@ -21,8 +21,8 @@ export interface StoredBytesParts {
   ): Promise<Readonly<Record<'containers' | 'objects' | 'bytes', number>>>;
   /** Durable storage for the cursor of a round. */
   readonly notes: {
-    recall(name: string): Promise<string | undefined>;
-    note(name: string, text: string): Promise<unknown>;
+    readCursor(name: string): Promise<string | undefined>;
+    writeCursor(name: string, text: string): Promise<unknown>;
   };
   readonly clock: Clock;
   readonly log: Logger;
@@ -77,7 +77,7 @@ export async function writeStoredBytes(
   const { notes, clock } = parts;
   const recorded = await recordedProjects(parts);
   const all = [...new Set([...(await parts.projectIds()), ...recorded])].sort();
-  let cursor = (await notes.recall(cursorNote)) ?? '';
+  let cursor = (await notes.readCursor(cursorNote)) ?? '';
   const projects = [...all.filter((id) => id > cursor), ...all.filter((id) => id <= cursor)];
   const failures: unknown[] = [];
   let savedMs = clock.monotonicMs();
@@ -88,10 +88,10 @@ export async function writeStoredBytes(
       if (!isFailure(error) || failures.push(error) > failuresMax) throw error;
     });
     if (clock.monotonicMs() - savedMs < saveEveryMs) continue;
-    await notes.note(cursorNote, projectId);
+    await notes.writeCursor(cursorNote, projectId);
     [cursor, savedMs] = [projectId, clock.monotonicMs()];
   }
-  if (cursor !== '') await notes.note(cursorNote, '');
+  if (cursor !== '') await notes.writeCursor(cursorNote, '');
   if (failures.length > 0) throw failures[0];
 }
 

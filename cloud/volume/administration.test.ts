@@ -114,12 +114,12 @@ describe('types', () => {
     ]);
     await ok(400, 'admin', 'DELETE', `/qos-specs/${qos.id}`);
     const volume = await makeVolume();
-    expect(cloud.engine.kept.get(volume.id)?.qos).toEqual({});
+    expect(cloud.engine.volumes.get(volume.id)?.qos).toEqual({});
     await ok(202, 'member', 'POST', `/volumes/${volume.id}/action`, {
       'os-retype': { new_type: 'limited' },
     });
     await cloud.settled();
-    expect(cloud.engine.kept.get(volume.id)?.qos).toEqual({ iops: 100 });
+    expect(cloud.engine.volumes.get(volume.id)?.qos).toEqual({ iops: 100 });
     expect((await showVolume(volume.id)).volume_type).toBe('limited');
     await ok(202, 'admin', 'PUT', `/qos-specs/${qos.id}/delete_keys`, { keys: ['total_iops_sec'] });
     await ok(202, 'admin', 'DELETE', `/qos-specs/${qos.id}?force=True`);
@@ -263,7 +263,7 @@ describe('transfers', () => {
       `/os-quota-sets/${projects.two}?usage=True`,
     );
     expect(used.gigabytes.in_use).toBe(4);
-    expect(cloud.engine.kept.get(volume.id)?.project).toBe(projects.two);
+    expect(cloud.engine.volumes.get(volume.id)?.project).toBe(projects.two);
     await ok(202, 'other', 'DELETE', `/volumes/${volume.id}?cascade=true`);
     await cloud.settled();
   });
@@ -364,7 +364,7 @@ describe('backups', () => {
     await ok(202, 'admin', 'DELETE', `/backups/${id}`);
     await cloud.settled();
     // The snapshot that the imported record names still belongs to its owner.
-    expect(cloud.engine.kept.get(volume.id)?.snapshots.has(snapshot.id)).toBe(true);
+    expect(cloud.engine.volumes.get(volume.id)?.snapshots.has(snapshot.id)).toBe(true);
     // The original backup shares these objects, so they must still exist.
     const { restore } = await ok(202, 'member', 'POST', `/backups/${backup.id}/restore`, {
       restore: null,
@@ -529,7 +529,7 @@ describe('an unmanaged volume of the engine', () => {
     await ok(404, 'admin', 'GET', `/snapshots/${snapshot.id}`);
     await ok(202, 'admin', 'POST', `/volumes/${id}/action`, { 'os-unmanage': {} });
     await ok(404, 'admin', 'GET', `/volumes/${id}`);
-    expect(cloud.engine.kept.get(id)?.snapshots.size).toBe(1);
+    expect(cloud.engine.volumes.get(id)?.snapshots.size).toBe(1);
   });
 
   it('cannot be managed from another project, or unmanaged by a tenant', async () => {
@@ -557,7 +557,7 @@ describe('images', () => {
     });
     await cloud.settled();
     expect(cloud.filled.get('image-of-golden')?.volume).toBe(volume.id);
-    expect(cloud.engine.kept.get(volume.id)?.snapshots.size).toBe(0);
+    expect(cloud.engine.volumes.get(volume.id)?.snapshots.size).toBe(0);
     expect((await showVolume(volume.id)).status).toBe('available');
   });
 });
@@ -596,7 +596,7 @@ describe('an image', () => {
     });
     const { status, volume_image_metadata: metadata } = await showVolume(root.id);
     expect([status, metadata.image_id]).toEqual(['in-use', id]);
-    expect(cloud.engine.kept.get(root.id)?.from).toEqual({ volume: sealed.id });
+    expect(cloud.engine.volumes.get(root.id)?.from).toEqual({ volume: sealed.id });
     await forServers.connect(attachmentId, connector);
 
     await ok(202, 'member', 'POST', '/snapshots', {

@@ -18,7 +18,7 @@ it('encrypts a volume, rotates its key, and decrypts it', async () => {
   const retype = (status: number, type: string, policy?: string) =>
     act(status, { 'os-retype': { new_type: type, migration_policy: policy } });
   const show = async () => (await call(200, 'GET', `/volumes/${id}`)).volume;
-  const keyOf = () => cloud.engine.kept.get(id)?.keyId;
+  const keyOf = () => cloud.engine.volumes.get(id)?.keyId;
 
   expect((await act(400, { 'pileus:rotate-key': null })).badRequest.message).toContain(
     'is not encrypted',
@@ -51,7 +51,7 @@ it('encrypts a volume, rotates its key, and decrypts it', async () => {
   expect([[...cloud.keys], keyOf()]).toEqual([[rotated], rotated]);
   await retype(202, '__DEFAULT__', 'on-demand');
   expect(await show()).toMatchObject({ status: 'available', encrypted: false });
-  expect([cloud.keys.size, keyOf(), cloud.engine.kept.size]).toEqual([0, undefined, 1]);
+  expect([cloud.keys.size, keyOf(), cloud.engine.volumes.size]).toEqual([0, undefined, 1]);
   await cloud.close();
 });
 
@@ -90,7 +90,7 @@ it.each([
         return operation?.id ?? '';
       },
       check: async ({ state }, diedAt) => {
-        const kept = [...remains.engine.kept.values()].map(({ id, keyId }) => ({ id, keyId }));
+        const kept = [...remains.engine.volumes.values()].map(({ id, keyId }) => ({ id, keyId }));
         const [keyId, ...more] = remains.keys;
         expect({ diedAt, state, kept, more }).toEqual({
           diedAt,

@@ -23,7 +23,7 @@ describe.each(engines)('random concurrent calls on %s', (engine) => {
     await storm(cloud, { seed, calls: casesOf({ usual: 200, all: 2_000 }), atOnce: 25 });
     const { volumes, snapshots, attachments } = await settledRows(cloud);
     const idsOf = (rows: readonly { id: string }[]) => rows.map(({ id }) => id).sort();
-    const kept = [...cloud.engine.kept.values()];
+    const kept = [...cloud.engine.volumes.values()];
     expect(kept.map(({ id }) => id).sort()).toEqual(idsOf(volumes));
     expect(kept.flatMap((volume) => [...volume.snapshots.keys()]).sort()).toEqual(idsOf(snapshots));
     expect(kept.flatMap((volume) => [...volume.attachments.keys()]).sort()).toEqual(

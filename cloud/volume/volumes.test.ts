@@ -55,13 +55,13 @@ describe('a volume', () => {
       consumes_quota: true,
     });
     expect(volume.created_at).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}$/);
-    expect(cloud.engine.kept.get(id)?.sizeBytes).toBe(2 ** 30);
+    expect(cloud.engine.volumes.get(id)?.sizeBytes).toBe(2 ** 30);
   });
 
   it('is created from a volume, a snapshot or an image', async () => {
     const { id } = await make({ size: 2 });
     const copy = await make({ size: undefined, source_volid: id });
-    expect(cloud.engine.kept.get(copy.id)).toMatchObject({
+    expect(cloud.engine.volumes.get(copy.id)).toMatchObject({
       sizeBytes: 2 * 2 ** 30,
       from: { volume: id },
     });
@@ -77,7 +77,7 @@ describe('a volume', () => {
     const snapshotId = (shot.body as { snapshot: Thing }).snapshot.id;
     expect((await show(snapshotId, 'snapshot')).status).toBe('available');
     const clone = await make({ size: 3, snapshot_id: snapshotId });
-    expect(cloud.engine.kept.get(clone.id)?.from).toEqual({ volume: id, snapshot: snapshotId });
+    expect(cloud.engine.volumes.get(clone.id)?.from).toEqual({ volume: id, snapshot: snapshotId });
     expect((await show(clone.id)).snapshot_id).toBe(snapshotId);
     const sealed = await make();
     cloud.imageVolumes.set('11111111-2222-3333-4444-555555555555', sealed.id);
@@ -160,7 +160,7 @@ describe('a volume', () => {
     expect((await action(id, 'os-extend', { new_size: 5 })).status).toBe(202);
     await cloud.settled();
     expect(await show(id)).toMatchObject({ size: 5, status: 'available' });
-    expect(cloud.engine.kept.get(id)?.sizeBytes).toBe(5 * 2 ** 30);
+    expect(cloud.engine.volumes.get(id)?.sizeBytes).toBe(5 * 2 ** 30);
     cloud.engine.failing = { call: 'extend', failure: new Failure('invalid', 'shrink', 'no') };
     expect((await action(id, 'os-extend', { new_size: 9 })).status).toBe(202);
     await cloud.settled();
@@ -178,7 +178,7 @@ describe('a volume', () => {
     expect(JSON.stringify(refused.body)).toContain('1 dependent snapshots');
     expect((await cloud.call('member', 'DELETE', `/volumes/${id}?cascade=True`)).status).toBe(202);
     await cloud.settled();
-    expect(cloud.engine.kept.has(id)).toBe(false);
+    expect(cloud.engine.volumes.has(id)).toBe(false);
   });
 
   it('reverts to its latest snapshot only', async () => {
@@ -262,7 +262,7 @@ describe('attachments', () => {
       attachments: [],
     });
     expect((await show(id)).status).toBe('available');
-    expect(cloud.engine.kept.get(id)?.attachments.size).toBe(0);
+    expect(cloud.engine.volumes.get(id)?.attachments.size).toBe(0);
   });
 
   it('admit only one of several concurrent requests', async () => {
@@ -291,7 +291,7 @@ describe('attachments', () => {
     const host = { connector: { host: 'h' } };
     expect((await action(id, 'os-terminate_connection', host)).status).toBe(202);
     expect((await show(id)).status).toBe('in-use');
-    expect(cloud.engine.kept.get(id)?.attachments.size).toBe(0);
+    expect(cloud.engine.volumes.get(id)?.attachments.size).toBe(0);
     for (const _again of [1, 2]) expect((await action(id, 'os-detach', {})).status).toBe(202);
     expect((await show(id)).status).toBe('available');
   });
@@ -364,7 +364,7 @@ describe('a restorable deleted volume', () => {
 
     expect((await action(id, 'restore', null)).status).toBe(202);
     await cloud.settled();
-    expect([(await show(id)).status, cloud.engine.kept.has(id)]).toEqual(['available', true]);
+    expect([(await show(id)).status, cloud.engine.volumes.has(id)]).toEqual(['available', true]);
     expect((await action(id, 'restore', null)).status).toBe(400);
   });
 
@@ -383,7 +383,7 @@ describe('a restorable deleted volume', () => {
     expect([(await show(id)).status, await used()]).toEqual(['available', before]);
     await remove(id, '?retire_for=1');
     await cloud.settled();
-    expect([cloud.engine.kept.has(id), await used()]).toEqual([false, before - 1]);
+    expect([cloud.engine.volumes.has(id), await used()]).toEqual([false, before - 1]);
   });
 
   it('is purged by a second deletion, or when its time is up', async () => {
@@ -391,7 +391,7 @@ describe('a restorable deleted volume', () => {
     await remove(id);
     expect((await remove(id, '')).status).toBe(202);
     await cloud.settled();
-    expect(cloud.engine.kept.has(id)).toBe(false);
+    expect(cloud.engine.volumes.has(id)).toBe(false);
 
     const brief = await startVolumeCloud({ restorableMs: 1 });
     const body = { volume: { size: 1 } };
@@ -399,7 +399,7 @@ describe('a restorable deleted volume', () => {
     await brief.settled();
     await remove(made.body.volume.id, '?restorable=true', brief);
     await brief.settled();
-    expect(brief.engine.kept.size).toBe(0);
+    expect(brief.engine.volumes.size).toBe(0);
     await brief.close();
   });
 });

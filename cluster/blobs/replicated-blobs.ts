@@ -56,7 +56,7 @@ export class ReplicatedBlobs implements Blobs {
       quorum,
       replicas,
       send: (replica) =>
-        mayHandOff && replica.aside
+        mayHandOff && replica.isSuspended
           ? Promise.reject(deviceSuspended(replica.device))
           : replica.call('blob', length, (device) =>
               readers.count(replica, device.putBlob(key, chunks, write)),

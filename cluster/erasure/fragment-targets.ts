@@ -48,7 +48,7 @@ export class FragmentTargets {
     if (!this.mayReplicate) return false;
     const spare = chooseHandoffs(this.choice);
     const usable = this.owners
-      .flatMap((owner) => (owner.aside || owner.isSilent ? (spare(owner) ?? []) : owner))
+      .flatMap((owner) => (owner.isSuspended || owner.isSilent ? (spare(owner) ?? []) : owner))
       .filter((target) => !target.isStraggler);
     return !this.isQuorum(usable);
   }

@@ -39,7 +39,7 @@ export function putFragments(
     const store = async (replica: Replica, index: number, mayWait: boolean): Promise<void> => {
       open.set(index, replica);
       try {
-        if (replica.aside && !mayWait) throw deviceSuspended(replica.device);
+        if (replica.isSuspended && !mayWait) throw deviceSuspended(replica.device);
         const pieces = fragments[index] ?? [];
         await replica.call('blob', bytesOf(pieces), (device) =>
           device.putBlob(fragmentKey(key, index), pieces, frees === true ? { frees } : {}),

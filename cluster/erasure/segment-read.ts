@@ -225,7 +225,7 @@ class SegmentRead {
 }
 
 const isAbsent = (owner: Replica | undefined): boolean =>
-  owner !== undefined && (owner.aside || owner.isSilent);
+  owner !== undefined && (owner.isSuspended || owner.isSilent);
 
 /** The blob is missing only if every device reports that. */
 function verdictOf(key: CodedKey, failures: readonly ReplicaFailure[]): Failure {

@@ -50,7 +50,7 @@ export class RowReader {
   async read(key: RowKey, body: boolean): Promise<Row | undefined> {
     const primaries = this.core.primariesOf(key.hash);
     for (let attempt = 0; attempt < this.core.settings.readAttemptsMax; attempt++) {
-      if (attempt > 0) await this.core.rest(attempt);
+      if (attempt > 0) await this.core.backOff(attempt);
       const row = await this.attempt(key, body, primaries);
       if (row !== 'again') return row;
     }
@@ -74,8 +74,8 @@ export class RowReader {
     });
     if (!first.enough) throw quorumFailure('read', first.failures);
     let seen = tally(first.answers, first.failures);
-    if (seen.holders < majority && first.unasked.length > 0)
-      seen = await this.widen(key, seen, first.unasked);
+    if (seen.holders < majority && first.unused.length > 0)
+      seen = await this.widen(key, seen, first.unused);
     this.repairLater(key, seen);
     // Makes a subsequent write newer, however far behind this process's clock is.
     if (seen.newest !== undefined) this.core.versions.observe(seen.newest.version);

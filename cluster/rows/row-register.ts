@@ -173,7 +173,7 @@ export class RowRegister {
 
   private retrying(attempt: number): Promise<void> {
     this.core.counters.contended.inc({ what: 'update' });
-    return this.core.rest(attempt);
+    return this.core.backOff(attempt);
   }
 
   private async proceed(

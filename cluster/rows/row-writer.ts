@@ -68,7 +68,7 @@ export class RowWriter {
     let epoch = key.epoch ?? 0;
     for (let attempt = 0; attempt < this.core.settings.writeAttemptsMax; attempt++) {
       // The first retry needs no backoff: the conflicting write has finished.
-      if (attempt > 1) await this.core.rest(attempt);
+      if (attempt > 1) await this.core.backOff(attempt);
       // Invariant: a strict write is retried only if no replica can have accepted it.
       assert(mode !== 'strict' || open.length === 0, 'no earlier attempt is open');
       const version = this.core.versions.next(epoch);
@@ -140,7 +140,7 @@ export class RowWriter {
       spare,
       onLastSent: readers?.end,
       send: (replica) =>
-        mode === 'available' && replica.aside
+        mode === 'available' && replica.isSuspended
           ? Promise.reject(deviceSuspended(replica.device))
           : replica.call('row', bytes, accept),
       sort: (replica, reply) => {

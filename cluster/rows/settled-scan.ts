@@ -63,7 +63,7 @@ export class QuorumScan {
     const others = order.filter(({ device }) => device !== leader.device);
     const second = await this.scan(request, others, majority - 1);
     if (!second.enough) throw quorumFailure('list', second.failures);
-    return this.merged(request, [leader, ...second.answers], second.unasked, majority);
+    return this.merged(request, [leader, ...second.answers], second.unused, majority);
   }
 
   private async movingPage(
@@ -71,12 +71,12 @@ export class QuorumScan {
     order: readonly Replica[],
     majority: number,
   ): Promise<QuorumPage> {
-    const { enough, answers, failures, unasked } = await this.scan(request, order, majority);
+    const { enough, answers, failures, unused } = await this.scan(request, order, majority);
     const leader = answers[0];
     if (!enough || leader === undefined) throw quorumFailure('list', failures);
     const digests = answers.map(({ device, value }) => ({ device, value: value.aggregate }));
     if (confirmed(leader, digests, majority)) return this.agreed(request, leader);
-    return this.merged(request, answers, unasked, majority);
+    return this.merged(request, answers, unused, majority);
   }
 
   private agreed(request: ScanRequest, leader: ReplicaAnswer<ScanPage>): QuorumPage {

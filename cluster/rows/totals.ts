@@ -29,7 +29,7 @@ export class Totals {
     let first: readonly ReplicaAnswer<Aggregate>[] = [];
     let last: readonly ReplicaAnswer<Aggregate>[] = [];
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      if (attempt > 0) await this.core.rest(attempt);
+      if (attempt > 0) await this.core.backOff(attempt);
       const round = await this.aggregates(key);
       last = round.answers;
       if (attempt === 0) first = last;

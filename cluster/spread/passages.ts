@@ -115,7 +115,7 @@ export class RowMover {
     await locks.within(nameOf(from), async () => {
       for (let attempt = 0; ; attempt++) {
         if (attempt > 0) {
-          await core.rest(Math.min(attempt, 6));
+          await core.backOff(Math.min(attempt, 6));
           row = await reader.read(from, true);
         }
         if (isMoved(row)) return;

@@ -11,15 +11,15 @@
 export const reserveOf = (slotsMax: number): number => Math.floor(slotsMax / 4);
 
 export interface PoolUse {
-  readonly placesMax: number;
+  readonly slotsMax: number;
   readonly inUse: number;
   /** Slots held by the requesting tenant. */
   readonly held: number;
 }
 
-export function isWithinShare({ placesMax, inUse, held }: PoolUse, count = 1): boolean {
-  const left = placesMax - inUse - count;
-  return left >= reserveOf(placesMax) || (left >= 0 && held <= left);
+export function isWithinShare({ slotsMax, inUse, held }: PoolUse, count = 1): boolean {
+  const left = slotsMax - inUse - count;
+  return left >= reserveOf(slotsMax) || (left >= 0 && held <= left);
 }
 
 /** Counts the slots of each tenant. A tenant is any string, usually a project ID. */
@@ -42,7 +42,7 @@ export class Shares {
 
   hasRoomFor(tenant: string, count = 1): boolean {
     const { placesMax, total } = this;
-    return isWithinShare({ placesMax, inUse: total, held: this.heldBy(tenant) }, count);
+    return isWithinShare({ slotsMax: placesMax, inUse: total, held: this.heldBy(tenant) }, count);
   }
 
   /** Takes slots if the share allows it. Each success needs a `release` of the same count. */

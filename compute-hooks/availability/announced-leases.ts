@@ -21,7 +21,7 @@ export class AnnouncedLeases {
     this.clock = clock;
   }
 
-  hear(id: string, lease: Lease): void {
+  onRenewal(id: string, lease: Lease): void {
     this.announced.set(id, { lease, atMs: this.clock.monotonicMs() });
   }
 

@@ -27,7 +27,7 @@ test('a lease holds while each write takes 5 s, and is read and fenced only afte
   };
   const monitor = new LeaseMonitor(store, clock);
   const guard = { arm() {}, extend() {}, pause() {}, disarm() {}, removeAllBut: async () => {} };
-  const renewed = async (lease: Lease) => monitor.hear('a', lease);
+  const renewed = async (lease: Lease) => monitor.onRenewal('a', lease);
   const holder = new LeaseHolder({ id: 'a', store, guard, clock, log: silentLogger, renewed });
   const during = async (seconds: number, check: () => void) => {
     for (let at = 0; at < seconds; at++) {

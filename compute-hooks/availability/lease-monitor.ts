@@ -28,8 +28,8 @@ export class LeaseMonitor {
     this.leases = new AnnouncedLeases(store, clock);
   }
 
-  hear(id: string, lease: Lease): void {
-    this.leases.hear(id, lease);
+  onRenewal(id: string, lease: Lease): void {
+    this.leases.onRenewal(id, lease);
   }
 
   /** Called after each renewal of the observer's own lease. */

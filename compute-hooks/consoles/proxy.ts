@@ -65,7 +65,7 @@ export class ConsoleProxy {
   }
 
   private async isAuthorized(grant: string | null): Promise<boolean> {
-    return grant === null || (await this.core.standings.stands(grant));
+    return grant === null || (await this.core.standings.isStillAuthorized(grant));
   }
 
   serve(request: IncomingMessage, response: ServerResponse, prefix: string): void {

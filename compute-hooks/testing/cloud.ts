@@ -81,7 +81,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
   const hypervisors = new Map(
     (options.hosts ?? ['one']).map((name) => [name, new FakeHypervisor({ clock: systemClock })]),
   );
-  const { state, operations, server, made, call, settled, close } = await startServiceCloud({
+  const { state, operations, server, service, call, settled, close } = await startServiceCloud({
     ...(options.engine === undefined ? {} : { engine: options.engine }),
     clock: options.clock ?? systemClock,
     migrations: [computeMigrations, usageMigrations],
@@ -119,7 +119,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
         consoleUrl: 'http://127.0.0.1/compute-console',
         authenticate: { compute: authenticate, placement: authenticate },
         standings: {
-          stands: async (grant) => !revoked.has(grant),
+          isStillAuthorized: async (grant) => !revoked.has(grant),
           onRevoked: (listener) => {
             listeners.add(listener);
             return () => listeners.delete(listener);
@@ -138,7 +138,7 @@ export async function startComputeCloud(options: CloudOptions = {}): Promise<Com
       await checkUsage(state, 'server', currentServerUsage);
     },
   });
-  const { compute } = made;
+  const { compute } = service;
   return {
     url: server.url,
     compute,

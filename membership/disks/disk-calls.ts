@@ -45,7 +45,7 @@ export interface DiskCallsParts {
   readonly log: Logger;
   readonly closing: AbortSignal;
   codes(): readonly Code[];
-  askController<Name extends ControllerCall>(
+  callController<Name extends ControllerCall>(
     name: Name,
     args: MembershipArguments<Name>,
   ): Promise<unknown>;
@@ -69,7 +69,7 @@ export function diskCalls(parts: DiskCallsParts): MembershipHandlers<'disk-'> {
   return {
     'disk-stop': ({ device, force = false }) =>
       withDevice(device, async (own) => {
-        await parts.askController('disk-check', { device, action: 'stop', force });
+        await parts.callController('disk-check', { device, action: 'stop', force });
         await close(parts, own);
         return { device };
       }),
@@ -104,12 +104,12 @@ function getOwn({ membership, ownDevices }: DiskCallsParts, name: string): Own {
 }
 
 async function close(
-  { clock, log, askController }: DiskCallsParts,
+  { clock, log, callController }: DiskCallsParts,
   { id, name, devices }: Own,
 ): Promise<void> {
   log.warn({ device: name }, 'stopping the device for the operator');
   const closed = devices.close(id).then(() => true);
-  await askController('disk-changed', {});
+  await callController('disk-changed', {});
   if (await unlessLate(clock, closeMsMax, closed)) return;
   // A call that returns late could create or delete files on the next disk.
   const message = `${name} is out of service, but calls to its disk still hang. Unplug the disk so that they fail, then repeat this command`;
@@ -129,7 +129,7 @@ async function start(parts: DiskCallsParts, own: Own): Promise<MembershipResult<
   }
   await close(parts, own);
   await devices.open(id);
-  await parts.askController('disk-changed', {});
+  await parts.callController('disk-changed', {});
   return { device: name };
 }
 
@@ -147,7 +147,7 @@ async function replace(
   if (isMoved) await checkRelink(folder, name, target.path);
   const lines = await deviceStatuses(parts, (id) => membership.local.has(id));
   if (request.allowShared !== true) await checkUnshared(parts, target, { name, lines });
-  await parts.askController('disk-check', {
+  await parts.callController('disk-check', {
     device: name,
     action: 'replace',
     force: request.force === true,
@@ -158,7 +158,7 @@ async function replace(
   await deleteMountRecord(folder, name);
   await own.devices.open(own.id);
   log.warn({ device: name, path: target.path }, 'the disk of the device was replaced');
-  await parts.askController('disk-changed', {});
+  await parts.callController('disk-changed', {});
   const oldFolder = old === undefined || old === target.path ? null : old;
   return { device: name, folder: target.path, oldFolder };
 }

@@ -88,7 +88,7 @@ export class MemberCore {
       transport,
       wasRemoved: (id) => wasRemoved(this.record.value, id),
       answer: (caller) => this.answer(caller),
-      heard: (member, heartbeat, sentMs) => this.onHeartbeat(member, heartbeat, sentMs),
+      onHeartbeat: (member, heartbeat, sentMs) => this.onHeartbeat(member, heartbeat, sentMs),
     });
     this.record = new ReplicatedRecord<ClusterRecord>({
       self: self.name,
@@ -194,7 +194,7 @@ export class MemberCore {
     else this.behind.delete(member);
     if (isBehind && teaches)
       void this.mesh.of<RecordCalls<ClusterRecord>>(member, 'record').learn(committed);
-    if (heartbeat.isMember) void this.identity.replica.heard(member, heartbeat, sentMs);
+    if (heartbeat.isMember) void this.identity.replica.onHeartbeat(member, heartbeat, sentMs);
     else if (isNewer(heartbeat.record, committed) && !this.wasExpelled) this.expel();
   }
 

@@ -173,7 +173,7 @@ export interface MemberContext {
    * The cluster CA. It also signs the certificates of storage nodes and compute hosts, whose common
    * names have no dot.
    */
-  readonly authority: CertificateAndKey;
+  readonly ca: CertificateAndKey;
   /** Called after `tls` was renewed. */
   onRenewal(listener: () => void): void;
   /** Whether this member can serve objects and is not about to stop (`/health/serving`). */

@@ -21,7 +21,7 @@ export interface ControlPlaneProcess {
 /** What the controller needs to make the ring follow the members. */
 export interface RingParts {
   readonly change: RingChange;
-  readonly deviceIds: Pick<DeviceIds, 'give'>;
+  readonly deviceIds: Pick<DeviceIds, 'allocate'>;
   readonly replicator: Pick<Replicator, 'status' | 'measure'>;
   readonly objects: Pick<ObjectService, 'codingPolicies'>;
 }

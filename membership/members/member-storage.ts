@@ -73,7 +73,7 @@ export async function openMemberStorage(
       }),
   });
   const members: MapPublisher = {
-    tell: async ({ epoch }) => {
+    publish: async ({ epoch }) => {
       await mesh.gather('map', (peer: MapCalls) => unlessLate(clock, adoptMsMax, peer.adopt()));
       const [fenced] = await Promise.all([
         mesh.gather('map', (peer: MapCalls) => peer.fence(epoch)),
@@ -83,7 +83,7 @@ export async function openMemberStorage(
       return new Set([mesh.self.name, ...names]);
     },
   };
-  membership.tells([members, nodes]);
+  membership.publishTo([members, nodes]);
   await adopt();
 }
 

@@ -17,9 +17,9 @@ function opening() {
 test('an API node starts with the current map, and adopts the next one after its start', async () => {
   const { adopted, front } = opening();
   const begun = front.begin(systemClock);
-  expect(await front.takeUp(mapOf(7))).toBe(7);
+  expect(await front.receive(mapOf(7))).toBe(7);
   await begun;
-  const next = front.takeUp(mapOf(8));
+  const next = front.receive(mapOf(8));
   expect(adopted).toEqual([7]);
   front.opened();
   expect(await next).toBe(8);
@@ -29,7 +29,7 @@ test('an API node starts with the current map, and adopts the next one after its
 test('without a controller, an API node starts with its stored map', async () => {
   const { adopted, front } = opening();
   const begun = front.begin(systemClock);
-  front.unheard();
+  front.onUnreachable();
   await begun;
   expect(adopted).toEqual([]);
 });

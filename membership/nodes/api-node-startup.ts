@@ -31,7 +31,7 @@ export class ApiNodeStartup {
     this.open.resolve();
   }
 
-  async takeUp(map: ClusterMap): Promise<number> {
+  async receive(map: ClusterMap): Promise<number> {
     if (this.isOpening) await this.open.promise;
     const adopted = this.adopt(map);
     this.adopting = adopted.catch(() => undefined);
@@ -41,7 +41,7 @@ export class ApiNodeStartup {
   }
 
   /** Called when the controller is unreachable. */
-  unheard(): void {
+  onUnreachable(): void {
     this.contacted.resolve();
   }
 }

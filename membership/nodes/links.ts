@@ -86,7 +86,7 @@ export class NodeSessions implements MapPublisher {
   }
 
   /** API nodes first: storage nodes reject clients with an older map. */
-  async tell(map: ClusterMap): Promise<ReadonlySet<string>> {
+  async publish(map: ClusterMap): Promise<ReadonlySet<string>> {
     const names = new Set<string>();
     for (const role of ['front', 'storage'] as const) {
       const these = [...this.links].filter(([, link]) => link.role === role);

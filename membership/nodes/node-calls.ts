@@ -153,7 +153,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
     name,
     hosts: [host],
   });
-  const devices = parts.deviceIds.give(membership.map, joining.devices);
+  const devices = parts.deviceIds.allocate(membership.map, joining.devices);
   await parts.shareFiles();
   await client.call('welcome', {
     clusterId,

@@ -23,9 +23,9 @@ export interface ControllerConnectionParts {
   /** Further calls that the controller may make. */
   readonly calls?: Readonly<Record<string, CallHandler>>;
   /** Resolves with the epoch in force here, which may be newer than the map's. */
-  takeUp(map: ClusterMap): Promise<number>;
+  adopt(map: ClusterMap): Promise<number>;
   /** Called after each failed attempt to reach the controller. */
-  unheard?(): void;
+  onUnreachable?(): void;
   /** The controller's release cannot run beside this one, so this node must stop serving. */
   refused(mismatch: Failure): void;
 }
@@ -59,7 +59,7 @@ async function link(parts: ControllerConnectionParts, signal: AbortSignal): Prom
     map: async (args: unknown) => {
       const { map: document } = args as { readonly map?: unknown };
       const map = decodeMap(document, 'the controller');
-      return { epoch: await parts.takeUp(map) };
+      return { epoch: await parts.adopt(map) };
     },
   };
   const outage = new OutageLog('the controller', log);
@@ -76,7 +76,7 @@ async function link(parts: ControllerConnectionParts, signal: AbortSignal): Prom
       signal.removeEventListener('abort', end);
     } catch (error) {
       outage.failed(error);
-      parts.unheard?.();
+      parts.onUnreachable?.();
     }
     if (mismatch !== undefined) {
       log.error(mismatch.message);

@@ -68,7 +68,7 @@ export class NodeRepair {
       local: new Map(devices),
       clock: this.parts.context.clock,
       // The node has already stored the map.
-      keep: () => undefined,
+      saveMap: () => undefined,
     });
     this.opened.add(() => membership.close());
     const replicator = createReplicator({

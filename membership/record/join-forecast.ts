@@ -44,7 +44,7 @@ export async function forecastJoin(
     target,
     replicator,
     nodeOf: (id) => (id < ring.devices.length ? nodeName(membership, id) : newcomer.name),
-    unwell: await findUnhealthy(membership.devices),
+    unhealthy: await findUnhealthy(membership.devices),
     partitionsMax: parts.partitionsMax,
     bytesPerSecond: parts.bytesPerSecond,
   });

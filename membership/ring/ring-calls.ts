@@ -79,7 +79,7 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
     partitionsMax,
     bytesPerSecond: request.bytesPerSecond ?? parts.bytesPerSecond,
     nodeOf: (device) => nodeName(membership, device),
-    unwell: await findUnhealthy(membership.devices),
+    unhealthy: await findUnhealthy(membership.devices),
   });
   return { plan, target };
 }
@@ -109,7 +109,7 @@ async function addDevice(
   const { clusterId, ring } = membership.map;
   // Checked first, so that a refused path consumes no ID.
   if (path !== undefined) checkDevicePath({ clusterId, path, mounted });
-  const [id = 0] = deviceIds.give(membership.map, 1);
+  const [id = 0] = deviceIds.allocate(membership.map, 1);
   const device = deviceName(id);
   if (path !== undefined) linkDevice(folder, { clusterId, device, path, mounted });
   membership.addLocal(id, await openDevice(id));

@@ -41,7 +41,7 @@ test.each([true, false])(
     };
     const membership = new Membership({
       map,
-      keep: () => undefined,
+      saveMap: () => undefined,
       local: new Map(),
       clock: systemClock,
       log: silentLogger,
@@ -50,7 +50,7 @@ test.each([true, false])(
     });
     membership.followedBy([{ follow: async () => undefined }]);
     // Storage nodes connect only to the controller.
-    membership.tells([{ tell: async () => new Set<string>() }]);
+    membership.publishTo([{ publish: async () => new Set<string>() }]);
     const settled: Partial<Replicator> = {
       status: () =>
         ({
@@ -62,7 +62,7 @@ test.each([true, false])(
     };
     const opened = new Undo();
     const change = new RingChange({
-      kept: { load: () => undefined, save: () => undefined },
+      store: { load: () => undefined, save: () => undefined },
       membership,
       replicator: settled as Replicator,
       partitionsMax: 64,

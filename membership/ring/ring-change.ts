@@ -29,7 +29,7 @@ import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
 
 export interface RingChangeParts {
-  readonly kept: RingChangeStore;
+  readonly store: RingChangeStore;
   readonly membership: Membership;
   readonly replicator: Pick<Replicator, 'status' | 'follow' | 'bringFences' | 'holds'>;
   readonly partitionsMax: number;
@@ -65,7 +65,7 @@ export class RingChange {
 
   constructor(parts: RingChangeParts) {
     this.parts = parts;
-    this.change = parts.kept.load();
+    this.change = parts.store.load();
     this.countedBytes = parts.replicator.status().movedBytes;
   }
 
@@ -73,7 +73,7 @@ export class RingChange {
   start(opened: Undo): void {
     if (this.parts.membership.isFollower) return;
     // Another controller may have continued it.
-    this.change = this.parts.kept.load();
+    this.change = this.parts.store.load();
     this.countedBytes = this.parts.replicator.status().movedBytes;
     this.closing = new AbortController();
     this.running = this.run();
@@ -165,7 +165,7 @@ export class RingChange {
   progress(): RingProgress {
     const { membership, replicator } = this.parts;
     const change =
-      membership.isMember && membership.isFollower ? this.parts.kept.load() : this.change;
+      membership.isMember && membership.isFollower ? this.parts.store.load() : this.change;
     const { moves, movesWaitFor } = replicator.status();
     const state = change?.paused === true ? 'paused' : (change?.state ?? 'none');
     return {
@@ -283,7 +283,7 @@ export class RingChange {
         : this.movedBytes();
     this.countedBytes = this.parts.replicator.status().movedBytes;
     this.change = { ...change, movedBytes };
-    this.parts.kept.save(this.change);
+    this.parts.store.save(this.change);
   }
 
   private now(): string {

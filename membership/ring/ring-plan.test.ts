@@ -22,7 +22,7 @@ async function neededOf(first: number, remove: string[] = []) {
   const { ring, nodeOf } = ringOf(first);
   const target = targetOf(ring, { weights: {}, remove });
   const replicator = { measure: async () => new Map<number, number>() };
-  const parts = { ring, target, replicator, nodeOf, unwell: new Map() };
+  const parts = { ring, target, replicator, nodeOf, unhealthy: new Map() };
   return (await planRing({ ...parts, partitionsMax: 100, bytesPerSecond: 1 })).exposure.needed;
 }
 

@@ -22,7 +22,7 @@ export interface PlanParts {
   readonly replicator: Pick<Replicator, 'measure'>;
   readonly nodeOf: (device: number) => string;
   /** Devices that are unreachable or being refilled. */
-  readonly unwell: UnhealthyDevices;
+  readonly unhealthy: UnhealthyDevices;
   readonly policiesUnusable?: readonly string[];
   readonly partitionsMax: number;
   readonly bytesPerSecond: number;
@@ -92,8 +92,8 @@ export async function planRing(parts: PlanParts): Promise<RingPlan> {
       in_motion_max: moves.to.length === 0 ? 0 : 1,
       majority_while_moving: Math.floor(whileMoving / 2) + 1,
       owners_while_moving: whileMoving,
-      short_of_copies: countShort(ring, parts.unwell),
-      unwell: [...parts.unwell.values()],
+      short_of_copies: countShort(ring, parts.unhealthy),
+      unwell: [...parts.unhealthy.values()],
       needed: neededNodes(target, parts.nodeOf),
       policies_unusable: parts.policiesUnusable ?? [],
     },
@@ -108,7 +108,7 @@ interface Sums {
 }
 
 function sumMoves(
-  { ring, nodeOf, unwell }: PlanParts,
+  { ring, nodeOf, unhealthy }: PlanParts,
   { partitions, from, to }: MovePlan,
   weights: ReadonlyMap<number, number>,
 ): Sums {
@@ -123,7 +123,7 @@ function sumMoves(
     add(sums.arriving, target, bytes);
     if (leaver >= 0) add(sums.leaving, leaver, bytes);
     // Data is copied from the first healthy owner.
-    const source = ring.primaries(partition).find(({ id }) => !unwell.has(id));
+    const source = ring.primaries(partition).find(({ id }) => !unhealthy.has(id));
     if (source !== undefined && bytes > 0)
       add(sums.links, `${nodeOf(source.id)} ${nodeOf(target)}`, bytes);
   }

@@ -42,8 +42,8 @@ test('a renewed certificate is in use within a minute, and a half-written one ne
   const server = tls.createServer({}, (_, response) => response.end('hello'));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const [clock, opened] = [new VirtualClock(), new Undo()];
-  const look = async () => ownCertificate(...files);
-  followCertificate({ tls, look, clock, log: silentLogger }, opened);
+  const load = async () => ownCertificate(...files);
+  followCertificate({ tls, load, clock, log: silentLogger }, opened);
 
   file('in-use.pem', renewed.certificate);
   await clock.advance(60_000);

@@ -71,13 +71,13 @@ export async function openPublicTls(
   const { api } = context.settings;
   if (api.acmeDirectory !== '' && api.certificateFile === '')
     return openAcme(parts, context, opened);
-  const look = (): Promise<PublicTls> => publicTls(parts, context);
-  const { key, certificate, authority } = await look();
+  const load = (): Promise<PublicTls> => publicTls(parts, context);
+  const { key, certificate, authority } = await load();
   const tls = new ServerTls({ key, cert: certificate });
-  followCertificate({ tls, look, clock: context.clock, log: context.log }, opened);
+  followCertificate({ tls, load, clock: context.clock, log: context.log }, opened);
   const remedy = 'Put a renewed certificate in api.certificateFile';
   const refresh = async () => {
-    const loaded = await look();
+    const loaded = await load();
     tls.replace({ key: loaded.key, cert: loaded.certificate });
   };
   return {
@@ -111,11 +111,11 @@ async function openAcme(
   if (acme.stored() === undefined) await unlessLate(context.clock, firstOrderMsMax, renew());
   const first: PublicTls = acme.stored() ?? (await publicTls(parts, context));
   const tls = new ServerTls({ key: first.key, cert: first.certificate });
-  const look = async (): Promise<PublicTls> => {
+  const load = async (): Promise<PublicTls> => {
     await renew();
     return acme.stored() ?? { key: tls.pair.key, certificate: tls.certificate };
   };
-  followCertificate({ tls, look, ...common }, opened);
+  followCertificate({ tls, load, ...common }, opened);
   const report = (): CertificateReport => {
     const reason = acme.problem ?? 'An ACME order is pending';
     if (first.authority !== undefined && tls.certificate === first.certificate)
@@ -133,13 +133,13 @@ async function openAcme(
 export interface CertificateWatch {
   readonly tls: ServerTls;
   /** Finds the certificate that should be in use. */
-  readonly look: () => Promise<PublicTls>;
+  readonly load: () => Promise<PublicTls>;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
 /** Switches to each new certificate. An invalid one leaves the last one in use. */
-export function followCertificate({ tls, look, clock, log }: CertificateWatch, opened: Undo): void {
+export function followCertificate({ tls, load, clock, log }: CertificateWatch, opened: Undo): void {
   let timer: Timer;
   let isClosed = false;
   let lastLogged = '';
@@ -149,7 +149,7 @@ export function followCertificate({ tls, look, clock, log }: CertificateWatch, o
   };
   const step = async () => {
     try {
-      const { key, certificate } = await look();
+      const { key, certificate } = await load();
       if (certificate !== tls.certificate) {
         tls.replace({ key, cert: certificate });
         log.info('loaded a new TLS certificate for the public APIs');

@@ -53,7 +53,7 @@ export function createAccounts(context: ObjectContext, recentUsage: RecentUsage)
     countContainers: async (account) => (await context.tables.totals(containerTable, account)).rows,
     listContainers: async (account, request) => {
       const { usage = false, ...rest } = request;
-      const readStart = context.cache.ask();
+      const readStart = context.cache.beginRead();
       const page = await context.tables.list({
         table: containerTable,
         partition: account,

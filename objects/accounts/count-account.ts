@@ -76,7 +76,7 @@ export async function listAccount(
   account: string,
   range: { readonly marker?: string; readonly limit: number },
 ): Promise<{ readonly containers: readonly Container[]; readonly more: boolean }> {
-  const readStart = cache.ask();
+  const readStart = cache.beginRead();
   const page = await tables.list({ table: containerTable, partition: account, ...range });
   const containers = page.entries.flatMap(({ row }) => (row ? decodeContainer(account, row) : []));
   for (const container of containers) shardMaps.learn(container, readStart);

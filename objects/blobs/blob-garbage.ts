@@ -201,7 +201,7 @@ export class DeletionQueue {
       // An object may have 10,000 parts, and a stop does not wait for them.
       if (this.closed && this.journal !== undefined)
         return this.defer({ ...entry, blobs: entry.blobs.slice(at) }, 0);
-      if (!live.has(id) && (await this.shares.giveUp(id, entry.borrower)))
+      if (!live.has(id) && (await this.shares.release(id, entry.borrower)))
         await this.options.blobs.delete(id);
     }
   }

@@ -51,7 +51,7 @@ export class BlobShares {
   }
 
   /** Drops the reference of the owner or of `borrower`. True if the blob must be deleted. */
-  async giveUp(id: string, borrower: RowRef | undefined): Promise<boolean> {
+  async release(id: string, borrower: RowRef | undefined): Promise<boolean> {
     // Nearly every blob is unshared.
     if ((await this.tables.get(refOf(id))) === undefined) return borrower === undefined;
     let isLast = false;
@@ -69,7 +69,7 @@ export class BlobShares {
    * The last check of garbage collection: is the blob shared? A concurrent change of the share row
    * counts as yes, because a new borrower registers before the last one leaves.
    */
-  async isLent(id: string): Promise<boolean> {
+  async isShared(id: string): Promise<boolean> {
     const note = await this.tables.get(refOf(id));
     if (note === undefined) return false;
     for (const key of decode(note.meta).borrowers) {

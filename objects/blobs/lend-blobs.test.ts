@@ -192,11 +192,11 @@ test('the share row matches its golden file', async () => {
   const blob = { id, length: 1 };
   const shares = new BlobShares(cluster.tables);
   for (const sort of ['one', 'zwei "2"']) await shares.note([blob], borrower(sort));
-  expect(await shares.giveUp(id, undefined)).toBe(false);
+  expect(await shares.release(id, undefined)).toBe(false);
   expect((await cluster.tables.get(ref))?.meta.equals(golden)).toBe(true);
 
   await cluster.tables.put(ref, { meta: golden, bytes: 0, body: Buffer.alloc(0) });
-  expect(await shares.giveUp(id, borrower('one'))).toBe(false);
-  expect(await shares.giveUp(id, borrower('zwei "2"'))).toBe(true);
+  expect(await shares.release(id, borrower('one'))).toBe(false);
+  expect(await shares.release(id, borrower('zwei "2"'))).toBe(true);
   expect(await cluster.tables.get(ref)).toBeUndefined();
 });

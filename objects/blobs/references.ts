@@ -53,7 +53,7 @@ export function sharedBlobCheck(
     max: 1_000,
   });
   const shares = new BlobShares(new ShardedTables(tables, maps));
-  return (blobId) => shares.isLent(blobId);
+  return (blobId) => shares.isShared(blobId);
 }
 
 function storedRow({ sort, meta }: ReferringRow) {

@@ -86,7 +86,7 @@ export class ContainerCache {
   }
 
   /** Called before a container's row is read. */
-  ask(): CacheReadStart {
+  beginRead(): CacheReadStart {
     return {
       atMs: this.clock.monotonicMs() - this.lagMs,
       change: this.change,
@@ -117,7 +117,7 @@ export class ContainerCache {
   }
 
   /** Marks the container as deleted, so that requests in flight cannot write to it. */
-  bury(container: Container): void {
+  markDeleted(container: Container): void {
     if (this.deletedIds.size >= deletedMax) {
       const [oldest] = this.deletedIds;
       if (oldest !== undefined) this.deletedIds.delete(oldest);

@@ -137,7 +137,7 @@ export interface ContainerService {
    */
   open(account: string, name: string): Promise<Container>;
   /** Like `open`, but synchronous. Undefined on a cache miss. */
-  remembered(account: string, name: string): Container | undefined;
+  findCached(account: string, name: string): Container | undefined;
   /** Looks in the caller's account, then in the global registry. Fails `container-missing`. */
   resolve(name: string, account: string | undefined): Promise<Container>;
   /** Exact count and bytes. */

@@ -30,7 +30,7 @@ export function createContainers(context: ObjectContext): ContainerService {
   });
   return {
     open: (account, name) => openContainer(context, account, name),
-    remembered: (account, name) => context.cache.find(account, name),
+    findCached: (account, name) => context.cache.find(account, name),
     resolve: (name, account) => resolveContainer(context, names, name, account),
     usage: (container) =>
       readInContainer(context, container, (now) => countContainer(context, now)),

@@ -39,7 +39,7 @@ export async function deleteContainer(
   const remove = async () => {
     if (context.sole.isActive) await removeAlone(context, container);
     else await removeBesideOthers(context, container);
-    cache.bury(container);
+    cache.markDeleted(container);
     context.changed.note('deleted', container);
     cache.forget(account, name);
     await Promise.all([announceChange(context, container), names.release(name, account)]);

@@ -16,7 +16,7 @@ export async function fetchContainer(
   { cache, tables, shardMaps }: ObjectContext,
   { account, name }: Pick<Container, 'account' | 'name'>,
 ): Promise<(CachedContainer & { readonly deleting: boolean }) | undefined> {
-  const readStart = cache.ask();
+  const readStart = cache.beginRead();
   const row = await tables.get(containerRef(account, name));
   if (row === undefined) return undefined;
   const container = decodeContainer(account, row);

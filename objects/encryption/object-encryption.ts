@@ -101,7 +101,7 @@ export class ObjectEncryption {
   }
 
   /** Returns the fields with the metadata encrypted. */
-  seal<T extends Pick<ObjectInfo, 'metadata' | 'system'>>(fields: T, key: Buffer): T {
+  encryptFields<T extends Pick<ObjectInfo, 'metadata' | 'system'>>(fields: T, key: Buffer): T {
     return encryptMetadata(fields, key, this.random.bytes(metadataNonceBytes));
   }
 

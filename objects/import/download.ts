@@ -63,7 +63,7 @@ export async function download(
     ...(isMultipart && { parts: sizes ? parts : [{ number: 1, size, etag: md5 }] }),
   };
   return {
-    info: key?.encryptsMetadata ? context.encryption.seal(info, key.key) : info,
+    info: key?.encryptsMetadata ? context.encryption.encryptFields(info, key.key) : info,
     blobs,
     body: inline,
   };

@@ -80,7 +80,7 @@ export function createContainerShards(
       job: 'resharding',
       progress: () => keeper.moves.progress(),
       step: async (signal) => {
-        return await keeper.step(signal, (id) => maps.placeOf(id));
+        return await keeper.step(signal, (id) => maps.containerOf(id));
       },
       get lastError() {
         return keeper.lastError;
@@ -89,7 +89,7 @@ export function createContainerShards(
     watch: {
       name: 'container-load',
       step: async () => {
-        await keeper.watch((id) => maps.placeOf(id));
+        await keeper.watch((id) => maps.containerOf(id));
         return 'idle';
       },
     },

@@ -146,7 +146,7 @@ export class ShardPlanner {
   private async visitSome(signal: AbortSignal): Promise<boolean> {
     const { clock, mover, tables } = this.parts;
     const workIndex = createWorkIndex(this.parts);
-    this.cursor ??= (await workIndex.recall(cursorNote)) ?? '';
+    this.cursor ??= (await workIndex.readCursor(cursorNote)) ?? '';
     const marker = this.cursor;
     if (marker === '' && clock.monotonicMs() < this.nextRoundMs) return false;
     const { entries, more } = await tables.list({ ...allMaps, marker, limit: visitsPerStepMax });
@@ -161,7 +161,7 @@ export class ShardPlanner {
     }
     this.cursor = more ? (entries.at(-1)?.row?.sort ?? '') : '';
     if (!more) this.nextRoundMs = clock.monotonicMs() + roundMs;
-    if (this.cursor !== marker) await workIndex.note(cursorNote, this.cursor);
+    if (this.cursor !== marker) await workIndex.writeCursor(cursorNote, this.cursor);
     return more;
   }
 

@@ -66,7 +66,7 @@ export class ShardMaps {
   }
 
   /** Undefined unless the container was used recently. */
-  placeOf(id: string): ShardedContainer | undefined {
+  containerOf(id: string): ShardedContainer | undefined {
     return this.known.get(id)?.place;
   }
 
@@ -109,7 +109,7 @@ export class ShardMaps {
     const [fence, fenceTick] = [this.fences.of(id), this.fences.tick];
     const row = await this.options.tables.get(shardMapRef(id));
     const read = row === undefined ? undefined : decodeShardRow(row);
-    const container = read ?? this.placeOf(id);
+    const container = read ?? this.containerOf(id);
     const known = { map: read?.map ?? unshardedMap, untilMs, place: container, fence, fenceTick };
     this.remember(id, known);
     return known;

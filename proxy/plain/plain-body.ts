@@ -49,7 +49,7 @@ export class PlainBody extends WireBody {
   lendTarget(): Buffer | undefined {
     const { filler } = this;
     if (filler === undefined || filler.roomBytes === 0 || this.ended) return undefined;
-    return this.isAbandoned ? undefined : filler.lendRoom(this.unreadBytes);
+    return this.isAbandoned ? undefined : filler.lendSpace(this.unreadBytes);
   }
 
   /** Returns the number of bytes consumed. `bytes` are valid only during the call. */

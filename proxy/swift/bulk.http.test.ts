@@ -26,7 +26,7 @@ async function tar(
 }
 
 async function extract(path: string, kind: string, body: Buffer, as = 'alice') {
-  const answer = await client.ask('PUT', `${path}?extract-archive=${kind}`, {
+  const answer = await client.request('PUT', `${path}?extract-archive=${kind}`, {
     as,
     headers: json,
     body,
@@ -38,7 +38,10 @@ describe('archives', () => {
   test('extraction stops at extractFilesMax', async () => {
     const limited = await SwiftClient.open({ extractFilesMax: 1 });
     const body = await tar({ a: 'a', b: 'b' });
-    const answer = await limited.ask('PUT', '/box?extract-archive=tar', { headers: json, body });
+    const answer = await limited.request('PUT', '/box?extract-archive=tar', {
+      headers: json,
+      body,
+    });
     await limited.close();
     expect(JSON.parse(answer.text)).toMatchObject({
       'Response Status': '400 Bad Request',
@@ -57,11 +60,11 @@ describe('archives', () => {
     });
     expect(await client.names(path)).toEqual(['a/b.txt', 'c.txt']);
     await extract(`${path}/below`, 'tar.gz', gzipSync(plain));
-    expect((await client.ask('GET', `${path}/below/a/b.txt`)).text).toBe('b');
+    expect((await client.request('GET', `${path}/below/a/b.txt`)).text).toBe('b');
     expect(await extract('', 'tar', await tar({ 'made/x': '1', top: 'ignored' }))).toMatchObject({
       'Number Files Created': 1,
     });
-    expect((await client.ask('GET', '/made/x')).text).toBe('1');
+    expect((await client.request('GET', '/made/x')).text).toBe('1');
   });
 
   test('compressed by the bzip2 program', async () => {
@@ -73,7 +76,7 @@ describe('archives', () => {
       'base64',
     );
     expect(await extract(path, 'tar.bz2', body)).toMatchObject({ 'Number Files Created': 1 });
-    expect((await client.ask('GET', `${path}/big`)).bytes.length).toBe(100_000);
+    expect((await client.request('GET', `${path}/big`)).bytes.length).toBe(100_000);
   });
 
   test('extended attributes become metadata', async () => {
@@ -83,7 +86,7 @@ describe('archives', () => {
       'SCHILY.xattr.user.meta.Colour': 'röt',
     };
     await extract(path, 'tar', await tar({ f: 'x' }, pax));
-    const { headers } = await client.ask('HEAD', `${path}/f`);
+    const { headers } = await client.request('HEAD', `${path}/f`);
     expect(headers.get('content-type')).toBe('text/css');
     expect(Buffer.from(headers.get('x-object-meta-colour') ?? '', 'latin1').toString()).toBe('röt');
   });
@@ -120,7 +123,7 @@ describe('bulk delete lists', () => {
     await client.put(`${path}/ä b`, 'x');
     const body = [path, `${path}/%C3%A4%20b`, `${path}/none`, '%FF'].join('\n');
     const headers = { ...json, 'Content-Type': 'text/plain' };
-    const answer = await client.ask('POST', '?bulk-delete', { headers, body });
+    const answer = await client.request('POST', '?bulk-delete', { headers, body });
     expect(JSON.parse(answer.text)).toEqual({
       'Response Status': '400 Bad Request',
       'Response Body': '',
@@ -136,7 +139,7 @@ describe('bulk delete lists', () => {
     const headers = { ...json, 'Content-Type': 'text/plain' };
     const report = async (body: Buffer) => {
       for (const name of ['é', 'b']) await client.put(`${path}/${name}`, 'x');
-      return JSON.parse((await client.ask('POST', '?bulk-delete', { headers, body })).text);
+      return JSON.parse((await client.request('POST', '?bulk-delete', { headers, body })).text);
     };
     for (const encoding of ['utf8', 'utf16le'] as const) {
       const list = Buffer.from(`\ufeff${path}/é\r\n${path}/b\r\n`, encoding);
@@ -153,7 +156,7 @@ describe('bulk delete lists', () => {
     await client.put(`${path}/voil%C3%A0`, 'x');
     const headers = { ...json, 'Content-Type': 'text/plain' };
     const body = `${path}/voil\u00e0\r\n`;
-    const answer = await client.ask('POST', '?bulk-delete', { headers, body });
+    const answer = await client.request('POST', '?bulk-delete', { headers, body });
     expect(JSON.parse(answer.text)).toMatchObject({ 'Number Deleted': 1, 'Number Not Found': 0 });
   });
 });
@@ -176,7 +179,7 @@ describe('static large objects', () => {
   test('a heartbeat keeps the connection alive, and the body ends with the result', async () => {
     const path = await large();
     const put = (segment: string) =>
-      client.ask('PUT', `${path}/beat?multipart-manifest=put&heartbeat=on`, {
+      client.request('PUT', `${path}/beat?multipart-manifest=put&heartbeat=on`, {
         headers: json,
         body: JSON.stringify([{ path: `${path}/${segment}` }]),
       });
@@ -193,7 +196,7 @@ describe('static large objects', () => {
     const path = await large();
     const copy = async (target: string) => {
       const headers = { ...json, Destination: `${target}/copy` };
-      const answer = await client.ask('COPY', `${path}/s1?heartbeat=on`, { headers });
+      const answer = await client.request('COPY', `${path}/s1?heartbeat=on`, { headers });
       return [answer.status, JSON.parse(answer.text)];
     };
     const from = `${path.split('/').at(-1)}/s1`;
@@ -206,7 +209,7 @@ describe('static large objects', () => {
         Errors: [],
       }),
     ]);
-    expect((await client.ask('GET', `${path}/copy`)).text).toBe('aaa');
+    expect((await client.request('GET', `${path}/copy`)).text).toBe('aaa');
     expect((await copy('none'))[1]).toMatchObject({
       'Response Status': '404 Not Found',
       Errors: [[from, '404 Not Found']],
@@ -216,7 +219,7 @@ describe('static large objects', () => {
   test("manifest errors are reported in Swift's format", async () => {
     const path = await large();
     const put = async (body: string) => {
-      const answer = await client.ask('PUT', `${path}/m?multipart-manifest=put`, { body });
+      const answer = await client.request('PUT', `${path}/m?multipart-manifest=put`, { body });
       return [answer.status, answer.headers.get('content-type'), answer.text];
     };
     const html = 'text/html; charset=UTF-8';
@@ -240,7 +243,7 @@ describe('static large objects', () => {
 
   test('a part can be read by its number', async () => {
     const path = await large();
-    const second = await client.ask('GET', `${path}/big?part-number=2`);
+    const second = await client.request('GET', `${path}/big?part-number=2`);
     expect([second.status, second.text, second.headers.get('x-parts-count')]).toEqual([
       206,
       'bbbb',
@@ -261,20 +264,20 @@ describe('static large objects', () => {
   test.each(['', '&async=yes'])('a segment that was replaced is not deleted%s', async (later) => {
     const path = await large();
     await client.put(`${path}/s2`, 'another upload');
-    await client.ask('DELETE', `${path}/big?multipart-manifest=delete${later}`);
+    await client.request('DELETE', `${path}/big?multipart-manifest=delete${later}`);
     for (const name of ['big', 's1'])
       expect(await client.status('GET', `${path}/${name}`)).toBe(404);
-    expect((await client.ask('GET', `${path}/s2`)).text).toBe('another upload');
+    expect((await client.request('GET', `${path}/s2`)).text).toBe('another upload');
   });
 
   test('a replaced segment is not rolled back from its versions container', async () => {
     const path = await large();
     const headers = { 'X-Versions-Location': (await client.container()).slice(1) };
-    await client.ask('POST', path, { headers });
+    await client.request('POST', path, { headers });
     await client.put(`${path}/s2`, 'another upload');
-    await client.ask('DELETE', `${path}/big?multipart-manifest=delete`);
+    await client.request('DELETE', `${path}/big?multipart-manifest=delete`);
     expect(await client.names(path)).toEqual(['s2']);
-    expect((await client.ask('GET', `${path}/s2`)).text).toBe('another upload');
+    expect((await client.request('GET', `${path}/s2`)).text).toBe('another upload');
   });
 
   test('a replaced nested manifest keeps its segments, and a deleted symlink keeps its target', async () => {
@@ -284,7 +287,7 @@ describe('static large objects', () => {
     await client.put(`${path}/link`, '', { 'X-Symlink-Target': `${path.slice(1)}/s1` });
     await client.put(`${path}/top?multipart-manifest=put`, manifestOf('big', 'link'));
     await client.put(`${path}/big?multipart-manifest=put`, manifestOf('s2'));
-    await client.ask('DELETE', `${path}/top?multipart-manifest=delete`);
+    await client.request('DELETE', `${path}/top?multipart-manifest=delete`);
     expect(await client.names(path)).toEqual(['big', 's1', 's2']);
   });
 
@@ -300,22 +303,22 @@ describe('static large objects', () => {
     await put('s2');
     const query = `multipart-manifest=delete&async=yes&version-id=${older}`;
     expect(await client.status('DELETE', `${path}/o?${query}`)).toBe(204);
-    expect((await client.ask('GET', `${path}/o`)).text).toBe('bbbb');
+    expect((await client.request('GET', `${path}/o`)).text).toBe('bbbb');
     expect(await client.status('GET', `${segments}/s1`)).toBe(404);
   });
 
   test('deleting a dynamic large object deletes no segment', async () => {
     const path = await large();
     await client.put(`${path}/dynamic`, '', { 'X-Object-Manifest': `${path.slice(1)}/s` });
-    await client.ask('DELETE', `${path}/dynamic?multipart-manifest=delete`);
-    await client.ask('DELETE', `${path}/dynamic`);
+    await client.request('DELETE', `${path}/dynamic?multipart-manifest=delete`);
+    await client.request('DELETE', `${path}/dynamic`);
     expect(await client.names(path)).toEqual(['big', 's1', 's2']);
   });
 
   test('a manifest is read in UTF-16, and refused in Latin-1 or with a key twice', async () => {
     const path = await large();
     const put = (body: string | Buffer) =>
-      client.ask('PUT', `${path}/m?multipart-manifest=put`, { body });
+      client.request('PUT', `${path}/m?multipart-manifest=put`, { body });
     expect((await put(Buffer.from(`\ufeff[{"path":"${path}/s1"}]`, 'utf16le'))).status).toBe(201);
     expect((await put(Buffer.from(`[{"path":"${path}/é"}]`, 'latin1'))).text).toContain('UTF-8');
     const twice = await put(`[{"path":"${path}/s1","path":"${path}/s2"}]`);
@@ -326,9 +329,9 @@ describe('static large objects', () => {
     const path = await large();
     const raw = { 'X-Copy-From': `${path}/big` };
     await client.put(`${path}/copy?multipart-manifest=get`, '', raw);
-    expect((await client.ask('GET', `${path}/copy`)).text).toBe('aaabbbb');
+    expect((await client.request('GET', `${path}/copy`)).text).toBe('aaabbbb');
     await client.put(`${path}/flat`, '', raw);
-    const flat = await client.ask('HEAD', `${path}/flat`);
+    const flat = await client.request('HEAD', `${path}/flat`);
     expect(flat.headers.get('x-static-large-object')).toBeNull();
     const reserved = { 'X-Static-Large-Object': 'True' };
     expect(await client.status('PUT', `${path}/x`, { headers: reserved, body: '' })).toBe(400);

@@ -35,7 +35,7 @@ describe('chunked bodies', () => {
       const request =
         `PUT /v1/AUTH_id-demo/open/chunks HTTP/1.1\r\nHost: x\r\nX-Auth-Token: token-alice\r\n` +
         `Transfer-Encoding: chunked\r\n\r\n${chunk}`;
-      const answer = await exchangeRaw(client.door.port, [request]);
+      const answer = await exchangeRaw(client.server.port, [request]);
       expect(answer).not.toMatch(/^HTTP\/1.1 2/);
     }
     expect(await client.status('HEAD', '/open/chunks')).toBe(404);
@@ -57,17 +57,17 @@ test('internal headers are ignored in requests, and absent from responses', asyn
     'X-Container-Sysmeta-Versions-Location': 'vault',
     'X-Timestamp': '0000000001.00000',
   };
-  const put = await client.ask('PUT', '/open/inside', { headers: inside, body: 'own' });
+  const put = await client.request('PUT', '/open/inside', { headers: inside, body: 'own' });
   expect(put.status).toBe(201);
-  await client.ask('POST', '/open', { headers: inside });
-  const got = await client.ask('GET', '/open/inside');
+  await client.request('POST', '/open', { headers: inside });
+  const got = await client.request('GET', '/open/inside');
   expect(got.text).toBe('own');
   expect(Number(got.headers.get('x-timestamp'))).toBeGreaterThan(1e9);
-  const box = await client.ask('HEAD', '/open');
+  const box = await client.request('HEAD', '/open');
   for (const name of [...got.headers.keys(), ...box.headers.keys()])
     expect(name).not.toMatch(/sysmeta|x-backend|-host$|-partition$|-device$/);
   // Only a reseller admin can set an account's system metadata.
-  await client.ask('POST', '', { headers: { 'X-Account-Sysmeta-Read-Only': 'true' } });
+  await client.request('POST', '', { headers: { 'X-Account-Sysmeta-Read-Only': 'true' } });
   expect(await client.status('PUT', '/open/still', { body: '' })).toBe(201);
 });
 
@@ -82,7 +82,7 @@ test('headers that would cause catastrophic backtracking are answered', async ()
     { Referer: `http://${'a.'.repeat(3_000)}` },
   ];
   for (const headers of long) {
-    const answer = await client.ask('GET', '/open?format=', { headers });
+    const answer = await client.request('GET', '/open?format=', { headers });
     expect(await client.status('GET', '/vault/o', { headers })).toBeLessThan(500);
     expect(answer.status).toBeLessThan(500);
   }
@@ -97,14 +97,14 @@ test('control characters in names inject no header, and address no other object'
     { 'X-Copy-From': '../AUTH_id-other/x' },
   ];
   for (const headers of forms) {
-    const answer = await client.ask('PUT', '/open/copy', { headers, body: '' });
+    const answer = await client.request('PUT', '/open/copy', { headers, body: '' });
     expect(answer.status).toBeGreaterThanOrEqual(400);
     expect(answer.headers.get('x-injected')).toBeNull();
   }
-  const copied = await client.ask('COPY', '/open/a', {
+  const copied = await client.request('COPY', '/open/a', {
     headers: { Destination: 'open/b%0d%0aX-Injected:%201' },
   });
   expect(copied.headers.get('x-injected')).toBeNull();
-  const reached = await client.ask('GET', '/open/a', { as: 'bob' });
+  const reached = await client.request('GET', '/open/a', { as: 'bob' });
   expect(reached.status).toBe(403);
 });

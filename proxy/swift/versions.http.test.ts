@@ -16,7 +16,7 @@ describe('versions', () => {
   }
   const idOf = (answer: { headers: Headers }) => answer.headers.get('x-object-version-id') ?? '';
   async function list(path: string, query = '') {
-    return JSON.parse((await client.ask('GET', `${path}?versions${query}`)).text);
+    return JSON.parse((await client.request('GET', `${path}?versions${query}`)).text);
   }
 
   test('each write creates a version, and old ones can be read, restored and deleted', async () => {
@@ -24,19 +24,19 @@ describe('versions', () => {
     const first = idOf(await client.put(`${path}/o`, 'one', html));
     const second = idOf(await client.put(`${path}/o`, 'two'));
     expect(first).not.toBe(second);
-    const old = await client.ask('GET', `${path}/o?version-id=${first}`);
+    const old = await client.request('GET', `${path}/o?version-id=${first}`);
     expect([old.text, idOf(old)]).toEqual(['one', first]);
     expect(await list(path)).toMatchObject([
       { name: 'o', version_id: second, is_latest: true, bytes: 3 },
       { name: 'o', version_id: first, is_latest: false, content_type: 'text/html' },
     ]);
-    const head = await client.ask('HEAD', path);
+    const head = await client.request('HEAD', path);
     expect(head.headers.get('x-versions-enabled')).toBe('True');
     expect(head.headers.get('x-container-object-count')).toBe('1');
     expect(head.headers.get('x-container-bytes-used')).toBe('6');
     expect(await client.status('PUT', `${path}/o?version-id=${first}`, { body: '' })).toBe(201);
-    expect((await client.ask('GET', `${path}/o`)).text).toBe('one');
-    const gone = await client.ask('DELETE', `${path}/o?version-id=${second}`);
+    expect((await client.request('GET', `${path}/o`)).text).toBe('one');
+    const gone = await client.request('DELETE', `${path}/o?version-id=${second}`);
     expect([gone.status, idOf(gone)]).toEqual([204, second]);
     expect(await client.status('GET', `${path}/o?version-id=${second}`)).toBe(404);
   });
@@ -44,21 +44,21 @@ describe('versions', () => {
   test('a deletion adds a delete marker, which can be removed', async () => {
     const path = await versioned();
     const kept = idOf(await client.put(`${path}/o`, 'kept'));
-    const marker = idOf(await client.ask('DELETE', `${path}/o`));
+    const marker = idOf(await client.request('DELETE', `${path}/o`));
     expect(await client.status('GET', `${path}/o`)).toBe(404);
-    const read = await client.ask('GET', `${path}/o?version-id=${marker}`);
+    const read = await client.request('GET', `${path}/o?version-id=${marker}`);
     expect([read.status, read.headers.get('content-type')]).toEqual([
       404,
       'application/x-deleted;swift_versions_deleted=1',
     ]);
-    expect((await client.ask('DELETE', path)).text).toBe(
+    expect((await client.request('DELETE', path)).text).toBe(
       'Delete all versions before deleting container.',
     );
-    await client.ask('DELETE', `${path}/o?version-id=${marker}`);
+    await client.request('DELETE', `${path}/o?version-id=${marker}`);
     // The older version becomes current only when it is restored explicitly.
-    expect((await client.ask('GET', `${path}/o`)).status).toBe(404);
-    await client.ask('PUT', `${path}/o?version-id=${kept}`);
-    expect((await client.ask('GET', `${path}/o`)).text).toBe('kept');
+    expect((await client.request('GET', `${path}/o`)).status).toBe(404);
+    await client.request('PUT', `${path}/o?version-id=${kept}`);
+    expect((await client.request('GET', `${path}/o`)).text).toBe('kept');
   });
 
   test.each([
@@ -70,13 +70,13 @@ describe('versions', () => {
       const path = await client.container();
       await client.put(`${path}/o`, 'x'.repeat(bytes));
       await client.put(`${path}/alone`, 'x'.repeat(bytes));
-      await client.ask('POST', path, { headers: { 'X-Versions-Enabled': 'true' } });
+      await client.request('POST', path, { headers: { 'X-Versions-Enabled': 'true' } });
       expect(await client.status('DELETE', `${path}/alone?version-id=null`)).toBe(204);
       const newest = idOf(await client.put(`${path}/o`, 'y'.repeat(bytes)));
       expect(await list(path)).toMatchObject([{ version_id: newest }, { version_id: 'null' }]);
       expect(await client.status('DELETE', `${path}/o?version-id=null`)).toBe(204);
       expect(await list(path)).toMatchObject([{ version_id: newest, is_latest: true }]);
-      expect((await client.ask('GET', `${path}/o`)).text).toBe('y'.repeat(bytes));
+      expect((await client.request('GET', `${path}/o`)).text).toBe('y'.repeat(bytes));
     },
   );
 
@@ -97,7 +97,7 @@ describe('versions', () => {
 
   test('need account access: container readers see only current objects', async () => {
     const path = await versioned();
-    await client.ask('POST', path, { headers: { 'X-Container-Read': 'other:bob' } });
+    await client.request('POST', path, { headers: { 'X-Container-Read': 'other:bob' } });
     const id = idOf(await client.put(`${path}/o`, 'x'));
     expect(await client.status('GET', `${path}/o`, { as: 'bob' })).toBe(200);
     expect(await client.status('GET', `${path}/o?version-id=${id}`, { as: 'bob' })).toBe(403);
@@ -121,14 +121,14 @@ describe('legacy versions', () => {
   test('in stack mode, a delete restores the previous version', async () => {
     const store = await client.container();
     const path = await client.container({ 'X-Versions-Location': store.slice(1) });
-    expect((await client.ask('HEAD', path)).headers.get('x-versions-location')).toBe(
+    expect((await client.request('HEAD', path)).headers.get('x-versions-location')).toBe(
       store.slice(1),
     );
     for (const body of ['one', 'two', 'three']) await client.put(`${path}/ö`, body, html);
     expect(await client.names(store)).toHaveLength(2);
     for (const left of ['two', 'one']) {
       expect(await client.status('DELETE', `${path}/ö`)).toBe(204);
-      const now = await client.ask('GET', `${path}/ö`);
+      const now = await client.request('GET', `${path}/ö`);
       expect([now.text, now.headers.get('content-type')]).toEqual([left, 'text/html']);
     }
     expect(await client.status('DELETE', `${path}/ö`)).toBe(204);
@@ -152,7 +152,7 @@ describe('legacy versions', () => {
     const path = await client.container({ 'X-History-Location': store.slice(1) });
     await client.put(`${path}/o`, 'one', html);
     expect(await client.status('DELETE', `${path}/o`)).toBe(204);
-    const kept = await client.ask('GET', `${store}?format=json`);
+    const kept = await client.request('GET', `${store}?format=json`);
     expect(
       JSON.parse(kept.text).map((entry: { content_type: string }) => entry.content_type),
     ).toEqual(['text/html', 'application/x-deleted;swift_versions_deleted=1']);
@@ -162,7 +162,7 @@ describe('legacy versions', () => {
     const path = await client.container({ 'X-Versions-Location': 'nowhere' });
     await client.put(`${path}/o`, 'one');
     expect(await client.status('PUT', `${path}/o`, { body: 'two' })).toBe(412);
-    expect((await client.ask('GET', `${path}/o`)).text).toBe('one');
+    expect((await client.request('GET', `${path}/o`)).text).toBe('one');
   });
 });
 
@@ -172,29 +172,29 @@ describe('symlinks', () => {
     await client.put(`${path}/target`, 'hello', html);
     const link = { 'X-Symlink-Target': `${path.slice(1)}/target`, 'X-Object-Meta-Own': 'yes' };
     await client.put(`${path}/link`, '', link);
-    const got = await client.ask('GET', `${path}/link`);
+    const got = await client.request('GET', `${path}/link`);
     expect([got.text, got.headers.get('content-location')]).toEqual([
       'hello',
       `/v1/AUTH_id-demo${path}/target`,
     ]);
-    const itself = await client.ask('GET', `${path}/link?symlink=get`);
+    const itself = await client.request('GET', `${path}/link?symlink=get`);
     expect(itself.text).toBe('');
     expect(itself.headers.get('x-symlink-target')).toBe(`${path.slice(1)}/target`);
-    const posted = await client.ask('POST', `${path}/link`, {
+    const posted = await client.request('POST', `${path}/link`, {
       headers: { 'X-Object-Meta-A': 'a' },
     });
     expect([posted.status, posted.headers.get('location')]).toEqual([
       307,
       `/v1/AUTH_id-demo${path}/target`,
     ]);
-    const listed = JSON.parse((await client.ask('GET', `${path}?format=json`)).text);
+    const listed = JSON.parse((await client.request('GET', `${path}?format=json`)).text);
     expect(listed[0]).toMatchObject({
       name: 'link',
       bytes: 0,
       symlink_path: posted.headers.get('location'),
     });
-    await client.ask('DELETE', `${path}/target`);
-    const broken = await client.ask('GET', `${path}/link`);
+    await client.request('DELETE', `${path}/target`);
+    const broken = await client.request('GET', `${path}/link`);
     expect([broken.status, broken.headers.get('content-location')]).toEqual([
       404,
       `/v1/AUTH_id-demo${path}/target`,
@@ -207,7 +207,7 @@ describe('symlinks', () => {
     const target = { 'X-Symlink-Target': `${path.slice(1)}/target` };
     const etag = headers.get('etag') ?? '';
     await client.put(`${path}/link`, '', { ...target, 'X-Symlink-Target-Etag': etag });
-    expect((await client.ask('GET', `${path}/link`)).text).toBe('hello');
+    expect((await client.request('GET', `${path}/link`)).text).toBe('hello');
     await client.put(`${path}/target`, 'other');
     expect(await client.status('GET', `${path}/link`)).toBe(409);
     const wrong = { ...target, 'X-Symlink-Target-Etag': etag };
@@ -244,7 +244,7 @@ describe('symlinks', () => {
       'X-Symlink-Target-Account': 'AUTH_id-demo',
     };
     const bobs = { as: 'bob', account: 'AUTH_id-other' };
-    await client.ask('PUT', '/mine', bobs);
+    await client.request('PUT', '/mine', bobs);
     expect(await client.status('PUT', '/mine/l', { ...bobs, headers: far, body: '' })).toBe(201);
     expect(await client.status('GET', '/mine/l', bobs)).toBe(403);
   });
@@ -256,22 +256,24 @@ describe('copies', () => {
     await client.put(`${path}/o`, 'abcdef', { 'X-Object-Meta-A': 'a', ...html });
     const from = { 'X-Copy-From': `${path}/o` };
     await client.put(`${path}/part`, '', { ...from, Range: 'bytes=1-2' });
-    expect((await client.ask('GET', `${path}/part`)).text).toBe('bc');
+    expect((await client.request('GET', `${path}/part`)).text).toBe('bc');
     await client.put(`${path}/fresh`, '', { ...from, 'X-Fresh-Metadata': 'true' });
-    expect((await client.ask('HEAD', `${path}/fresh`)).headers.get('x-object-meta-a')).toBeNull();
-    const copied = await client.ask('COPY', `${path}/o`, {
+    expect(
+      (await client.request('HEAD', `${path}/fresh`)).headers.get('x-object-meta-a'),
+    ).toBeNull();
+    const copied = await client.request('COPY', `${path}/o`, {
       headers: { Destination: `${path}/d`, 'X-Object-Meta-B': 'b' },
     });
     expect(copied.status).toBe(201);
     expect(copied.headers.get('x-copied-from')).toBe(`${path.slice(1)}/o`);
-    const both = await client.ask('HEAD', `${path}/d`);
+    const both = await client.request('HEAD', `${path}/d`);
     expect([both.headers.get('x-object-meta-a'), both.headers.get('x-object-meta-b')]).toEqual([
       'a',
       'b',
     ]);
     const stolen = { ...from, 'X-Copy-From-Account': 'AUTH_id-demo' };
     const bobs = { as: 'bob', account: 'AUTH_id-other' };
-    await client.ask('PUT', '/copies', bobs);
+    await client.request('PUT', '/copies', bobs);
     expect(await client.status('PUT', '/copies/o', { ...bobs, headers: stolen, body: '' })).toBe(
       403,
     );

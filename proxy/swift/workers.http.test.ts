@@ -12,8 +12,8 @@ import { queueExpiry } from './objects/expirer.ts';
 const account = 'AUTH_id-demo';
 
 /** Runs `meanwhile` between a request's HEAD of an object and its write. */
-function afterHead({ door }: SwiftClient, name: string, meanwhile: () => Promise<unknown>): void {
-  const { objects } = door.objects;
+function afterHead({ server }: SwiftClient, name: string, meanwhile: () => Promise<unknown>): void {
+  const { objects } = server.objects;
   const head = objects.head.bind(objects);
   const spy = vi.spyOn(objects, 'head').mockImplementation(async (...ref) => {
     const found = await head(...ref);
@@ -31,7 +31,7 @@ describe('container sync', () => {
     there = await SwiftClient.open({
       syncRealms: 'realm=shared realm/there=http://127.0.0.1:1/v1',
     });
-    const realms = `realm=shared realm/there=${there.door.origin}/v1`;
+    const realms = `realm=shared realm/there=${there.server.origin}/v1`;
     here = await SwiftClient.open({ syncRealms: realms, syncIntervalMs: 30 });
     await there.put('/copy', '', { 'X-Container-Sync-Key': 'key' });
     await here.put('/original', '', {
@@ -49,13 +49,13 @@ describe('container sync', () => {
     await here.put('/original/a b/ö', 'hello', sent);
     await until(async () => (await there.status('HEAD', '/copy/a b/ö')) === 200);
     const [mine, theirs] = await Promise.all([
-      here.ask('GET', '/original/a b/ö'),
-      there.ask('GET', '/copy/a b/ö'),
+      here.request('GET', '/original/a b/ö'),
+      there.request('GET', '/copy/a b/ö'),
     ]);
     expect(theirs.text).toBe('hello');
     for (const name of ['x-timestamp', 'etag', 'content-type', 'x-object-meta-colour'])
       expect(theirs.headers.get(name)).toBe(mine.headers.get(name));
-    await here.ask('DELETE', '/original/a b/ö');
+    await here.request('DELETE', '/original/a b/ö');
     await until(async () => (await there.status('HEAD', '/copy/a b/ö')) === 404);
   });
 
@@ -63,7 +63,7 @@ describe('container sync', () => {
     await here.put('/original/by-s3', 'x');
     await until(async () => (await there.status('HEAD', '/copy/by-s3')) === 200);
     const { containers, objects } = withDeletionNotes({
-      objects: here.door.objects,
+      objects: here.server.objects,
       clock: systemClock,
     });
     await objects.delete({ container: await containers.open(account, 'original'), name: 'by-s3' });
@@ -77,10 +77,10 @@ describe('container sync', () => {
         await Promise.all(names.slice(at, at + 20).map(run));
     };
     const body = Buffer.from('x');
-    const copy = await there.door.objects.containers.open(account, 'copy');
-    await each((name) => there.door.objects.objects.put({ container: copy, name, body }));
+    const copy = await there.server.objects.containers.open(account, 'copy');
+    await each((name) => there.server.objects.objects.put({ container: copy, name, body }));
     const { containers, objects } = withDeletionNotes({
-      objects: here.door.objects,
+      objects: here.server.objects,
       clock: systemClock,
     });
     const container = await containers.open(account, 'original');
@@ -93,10 +93,10 @@ describe('container sync', () => {
     await here.put('/original/o', 'older');
     await until(async () => (await there.status('HEAD', '/copy/o')) === 200);
     await there.put('/copy/o', 'newer');
-    await here.ask('POST', '/original', { headers: { 'X-Container-Meta-A': 'again' } });
+    await here.request('POST', '/original', { headers: { 'X-Container-Meta-A': 'again' } });
     await here.put('/original/last', 'x');
     await until(async () => (await there.status('HEAD', '/copy/last')) === 200);
-    expect((await there.ask('GET', '/copy/o')).text).toBe('newer');
+    expect((await there.request('GET', '/copy/o')).text).toBe('newer');
   });
 
   test.each(['PUT', 'DELETE'])(
@@ -111,11 +111,11 @@ describe('container sync', () => {
         await there.put(`/copy/${name}`, 'newest');
         raced.resolve();
       });
-      await here.ask(method, `/original/${name}`, method === 'PUT' ? { body: 'second' } : {});
+      await here.request(method, `/original/${name}`, method === 'PUT' ? { body: 'second' } : {});
       await raced.promise;
       await here.put(`/original/${name}-next`, 'x');
       await until(async () => (await there.status('HEAD', `/copy/${name}-next`)) === 200);
-      expect((await there.ask('GET', `/copy/${name}`)).text).toBe('newest');
+      expect((await there.request('GET', `/copy/${name}`)).text).toBe('newest');
     },
   );
 
@@ -156,10 +156,10 @@ describe('container sync', () => {
     await here.put('/original/kept', 'x');
     await until(async () => (await there.status('HEAD', '/copy/kept')) === 200);
     expect(await here.status('DELETE', '/original/kept', { as: null })).toBe(401);
-    const { objects } = here.door;
+    const { objects } = here.server;
     const container = await objects.containers.open('AUTH_id-demo', 'original');
     expect(await readNote(objects, deletionSet(container), 'kept')).toBeUndefined();
-    await here.ask('POST', '?bulk-delete', {
+    await here.request('POST', '?bulk-delete', {
       headers: { 'Content-Type': 'text/plain' },
       body: '/original/kept',
     });
@@ -194,20 +194,20 @@ describe('expiring objects', () => {
       await client.put(`${path}/${name}`, 'x'.repeat(100_000), soon);
     await client.put(`${path}/again`, 'kept');
     await client.put(`${path}/later`, 'kept', { 'X-Delete-After': '10000' });
-    await client.ask('POST', `${path}/posted`, { headers: { 'X-Object-Meta-A': 'a' } });
+    await client.request('POST', `${path}/posted`, { headers: { 'X-Object-Meta-A': 'a' } });
     const count = async () =>
-      (await client.ask('HEAD', path)).headers.get('x-container-object-count');
+      (await client.request('HEAD', path)).headers.get('x-container-object-count');
     expect(await count()).toBe('4');
     skippedUs = 601_000_000;
     await until(async () => (await count()) === '3');
     expect(await client.names(path)).toEqual(['again', 'later', 'posted']);
-    await until(() => expect(client.door.cluster.stored.size).toBeLessThanOrEqual(2));
+    await until(() => expect(client.server.cluster.stored.size).toBeLessThanOrEqual(2));
     await client.close();
   });
 
   test('are deleted even if an earlier one cannot be', async () => {
     const client = await SwiftClient.open({ expireIntervalMs: 20 });
-    const { objects, cluster } = client.door;
+    const { objects, cluster } = client.server;
     const path = await client.container();
     const container = await objects.containers.open(account, path.slice(1));
     const nowS = Math.floor(systemClock.nowUs() / 1_000_000);
@@ -237,23 +237,23 @@ describe('expiring objects', () => {
     afterHead(client, 'o', () => client.put(`${path}/o`, 'new'));
     const headers = { 'X-If-Delete-At': '4000000000' };
     expect(await client.status('DELETE', `${path}/o`, { headers })).toBe(412);
-    expect((await client.ask('GET', `${path}/o`)).text).toBe('new');
+    expect((await client.request('GET', `${path}/o`)).text).toBe('new');
     await client.close();
   });
 });
 
 describe('deleted accounts', () => {
   const managed = { accountManagement: true, reapIntervalMs: 20 };
-  const isReaped = ({ door }: SwiftClient) =>
-    until(async () => (await readNote(door.objects, 'deleted-account', account)) === undefined);
+  const isReaped = ({ server }: SwiftClient) =>
+    until(async () => (await readNote(server.objects, 'deleted-account', account)) === undefined);
 
   test('a stale queue entry does not empty a recreated account', async () => {
     const client = await SwiftClient.open(managed);
     const path = await client.container();
     await client.put(`${path}/o`, 'kept');
-    await writeNote(client.door.objects, 'deleted-account', { key: account, value: '' });
+    await writeNote(client.server.objects, 'deleted-account', { key: account, value: '' });
     await isReaped(client);
-    expect((await client.ask('GET', `${path}/o`)).text).toBe('kept');
+    expect((await client.request('GET', `${path}/o`)).text).toBe('kept');
     await client.close();
   });
 
@@ -261,7 +261,7 @@ describe('deleted accounts', () => {
     'objects written after the deletion are kept (%j)',
     async (headers) => {
       const client = await SwiftClient.open(managed);
-      const { objects } = client.door;
+      const { objects } = client.server;
       const path = await client.container(headers);
       for (const name of ['old', 'old', 'replaced']) await client.put(`${path}/${name}`, 'before');
       const system = { 'deleted-us': String(systemClock.nowUs()) };
@@ -273,9 +273,9 @@ describe('deleted accounts', () => {
       expect(await client.status('DELETE', '', { as: 'root' })).toBe(404);
       await isReaped(client);
       expect(await client.names('')).toEqual([path.slice(1), later.slice(1)]);
-      const versions = JSON.parse((await client.ask('GET', `${path}?versions`)).text);
+      const versions = JSON.parse((await client.request('GET', `${path}?versions`)).text);
       expect(versions).toMatchObject([{ name: 'replaced' }]);
-      expect((await client.ask('GET', `${path}/replaced`)).text).toBe('after');
+      expect((await client.request('GET', `${path}/replaced`)).text).toBe('after');
       await client.close();
     },
   );
@@ -289,7 +289,7 @@ describe('deleted accounts', () => {
     const root = { as: 'root' };
     expect(await client.status('DELETE', '', root)).toBe(204);
     expect([404, 410]).toContain(await client.status('GET', `${path}/o`));
-    const { rows } = client.door.cluster;
+    const { rows } = client.server.cluster;
     const left = () =>
       [...rows].filter(
         ([key, held]) => /^(?:account|container|object)\//.test(key) && held.size > 0,
@@ -310,37 +310,37 @@ describe('encryption', () => {
       ['large', 'plain words '.repeat(10_000)],
     ] as const) {
       const { headers } = await client.put(`${path}/${name}`, body);
-      const got = await client.ask('GET', `${path}/${name}`);
+      const got = await client.request('GET', `${path}/${name}`);
       expect(got.text).toBe(body);
       expect(got.headers.get('etag')).toBe(headers.get('etag'));
       const range = { headers: { Range: 'bytes=6-10' } };
-      expect((await client.ask('GET', `${path}/${name}`, range)).text).toBe('words');
+      expect((await client.request('GET', `${path}/${name}`, range)).text).toBe('words');
       await client.put(`${path}/copy`, '', { 'X-Copy-From': `${path}/${name}` });
-      expect((await client.ask('GET', `${path}/copy`)).text).toBe(body);
+      expect((await client.request('GET', `${path}/copy`)).text).toBe(body);
       const meta = { 'X-Object-Meta-A': 'hidden value' };
-      await client.ask('POST', `${path}/${name}`, { headers: meta });
-      const seen = await client.ask('HEAD', `${path}/${name}`);
+      await client.request('POST', `${path}/${name}`, { headers: meta });
+      const seen = await client.request('HEAD', `${path}/${name}`);
       expect(seen.headers.get('x-object-meta-a')).toBe('hidden value');
-      expect((await client.ask('GET', `${path}/${name}`)).text).toBe(body);
+      expect((await client.request('GET', `${path}/${name}`)).text).toBe(body);
     }
     await client.put(`${path}/link`, '', {
       'X-Symlink-Target': `${path.slice(1)}/small`,
       'X-Object-Meta-A': 'hidden value',
     });
-    const link = await client.ask('HEAD', `${path}/link?symlink=get`);
+    const link = await client.request('HEAD', `${path}/link?symlink=get`);
     expect(link.headers.get('x-object-meta-a')).toBe('hidden value');
     const manifest = JSON.stringify([{ path: `${path}/small` }]);
     await client.put(`${path}/slo?multipart-manifest=put`, manifest, {
       'X-Object-Meta-A': 'hidden value',
     });
-    const whole = await client.ask('GET', `${path}/slo`);
+    const whole = await client.request('GET', `${path}/slo`);
     expect([whole.text, whole.headers.get('x-object-meta-a')]).toEqual([
       'plain words',
       'hidden value',
     ]);
-    await client.ask('POST', path, { headers: { 'X-Versions-Enabled': 'true' } });
+    await client.request('POST', path, { headers: { 'X-Versions-Enabled': 'true' } });
     await client.put(`${path}/slo`, 'plain words');
-    const { rows, stored } = client.door.cluster;
+    const { rows, stored } = client.server.cluster;
     const metas = [...rows.values()].flatMap((held) => [...held.values()].map(({ meta }) => meta));
     for (const meta of metas) expect(meta.includes('hidden value')).toBe(false);
     const bodies = [...rows.values()].flatMap((held) => [...held.values()].map(({ body }) => body));

@@ -21,11 +21,11 @@ export interface SwiftRequestOptions {
 }
 
 export class SwiftClient {
-  readonly door: TestSwiftServer;
+  readonly server: TestSwiftServer;
   private serial = 0;
 
   constructor(server: TestSwiftServer) {
-    this.door = server;
+    this.server = server;
   }
 
   static async open(
@@ -39,14 +39,14 @@ export class SwiftClient {
   }
 
   /** `path` below the account, or (with `/v1` or another root) below the server. */
-  async ask(
+  async request(
     method: string,
     path: string,
     options: SwiftRequestOptions = {},
   ): Promise<SwiftTestResponse> {
     const { as = 'alice', headers = {}, body, account = 'AUTH_id-demo' } = options;
     const below = /^\/(?:v1|info|auth|healthcheck|recon|crossdomain)/.test(path);
-    const url = `${this.door.origin}${below ? path : `/v1/${account}${path}`}`;
+    const url = `${this.server.origin}${below ? path : `/v1/${account}${path}`}`;
     const token: Record<string, string> = as === null ? {} : { 'X-Auth-Token': `token-${as}` };
     const response = await fetch(url, {
       method,
@@ -59,11 +59,11 @@ export class SwiftClient {
   }
 
   async status(method: string, path: string, options: SwiftRequestOptions = {}): Promise<number> {
-    return (await this.ask(method, path, options)).status;
+    return (await this.request(method, path, options)).status;
   }
 
   async put(path: string, body: string | Buffer, headers: Record<string, string> = {}) {
-    const answer = await this.ask('PUT', path, { body, headers });
+    const answer = await this.request('PUT', path, { body, headers });
     if (answer.status !== 201) throw new Error(`PUT ${path}: ${answer.status} ${answer.text}`);
     return answer;
   }
@@ -75,12 +75,12 @@ export class SwiftClient {
   }
 
   async names(path: string): Promise<string[]> {
-    const { text } = await this.ask('GET', path);
+    const { text } = await this.request('GET', path);
     return text.split('\n').filter((name) => name !== '');
   }
 
   close(): Promise<void> {
-    return this.door.close();
+    return this.server.close();
   }
 }
 

@@ -68,7 +68,7 @@ export interface ControlCore {
   /** Calls a service of this process. Fails with `services-starting` before `listen`. */
   readonly ask: InProcessCall;
   /** Like `ask`, on behalf of a client. */
-  readonly askFor: ApiServer['askFor'];
+  readonly askFor: ApiServer['callFor'];
   /** The listener receives the audit record of each mutating request after its response. */
   onAnswered(listener: (record: AuditRecord) => void): void;
   /** The observer is called when an operation starts or ends. */
@@ -194,7 +194,7 @@ export async function openControlCore(
     return server;
   };
   const listeners: ((record: AuditRecord) => void)[] = [];
-  const ask: InProcessCall = async (request) => started().ask(request);
+  const ask: InProcessCall = async (request) => started().call(request);
   return {
     state,
     operations,
@@ -246,7 +246,7 @@ export async function openControlCore(
       return server;
     },
     ask,
-    askFor: async (request) => started().askFor(request),
+    askFor: async (request) => started().callFor(request),
     onAnswered: (listener) => listeners.push(listener),
     onOperation: (observer) => observers.push(observer),
   };

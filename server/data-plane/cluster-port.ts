@@ -33,7 +33,7 @@ export async function openClusterPort(
   const { clusterId, random, log, net } = context;
   const { folder, membership, links, members } = parts;
   opened.add(() => links.close());
-  membership.tells([links]);
+  membership.publishTo([links]);
   parts.replicator.shareWith(() => repairingNodes(membership, links));
   const address = addressOf(parts.place, 'hosts');
   const shareFiles = async () => members?.hooks()?.shareFiles();

@@ -46,7 +46,7 @@ export function openDisks(parts: DisksParts, context: ServerContext, opened: Und
     closing: closing.signal,
     isRepairEnabled: settings.replicator.enabled,
     codes: () => codesInUse(parts),
-    askController: (name, args) =>
+    callController: (name, args) =>
       members?.hooks() === undefined
         ? dispatch(calls, name, args)
         : control.call(name, { ...args }, () => {}),

@@ -48,7 +48,7 @@ export async function openStorage(
   );
   membership.followedBy([cluster, workers, replicator]);
   const change = new RingChange({
-    kept: ringChangeStore(folder),
+    store: ringChangeStore(folder),
     membership,
     replicator,
     log,

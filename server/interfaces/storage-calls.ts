@@ -33,14 +33,14 @@ export function objectCalls(
   service: ObjectService,
   rules: Pick<ObjectReader, 'settings' | 'authenticator'>,
 ) {
-  const { accounts, containers, duties, objects, keys } = service;
+  const { accounts, containers, workIndex, objects, keys } = service;
   return {
     /** Whether a GET would be allowed. Without a container, for the whole account. */
     mayRead: (identity: Identity, account: string, container: Container | undefined) =>
       mayReadObject({ ...rules, objects: service, identity }, account, container),
     accounts: methodsOf(accounts, ['usage', 'listContainers']),
     containers: methodsOf(containers, ['open', 'resolve', 'create', 'list']),
-    duties: methodsOf(duties, ['recall', 'note']),
+    duties: methodsOf(workIndex, ['readCursor', 'writeCursor']),
     objects: methodsOf(objects, ['get', 'put', 'delete', 'lend', 'hold']),
     keys: methodsOf(keys, ['makeKey', 'openKey']),
   };

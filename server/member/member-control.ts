@@ -72,10 +72,10 @@ interface LoginCalls {
 }
 
 /** A member that joins or returns gets the controller's. */
-function shareLogins({ mesh, record }: MemberCore, parts: Omit<LoginParts, 'tellOthers'>) {
+function shareLogins({ mesh, record }: MemberCore, parts: Omit<LoginParts, 'broadcast'>) {
   const broadcast = (received: readonly Login[]) =>
     void mesh.gather('logins', (peer: LoginCalls) => peer.remember(received));
-  const logins = new LoginCache({ ...parts, tellOthers: (login) => broadcast([login]) });
+  const logins = new LoginCache({ ...parts, broadcast: (login) => broadcast([login]) });
   mesh.offer<LoginCalls>('logins', {
     remember: async (received) => {
       for (const login of received) logins.remember(login);

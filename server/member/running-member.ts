@@ -293,8 +293,8 @@ export class RunningMember {
       get tls() {
         return transport.certificate.tls;
       },
-      get authority() {
-        return transport.certificate.authority;
+      get ca() {
+        return transport.certificate.ca;
       },
       isServing: this.hooks.isServing,
       runsClusterWork: this.hooks.runsClusterWork,

@@ -130,7 +130,7 @@ export async function openCloud(
       clock: systemClock,
       local: new Map(devices),
       member: self?.name,
-      keep: async (next) => {
+      saveMap: async (next) => {
         await saveNextMap(folder, next);
         void copyMap(folder, next, log);
       },

@@ -159,7 +159,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
     const repair = new NodeRepair({ folder, devices, connect, context });
     opened.add(() => repair.close());
     await repair.follow(node.map());
-    const takeUp = async (map: ClusterMap) => {
+    const adopt = async (map: ClusterMap) => {
       await node.takeUp(map);
       nearby?.endStale();
       await endStale();
@@ -174,7 +174,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
         tls,
         log,
         clock: context.clock,
-        takeUp,
+        adopt,
         refused: (mismatch) => refusal.abort(mismatch),
         calls: repair.calls,
         ...workOf(context),
@@ -208,11 +208,18 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
     if (controller !== undefined) {
       const refused = (mismatch: Failure) => {
         refusal.abort(mismatch);
-        opening.unheard();
+        opening.onUnreachable();
       };
-      const takeUp = (map: ClusterMap) => opening.takeUp(map);
-      const unheard = () => opening.unheard();
-      const parts = { name, role: 'front', controllers, takeUp, unheard, refused } as const;
+      const takeUp = (map: ClusterMap) => opening.receive(map);
+      const unheard = () => opening.onUnreachable();
+      const parts = {
+        name,
+        role: 'front',
+        controllers,
+        adopt: takeUp,
+        onUnreachable: unheard,
+        refused,
+      } as const;
       stayConnected(
         { ...parts, tls, log: context.log, clock: context.clock, ...workOf(context) },
         link,
@@ -268,7 +275,7 @@ function membershipOf(
     clock: systemClock,
     log: context.log,
     isFollower,
-    keep: (next) => saveMap(folder, next),
+    saveMap: (next) => saveMap(folder, next),
     connect: connectNodes({ tls, salt }, context),
   });
 }

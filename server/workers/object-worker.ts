@@ -91,7 +91,7 @@ async function openMembership(
     local: devices,
     isFollower: true,
     // The main thread has stored it.
-    keep: () => {},
+    saveMap: () => {},
     connect: connectNodes({ tls, salt }, context),
     clock: systemClock,
     log: log.child({}, { level: 'warn' }),

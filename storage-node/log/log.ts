@@ -212,13 +212,13 @@ export class Log {
   }
 
   /** False while recovery could still find the records of a failed group. */
-  get isCut(): boolean {
+  get isTruncated(): boolean {
     return !this.dirtyTail;
   }
 
   /** Runs `work` once failed groups are truncated, or never if the log is closed first. */
-  onceCut(work: () => void): void {
-    if (this.isCut) work();
+  afterTruncation(work: () => void): void {
+    if (this.isTruncated) work();
     else this.cutWork.push(work);
   }
 

@@ -43,7 +43,7 @@ export class SuspectRegions {
     this.isLoaded = true;
   }
 
-  get areThere(): boolean {
+  get hasAny(): boolean {
     return this.files.size > 0;
   }
 

@@ -456,7 +456,7 @@ export class DiskDevice implements DeviceStore {
   async close(): Promise<void> {
     const { space, committer, index, log, slots } = this.parts;
     await this.end(async () => {
-      if (!committer.isIndexed || !log.isCut || space.trouble !== undefined) return;
+      if (!committer.isIndexed || !log.isTruncated || space.trouble !== undefined) return;
       await index.apply(new Map([[cleanKey, encodeCleanClose(slots, committer.lastBatch)]]));
       await checkpoint(index, committer.lastBatch);
     });

@@ -80,7 +80,7 @@ export class Fences {
   }
 
   /** Adds the index key that `forgottenUs` reads. */
-  addForgottenKey(keys: string[]): string[] {
+  addPurgeFenceKey(keys: string[]): string[] {
     if (this.forgotten === undefined) keys.push(fenceKey(purgeFenceScope));
     return keys;
   }

@@ -33,7 +33,7 @@ export class RowPurger {
     this.parts = parts;
   }
 
-  async forget(rows: readonly PurgedRow[]): Promise<number> {
+  async purge(rows: readonly PurgedRow[]): Promise<number> {
     const { fences, committer } = this.parts;
     committer.checkSpace();
     const times = await this.decideOn(rows, () => rows.map((row) => this.decide(row) ?? 0));
@@ -55,7 +55,7 @@ export class RowPurger {
   private decideOn<T>(rows: readonly PurgedRow[], decision: () => T): Decided<T> {
     const { registers, fences } = this.parts;
     const names = rows.map(({ key }) => named(key));
-    const keysOf = () => fences.addForgottenKey(registers.keysOfAll(names));
+    const keysOf = () => fences.addPurgeFenceKey(registers.keysOfAll(names));
     return registers.parts.index.decide('upkeep', keysOf, decision);
   }
 

@@ -82,7 +82,7 @@ export class Scrub {
     const section = sections.charAt(at);
     if (after === undefined || section !== 'l') this.lastFile = undefined;
     if (section === 'l') return this.readLog(positionOf(after), bytesMax);
-    if (section !== 'b' && !this.suspects.areThere) return emptyDeviceScan;
+    if (section !== 'b' && !this.suspects.hasAny) return emptyDeviceScan;
     const { entries } = await this.parts.index.scan({
       from: after ?? section,
       afterFrom: after !== undefined,

@@ -94,7 +94,7 @@ export class DeviceScans {
         await this.parts.refilled();
         return emptyDeviceScan;
       case 'forget':
-        return { ...emptyDeviceScan, records: await this.parts.forgetting.forget(request.rows) };
+        return { ...emptyDeviceScan, records: await this.parts.forgetting.purge(request.rows) };
     }
   }
 

@@ -29,7 +29,7 @@ beforeEach(async () => {
   createDiskImage(disk, mebibytes);
   mountDisk(disk);
   // The process keeps a private copy of the mounts, and writes to the disk through it.
-  const script = `cd ${disk.place} && echo ready && read line && head -c 8388608 /dev/urandom > late`;
+  const script = `cd ${disk.mountPoint} && echo ready && read line && head -c 8388608 /dev/urandom > late`;
   holder = spawn('unshare', ['--mount', '--propagation', 'private', 'sh', '-c', script]);
   if (holder.stdout !== null) await once(holder.stdout, 'data');
 });
@@ -50,18 +50,18 @@ test('a disk is free only after the kernel has released it', async () => {
   const freed = unmountDisk(disk).then(() => {
     isFree = true;
   });
-  await until(() => !isMounted(disk.place));
+  await until(() => !isMounted(disk.mountPoint));
   // Leaves time for an incorrect early return.
   await sleep(200);
   expect(isFree).toBe(false);
   await letGo();
   await freed;
   mountDisk(disk);
-  expect(fs.statSync(join(disk.place, 'late')).size).toBe(8_388_608);
+  expect(fs.statSync(join(disk.mountPoint, 'late')).size).toBe(8_388_608);
 });
 
 test('late writes to a disk do not reach its replacement', async () => {
-  spawnSync('umount', [disk.place]);
+  spawnSync('umount', [disk.mountPoint]);
   createDiskImage(disk, mebibytes);
   await letGo();
   spawnSync('sync');

@@ -207,7 +207,7 @@ export class MixedLoad {
     return 0;
   }
 
-  forgetLatencies(): void {
+  resetLatencies(): void {
     this.latencies = new Map();
   }
 }

@@ -107,7 +107,7 @@ const kill = async (file: string): Promise<void> => {
 const kills: readonly (() => Promise<void>)[] = [
   async () => {
     await host?.killNine();
-    await host?.again();
+    await host?.restart();
   },
   async () => {
     const [first] = hypervisors();

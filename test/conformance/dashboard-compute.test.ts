@@ -53,7 +53,7 @@ test('a network gets the chosen CIDR and DNS servers; those of other projects ar
   expect(await person.page.getByRole('row', { name: '192.168.7.53' }).textContent()).toContain(
     '192.168.7.0/24',
   );
-  expect(await person.broken()).toEqual([]);
+  expect(await person.accessibilityViolations()).toEqual([]);
 });
 
 test('a security group allows SSH from one range', async () => {
@@ -68,7 +68,7 @@ test('a security group allows SSH from one range', async () => {
   ).toMatchObject([
     { direction: 'ingress', protocol: 'tcp', port_range_min: 22, port_range_max: 22 },
   ]);
-  expect(await person.broken()).toEqual([]);
+  expect(await person.accessibilityViolations()).toEqual([]);
 });
 
 test('the full server form sets count, group, boot volume, user data and a generated key', async () => {

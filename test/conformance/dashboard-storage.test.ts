@@ -84,7 +84,7 @@ test('has only the storage pages, which are accessible and call no other service
     expect([
       path,
       ...(await page.locator('main .problem').allTextContents()),
-      ...(await person.broken()),
+      ...(await person.accessibilityViolations()),
     ]).toEqual([path]);
   }
   await page.keyboard.press('Control+k');

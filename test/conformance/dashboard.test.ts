@@ -50,7 +50,7 @@ beforeAll(async () => {
   await person.holdUndo();
   await person.page.goto(person.home);
   await person.page.getByLabel('User name').waitFor();
-  expect(await person.broken()).toEqual([]);
+  expect(await person.accessibilityViolations()).toEqual([]);
   await person.logIn();
 });
 
@@ -203,7 +203,7 @@ describe('other features', () => {
     const before = await colour();
     await page.keyboard.type('k');
     await until(async () => expect(await colour()).not.toBe(before));
-    expect(await person.broken()).toEqual([]);
+    expect(await person.accessibilityViolations()).toEqual([]);
     // The guest receives all other keys, including Tab.
     for (const key of ['Control', 'Alt', 'Shift']) await page.keyboard.down(key);
     for (const key of ['Control', 'Alt', 'Shift']) await page.keyboard.up(key);
@@ -265,7 +265,7 @@ describe('other features', () => {
     await page.getByLabel('Language').selectOption('العربية');
     await person.link('الخوادم').waitFor();
     expect(await page.evaluate('document.documentElement.dir')).toBe('rtl');
-    expect(await person.broken()).toEqual([]);
+    expect(await person.accessibilityViolations()).toEqual([]);
     await person.button(/ada$/).click();
     await page.getByLabel('اللغة').selectOption('Deutsch');
     await person.link('Datenträger').waitFor();

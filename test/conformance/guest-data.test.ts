@@ -186,7 +186,7 @@ it("a guest's writes survive snapshots, images, volume swaps and migration", asy
   expect(await hostOf(writer)).not.toBe(before);
   // Restarting the guest's current or former host process does not affect the guest.
   await host?.killNine();
-  await host?.again();
+  await host?.restart();
   line = await SerialShell.open(client, writer);
   const told = Number(await line.run('cat /tmp/acked'));
   await line.run(`while [ $(cat /tmp/acked) -le ${told} ]; do sleep 0.2; done; kill %1`);

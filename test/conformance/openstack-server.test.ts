@@ -44,12 +44,12 @@ async function logsIn(address: string): Promise<void> {
   const line = new ConsoleClient(address);
   // An empty line repeats the prompt, in case it was printed earlier.
   await until(() => expect(line.ready).toBe(true));
-  line.say('\n');
-  await line.hear(/login: /);
-  line.say('root\n');
-  await line.hear(/# /);
-  line.say('echo $((6 * 7))\n');
-  await line.hear(/\n42\r/);
+  line.write('\n');
+  await line.receive(/login: /);
+  line.write('root\n');
+  await line.receive(/# /);
+  line.write('echo $((6 * 7))\n');
+  await line.receive(/\n42\r/);
   line.close();
   await line.closed;
   expect(await new ConsoleClient(address).closed).toBe(1006);
@@ -65,14 +65,14 @@ async function showsScreen(address: string): Promise<void> {
   const screen = new ConsoleClient(
     `${scheme}//${host}/compute-console/websockify${searchParams.get('path')}`,
   );
-  await screen.hear(/RFB 003\.008\n/);
-  screen.say('RFB 003.008\n');
+  await screen.receive(/RFB 003\.008\n/);
+  screen.write('RFB 003.008\n');
   // Security type None, because the token authenticates. Then the result and the desktop name.
-  await screen.hear(oneKind);
-  screen.say('\x01');
-  await screen.hear(/\0{4}/);
-  screen.say('\x01');
-  await screen.hear(/QEMU/);
+  await screen.receive(oneKind);
+  screen.write('\x01');
+  await screen.receive(/\0{4}/);
+  screen.write('\x01');
+  await screen.receive(/QEMU/);
   screen.close();
 }
 

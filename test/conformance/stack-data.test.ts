@@ -152,7 +152,7 @@ test.concurrent('a stopped server fails a check and is not replaced; one marked 
   expect([await stack.update(template), await stack.ids()]).toEqual([
     ...['UPDATE_COMPLETE', { server: id }],
   ]);
-  await stack.ask('PATCH', '/resources/server', { mark_unhealthy: true });
+  await stack.request('PATCH', '/resources/server', { mark_unhealthy: true });
   expect(await stack.update(template)).toBe('UPDATE_COMPLETE');
   expect((await serverOf(id)).status).toBe('SOFT_DELETED');
 });

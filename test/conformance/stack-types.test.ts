@@ -47,7 +47,9 @@ const aws = (type: string, properties: Json = {}, more: Json = {}) => ({
 });
 const read = (path: string) => client.call<Parsed>('GET', path);
 const attributeOf = async (stack: StackDriver, resource: string, name: string) =>
-  (await stack.ask('GET', `/resources/${resource}?with_attr=${name}`)).resource.attributes[name];
+  (await stack.request('GET', `/resources/${resource}?with_attr=${name}`)).resource.attributes[
+    name
+  ];
 
 async function swift(method: string, path: string, headers = {}, body?: string) {
   const answer = await request(`${session.url}/${path}`, {
@@ -97,7 +99,7 @@ test.concurrent('groups of instances scale, roll, and return to their members', 
   const members = async () =>
     Object.entries(await stack.ids()).flatMap(([name, id]) => (name.includes('/') ? [id] : []));
   expect(await stack.create(template('first'))).toBe('CREATE_COMPLETE');
-  await stack.ask('POST', '/resources/up/signal', {});
+  await stack.request('POST', '/resources/up/signal', {});
   const addresses = () => attributeOf(stack, 'group', 'InstanceList');
   await until(addresses, (all) => /^10\.8\.1\.\d+,10\.8\.1\.\d+$/.test(all));
   const first = await members();
@@ -236,7 +238,7 @@ test.concurrent('a stack deletes no container that it did not create, or that an
 test.concurrent('an adopted container belongs to the new stack', async () => {
   const [stack, heir] = [stackNamed('abandoned'), stackNamed('heir')];
   expect(await stack.create(files('heirloom'))).toBe('CREATE_COMPLETE');
-  const data = JSON.stringify(await stack.ask('DELETE', '/abandon'));
+  const data = JSON.stringify(await stack.request('DELETE', '/abandon'));
   expect(await heir.create(files('heirloom'), { adopt_stack_data: data })).toBe('ADOPT_COMPLETE');
   expect(await heir.remove()).toBe('DELETE_COMPLETE');
   expect((await swift('HEAD', 'heirloom')).status).toBe(404);

@@ -57,7 +57,7 @@ const becomes = (expected: string, ...args: Parameters<typeof probe>) =>
   until(async () => expect(await probe(...args)).toBe(expected), soon);
 
 const passesProtocol = (number: number) =>
-  net.web.guest.hears(`ip proto ${number}`, () =>
+  net.web.guest.receives(`ip proto ${number}`, () =>
     net.client.guest.python(
       `import socket,time; s=socket.socket(2,3,${number}); [(s.sendto(b"x"*20,("${addressOf(net.web.port)}",0)),time.sleep(.1)) for _ in range(10)]`,
     ),
@@ -101,7 +101,9 @@ test('a multicast MAC is no way around the egress policy', async () => {
   await enforce(net.interfaceId, [allow]);
   await becomes('open', net.client, net.web);
   await net.web.guest.run('ip neigh replace 10.1.0.1 lladdr 01:00:5e:01:01:01 dev eth0');
-  const isHeard = await net.client.guest.hears('tcp dst port 80', () => probe(net.web, net.client));
+  const isHeard = await net.client.guest.receives('tcp dst port 80', () =>
+    probe(net.web, net.client),
+  );
   await net.web.guest.run('ip neigh del 10.1.0.1 dev eth0');
   expect(isHeard).toBe(false);
 });
@@ -148,7 +150,7 @@ test('at a gateway it filters only external traffic', async () => {
 });
 
 test('it filters a VLAN network, where hosts route with MACs of their own', async () => {
-  site.made.v = await site.world.make(admin, 'networks', 'network', {
+  site.created.v = await site.world.make(admin, 'networks', 'network', {
     project_id: 'aaaa',
     'provider:network_type': 'vlan',
     'provider:physical_network': 'physnet1',

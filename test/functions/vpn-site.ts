@@ -29,7 +29,7 @@ export async function callOk(
 
 /** `server` is on network `a`, and answers on the ports 80 and 8080. `other` is on network `b`. */
 export async function populate(site: TwoHosts) {
-  site.made.public = (await callOk(site, 'GET', 'networks?name=public'))[0] ?? {};
+  site.created.public = (await callOk(site, 'GET', 'networks?name=public'))[0] ?? {};
   await site.network(alice, 'a', '10.1.0.0/24', 'fd00:1::/64');
   await site.network(alice, 'b', '10.2.0.0/24');
   const external_gateway_info = { network_id: site.id('public') };

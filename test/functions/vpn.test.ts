@@ -149,7 +149,7 @@ describe('VPN', { timeout: 180_000 }, () => {
       await expectRecovery(modern);
       await change({ admin_state_up: false });
       await until(async () => expect(await status()).toMatchObject({ status: 'DOWN' }), soon);
-      expect(await office.guest.hears('icmp', () => server.guest.reaches(lan))).toBe(false);
+      expect(await office.guest.receives('icmp', () => server.guest.reaches(lan))).toBe(false);
     });
 
     test('nothing passes the gateway unencrypted', async () => {
@@ -157,8 +157,8 @@ describe('VPN', { timeout: 180_000 }, () => {
       await change({ admin_state_up: true });
       await office.guest.run(`ip route add 10.1.0.0/24 via ${service.external_v4_ip} src ${lan}`);
       const inward = () => office.guest.reaches(addressOf(server.port));
-      expect(await server.guest.hears('icmp', inward)).toBe(false);
-      expect(await office.guest.hears('icmp', () => server.guest.reaches(lan))).toBe(false);
+      expect(await server.guest.receives('icmp', inward)).toBe(false);
+      expect(await office.guest.receives('icmp', () => server.guest.reaches(lan))).toBe(false);
       await office.guest.run('ip route delete 10.1.0.0/24');
     });
 

@@ -52,7 +52,7 @@ async function converge(self: string, term: number, voters: readonly string[]): 
   });
   const look = async () => {
     cluster.wake();
-    await cluster.look();
+    await cluster.check();
     const states = await Promise.all([...members.values()].map((member) => member.state()));
     const all = states.flatMap((state) => Object.values(state.status));
     const good = all.filter((one) => one.isConnected && one.servers.length === voters.length);

@@ -131,9 +131,9 @@ test('a planned failover under writes loses nothing when either region crashes d
 
 /** Lets the file system and the database recover, as a server would. Returns the last entry. */
 async function recover(file: string): Promise<number> {
-  const disk = { file, place: join(folder, 'recovered') };
-  const data = join(disk.place, 'ledger');
-  fs.mkdirSync(disk.place);
+  const disk = { file, mountPoint: join(folder, 'recovered') };
+  const data = join(disk.mountPoint, 'ledger');
+  fs.mkdirSync(disk.mountPoint);
   mountDisk(disk);
   try {
     fs.rmSync(join(data, 'postmaster.pid'));

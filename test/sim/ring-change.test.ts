@@ -33,7 +33,7 @@ async function changed(world: ReplicatorFixture, wish: RingChangeRequest): Promi
   const [cluster, replicator] = [world.cluster(), world.replicator()];
   const membership = new Membership({
     map: { clusterId: 'some-cluster', epoch: 1, ring, nodes: [] },
-    keep: () => undefined,
+    saveMap: () => undefined,
     local: new Map(world.devices),
     clock: quickClock,
     log: silentLogger,
@@ -42,7 +42,7 @@ async function changed(world: ReplicatorFixture, wish: RingChangeRequest): Promi
     },
   });
   membership.followedBy([cluster, replicator]);
-  const kept = {
+  const store = {
     load: () => file,
     save: (change: ChangeFile) => {
       file = change;
@@ -56,7 +56,7 @@ async function changed(world: ReplicatorFixture, wish: RingChangeRequest): Promi
   const slow = await cluster.blobs.open({ code });
   await slow.append([data.subarray(0, 20_000)]);
   const change = new RingChange({
-    kept,
+    store,
     membership,
     replicator,
     partitionsMax: 16,

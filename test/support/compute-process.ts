@@ -21,7 +21,7 @@ export class ComputeProcess {
   static async start(cloud: TestCloud, name: string): Promise<ComputeProcess> {
     await cloud.pileus(['host', 'add', name]);
     const host = new ComputeProcess(cloud, name);
-    await host.again();
+    await host.restart();
     return host;
   }
 
@@ -34,7 +34,7 @@ export class ComputeProcess {
   }
 
   /** Starts the host, and waits until it is connected to the controller. */
-  async again(): Promise<void> {
+  async restart(): Promise<void> {
     const config = join(this.cloud.data, 'hosts', this.name, 'compute.yaml');
     const child = spawn(launcher, ['run', 'compute', '--config', config], {
       cwd: root,

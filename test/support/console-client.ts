@@ -21,7 +21,7 @@ export class ConsoleClient {
     return this.socket.readyState === WebSocket.OPEN;
   }
 
-  say(what: string): void {
+  write(what: string): void {
     this.socket.send(Buffer.from(what, 'latin1'));
   }
 
@@ -33,7 +33,7 @@ export class ConsoleClient {
   }
 
   /** Waits for a match, and takes it. */
-  async hear(pattern: RegExp): Promise<string> {
+  async receive(pattern: RegExp): Promise<string> {
     await until(
       () => this.received,
       (received) => pattern.test(received) || this.socket.readyState > WebSocket.OPEN,

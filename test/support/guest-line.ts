@@ -34,10 +34,10 @@ export class SerialShell {
   /** Retries, because a starting getty drops input. To a shell the name is a harmless command. */
   private async login(password: string): Promise<void> {
     const hasPrompt = async () => {
-      this.line.say('root\n');
+      this.line.write('root\n');
       await sleep(loginPauseMs);
       if (this.line.take(/Password: /) !== undefined) {
-        this.line.say(`${password}\n`);
+        this.line.write(`${password}\n`);
         await sleep(loginPauseMs);
       }
       return this.line.take(/root@[^:\s]+:[^#\n]*# /) !== undefined;
@@ -48,9 +48,9 @@ export class SerialShell {
   /** Returns the command's output. Fails unless it succeeds. */
   async run(command: string): Promise<string> {
     // The markers are split, so that the echoed command does not match them.
-    this.line.say(`echo BEG''IN; ${command}; echo "EN""D $?"\n`);
-    await this.line.hear(/BEGIN\r\n/);
-    const answer = await this.line.hear(/.*?END \d+\r\n/s);
+    this.line.write(`echo BEG''IN; ${command}; echo "EN""D $?"\n`);
+    await this.line.receive(/BEGIN\r\n/);
+    const answer = await this.line.receive(/.*?END \d+\r\n/s);
     const [, printed = '', status] = /^(.*?)END (\d+)/s.exec(answer) ?? [];
     if (status !== '0') throw new Error(`${command}: status ${status}: ${printed}`);
     return printed.replaceAll('\r', '').replaceAll(announcement, '').trim();

@@ -169,7 +169,7 @@ export class OpenStackClient {
     );
   }
 
-  async gone(command: string): Promise<void> {
+  async untilDeleted(command: string): Promise<void> {
     await until(
       () => this.run(command),
       ({ code }) => code !== 0,

@@ -38,7 +38,7 @@ test("the image builds from Debian 13's packages, boots, and grows its root", as
     'user,model=virtio-net-pci,restrict=on',
   ]);
   onTestFinished(() => guest.kill());
-  await guest.saw(/pileus-guest ready .*address=10\.0\.2\.15/, BOOT_MS);
+  await guest.waitForOutput(/pileus-guest ready .*address=10\.0\.2\.15/, BOOT_MS);
   await guest.login();
   expect(await guest.shell('uname -r; df -m /; pidof dropbear; qemu-ga --version')).toMatch(
     /deb13.*\/dev\/vda +(9|10)\d\d .*\n\d+\s+QEMU Guest Agent/s,

@@ -87,14 +87,14 @@ describe('guest image', () => {
   });
 
   it('boots, and reports its configuration on the console', { timeout: BOOT_MS }, async () => {
-    const line = await guest.saw(/pileus-guest ready .* in [\d.]+s\r\n/, BOOT_MS);
+    const line = await guest.waitForOutput(/pileus-guest ready .* in [\d.]+s\r\n/, BOOT_MS);
     expect(line).toContain('hostname=walker ');
     expect(line).toContain('instance=11111111-2222-4333-8444-555555555555 source=config-drive');
     expect(line).toContain('address=10.0.2.15 mounts=/mnt/vdb');
   });
 
   it('runs user-data as root and reports its status', async () => {
-    await guest.saw(/pileus-guest user-data finished status=3 /, COMMAND_MS);
+    await guest.waitForOutput(/pileus-guest user-data finished status=3 /, COMMAND_MS);
     await guest.login();
     expect(await guest.shell('cat /root/ran')).toBe('ran as root');
   });
@@ -136,7 +136,7 @@ describe('guest image', () => {
     expect(await guest.poweroff()).toBe(0);
     truncateSync(file('data.raw'), 128 * 1024 * 1024);
     guest = boot();
-    await guest.saw(/pileus-guest ready hostname=walker .*mounts=\/mnt\/vdb in/, BOOT_MS);
+    await guest.waitForOutput(/pileus-guest ready hostname=walker .*mounts=\/mnt\/vdb in/, BOOT_MS);
     await guest.login();
     expect(await guest.shell('cat /root/kept /mnt/vdb/kept')).toBe('kept\nkept');
     // User data runs once per instance, not once per boot.

@@ -42,7 +42,7 @@ export class Guest {
   }
 
   /** Searches the whole console of this boot, because messages appear in any order. */
-  async saw(pattern: RegExp, timeoutMs: number): Promise<string> {
+  async waitForOutput(pattern: RegExp, timeoutMs: number): Promise<string> {
     return (await this.#find(pattern, 0, timeoutMs))[0];
   }
 

@@ -128,10 +128,10 @@ describe('guest image and the metadata service', () => {
 
   it('takes the EC2 tree and gzipped cloud-config', { timeout: BOOT_MS }, async () => {
     const guest = await boot(ec2);
-    const line = await guest.saw(found, BOOT_MS);
+    const line = await guest.waitForOutput(found, BOOT_MS);
     expect(line).toContain('hostname=from-config instance=i-00000001 source=metadata');
-    await guest.saw(/pileus-guest cloud-config ignores packages\r\n/, COMMAND_MS);
-    await guest.saw(/pileus-guest user-data finished status=0 /, COMMAND_MS);
+    await guest.waitForOutput(/pileus-guest cloud-config ignores packages\r\n/, COMMAND_MS);
+    await guest.waitForOutput(/pileus-guest user-data finished status=0 /, COMMAND_MS);
     await guest.login();
     expect(await guest.shell('cat /root/ran')).toBe('one: two\na, b');
     const keys = 'ssh-ed25519 AAAAec2 ec2 key\nssh-ed25519 AAAAconfig config key';
@@ -143,10 +143,10 @@ describe('guest image and the metadata service', () => {
     timeout: 3 * BOOT_MS,
   }, async () => {
     const guest = await boot(new Map([...ec2, ...openstack]));
-    const line = await guest.saw(found, BOOT_MS);
+    const line = await guest.waitForOutput(found, BOOT_MS);
     expect(line).toContain('hostname=from-openstack instance=0f-os source=metadata');
-    await guest.saw(/pileus-guest user-data is neither /, BOOT_MS);
-    await guest.saw(/pileus-guest deployment greet finished status=3/, BOOT_MS);
+    await guest.waitForOutput(/pileus-guest user-data is neither /, BOOT_MS);
+    await guest.waitForOutput(/pileus-guest deployment greet finished status=3/, BOOT_MS);
     await until(() => expect(answers.get('1')).toBeDefined());
     expect(JSON.parse(answers.get('1') ?? '')).toEqual({
       deploy_stdout: 'a\tb\né \\me',

@@ -7,7 +7,7 @@ test('a heartbeat measures the round trip, detects silence, and counts recoverie
   let delayMs = 100;
   const probe = async () => {
     await clock.sleep(delayMs);
-    heartbeat.heard();
+    heartbeat.noteMessage();
     return true;
   };
   const heartbeat: Heartbeat = new Heartbeat({ clock, heartbeatMs: 1000, probe });

@@ -41,11 +41,11 @@ export class Heartbeat implements NodeContact {
 
   connected(): void {
     if (this.isResponsive) this.returns += 1;
-    this.heard();
+    this.noteMessage();
     void this.probe();
   }
 
-  heard(): void {
+  noteMessage(): void {
     this.quietTicks = 0;
     if (this.isResponsive) return;
     this.isResponsive = true;

@@ -207,7 +207,7 @@ class Connection implements NodeClient {
   private open(route: Route, events: Pick<ExchangeParts, 'onWelcome' | 'onLost'>): Exchange {
     const { cluster, client, clock, settings, expectedDevices = [] } = this.parts;
     const { ringEpoch } = this;
-    const onMessage = () => this.heartbeat.heard();
+    const onMessage = () => this.heartbeat.noteMessage();
     const link = this.dial(route);
     return new Exchange({
       link,

@@ -21,7 +21,7 @@ function framed(message: Buffer): Buffer {
 /** Delivers the bytes as a socket does: into the reader's buffer, in reads of the given sizes. */
 function feed(reader: MessageReader, bytes: Buffer, steps: readonly number[]): void {
   for (let at = 0, turn = 0; at < bytes.length; turn++) {
-    const target = reader.room();
+    const target = reader.nextBuffer();
     const count = Math.min(steps[turn % steps.length] ?? 1, target.length, bytes.length - at);
     bytes.copy(target, 0, at, at + count);
     reader.arrived(target, count);

@@ -42,7 +42,7 @@ export class MessageReader {
     this.parts = parts;
   }
 
-  room(): Buffer {
+  nextBuffer(): Buffer {
     const { message, filled } = this;
     if (message === undefined || this.stopped || message.length - filled < directBytesMin)
       return this.received;

@@ -75,7 +75,7 @@ export class SocketTransport implements NodeTransport {
 
   /** For a socket that reads directly into the reader's buffers. */
   readonly onread = {
-    buffer: (): Buffer => this.reader.room(),
+    buffer: (): Buffer => this.reader.nextBuffer(),
     callback: (count: number, target: Uint8Array): boolean => {
       // Node passes back the result of `buffer`.
       this.guarded(() => this.arrived(target as Buffer, count));

@@ -24,7 +24,7 @@ export async function withLoopDisks<T>(
   checkRoot();
   const disks = Array.from({ length: count }, (_, at) => ({
     file: join(folder, `disk-${at + 1}.img`),
-    place: join(folder, `disk-${at + 1}`),
+    mountPoint: join(folder, `disk-${at + 1}`),
   }));
   try {
     for (const disk of disks) {

@@ -64,7 +64,7 @@ export async function measureReads(
   const mebibytes = 4096 + Math.ceil(4 * dataMebibytes);
   try {
     return await withLoopDisks({ folder, count: devicesOf(spec), mebibytes }, async (disks) => {
-      const mounts = disks.map(({ place }) => place);
+      const mounts = disks.map(({ mountPoint }) => mountPoint);
       const store = new BuiltStore({ ...spec, mounts }, { parent: folder, portBase });
       try {
         await store.build(measuring);

@@ -98,7 +98,7 @@ export async function openVolume(
   mayOpen?: OpenGuard,
 ): Promise<RecoveredVolume> {
   let before: VolumeHead | undefined;
-  await context.openNotes.add(volumeId);
+  await context.openMarkers.add(volumeId);
   const { epoch } = await raiseEpoch(context, volumeId, (head) => {
     if (head.state === 'deleting' || head.state === 'gone') throw missingVolume(volumeId);
     if (head.sealed === true && head.state !== 'creating') throw readOnlyVolume(volumeId);
@@ -172,7 +172,7 @@ class Recovery {
           : { ...head, tail };
       const cleanUp = async () => {
         for (const log of logs.splice(0)) context.logFiles.release(log);
-        context.kept.release(volumeIdBytes(before.id).toString('hex'), epoch);
+        context.sharedSegments.release(volumeIdBytes(before.id).toString('hex'), epoch);
         if (last !== undefined) await this.deleteStrays(last, prefix);
       };
       const segments = this.refused;
@@ -262,7 +262,7 @@ class Recovery {
     headers: ReadonlyMap<number, SegmentHeader>,
   ): ReadonlyMap<number, () => LoggedSegment> {
     const { context, before } = this.options;
-    const left = context.kept.leftOf(before.id, run.epoch) ?? new Map();
+    const left = context.sharedSegments.leftOf(before.id, run.epoch) ?? new Map();
     const newest = Math.max(...left.keys());
     for (let at = run.first; at < newest; at++) {
       if (headers.has(at) || left.has(at)) continue;

@@ -51,7 +51,7 @@ export class WriteGroup {
 
   /** The data of this new segment may be overwritten in place. */
   admit(segment: Segment): void {
-    segment.absorbs = true;
+    segment.isOverwritable = true;
     this.isFrozen = false;
   }
 
@@ -59,7 +59,7 @@ export class WriteGroup {
   freeze(unstored: readonly PendingSegment[]): void {
     for (const pending of unstored) {
       const { segment } = pending;
-      segment.absorbs = false;
+      segment.isOverwritable = false;
       if (this.has(segment.number)) pending.together = this.last - segment.number;
     }
     this.first = Number.POSITIVE_INFINITY;
@@ -73,7 +73,7 @@ export class WriteGroup {
     let oldest = Number.POSITIVE_INFINITY;
     for (let done = 0; done < sectors; done += this.found.sectors) {
       const segment = this.segmentAt(start + done);
-      if (segment?.absorbs !== true) return undefined;
+      if (segment?.isOverwritable !== true) return undefined;
       oldest = Math.min(oldest, segment.number);
     }
     return oldest;
@@ -83,9 +83,12 @@ export class WriteGroup {
   overwrite({ start, sectors, source, from }: Overwrite, oldest: number, newest: number): void {
     const { found } = this;
     for (let done = 0; done < sectors; done += found.sectors) {
-      const { buffer, absorbs } = this.segmentAt(start + done) ?? {};
+      const { buffer, isOverwritable } = this.segmentAt(start + done) ?? {};
       // Invariant: data that was logged, or is being uploaded, never changes.
-      assert(buffer !== undefined && absorbs === true, 'only data not yet sent is overwritten');
+      assert(
+        buffer !== undefined && isOverwritable === true,
+        'only data not yet sent is overwritten',
+      );
       const at = from + done * sectorBytes;
       const length = Math.min(found.sectors, sectors - done) * sectorBytes;
       copyToBlocks(buffer, found.offset * sectorBytes, { buffer: source, at, length });

@@ -106,8 +106,8 @@ export class ManifestLoader {
     });
     segment.headerBytes = header.headerBytes;
     segment.dataBytes = header.dataBytes;
-    segment.packed = header.lineEnds !== undefined;
-    segment.lineEnds = header.lineEnds;
+    segment.packed = header.blockEnds !== undefined;
+    segment.blockEnds = header.blockEnds;
     segment.durable = true;
     segments.dataSectors += header.dataBytes / sectorBytes;
     let offset = 0;

@@ -7,8 +7,8 @@ export interface BarrierParticipant {
 }
 
 export interface GroupBarrier {
-  seat(): BarrierParticipant;
-  callOff(why: unknown): void;
+  join(): BarrierParticipant;
+  cancel(why: unknown): void;
 }
 
 /** The barrier of a group snapshot, which cuts all volumes in one event loop iteration. */
@@ -22,7 +22,7 @@ export class LocalBarrier implements GroupBarrier {
     this.all.promise.catch(() => undefined);
   }
 
-  seat(): BarrierParticipant {
+  join(): BarrierParticipant {
     return { arrive: () => this.arrive() };
   }
 
@@ -33,7 +33,7 @@ export class LocalBarrier implements GroupBarrier {
   }
 
   /** Fails all waiting volumes with the error of one that cannot take part. */
-  callOff(why: unknown): void {
+  cancel(why: unknown): void {
     this.all.reject(why);
   }
 }

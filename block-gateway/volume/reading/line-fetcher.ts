@@ -92,7 +92,7 @@ export class BlockFetcher {
   private async load(segment: Segment, block: number, count: number): Promise<void> {
     segment.readers++;
     try {
-      if (segment.packed) segment.lineEnds ??= await this.lineEndsOf(segment);
+      if (segment.packed) segment.blockEnds ??= await this.lineEndsOf(segment);
       const first = locateBlock(segment, block);
       const last = locateBlock(segment, block + count - 1);
       const length = last.offset + last.storedBytes - first.offset;
@@ -117,9 +117,9 @@ export class BlockFetcher {
     const header = await this.gate.within(() =>
       this.blobs.read(segment.blobId, 0, segment.headerBytes),
     );
-    const { lineEnds } = decodeSegmentHeader(header);
-    if (lineEnds === undefined) throw corruptFormat('segment-not-packed');
-    return lineEnds;
+    const { blockEnds } = decodeSegmentHeader(header);
+    if (blockEnds === undefined) throw corruptFormat('segment-not-packed');
+    return blockEnds;
   }
 
   private arrived(segment: Segment, block: number, data: Buffer): void {

@@ -8,12 +8,12 @@ import { BlockCache } from './line-cache.ts';
 
 interface Miss {
   readonly segment: Segment;
-  readonly line: number;
+  readonly block: number;
   readonly from: number;
   readonly length: number;
   readonly at: number;
   /** The number of blocks, from this one on, that the request needs. */
-  readonly wanted: number;
+  readonly blockCount: number;
 }
 
 export interface VolumeState {
@@ -40,8 +40,8 @@ export class Reader {
     const misses: Miss[] = [];
     this.gather(offset, length, target, at, misses);
     // Requesting all blocks before the first await lets consecutive ones share a read.
-    const coming = misses.map(({ segment, line, wanted, at, from, length }) =>
-      this.context.fetcher.use(segment, line, wanted, (data) => {
+    const coming = misses.map(({ segment, block, blockCount, at, from, length }) =>
+      this.context.fetcher.use(segment, block, blockCount, (data) => {
         data.copy(target, at, from, from + length);
       }),
     );
@@ -119,11 +119,11 @@ export class Reader {
         if (misses === undefined) return false;
         misses.push({
           segment,
-          line: block,
+          block,
           from,
           length,
           at: at + done,
-          wanted: lastBlock - block + 1,
+          blockCount: lastBlock - block + 1,
         });
       }
       done += length;

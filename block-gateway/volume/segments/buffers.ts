@@ -20,7 +20,7 @@ export interface BufferPoolOptions {
   readonly bufferBytes: number;
   readonly buffersMax: number;
   /** The number of buffers that an idle pool retains. The rest are freed. */
-  readonly keptMax: number;
+  readonly retainedMax: number;
   /** The pool is idle after this time without an allocation. */
   readonly idleMs: number;
   readonly clock: Clock;
@@ -43,7 +43,7 @@ export class BufferPool {
   private trimming: Timer | undefined;
   private takenMs = 0;
   /** The number of allocated buffers. */
-  made = 0;
+  allocated = 0;
   private free: Buffer[] = [];
   private readonly reusable = new Set<Segment>();
   private readonly owners = new Set<BufferOwner>();
@@ -55,19 +55,19 @@ export class BufferPool {
     this.options = options;
     this.bufferBytes = options.bufferBytes;
     this.buffersMax = options.buffersMax;
-    this.keptMax = options.keptMax;
+    this.keptMax = options.retainedMax;
     shrinkWhenIdle(this);
   }
 
   shrink(): number {
-    const { made, options } = this;
+    const { allocated, options } = this;
     if (options.clock.monotonicMs() - this.takenMs >= options.idleMs) this.trim(0);
-    return (made - this.made) * this.bufferBytes;
+    return (allocated - this.allocated) * this.bufferBytes;
   }
 
   /** The share of `buffersMax` that holds unstored data, from 0 to 1. */
   get pressure(): number {
-    return (this.made - this.free.length - this.reusable.size) / this.buffersMax;
+    return (this.allocated - this.free.length - this.reusable.size) / this.buffersMax;
   }
 
   /** Whether writes should be throttled. */
@@ -105,7 +105,7 @@ export class BufferPool {
     const spare = this.free.pop();
     if (spare !== undefined) return spare;
     // Grow to `keptMax` before reusing buffers, so that recent writes are read from memory.
-    const early = this.made < this.keptMax ? this.make() : undefined;
+    const early = this.allocated < this.keptMax ? this.make() : undefined;
     const buffer = early ?? this.takeReusable() ?? this.make();
     if (buffer !== undefined) return buffer;
     for (const other of this.owners) if (other !== owner) other.yieldBuffer();
@@ -133,7 +133,7 @@ export class BufferPool {
   }
 
   private trimLater(): void {
-    if (this.made <= this.keptMax) return;
+    if (this.allocated <= this.keptMax) return;
     const { clock, idleMs } = this.options;
     this.trimming ??= clock.after(idleMs, () => {
       this.trimming = undefined;
@@ -144,7 +144,7 @@ export class BufferPool {
 
   /** Frees unused buffers down to `keptMax`. */
   private trim(keptMax: number): void {
-    while (this.made > keptMax) {
+    while (this.allocated > keptMax) {
       const buffer = this.free.pop() ?? this.takeReusable();
       if (buffer === undefined) return;
       this.drop(buffer);
@@ -152,14 +152,14 @@ export class BufferPool {
   }
 
   private make(): Buffer | undefined {
-    if (this.made >= this.buffersMax) return undefined;
-    const buffer = this.options.memory.make(this.made < neededMin);
-    if (buffer !== undefined) this.made++;
+    if (this.allocated >= this.buffersMax) return undefined;
+    const buffer = this.options.memory.make(this.allocated < neededMin);
+    if (buffer !== undefined) this.allocated++;
     return buffer;
   }
 
   private drop(buffer: Buffer): void {
-    this.made--;
+    this.allocated--;
     this.options.memory.drop(buffer);
   }
 
@@ -174,7 +174,7 @@ export class BufferPool {
   }
 
   /** Discards a buffer that must never be reused. The pool may allocate a replacement. */
-  forgo(buffer: Buffer): void {
+  discard(buffer: Buffer): void {
     this.drop(buffer);
     this.wake();
   }

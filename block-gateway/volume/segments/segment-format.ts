@@ -53,7 +53,7 @@ export interface SegmentHeader {
   readonly together: number;
   readonly entries: EntryList;
   /** In a compressed segment: each block's end, after its trailer, relative to the data. */
-  readonly lineEnds?: Uint32Array | undefined;
+  readonly blockEnds?: Uint32Array | undefined;
 }
 
 /** `dataBytes` is 0 unless the segment is compressed. */
@@ -63,8 +63,8 @@ export function segmentHeaderBytes(entryCount: number, dataBytes = 0): number {
 }
 
 export function encodeSegmentHeader(header: Omit<SegmentHeader, 'headerBytes'>): Buffer {
-  const { lineEnds } = header;
-  const packedBytes = lineEnds === undefined ? 0 : header.dataBytes;
+  const { blockEnds } = header;
+  const packedBytes = blockEnds === undefined ? 0 : header.dataBytes;
   const headerBytes = segmentHeaderBytes(header.entries.count, packedBytes);
   const target = Buffer.alloc(headerBytes);
   target.writeUInt32LE(magic, 0);
@@ -72,7 +72,7 @@ export function encodeSegmentHeader(header: Omit<SegmentHeader, 'headerBytes'>):
   target.writeUInt16LE(header.together, 6);
   target.writeUInt32LE(headerBytes, 8);
   target.writeUInt16LE(header.entries.count, 12);
-  target.writeUInt16LE(lineEnds === undefined ? 0 : 1, 14);
+  target.writeUInt16LE(blockEnds === undefined ? 0 : 1, 14);
   volumeIdBytes(header.volumeId).copy(target, 16);
   writeU64(target, header.number, 32);
   writeU64(target, header.epoch, 40);
@@ -81,7 +81,7 @@ export function encodeSegmentHeader(header: Omit<SegmentHeader, 'headerBytes'>):
   target.writeUInt32LE(header.previous.dataBytes, 56);
   header.entries.encode(target, fixedBytes, 0, header.entries.count);
   const tableAt = fixedBytes + header.entries.count * entryBytes;
-  for (const [block, end] of lineEnds?.entries() ?? [])
+  for (const [block, end] of blockEnds?.entries() ?? [])
     target.writeUInt32LE(end, tableAt + block * blockEndBytes);
   target.writeUInt32LE(headerCrc(target, crcAt), crcAt);
   return target;
@@ -128,7 +128,7 @@ export function decodeSegmentHeader(source: Buffer, volumeId?: string): SegmentH
     previous: { entries: header.readUInt32LE(52), dataBytes: header.readUInt32LE(56) },
     together: header.readUInt16LE(6),
     entries,
-    ...(packed === 0 ? {} : { lineEnds: readBlockEnds(header, count, dataBytes) }),
+    ...(packed === 0 ? {} : { blockEnds: readBlockEnds(header, count, dataBytes) }),
   };
 }
 
@@ -171,8 +171,7 @@ export function encodeBlocks(
   const trailers = Buffer.alloc(blocks.length * blockTrailerBytes);
   const chunks: Buffer[] = [];
   for (const [block, plain] of blocks.entries()) {
-    const bytes =
-      cipher === undefined ? plain : cipher.encrypt(plain, { number, epoch, line: block });
+    const bytes = cipher === undefined ? plain : cipher.encrypt(plain, { number, epoch, block });
     const trailer = trailers.subarray(block * blockTrailerBytes, (block + 1) * blockTrailerBytes);
     writeTrailer(trailer, bytes, { number, line: block });
     chunks.push(bytes, trailer);
@@ -208,7 +207,7 @@ export interface BlockLocation {
   readonly storedBytes: number;
 }
 
-type SegmentLayout = Pick<SegmentHeader, 'headerBytes' | 'dataBytes' | 'lineEnds'> & {
+type SegmentLayout = Pick<SegmentHeader, 'headerBytes' | 'dataBytes' | 'blockEnds'> & {
   readonly raw?: boolean;
 };
 
@@ -221,10 +220,10 @@ export function locateBlock(segment: SegmentLayout, block: number): BlockLocatio
       dataBytes,
       storedBytes: dataBytes,
     };
-  const { lineEnds } = segment;
-  if (lineEnds !== undefined) {
-    const from = lineEnds[block - 1] ?? 0;
-    const storedBytes = (lineEnds[block] ?? from) - from;
+  const { blockEnds } = segment;
+  if (blockEnds !== undefined) {
+    const from = blockEnds[block - 1] ?? 0;
+    const storedBytes = (blockEnds[block] ?? from) - from;
     return { offset: segment.headerBytes + from, dataBytes, storedBytes };
   }
   const offset = segment.headerBytes + block * storedBlockBytes;
@@ -251,7 +250,7 @@ export function decodeBlock(
   const belongs = trailer.readUInt32LE(4) === block && readU64(trailer, 8) === number;
   if (!belongs || crc32c(trailer.subarray(4), crc32c(data)) !== trailer.readUInt32LE(0))
     throw corruptFormat('line-checksum', { number, line: block });
-  const opened = cipher === undefined ? data : cipher.decrypt(data, { number, epoch, line: block });
+  const opened = cipher === undefined ? data : cipher.decrypt(data, { number, epoch, block });
   return opened.length < dataBytes ? decompressBlock(opened, dataBytes) : opened;
 }
 

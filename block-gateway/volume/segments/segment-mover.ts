@@ -22,7 +22,7 @@ export interface SegmentMoverOptions {
   /** False if no buffer is available. */
   readonly write: (move: Move) => boolean;
   /** Waits for a buffer. Returns false to abandon the segment. */
-  readonly room: () => Promise<boolean>;
+  readonly waitForBuffer: () => Promise<boolean>;
 }
 
 /** Data to rewrite. `kind` records the segment in which it was first written. */
@@ -74,7 +74,7 @@ export class SegmentMover {
   /** Rewrites the sectors of the piece that still map to this segment. */
   private async move(segment: Segment, piece: Piece): Promise<boolean> {
     const { start, sectors, offset, kind } = piece;
-    const { state, reader, write, room } = this.options;
+    const { state, reader, write, waitForBuffer } = this.options;
     const extent: ExtentLookup = { slot: -1, offset: 0, sectors: 0 };
     this.scratch ??= Buffer.alloc(cacheBlockBytes);
     for (let done = 0; done < sectors; ) {
@@ -102,7 +102,7 @@ export class SegmentMover {
           kind,
         };
         if (lives && !write(move)) {
-          if (!(await room())) return false;
+          if (!(await waitForBuffer())) return false;
           continue;
         }
         if (lives) this.rewrittenBytes += run * sectorBytes;

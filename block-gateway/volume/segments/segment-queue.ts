@@ -215,7 +215,7 @@ export class SegmentQueue implements BufferOwner {
   }
 
   private spare(bytes: number): Buffer | undefined {
-    const { storeSpace, kept, settings } = this.options.context;
+    const { storeSpace, sharedSegments, settings } = this.options.context;
     if (!storeSpace.isRefusing && !this.isRefused) return undefined;
     const [length, most] =
       bytes === 0 ? [0, trimSegmentsMax] : [settings.segmentBytes, spareSegmentsMax];
@@ -223,7 +223,7 @@ export class SegmentQueue implements BufferOwner {
       ({ isPooled, isRecovered, capacityBytes }) =>
         !isPooled && !isRecovered && capacityBytes === length,
     );
-    return taken.length < most ? kept.makeSpare(length) : undefined;
+    return taken.length < most ? sharedSegments.makeSpare(length) : undefined;
   }
 
   private begin(buffer: Buffer, isPooled: boolean): PendingSegment {
@@ -233,7 +233,7 @@ export class SegmentQueue implements BufferOwner {
     const number = this.nextNumber++;
     const blobId = segmentBlobId(volumeId, number, epoch);
     const segment = state.segments.add({ number, epoch, blobId, cipher });
-    const record = context.kept.recordOf(buffer);
+    const record = context.sharedSegments.recordOf(buffer);
     record?.begin({ volume, number, epoch, previous });
     segment.buffer = buffer;
     if (!this.isTimed) this.group.admit(segment);
@@ -310,7 +310,7 @@ export class SegmentQueue implements BufferOwner {
     const { segment } = next;
     if (segment.number > this.stored.through + uploadWindow) return undefined;
     if (this.group.has(segment.number)) return undefined;
-    segment.absorbs = false;
+    segment.isOverwritable = false;
     this.sealed.shift();
     return next;
   }
@@ -353,9 +353,9 @@ export class SegmentQueue implements BufferOwner {
   }
 
   private giveBack({ buffer, mayBeRead, isPooled }: PendingSegment): void {
-    const { buffers, kept } = this.options.context;
-    if (!isPooled) kept.drop(buffer);
-    else if (mayBeRead) buffers.forgo(buffer);
+    const { buffers, sharedSegments } = this.options.context;
+    if (!isPooled) sharedSegments.drop(buffer);
+    else if (mayBeRead) buffers.discard(buffer);
     else buffers.giveBack(buffer);
   }
 

@@ -23,14 +23,14 @@ export interface Segment extends SegmentName {
   /** Its cache blocks may be compressed, so their stored lengths vary. */
   packed: boolean;
   /** The blocks' ends, loaded from the header on first use. */
-  lineEnds: Uint32Array | undefined;
+  blockEnds: Uint32Array | undefined;
   liveSectors: number;
   /** The boundary at which it was found to have no live data; 0 until then. */
   death: number;
   /** On a majority of storage nodes. */
   durable: boolean;
   /** Its data is only in memory and not being sent, so it may be overwritten in place. */
-  absorbs: boolean;
+  isOverwritable: boolean;
   /** The data (`line-memory.ts`): present until it is durable and the buffer is reused. */
   buffer: Buffer | undefined;
   /** The number of reads in flight, which prevent the blob's deletion. */
@@ -110,11 +110,11 @@ export class SegmentTable {
       headerBytes,
       dataBytes: 0,
       packed: false,
-      lineEnds: undefined,
+      blockEnds: undefined,
       liveSectors: 0,
       death: 0,
       durable: false,
-      absorbs: false,
+      isOverwritable: false,
       buffer: undefined,
       readers: 0,
       cacheId: this.cacheIds.acquire(cacheName({ ...named, headerBytes })),
@@ -129,7 +129,7 @@ export class SegmentTable {
     segment.headerBytes = other.headerBytes;
     segment.dataBytes = other.dataBytes;
     segment.packed = other.packed;
-    segment.lineEnds = other.lineEnds;
+    segment.blockEnds = other.blockEnds;
     segment.durable = true;
     segment.death = death;
     this.dataSectors += segment.dataBytes / sectorBytes;

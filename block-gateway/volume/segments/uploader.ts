@@ -102,7 +102,7 @@ export class Uploader implements SegmentListener {
     const { blobId } = pending.segment;
     const beganMs = context.clock.monotonicMs();
     const plain = viewsOf(pending.buffer, 0, pending.usedBytes);
-    const blocks = await compressBlocks(plain, pending.coldLines, context.compress);
+    const blocks = await compressBlocks(plain, pending.coldBlocks, context.compress);
     const savedBytes = pending.usedBytes - bytesOf(blocks);
     // If the volume ended meanwhile, its buffer may be reused, and trailers would corrupt it.
     if (queue.failure !== undefined || pending.isDropped) return;
@@ -135,9 +135,18 @@ export class Uploader implements SegmentListener {
     const { volumeId, epoch } = this.options;
     const { entries, previous, together, segment, usedBytes: dataBytes } = pending;
     const { number, cipher } = segment;
-    if (segment.packed) segment.lineEnds = blockEndsOf(blocks);
-    const { lineEnds } = segment;
-    const fields = { volumeId, number, epoch, dataBytes, previous, together, entries, lineEnds };
+    if (segment.packed) segment.blockEnds = blockEndsOf(blocks);
+    const { blockEnds } = segment;
+    const fields = {
+      volumeId,
+      number,
+      epoch,
+      dataBytes,
+      previous,
+      together,
+      entries,
+      blockEnds,
+    };
     const header = encodeSegmentHeader(fields);
     // Invariant: the header's length is fixed at sealing. A checkpoint may have recorded it.
     assert(header.length === segment.headerBytes, 'a sealed segment keeps its header length');

@@ -19,18 +19,18 @@ export interface ThresholdResult {
   readonly isClear: boolean;
   readonly values: readonly number[];
   readonly outside: number;
-  readonly lack?: string;
+  readonly missingReason?: string;
 }
 
 export const insufficientData = (
-  lack: string,
+  missingReason: string,
   values: readonly number[] = [],
 ): ThresholdResult => ({
   state: insufficientDataState,
   isClear: true,
   values,
   outside: 0,
-  lack,
+  missingReason,
 });
 
 export function evaluateThreshold(rule: ThresholdRule, all: readonly number[]): ThresholdResult {
@@ -75,7 +75,7 @@ export function thresholdTransition(
   const count = isOk ? sight.values.length - sight.outside : sight.outside;
   const newest = sight.values.at(-1) ?? null;
   const data = { type: 'threshold', disposition, count, most_recent: newest };
-  if (state === insufficientDataState) return { state, reason: sight.lack ?? '', data };
+  if (state === insufficientDataState) return { state, reason: sight.missingReason ?? '', data };
   const change = state === before.state ? 'Remaining as' : 'Transition to';
   const reason = `${change} ${state} due to ${count} samples ${disposition} threshold, most recent: ${newest}`;
   return { state, reason, data };

@@ -104,7 +104,7 @@ describe.each(engines)('requests with a key on %s', (engine) => {
       handle: async ({ body: given }) => {
         const headers = { 'x-auth-token': 'good', 'content-type': 'application/json' };
         const part = JSON.stringify({ name: `part of ${given.name}` });
-        const made = await server.ask({ method: 'POST', path: '/things', headers, body: part });
+        const made = await server.call({ method: 'POST', path: '/things', headers, body: part });
         const { id } = JSON.parse(made.text).thing;
         try {
           await afterwards('whole');

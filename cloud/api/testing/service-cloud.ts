@@ -80,7 +80,7 @@ export type Call = (
 
 export interface ServiceCloud<S> extends ServiceParts {
   readonly server: ApiServer;
-  readonly made: S;
+  readonly service: S;
   /** Sends strings unchanged, and anything else as JSON. */
   readonly call: Call;
   settled(): Promise<void>;
@@ -139,7 +139,7 @@ export async function startServiceCloud<S>(
   return {
     ...parts,
     server,
-    made: instance,
+    service: instance,
     call: callerAt(server.url),
     settled: async () => {
       const open = await state.db

@@ -50,7 +50,7 @@ export async function startBalancers({ state, networks }: TestNetwork): Promise<
   const balancers = createBalancers({
     ...parts,
     networks,
-    ask: (request) => server.ask(request),
+    ask: (request) => server.call(request),
     cipher: () => secrets.cipher,
     emit: async () => undefined,
     settings: defaultsOf(balancerSettings),

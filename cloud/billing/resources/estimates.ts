@@ -51,7 +51,7 @@ export function estimateRoutes(core: BillingCore): Route<BillingCaller>[] {
       isQuestion: true,
       body: Quoted,
       handle: async ({ body: { resources } }) => {
-        const book = await core.presentBook();
+        const book = await core.currentBook();
         const specs = resources.map(({ service, desc = {}, volume = 1 }) => ({
           kind: service,
           facts: desc as UsageFacts,
@@ -67,7 +67,7 @@ export function estimateRoutes(core: BillingCore): Route<BillingCaller>[] {
       body: EstimateBody,
       handle: async ({ body: { resources } }) => {
         resources.forEach(checkFacts);
-        const book = await core.presentBook();
+        const book = await core.currentBook();
         if (book === undefined) return { body: { estimate: null } };
         const specs = resources.map((one) => ({ count: 1, ...one }));
         const { hour, month } = estimateOf(book, specs, core.nowUs());

@@ -59,7 +59,7 @@ export class CopiedIdentity implements Facts {
     return findS3Access({ facts: this, sealer: this.sealer }, this.contexts, accessKey);
   }
 
-  lacksKeyOf(token: string): boolean {
+  hasUnknownKey(token: string): boolean {
     const kid = keyIdOf(token);
     return kid !== undefined && this.rows.get('token_key')?.has(kid) !== true;
   }

@@ -78,7 +78,7 @@ export class IdentityFollower implements ObjectIdentity {
       : await this.lookUp(
           (copy) => copy.tokens.validate(token),
           // A new key signs a moment before it is published.
-          (copy) => copy.lacksKeyOf(token),
+          (copy) => copy.hasUnknownKey(token),
         );
     return info !== undefined && mayRequest(info, request) ? info : undefined;
   }

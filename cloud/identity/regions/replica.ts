@@ -28,7 +28,7 @@ export class Replica {
   }
 
   /** Runs the change and rolls it back. */
-  async rehearse<T>(work: (transaction: Tx) => Promise<T>): Promise<DryRunResult<T>> {
+  async dryRun<T>(work: (transaction: Tx) => Promise<T>): Promise<DryRunResult<T>> {
     const { core } = this;
     const outcome = Promise.withResolvers<DryRunResult<T>>();
     await core

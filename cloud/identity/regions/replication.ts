@@ -168,7 +168,7 @@ export class IdentityReplication {
           throw unavailable('this region is joining others');
         const view = await this.link.view();
         if (view.home === view.self) return { view, result: await this.asHome().commit(work) };
-        const rehearsal = await this.replica.rehearse(work);
+        const rehearsal = await this.replica.dryRun(work);
         return { view, result: rehearsal.result, rehearsal };
       });
       if (rehearsal === undefined) await this.home?.distribute(view);

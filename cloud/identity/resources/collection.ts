@@ -17,7 +17,7 @@ import { linked, listLinks, listRows, type View } from './views.ts';
 /** One write: the rows before and after, the request body, and the result of `prepare`. */
 export interface ResourceWrite<R, G, P> {
   readonly before: R | undefined;
-  readonly given: G;
+  readonly input: G;
   readonly prepared: P | undefined;
 }
 
@@ -149,7 +149,7 @@ export function collectionRoutes<
           await of.guard?.(created, transaction);
           await of.check?.(created, undefined, transaction);
           await rows.insert(transaction, created, nameOf(created));
-          await of.written?.(created, { before: undefined, given: body, prepared }, transaction);
+          await of.written?.(created, { before: undefined, input: body, prepared }, transaction);
           await notify(request, 'created', created, transaction);
           return created;
         });
@@ -168,7 +168,7 @@ export function collectionRoutes<
           const after = await of.changed(before, changes, transaction);
           await of.check?.(after, before, transaction);
           await rows.update(transaction, after, nameOf(after));
-          await of.written?.(after, { before, given: changes, prepared }, transaction);
+          await of.written?.(after, { before, input: changes, prepared }, transaction);
           await notify(request, 'updated', after, transaction);
           return after;
         });

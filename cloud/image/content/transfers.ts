@@ -280,7 +280,7 @@ export async function attachContent(
   await updateRows(tx, 'image_image', { id: imageId }, columns);
   await recordImageUsage(core, tx, imageId);
   if (volume === 'now') await requestImageVolume(core, tx, content, image.owner);
-  await core.tell(tx, 'upload', { id: imageId, owner: image.owner });
+  await core.emitEvent(tx, 'upload', { id: imageId, owner: image.owner });
   if (image.staged_id !== null && image.staged_id !== contentId)
     await releaseContent(tx, image.staged_id);
 }

@@ -8,7 +8,7 @@ export const isoMagic = 'CD001';
 
 export function isoChecker(limits: InspectionLimits): Checker {
   const regions = new Regions();
-  regions.want('descriptor', descriptorAt, 2048);
+  regions.capture('descriptor', descriptorAt, 2048);
   return {
     feed: (chunk) => regions.feed(chunk),
     finish: (totalBytes) => {

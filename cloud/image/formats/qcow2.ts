@@ -23,8 +23,8 @@ interface Header {
 
 export function qcow2Checker(limits: InspectionLimits): Checker {
   const regions = new Regions();
-  regions.want('head', 0, headBytes);
-  regions.want('extensions', 0, extensionsBytes);
+  regions.capture('head', 0, headBytes);
+  regions.capture('extensions', 0, extensionsBytes);
   return {
     feed: (chunk) => regions.feed(chunk),
     finish: (totalBytes) => {

@@ -19,7 +19,7 @@ export class Regions {
   }
 
   /** Invariant: the region has not begun yet, or its start is in `replay`, the retained bytes. */
-  want(name: string, offset: number, length: number, replay?: Buffer): void {
+  capture(name: string, offset: number, length: number, replay?: Buffer): void {
     assertInspectorInvariant(length <= regionBytesMax && length >= 0 && !this.regions.has(name));
     const region = { offset, bytes: Buffer.alloc(length), filled: 0 };
     if (offset < this.at) {

@@ -8,7 +8,7 @@ const headBytes = 512;
 
 export function vdiChecker(limits: InspectionLimits): Checker {
   const regions = new Regions();
-  regions.want('head', 0, headBytes);
+  regions.capture('head', 0, headBytes);
   return {
     feed: (chunk) => regions.feed(chunk),
     finish: (totalBytes) => {

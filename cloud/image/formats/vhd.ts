@@ -14,7 +14,7 @@ export const isVhdFooter = (footer: Buffer): boolean =>
 /** For disks that begin with the footer's copy. */
 export function vhdChecker(limits: InspectionLimits): Checker {
   const regions = new Regions();
-  regions.want('head', 0, footerBytes + 1024);
+  regions.capture('head', 0, footerBytes + 1024);
   return {
     feed: (chunk) => regions.feed(chunk),
     finish: (_totalBytes, tail) => {

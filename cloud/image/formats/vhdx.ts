@@ -13,7 +13,7 @@ const parentLocator = '2d5fd3a80bb34d45abf7d3d84834ab0c';
 
 export function vhdxChecker(limits: InspectionLimits): Checker {
   const regions = new Regions();
-  regions.want('regions', regionTableAt, tableBytes);
+  regions.capture('regions', regionTableAt, tableBytes);
   return {
     feed: (chunk) => {
       regions.feed(chunk);
@@ -23,7 +23,7 @@ export function vhdxChecker(limits: InspectionLimits): Checker {
       // The metadata has already streamed past. No known tool writes this layout.
       if (at < regions.position) throw refuse('vhdx', 'its metadata region has an invalid offset');
       // The table, followed by the items that it points to.
-      regions.want('metadata', at, tableBytes * 2);
+      regions.capture('metadata', at, tableBytes * 2);
     },
     finish: () => {
       const metadata = regions.find('metadata');

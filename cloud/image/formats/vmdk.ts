@@ -15,7 +15,7 @@ const allowedTypes = ['monolithicSparse', 'streamOptimized'];
 
 export function vmdkChecker(limits: InspectionLimits): Checker {
   const regions = new Regions();
-  regions.want('head', 0, sector);
+  regions.capture('head', 0, sector);
   let retained: Buffer | undefined;
   return {
     feed: (chunk) => {
@@ -29,7 +29,7 @@ export function vmdkChecker(limits: InspectionLimits): Checker {
       const { at, length } = descriptorOf(head);
       if (at < regions.position && retained.length < regions.position)
         throw refuse('vmdk', 'its descriptor has an invalid offset');
-      regions.want('descriptor', at, length, retained);
+      regions.capture('descriptor', at, length, retained);
     },
     finish: (_totalBytes, tail) => {
       const head = regions.find('head');

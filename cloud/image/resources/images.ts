@@ -95,7 +95,7 @@ async function createImage(core: ImageCore, request: Request<Document>) {
     await reserve(core, tx, { id, owner }, { count_total: 1 });
     await insertImage(core, tx, id, { ...columnsOf(body), owner, visibility });
     await writeParts(tx, id, draft);
-    await core.tell(tx, 'create', { id, owner }, request);
+    await core.emitEvent(tx, 'create', { id, owner }, request);
   });
   const created = await findImage(core, id, { projectId: callerOf(request).projectId });
   if (created === undefined) throw imageMissing(id);
@@ -183,7 +183,7 @@ async function applyChanges(
     .where('id', '=', image.id)
     .execute();
   await writeParts(tx, image.id, draft);
-  await core.tell(tx, 'update', image, request);
+  await core.emitEvent(tx, 'update', image, request);
   if ('owner' in draft.base) await moveQuota(core, tx, image, draft.base.owner);
 }
 
@@ -218,7 +218,7 @@ async function deleteImage(core: ImageCore, tx: Tx, request: Request): Promise<v
   await tx.deleteFrom('image_image').where('id', '=', image.id).execute();
   await core.quotas.release(tx, image.id);
   await recordImageUsage(core, tx, image.id);
-  await core.tell(tx, 'delete', image, request);
+  await core.emitEvent(tx, 'delete', image, request);
   for (const contentId of [image.content_id, image.staged_id])
     if (contentId !== null) await releaseContent(tx, contentId);
 }

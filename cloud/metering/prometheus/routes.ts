@@ -77,7 +77,11 @@ async function inPrometheusFormat(
       ...viewOf(core, request),
     };
     const work = new RequestWork(core, request, 'query', timeoutMs);
-    const answer = await work.run(tasks.answerQuestion, question, metricSource(core, request));
+    const answer = await work.run(
+      tasks.servePrometheusRequest,
+      question,
+      metricSource(core, request),
+    );
     return core.buffers.reply(request, answer);
   } catch (error) {
     if (!isFailure(error)) throw error;

@@ -171,7 +171,7 @@ describe('stored measures', () => {
     const { cluster, store, live, kept } = expiring();
     await live(0, 1, 2, 3, 4, 5, 6, 7, 8, 9);
     expect(await kept()).toEqual([5, 6, 7, 8, 9]);
-    await store.forget('g');
+    await store.purge('g');
     expect(cluster.rows.get('measure/g')?.size).toBe(0);
   });
 
@@ -203,7 +203,7 @@ describe('stored measures', () => {
         rowOf({ ...emptyBlock, loose: encodeMeasures([{ series: 0, timeUs: 1, value: 2 }], 0) }),
       );
     expect(await readerOf(store).newest('g', 0)).toBe(originUs);
-    await store.forget('g');
+    await store.purge('g');
     expect(cluster.rows.get('measure/g')?.size).toBe(0);
   });
 

@@ -63,7 +63,7 @@ export class MeasureStore {
   }
 
   /** Deletes all measures of a group. Idempotent. */
-  async forget(group: string): Promise<void> {
+  async purge(group: string): Promise<void> {
     await deleteRows(this.tables, group);
   }
 

@@ -88,7 +88,7 @@ export async function startMeteringCloud(
   };
   return {
     url: cloud.server.url,
-    core: cloud.made.core,
+    core: cloud.service.core,
     cluster,
     call,
     close: cloud.close,

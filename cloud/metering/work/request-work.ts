@@ -61,7 +61,7 @@ export class RequestWork {
       const ending = new AbortController();
       const check = () => {
         const leftMs = this.untilMs - clock.monotonicMs();
-        if (this.request.hasLeft?.() === true)
+        if (this.request.isDisconnected?.() === true)
           ending.abort(new Failure('closed', 'client-left', 'The client has disconnected'));
         else if (leftMs <= 0)
           ending.abort(

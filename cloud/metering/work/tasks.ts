@@ -11,7 +11,7 @@ const task = <Input, Output, Host>(
 ): RepeatableTask<Input, Output, Host> => ({ module, name, run, inlineMax });
 
 export const tasks = {
-  answerQuestion: task('answerQuestion', exported.servePrometheusRequest),
+  servePrometheusRequest: task('servePrometheusRequest', exported.servePrometheusRequest),
   scrapePage: task('scrapePage', exported.scrapePage),
   planWrite: task('planWrite', exported.planWrite),
   matchNames: task('matchNames', exported.matchNames),

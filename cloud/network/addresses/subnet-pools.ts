@@ -10,7 +10,7 @@ import { bitsOf, type Cidr, cidrAt, cidrOf, overlaps, renderCidr } from './ip.ts
 export interface PoolRequest {
   readonly id: string;
   readonly version: 4 | 6;
-  readonly asker: Actor;
+  readonly actor: Actor;
   readonly poolId: string | undefined;
   readonly byDefault: boolean;
   readonly cidr: string | undefined;
@@ -45,7 +45,7 @@ export async function allocatePrefix(
   const taken = (await core.list(tx, 'subnet', { by: { subnetpool_id: pool.id } })).map((one) =>
     cidrOf(one.cidr),
   );
-  await checkQuota(core, tx, pool, spec.asker, length);
+  await checkQuota(core, tx, pool, spec.actor, length);
   const prefix =
     spec.cidr === undefined ? firstFit(pool, taken, length) : thisPrefix(pool, taken, spec.cidr);
   if (prefix === undefined)
@@ -61,11 +61,11 @@ export async function allocatePrefix(
 async function poolFor(
   core: NetworkCore,
   tx: Tx,
-  { poolId, byDefault, version, asker }: PoolRequest,
+  { poolId, byDefault, version, actor }: PoolRequest,
 ): Promise<SubnetPool> {
   if (poolId !== undefined) {
     const pool = await core.find(tx, 'subnetpool', poolId);
-    if (pool === undefined || !(await mayUse(core, tx, pool, 'subnetpool', asker)))
+    if (pool === undefined || !(await mayUse(core, tx, pool, 'subnetpool', actor)))
       throw notFound('subnetpool', poolId);
     return pool;
   }

@@ -40,11 +40,11 @@ export function firewallGroups(core: NetworkCore): Resource<'firewall_group'> {
     beforeList: (actor) => ensureDefaultFirewall(core, actor.projectId),
     views: async (_db, groups) =>
       groups.map((one) => ({ ...plainView(attributes, one), ...statusOf(core, one) })),
-    create: async (tx, values, { asker }) => {
+    create: async (tx, values, { actor }) => {
       if (values.name === defaultName) throw reservedName();
-      return admit(core, tx, await insertCounted(core, tx, 'firewall_group', values), asker);
+      return admit(core, tx, await insertCounted(core, tx, 'firewall_group', values), actor);
     },
-    update: async (tx, before, values, { asker }) => {
+    update: async (tx, before, values, { actor }) => {
       const group = await core.update(tx, 'firewall_group', before, values);
       if (group.name !== before.name && group.name === defaultName) throw reservedName();
       if (group.name !== before.name && before.name === defaultName)
@@ -53,10 +53,10 @@ export function firewallGroups(core: NetworkCore): Resource<'firewall_group'> {
           'The default firewall group cannot be renamed.',
         );
       await refuseUsed(core, tx, ['firewall_group', group], 'update');
-      return admit(core, tx, group, asker);
+      return admit(core, tx, group, actor);
     },
-    remove: async (tx, group, { asker }) => {
-      if (group.name === defaultName && !asker.isAdmin)
+    remove: async (tx, group, { actor }) => {
+      if (group.name === defaultName && !actor.isAdmin)
         throw fail(
           'firewall-group-cannot-remove-default',
           'Only an administrator can delete the default firewall group.',

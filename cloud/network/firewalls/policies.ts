@@ -28,15 +28,15 @@ export function firewallPolicies(core: NetworkCore): Resource<'firewall_policy'>
     ...firewallResource('firewall_policy', 'firewall_policies'),
     attributes,
     views: async (_db, policies) => policies.map((one) => plainView(attributes, one)),
-    create: async (tx, values, { asker }) =>
-      checked(core, tx, await insertCounted(core, tx, 'firewall_policy', values), asker),
-    update: async (tx, before, values, { asker }) => {
+    create: async (tx, values, { actor }) =>
+      checked(core, tx, await insertCounted(core, tx, 'firewall_policy', values), actor),
+    update: async (tx, before, values, { actor }) => {
       const policy = await core.update(tx, 'firewall_policy', before, {
         audited: false,
         ...values,
       });
       await refuseUsed(core, tx, ['firewall_policy', policy], 'update');
-      return checked(core, tx, policy, asker);
+      return checked(core, tx, policy, actor);
     },
     remove: async (tx, policy) => {
       await refuseUsed(core, tx, ['firewall_policy', policy], 'delete');

@@ -71,14 +71,14 @@ export function firewallRules(core: NetworkCore): Resource<'firewall_rule'> {
           .map(({ id }) => id),
       }));
     },
-    create: async (tx, values, { asker }) => {
+    create: async (tx, values, { actor }) => {
       const rule = await insertCounted(core, tx, 'firewall_rule', values);
-      await check(core, tx, rule, asker);
+      await check(core, tx, rule, actor);
       return rule;
     },
-    update: async (tx, before, values, { asker }) => {
+    update: async (tx, before, values, { actor }) => {
       const rule = await core.update(tx, 'firewall_rule', before, values);
-      await check(core, tx, rule, asker);
+      await check(core, tx, rule, actor);
       await refuseUsed(core, tx, ['firewall_rule', rule], 'update');
       for (const policy of await core.list(tx, 'firewall_policy', { by: { uses: rule.id } })) {
         await checkComplexity(core, tx, policy);

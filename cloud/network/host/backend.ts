@@ -138,7 +138,7 @@ export class NetworkBackend {
       clock,
       log,
       everyMs: superviseMs,
-      looked: (started) => this.onChecked(started),
+      onChecked: (started) => this.onChecked(started),
       failed: (error) =>
         log.error(
           { err: error },
@@ -296,7 +296,7 @@ export class NetworkBackend {
   }
 
   private changed(): void {
-    if (this.northbound !== undefined) this.up.look(this.northbound.rows('Logical_Switch_Port'));
+    if (this.northbound !== undefined) this.up.update(this.northbound.rows('Logical_Switch_Port'));
     this.reconciler?.wake();
   }
 
@@ -337,7 +337,7 @@ export class NetworkBackend {
   }
 
   private place(model: Model): void {
-    this.addressWatch.look(model);
+    this.addressWatch.check(model);
     this.functions.follow(model);
     const overlays = overlaysOf(model);
     const outside = externalAddressesOf(model, this.members !== undefined);
@@ -348,7 +348,7 @@ export class NetworkBackend {
     for (const end of this.ends.values()) {
       if (this.placing.has(end)) continue;
       const running = end
-        .arrange({
+        .applyState({
           overlays,
           outside,
           peers: addresses.filter((address) => address !== end.address && address !== '127.0.0.1'),

@@ -17,7 +17,7 @@ test('a subnet that is created before the first check is applied', async () => {
     prepared: () => undefined,
   });
   for (const range of ['172.24.5', '172.24.5', '172.24.6']) {
-    watch.look(modelOf(range));
+    watch.check(modelOf(range));
     await watch.close();
   }
   expect(prepared).toBe(2);
@@ -36,7 +36,7 @@ test('the failure clears when the previous subnet is restored', async () => {
   });
   const refused: boolean[] = [];
   for (range of ['172.24.5', '172.24.6', '172.24.5']) {
-    watch.look(modelOf(range));
+    watch.check(modelOf(range));
     await watch.close();
     refused.push(problem !== undefined);
   }

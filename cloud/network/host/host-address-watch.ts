@@ -18,7 +18,7 @@ export class HostAddressWatch {
     this.parts = parts;
   }
 
-  look(model: Pick<Model, 'network' | 'subnet'>): void {
+  check(model: Pick<Model, 'network' | 'subnet'>): void {
     const leg = hostAddressOf(model.network.values(), model.subnet.values());
     // The address of the initial preparation is unknown, so the first check prepares again.
     if (this.running !== undefined || (this.done !== undefined && this.done.leg === leg)) return;

@@ -51,7 +51,7 @@ export interface ManagedHost extends Pick<HostNetwork, 'plug' | 'unplug' | 'plug
   /** Starts the daemons that are not running, and returns their names. */
   ensure(): Promise<readonly string[]>;
   /** Applies the desired state. Idempotent. */
-  arrange(desired: DesiredHostState): Promise<void>;
+  applyState(desired: DesiredHostState): Promise<void>;
   crossings(): Promise<readonly TrafficCount[]>;
   isAlive(): boolean;
   /** The addresses of other hosts that do not answer ARP. */
@@ -131,7 +131,7 @@ export class LocalHost implements ManagedHost {
     // Before the first port is plugged, removes the taps that a killed process left half plugged.
     if (!this.swept) await removeStrayTaps(this.host);
     this.swept = true;
-    const repaired = await this.upkeep.look();
+    const repaired = await this.upkeep.check();
     if (repaired > 0)
       this.log.warn({ repaired }, 'repaired drift in the switch or its firewall rules');
     const { life } = this.host;
@@ -139,15 +139,15 @@ export class LocalHost implements ManagedHost {
     // A new database has no overlay bridges.
     if (isNew) this.overlaid = undefined;
     try {
-      await this.links?.look(isNew);
-      await this.guard.look(isNew);
+      await this.links?.check(isNew);
+      await this.guard.check(isNew);
       if (isNew) await this.outside.renew();
       this.settledIn = life;
     } finally {
       this.repaired += repaired;
       if (isNew) this.renewals++;
     }
-    await this.tunnelAddress.look(this.peers);
+    await this.tunnelAddress.check(this.peers);
     return started;
   }
 
@@ -161,7 +161,7 @@ export class LocalHost implements ManagedHost {
   }
 
   /** A call during another one only waits for it. The next check applies the newer state. */
-  async arrange(desired: DesiredHostState): Promise<void> {
+  async applyState(desired: DesiredHostState): Promise<void> {
     if (this.arranging !== undefined) return await this.arranging;
     this.arranging = this.make(desired).finally(() => {
       this.arranging = undefined;

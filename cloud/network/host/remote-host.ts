@@ -71,7 +71,7 @@ export class RemoteHost implements ManagedHost {
     }
   }
 
-  async arrange({ overlays, peers, places, guarded, outside }: DesiredHostState): Promise<void> {
+  async applyState({ overlays, peers, places, guarded, outside }: DesiredHostState): Promise<void> {
     if (!this.isStarted) return;
     const request = {
       overlays,

@@ -64,12 +64,12 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
   const ensure = () => alone(() => host.ensure());
   let arranged: DesiredHostState | undefined;
   /** The controller sends the desired state only once, so this host retries it. */
-  const arrange = () => alone(async () => arranged && (await host.arrange(arranged)));
+  const arrange = () => alone(async () => arranged && (await host.applyState(arranged)));
   const supervision = new Supervision({
     clock,
     log,
     everyMs: superviseMs,
-    looked: (started) => {
+    onChecked: (started) => {
       if (started.length > 0) log.warn({ started }, 'restarted network daemons that had exited');
     },
     failed: (error) =>

@@ -10,7 +10,7 @@ test('a slow part and a failing part do not delay the checks of the others', asy
     log: silentLogger,
     clock,
     everyMs: 1000,
-    looked: (names) => started.push(...names),
+    onChecked: (names) => started.push(...names),
     failed: (error) => failures.push(error),
   });
   const slow = Promise.withResolvers<string[]>();

@@ -13,7 +13,7 @@ export interface SupervisionParts {
   readonly everyMs: number;
   /** Its name in `status`, if a process has several. */
   readonly work?: string;
-  looked(started: readonly string[]): void;
+  onChecked(started: readonly string[]): void;
   failed(error: unknown): void;
 }
 
@@ -46,7 +46,7 @@ export class Supervision {
   private async check(part: Supervised): Promise<void> {
     const work = { name: this.parts.work ?? 'network daemon supervision', remedy };
     try {
-      this.parts.looked(await part.ensure());
+      this.parts.onChecked(await part.ensure());
       this.failing.delete(part);
       if (this.failing.size === 0) reportSuccess(this.parts.log, work);
     } catch (error) {

@@ -37,7 +37,7 @@ async function changeAfter(reads: number, before: string | undefined, after: str
   external = () => after;
   await host.ensure();
   expect(await addresses()).toEqual([after]);
-  expect(host.told.get('ovn-bridge-mappings')).toBe(`public:${host.names.external}`);
+  expect(host.controllerSettings.get('ovn-bridge-mappings')).toBe(`public:${host.names.external}`);
   return wasMet;
 }
 

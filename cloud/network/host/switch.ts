@@ -71,7 +71,7 @@ export class HostSwitch {
   /** The bridges of GRE and VXLAN networks, by physical network. */
   private overlays: ReadonlyMap<string, string> = new Map();
   /** The settings that were last written for ovn-controller. */
-  told: ReadonlyMap<string, string> = new Map();
+  controllerSettings: ReadonlyMap<string, string> = new Map();
   /** Identifies the switch processes that were last set up; undefined before the first setup. */
   private setUpIn: string | undefined;
   private setUps = 0;
@@ -189,7 +189,7 @@ export class HostSwitch {
   async setUp(): Promise<void> {
     // Read once and first, so that the next check notices a concurrent change.
     const { names, externalAddress } = this;
-    this.told = new Map();
+    this.controllerSettings = new Map();
     const bridge = (name: string, ...more: readonly string[]) => [
       ...['--may-exist', 'add-br', name, '--', 'set', 'Bridge', name],
       ...[`datapath_type=${this.datapath}`, ...more],
@@ -268,10 +268,10 @@ export class HostSwitch {
 
   private async tell(): Promise<void> {
     const { settings } = this;
-    if (String([...settings]) === String([...this.told])) return;
+    if (String([...settings]) === String([...this.controllerSettings])) return;
     const pairs = [...settings].map(([name, value]) => `external_ids:${name}="${value}"`);
     await this.configure(['set', 'Open_vSwitch', '.', ...pairs]);
-    this.told = settings;
+    this.controllerSettings = settings;
   }
 
   /** The userspace datapath needs the tunnel address on a bridge that contains the device. */

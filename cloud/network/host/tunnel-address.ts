@@ -36,7 +36,7 @@ export class TunnelAddress {
   }
 
   /** Called periodically with the other hosts' addresses. */
-  async look(peers: readonly string[]): Promise<void> {
+  async check(peers: readonly string[]): Promise<void> {
     const { uplink, options } = this.host;
     const nowMs = options.clock.monotonicMs();
     if (uplink === undefined || nowMs - this.checkedAtMs < checkEveryMs) return;

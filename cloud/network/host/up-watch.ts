@@ -14,7 +14,7 @@ export class PortStatusWatch {
     return this.held.has(portId);
   }
 
-  look(rows: ReadonlyMap<string, Row>): void {
+  update(rows: ReadonlyMap<string, Row>): void {
     const now = new Set<string>();
     for (const row of rows.values()) if (row.up === true) now.add(String(row.name));
     const before = this.held;

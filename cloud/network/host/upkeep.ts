@@ -18,17 +18,17 @@ export class SwitchUpkeep {
   }
 
   /** Returns the number of repairs. */
-  async look(): Promise<number> {
+  async check(): Promise<number> {
     if (this.checks++ % checksBetween !== 0) return 0;
     const rules = await this.host.restoreFirewall();
     // Read first: settings and ports that are added during the query must not count as lost.
-    const { told } = this.host;
+    const { controllerSettings } = this.host;
     const attached = [...this.host.attached];
     const { namespace } = this.host.options;
     const present = await this.read();
     if (!this.seeded) this.seed(present.ports);
     this.seeded = true;
-    const lost = [...told].filter(([name, value]) => present.told[name] !== value);
+    const lost = [...controllerSettings].filter(([name, value]) => present.told[name] !== value);
     const bridges = this.host.bridges.filter((bridge) => !present.bridges.has(bridge));
     if (lost.length + bridges.length > 0) await this.host.setUp();
     let repaired = rules + lost.length + bridges.length;

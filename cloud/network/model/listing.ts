@@ -146,7 +146,7 @@ function indexFilters(resource: Resource, request: Request): Where {
 }
 
 function filterValues(resource: Resource, query: URLSearchParams, name: string): string[] {
-  const written = resource.written?.[name];
+  const written = resource.normalizers?.[name];
   const values = query.getAll(name);
   return written === undefined ? values : values.map(written);
 }

@@ -8,7 +8,7 @@ export type View = Readonly<Record<string, unknown>>;
 
 /** The context of a write: the caller, and the attributes that were set explicitly. */
 export interface WriteContext {
-  readonly asker: Actor;
+  readonly actor: Actor;
   readonly explicit: ReadonlySet<string>;
 }
 
@@ -32,7 +32,7 @@ export interface Resource<K extends Kind = Kind> {
   /** Filters other than equality. Each receives all of its values from the query. */
   readonly filters?: Readonly<Record<string, (view: View, values: readonly string[]) => boolean>>;
   /** Normalizes a filter value to the attribute's stored form. */
-  readonly written?: Readonly<Record<string, (value: string) => string>>;
+  readonly normalizers?: Readonly<Record<string, (value: string) => string>>;
   /** Runs before a listing, for example to create a default resource as Neutron does. */
   beforeList?(actor: Actor): Promise<void>;
   within?(params: Readonly<Record<string, string>>): Where;

@@ -152,12 +152,7 @@ async function createOne<K extends Kind>(
   enforceChange(resource, 'create', target, read.explicit, actor);
   if (resource.create === undefined)
     throw badRequest(`A ${resource.member} cannot be created through this API.`);
-  const document = await resource.create(
-    tx,
-    values,
-    { asker: actor, explicit: read.explicit },
-    params,
-  );
+  const document = await resource.create(tx, values, { actor, explicit: read.explicit }, params);
   await emitChange(core, tx, resource, document, actor, 'create');
   return document;
 }
@@ -206,7 +201,7 @@ async function updateResource<K extends Kind>(
       checkRevision(request, document);
       if (resource.update === undefined)
         throw badRequest(`A ${resource.member} cannot be updated. Delete it and create a new one.`);
-      const changed = await resource.update(tx, document, values, { asker: actor, explicit });
+      const changed = await resource.update(tx, document, values, { actor, explicit });
       await emitChange(core, tx, resource, changed, actor, 'update');
       return changed;
     },
@@ -228,7 +223,7 @@ async function removeResource<K extends Kind>(
     const rule = `delete_${resource.rule}`;
     unlessForeign(resource, { document, target }, actor, () => enforce(actor, rule, target));
     checkRevision(request, document);
-    await resource.remove?.(tx, document, { asker: actor, explicit: new Set() });
+    await resource.remove?.(tx, document, { actor, explicit: new Set() });
     await emitChange(core, tx, resource, document, actor, 'delete');
   });
   return { status: 204 };

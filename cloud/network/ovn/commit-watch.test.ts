@@ -8,15 +8,15 @@ test('reports changes that northd has not committed in time, until it commits th
   const watch = new CommitWatch({ rows: () => new Map([['global', row]]) }, clock);
   const later = async (ms: number) => {
     await clock.advance(ms);
-    return watch.look();
+    return watch.findProblem();
   };
   expect(await later(commitMaxMs)).toBeUndefined();
   row = { nb_cfg: 6, sb_cfg: 4 };
-  expect(watch.look()).toBeUndefined();
+  expect(watch.findProblem()).toBeUndefined();
   // Slow, but not stuck.
   row = { nb_cfg: 7, sb_cfg: 5 };
   expect(await later(commitMaxMs)).toBeUndefined();
   expect(await later(commitMaxMs)).toContain('ovn-northd is not applying changes');
   row = { nb_cfg: 7, sb_cfg: 7 };
-  expect(watch.look()).toBeUndefined();
+  expect(watch.findProblem()).toBeUndefined();
 });

@@ -22,7 +22,7 @@ export class CommitWatch {
     this.clock = clock;
   }
 
-  look(): string | undefined {
+  findProblem(): string | undefined {
     const [row] = this.northbound.rows('NB_Global').values();
     const committed = Number(row?.sb_cfg ?? 0);
     if (Number(row?.nb_cfg ?? 0) <= committed) {

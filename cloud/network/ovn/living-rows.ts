@@ -17,7 +17,7 @@ export function reachableRows(
     if (row === undefined) continue;
     for (const [column, value] of Object.entries(row.columns)) {
       if (typeof value !== 'object' || !('refs' in value)) continue;
-      if (!schema.keeps(row.table, column)) continue;
+      if (!schema.isStrongReference(row.table, column)) continue;
       for (const child of value.refs)
         if (desired.rows.has(child) && !isAbsent(child)) living.add(child);
     }

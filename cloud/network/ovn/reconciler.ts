@@ -139,7 +139,7 @@ export class Reconciler {
       // The first pass checks that northd can commit, because it may have been upgraded.
       if (this.applied === undefined) await this.database.transact([incrementNbCfg]);
       this.applied = applied;
-      const lastError = this.commits.look();
+      const lastError = this.commits.findProblem();
       const isDone = difference.operations.length === 0 && this.state.setAside.length === 0;
       this.state = { ...this.state, lastError, inSync: isDone && lastError === undefined };
       this.parts.rendered(model);

@@ -37,7 +37,7 @@ export class Schema {
   }
 
   /** Whether this column holds strong references. */
-  keeps(table: string, column: string): boolean {
+  isStrongReference(table: string, column: string): boolean {
     const base = this.tables.get(table)?.columns.get(column);
     return [base?.key, base?.value].some((one) => one?.type === 'uuid' && !one.isWeak);
   }

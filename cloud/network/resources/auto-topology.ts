@@ -68,7 +68,7 @@ async function requirements(core: NetworkCore, tx: Tx): Promise<Network> {
 async function makeTopology(core: NetworkCore, tx: Tx, project: string): Promise<string> {
   const external = await requirements(core, tx);
   const actor = systemActor(project);
-  const change: WriteContext = { asker: actor, explicit: new Set() };
+  const change: WriteContext = { actor, explicit: new Set() };
   const values = (attributes: Parameters<typeof readBody>[0], body: object) => ({
     ...readBody(attributes, body, 'post').values,
     project_id: project,
@@ -144,7 +144,7 @@ async function removeTopology(core: NetworkCore, request: Request): Promise<ApiR
       );
     await removeRouters(core, tx, network);
     const resource = networks(core);
-    await resource.remove?.(tx, network, { asker: systemActor(project), explicit: new Set() });
+    await resource.remove?.(tx, network, { actor: systemActor(project), explicit: new Set() });
   });
   return { status: 204 };
 }
@@ -157,6 +157,6 @@ async function removeRouters(core: NetworkCore, tx: Tx, network: Network): Promi
   for (const leg of legs) {
     const router: Router = await core.get(tx, 'router', leg.device_id);
     await removeInterface(core, tx, router, { port_id: leg.id });
-    await resource.remove?.(tx, router, { asker: systemActor(undefined), explicit: new Set() });
+    await resource.remove?.(tx, router, { actor: systemActor(undefined), explicit: new Set() });
   }
 }

@@ -113,7 +113,7 @@ async function createFloating(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: WriteContext,
+  { actor }: WriteContext,
 ): Promise<FloatingIp> {
   const {
     subnet_id: subnetId,
@@ -122,13 +122,13 @@ async function createFloating(
     fixed_ip_address: fixed,
     ...input
   } = values as Partial<FloatingIp> & Input & { subnet_id: string | null };
-  const network = await visibleNetwork(core, tx, String(input.floating_network_id), asker);
+  const network = await visibleNetwork(core, tx, String(input.floating_network_id), actor);
   if (!network['router:external'])
     throw fail(
       'bad-request',
       `Bad floatingip request: Network ${network.id} is not a valid external network.`,
     );
-  await checkQos(core, tx, input.qos_policy_id ?? null, asker);
+  await checkQos(core, tx, input.qos_policy_id ?? null, actor);
   const id = core.newId();
   const subnets = await core.list(tx, 'subnet', { by: { network_id: network.id } });
   const four = subnets.filter((one) => one.ip_version === 4);
@@ -173,7 +173,7 @@ async function createFloating(
       );
     return floating;
   }
-  return await associate(core, tx, floating, { portId, fixed: fixed ?? undefined }, asker);
+  return await associate(core, tx, floating, { portId, fixed: fixed ?? undefined }, actor);
 }
 
 function exhaustedOf(error: unknown, networkId: string): unknown {
@@ -193,11 +193,11 @@ async function updateFloating(
   tx: Tx,
   before: FloatingIp,
   values: Input,
-  { asker, explicit }: WriteContext,
+  { actor, explicit }: WriteContext,
 ): Promise<FloatingIp> {
   const { port_id: portId, fixed_ip_address: fixed, ...input } = values as Partial<FloatingIp>;
   if (input.qos_policy_id !== undefined)
-    await checkQosChange(core, tx, before.qos_policy_id, input.qos_policy_id, asker);
+    await checkQosChange(core, tx, before.qos_policy_id, input.qos_policy_id, actor);
   const changed = await core.update(tx, 'floatingip', before, input);
   // As in Neutron, an empty update disassociates the floating IP.
   const touches = explicit.size === 0 || explicit.has('port_id');
@@ -213,7 +213,7 @@ async function updateFloating(
     tx,
     changed,
     { portId: portId ?? before.port_id ?? '', fixed: fixed ?? undefined },
-    asker,
+    actor,
   );
 }
 

@@ -146,7 +146,7 @@ async function createNetwork(
   });
   const mtuMax = mtuOf(segment['provider:network_type'], core.settings.mtu);
   const isTunnelled = mtuMax < core.settings.mtu;
-  await checkQos(core, tx, input.qos_policy_id ?? null, change.asker);
+  await checkQos(core, tx, input.qos_policy_id ?? null, change.actor);
   const policies = await core.list(tx, 'qos_policy', { projectId: String(input.project_id) });
   const network = await core.insert(tx, 'network', {
     ...(input as Network),
@@ -195,7 +195,7 @@ async function updateNetwork(
 ): Promise<Network> {
   const { shared, ...input } = values as Input & Partial<Network> & { shared?: boolean };
   if (input.qos_policy_id !== undefined)
-    await checkQosChange(core, tx, before.qos_policy_id, input.qos_policy_id, change.asker);
+    await checkQosChange(core, tx, before.qos_policy_id, input.qos_policy_id, change.actor);
   const external = input['router:external'];
   if (external === false && before['router:external']) await checkNoGateways(core, tx, before);
   if (shared === false) await checkNotUsedByOthers(core, tx, before);

@@ -104,11 +104,11 @@ async function createForwarding(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: WriteContext,
+  { actor }: WriteContext,
   params: Params,
 ): Promise<PortForwarding> {
   const floating = await core.find(tx, 'floatingip', params.floatingip_id ?? '');
-  if (floating === undefined || (!asker.isAdmin && floating.project_id !== asker.projectId))
+  if (floating === undefined || (!actor.isAdmin && floating.project_id !== actor.projectId))
     throw fail('floating-ip-not-found', `Floating IP ${params.floatingip_id} could not be found`);
   if (floating.port_id !== null)
     throw fail(

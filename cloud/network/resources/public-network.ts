@@ -21,7 +21,7 @@ export async function ensurePublic(
   if ((await claimant(core.db, ...marker)) !== undefined) return;
   await core.change(async (tx) => {
     if (!(await claim(tx, ...marker, 'first start'))) return;
-    const change: WriteContext = { asker: systemActor(projectId), explicit: new Set() };
+    const change: WriteContext = { actor: systemActor(projectId), explicit: new Set() };
     const values = (attributes: Parameters<typeof readBody>[0], body: object) => ({
       ...readBody(attributes, body, 'post').values,
       project_id: projectId,

@@ -57,13 +57,13 @@ async function createPolicy(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: WriteContext,
+  { actor }: WriteContext,
 ): Promise<RbacPolicy> {
   const input = values as unknown as RbacPolicy;
   const kind = kindOf[input.object_type] ?? 'network';
   const object = await core.find(tx, kind, input.object_id);
-  const isOwn = asker.isAdmin || object?.project_id === asker.projectId;
-  if (object !== undefined && !isOwn && (await mayUse(core, tx, object, kind, asker)))
+  const isOwn = actor.isAdmin || object?.project_id === actor.projectId;
+  if (object !== undefined && !isOwn && (await mayUse(core, tx, object, kind, actor)))
     throw fail(
       'invalid-input',
       'Invalid input for operation: Only admins can manipulate policies on objects they do not own.',

@@ -147,15 +147,15 @@ async function createRule(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: WriteContext,
+  { actor }: WriteContext,
 ): Promise<SecurityGroupRule> {
   const rule = values as unknown as SecurityGroupRule;
-  const group = await usableGroup(core, tx, rule.security_group_id, rule.project_id, asker.isAdmin);
+  const group = await usableGroup(core, tx, rule.security_group_id, rule.project_id, actor.isAdmin);
   checkPorts(rule);
   checkRemote(rule);
   if (rule.remote_group_id !== null) {
     const remote = await core.find(tx, 'security_group', rule.remote_group_id);
-    if (remote === undefined || !(await mayUse(core, tx, remote, 'security_group', asker)))
+    if (remote === undefined || !(await mayUse(core, tx, remote, 'security_group', actor)))
       throw fail(
         'security-group-not-found',
         `Security group ${rule.remote_group_id} does not exist`,
@@ -163,7 +163,7 @@ async function createRule(
   }
   if (rule.remote_address_group_id !== null) {
     const remote = await core.find(tx, 'address_group', rule.remote_address_group_id);
-    if (remote === undefined || !(await mayUse(core, tx, remote, 'address_group', asker)))
+    if (remote === undefined || !(await mayUse(core, tx, remote, 'address_group', actor)))
       throw fail(
         'address-group-not-found',
         `Address group ${rule.remote_address_group_id} could not be found.`,

@@ -94,9 +94,9 @@ async function removeGroup(
   core: NetworkCore,
   tx: Tx,
   group: SecurityGroup,
-  { asker }: WriteContext,
+  { actor }: WriteContext,
 ): Promise<void> {
-  if ((await isDefaultGroup(core, group)) && !asker.isAdmin)
+  if ((await isDefaultGroup(core, group)) && !actor.isAdmin)
     throw fail(
       'security-group-cannot-remove-default',
       'Insufficient rights for removing default security group.',

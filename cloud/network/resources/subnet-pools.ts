@@ -78,7 +78,7 @@ export function subnetPools(core: NetworkCore): Resource<'subnetpool'> {
       }));
     },
     create: (tx, values, change) => createPool(core, tx, values, change),
-    update: (tx, before, values, { asker }) => updatePool(core, tx, before, values, asker),
+    update: (tx, before, values, { actor }) => updatePool(core, tx, before, values, actor),
     remove: async (tx, pool) => {
       const used = await core.list(tx, 'subnet', { by: { subnetpool_id: pool.id } });
       if (used.length > 0)
@@ -97,7 +97,7 @@ async function createPool(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: WriteContext,
+  { actor }: WriteContext,
 ): Promise<SubnetPool> {
   const { shared, ...input } = values as Partial<SubnetPool> & Input & { shared: boolean };
   const list = mergePrefixes(input.prefixes ?? []);
@@ -117,7 +117,7 @@ async function createPool(
   };
   checkShape(pool);
   await checkDefault(core, tx, pool);
-  await checkScope(core, tx, pool, asker);
+  await checkScope(core, tx, pool, actor);
   const created = await core.insert(tx, 'subnetpool', pool);
   await core.count(tx, 'subnetpool', created);
   if (shared) await shareWith(core, tx, created, '*', 'access_as_shared', 'subnetpool');

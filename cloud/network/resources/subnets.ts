@@ -152,7 +152,7 @@ async function createSubnet(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: WriteContext,
+  { actor }: WriteContext,
 ): Promise<Subnet> {
   const {
     prefixlen,
@@ -161,14 +161,14 @@ async function createSubnet(
   } = values as Input & Partial<Subnet> & { prefixlen?: number; use_default_subnetpool?: boolean };
   const input = rest as Partial<Subnet> & Input;
   const id = core.newId();
-  const network = await visibleNetwork(core, tx, String(input.network_id), asker);
+  const network = await visibleNetwork(core, tx, String(input.network_id), actor);
   const version = input.ip_version === 6 ? 6 : 4;
   const fromPool = input.cidr == null || input.subnetpool_id != null || byDefault === true;
   const taken = fromPool
     ? await allocatePrefix(core, tx, {
         id,
         version,
-        asker,
+        actor,
         poolId: input.subnetpool_id ?? undefined,
         byDefault: byDefault === true,
         cidr: input.cidr ?? undefined,

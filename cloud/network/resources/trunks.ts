@@ -71,11 +71,11 @@ export function trunks(core: NetworkCore): Resource<'trunk'> {
         };
       });
     },
-    create: async (tx, values, { asker }) => {
+    create: async (tx, values, { actor }) => {
       const input = values as unknown as Trunk;
       checkUnique(input.sub_ports);
-      await usablePort(core, tx, input.port_id, asker);
-      await checkSubPorts(core, tx, input.port_id, [], input.sub_ports, asker);
+      await usablePort(core, tx, input.port_id, actor);
+      await checkSubPorts(core, tx, input.port_id, [], input.sub_ports, actor);
       const trunk = await core.insert(tx, 'trunk', { ...input, id: core.newId() });
       await core.count(tx, 'trunk', trunk);
       await own(core, tx, trunk, trunk.sub_ports);

@@ -177,7 +177,7 @@ while True:
   }
 
   /** Whether a frame that matches the filter arrives while `what` runs. */
-  async hears(filter: string, what: () => Promise<unknown>): Promise<boolean> {
+  async receives(filter: string, what: () => Promise<unknown>): Promise<boolean> {
     const options = ['--immediate-mode', '-c', '1', '-e', '-n', '-i', 'eth0'];
     const expression = `ether proto 0x${endType} or (inbound and (${filter}))`;
     const tcpdump = spawn('ip', [

@@ -28,7 +28,7 @@ const host = new HostSwitch({
   ownNamespace: true,
   uplink: { bridge: 'pb-test', device: 'up0', address: '10.255.0.1', prefixLength: 24 },
 });
-const check = () => new SwitchUpkeep(host).look();
+const check = () => new SwitchUpkeep(host).check();
 
 async function movesAnOlderSwitchIntoTheNamespace(): Promise<void> {
   const older = new HostSwitch(options);

@@ -19,7 +19,7 @@ export class TwoHosts {
   readonly lab: Lab;
   readonly world: TestNetwork;
   readonly hosts: readonly [string, string];
-  readonly made: Record<string, Json> = {};
+  readonly created: Record<string, Json> = {};
   private readonly connection: ConnectOptions;
   private readonly plugged = new Map<string, string>();
 
@@ -80,17 +80,17 @@ export class TwoHosts {
   }
 
   id(name: string): string {
-    return String(this.made[name]?.id);
+    return String(this.created[name]?.id);
   }
 
   async network(token: string, name: string, ...cidrs: readonly string[]): Promise<void> {
-    this.made[name] = await this.world.make(token, 'networks', 'network', { name });
+    this.created[name] = await this.world.make(token, 'networks', 'network', { name });
     for (const cidr of cidrs) await this.subnet(token, name, cidr);
   }
 
   async subnet(token: string, network: string, cidr: string): Promise<void> {
     const six = cidr.includes(':');
-    this.made[`${network} ${six ? 'subnet6' : 'subnet'}`] = await this.world.make(
+    this.created[`${network} ${six ? 'subnet6' : 'subnet'}`] = await this.world.make(
       token,
       'subnets',
       'subnet',

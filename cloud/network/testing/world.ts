@@ -77,7 +77,7 @@ export async function openTestNetwork(
     },
   });
   const { state, server } = cloud;
-  const { networks } = cloud.made;
+  const { networks } = cloud.service;
   const url = `http://127.0.0.1:${server.port}/network`;
   const call: TestNetwork['call'] = async (token, method, path, body, headers) => {
     const answer = await cloud.call(token, method, `/network${path}`, body, headers);

@@ -46,7 +46,7 @@ export function validateDefinition(
       if (resource.externalId !== null)
         return { resource, type, properties: {}, unknown: new Set<string>() };
       const foreseen = knownPropertiesOf(definition, type, resource);
-      type.examine?.(foreseen.properties, region);
+      type.validate?.(foreseen.properties, region);
       return { resource, type, ...foreseen };
     } catch (error) {
       const wrong = withDefinitionLine(

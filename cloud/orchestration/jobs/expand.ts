@@ -100,10 +100,10 @@ function levelWithin(
   foreseen: KnownProperties,
   bounds: ExpansionLimits,
 ): ExpansionLevel | undefined {
-  if (type.within === undefined) return undefined;
+  if (type.nestedStack === undefined) return undefined;
   const { properties } =
     foreseen.unknown.size === 0 ? foreseen : knownPropertiesOf(definition, type, resource, byName);
-  const within = nestedContent(content, withSamples(type.within(properties)), resource.name);
+  const within = nestedContent(content, withSamples(type.nestedStack(properties)), resource.name);
   const nested = { ...stack, id: 'None', name: `${stack.name}-${resource.name}` };
   return {
     stack: nested,

@@ -77,7 +77,7 @@ export async function decideUpdate(
   const isChanged = compared.effect !== 'none';
   if (isChanged && !isUndoing && (await type.renews?.(before, properties, target.find)) === true)
     return as('replace', 'An input with replace_on_change has changed');
-  const refusal = isUndoing ? undefined : type.forbids?.(before, properties);
+  const refusal = isUndoing ? undefined : type.updateRefusal?.(before, properties);
   if (isChanged)
     return as('update', Object.keys(drift).length === 0 ? undefined : row.reason, refusal);
   if (status === 'FAILED') return as('update', row.reason);

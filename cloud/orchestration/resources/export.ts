@@ -52,10 +52,10 @@ async function exported(view: StackView): Promise<Readonly<Record<string, unknow
   };
 }
 
-async function resourcesOf({ core, stack, content, things }: StackView) {
-  const around = { core, stack, content, siblings: things };
+async function resourcesOf({ core, stack, content, records }: StackView) {
+  const around = { core, stack, content, siblings: records };
   const all: Record<string, unknown> = {};
-  for (const resource of things.filter(({ isCurrent }) => isCurrent)) {
+  for (const resource of records.filter(({ isCurrent }) => isCurrent)) {
     const { name, row, action, status, state } = resource;
     const nested = await findStack(core, resource.id);
     const within =

@@ -129,9 +129,9 @@ async function resourceOf(
   return { view, resource: resourceIn(view, request) };
 }
 
-function resourceIn({ things }: StackView, request: Request): ResourceRecord {
+function resourceIn({ records }: StackView, request: Request): ResourceRecord {
   const name = parameter(request, 'resource_name');
-  const current = currentOf(things);
+  const current = currentOf(records);
   // A resource can also be addressed by its physical id.
   const resource =
     current.get(name) ?? [...current.values()].find(({ row }) => row.physical_id === name);
@@ -139,14 +139,14 @@ function resourceIn({ things }: StackView, request: Request): ResourceRecord {
   return resource;
 }
 
-function notBegun({ stack, definition, things }: StackView): readonly ResourceDefinition[] {
+function notBegun({ stack, definition, records }: StackView): readonly ResourceDefinition[] {
   if (stack.action === 'DELETE') return [];
-  const current = currentOf(things);
+  const current = currentOf(records);
   return [...definition.resources.values()].filter(({ name }) => !current.has(name));
 }
 
-function usersIn({ things }: StackView, waiting: readonly ResourceDefinition[]) {
-  const all = [...things.filter((one) => one.isCurrent), ...waiting];
+function usersIn({ records }: StackView, waiting: readonly ResourceDefinition[]) {
+  const all = [...records.filter((one) => one.isCurrent), ...waiting];
   const users = dependentsOf(
     new Map(all.map(({ name, requires }) => [name, { requires: new Set(requires) }])),
   );
@@ -164,7 +164,7 @@ async function listed(
   const waiting = notBegun(view);
   const requiredBy = usersIn(view, waiting);
   const values = queryFlag(request, 'with_detail') ? await viewer.screen.values(view) : undefined;
-  for (const resource of currentOf(view.things).values()) {
+  for (const resource of currentOf(view.records).values()) {
     const nested = await findStack(core, resource.id);
     const detail =
       values && chargeResponse(core, await attributesOf(request, { view, values }, resource));
@@ -210,7 +210,7 @@ async function attributesOf(
   { view, values }: { readonly view: StackView; readonly values: StackValues },
   resource: ResourceRecord,
 ) {
-  const { type, thing: live } = values.liveOf(resource.name);
+  const { type, resource: live } = values.liveOf(resource.name);
   const more: Record<string, Value> = {};
   for (const name of request.query.getAll('with_attr'))
     more[name] = (await type.attribute?.(live, name, [])) ?? null;
@@ -243,12 +243,12 @@ async function signal(core: StackCore, request: Request<Readonly<Record<string, 
     throw stackFailure('forbidden-action', { action: 'resource:signal' });
   const details = (request.body ?? {}) as ValueMap;
   const hook = allowed === undefined ? hookToClear(details) : undefined;
-  if (hook === undefined) await deliverSignal(core, { view, thing: resource }, details);
+  if (hook === undefined) await deliverSignal(core, { view, resource }, details);
   // The hook may be on a replaced resource of the same name.
   else
     await clearHook(
       core,
-      view.things.filter(({ name }) => name === resource.name),
+      view.records.filter(({ name }) => name === resource.name),
       hook,
     );
   return { body: null };

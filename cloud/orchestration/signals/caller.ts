@@ -9,7 +9,7 @@ import { findStack, type StackView, viewOf } from '../stacks/view.ts';
 
 export interface SignalTarget {
   readonly view: StackView;
-  readonly thing: ResourceRecord;
+  readonly resource: ResourceRecord;
 }
 
 /** Returns the token's resource; undefined if the token is invalid or the resource deleted. */
@@ -22,13 +22,13 @@ export async function findSignalTarget(
   const stack = await findStack(core, stackId);
   if (stack === undefined || stack.deleted_at_us !== null) return undefined;
   const view = await viewOf(core, stack);
-  const resource = view.things.find(({ id }) => id === resourceId);
+  const resource = view.records.find(({ id }) => id === resourceId);
   if (resource === undefined) return undefined;
-  const around = { core, stack, siblings: view.things, content: view.content };
+  const around = { core, stack, siblings: view.records, content: view.content };
   const expected = Buffer.from(new LiveResource(resource, around, {}).signalling().token);
   const actual = Buffer.from(token);
   if (expected.length !== actual.length || !timingSafeEqual(expected, actual)) return undefined;
-  return { view, thing: resource };
+  return { view, resource };
 }
 
 /** Returns a function that builds signal URLs, which need no other credential. It caches stacks. */
@@ -44,9 +44,9 @@ export function signalUrls(core: StackCore): (resourceId: string) => Promise<str
     const loading = views.get(row.stack_id) ?? loadView(row.stack_id);
     views.set(row.stack_id, loading);
     const view = await loading;
-    const resource = view?.things.find(({ id }) => id === resourceId);
+    const resource = view?.records.find(({ id }) => id === resourceId);
     if (view === undefined || resource === undefined) return undefined;
-    const { stack, things: siblings, content } = view;
+    const { stack, records: siblings, content } = view;
     const { token } = new LiveResource(
       resource,
       { core, stack, siblings, content },
@@ -62,7 +62,7 @@ export async function signalCaller(
 ): Promise<StackCaller | undefined> {
   const signalled = await findSignalTarget(core, token);
   if (signalled === undefined) return undefined;
-  const { id: resourceId } = signalled.thing;
+  const { id: resourceId } = signalled.resource;
   const { id: stackId, project_id: projectId } = signalled.view.stack;
   const userId = `signal-${resourceId}`;
   return {

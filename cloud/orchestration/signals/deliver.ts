@@ -23,7 +23,7 @@ const signalBytesMax = 4 * 2 ** 20;
 
 export async function deliverSignal(
   core: StackCore,
-  { view, thing: resource }: SignalTarget,
+  { view, resource }: SignalTarget,
   details: Value,
 ): Promise<void> {
   refuseDeep(details);
@@ -31,7 +31,7 @@ export async function deliverSignal(
     { type: resource.row.type, standsFor: resource.row.stands_for },
     view.content.files,
   );
-  if (type.isScaling === true) return await scaleBy(core, { view, thing: resource }, details);
+  if (type.isScaling === true) return await scaleBy(core, { view, resource }, details);
   if (type.isDeployment === true) return await deliverDeployment(core, resource, details);
   const receive = type.signal;
   if (receive === undefined)

@@ -52,7 +52,7 @@ outputs:
     );
     const listed = (await cloud.call('member', 'GET', '/software_deployments')).body;
     const [{ server_id: serverId, id }] = listed.software_deployments;
-    const userData = String(cloud.services.things.get(`/servers/${serverId}`)?.user_data);
+    const userData = String(cloud.services.resources.get(`/servers/${serverId}`)?.user_data);
     const script = Buffer.from(userData, 'base64').toString();
     expect(script).toContain('169.254.169.254/openstack/latest/deployments.json');
     expect(script).toContain('#!/bin/sh');
@@ -192,7 +192,8 @@ outputs:
     await until(async () => expect([await runSchedules(), await size()]).toEqual(['idle', 2]));
     // A member that is no longer listed drains for a while before it is deleted.
     const nets = () =>
-      [...cloud.services.things.keys()].filter((path) => path.startsWith('/v2.0/networks/')).length;
+      [...cloud.services.resources.keys()].filter((path) => path.startsWith('/v2.0/networks/'))
+        .length;
     const before = nets();
     await until(async () => expect([await runSchedules(), nets()]).toEqual(['idle', before - 1]));
   });
@@ -352,7 +353,7 @@ resources:
     };
     await cloud.call('member', 'POST', '/stacks', { stack_name: 'cfn', template });
     const web = async () =>
-      [...cloud.services.things.values()].find(({ user_data: data }) =>
+      [...cloud.services.resources.values()].find(({ user_data: data }) =>
         Buffer.from(String(data), 'base64').toString().includes('tell http'),
       );
     await until(async () =>

@@ -43,7 +43,7 @@ const scheduledKey = 'scheduled_at_ms';
 
 export async function scaleBy(
   core: StackCore,
-  { view, thing: resource }: SignalTarget,
+  { view, resource }: SignalTarget,
   details: Value,
 ): Promise<void> {
   // A restored group's member list may be stale, so scaling could delete or duplicate servers.
@@ -66,7 +66,7 @@ export async function scaleBy(
 /** Runs once per scheduled time, across processes. False while the group is being changed. */
 export async function scaleOnSchedule(
   core: StackCore,
-  { view, thing: resource }: SignalTarget,
+  { view, resource }: SignalTarget,
   timeMs: number,
 ): Promise<boolean> {
   const priced = await memberPrice(view, groupOf(view, resource));
@@ -89,7 +89,7 @@ export function propertiesOf({ row, state }: ResourceRecord): ValueMap {
 
 function groupOf(view: StackView, policy: ResourceRecord): ResourceRecord {
   const named = textOf(at(propertiesOf(policy), 'auto_scaling_group_id') ?? '');
-  const known = view.things.find(({ isCurrent, row }) => isCurrent && row.physical_id === named);
+  const known = view.records.find(({ isCurrent, row }) => isCurrent && row.physical_id === named);
   if (known === undefined) throw notFound('Resource', named);
   return known;
 }
@@ -223,7 +223,7 @@ async function reviseGroup(
 
 export async function removeDrainedMembers(
   core: StackCore,
-  { view, thing: resource }: SignalTarget,
+  { view, resource }: SignalTarget,
   nowMs: number,
 ): Promise<void> {
   await core.change(async (tx) => {

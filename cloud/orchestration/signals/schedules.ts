@@ -97,10 +97,8 @@ async function withResource<T>(
 ): Promise<T | undefined> {
   const stack = await findStack(core, stackId);
   const view = stack && (await viewOf(core, stack));
-  const resource = view?.things.find((one) => one.id === id);
-  return view === undefined || resource === undefined
-    ? undefined
-    : await work({ view, thing: resource });
+  const resource = view?.records.find((one) => one.id === id);
+  return view === undefined || resource === undefined ? undefined : await work({ view, resource });
 }
 
 async function scheduleIn(core: StackCore, id: string): Promise<Schedule | undefined> {

@@ -27,5 +27,5 @@ export async function recordSignal(
 
 export async function wakeStack(core: StackCore, tx: Tx, id: string): Promise<void> {
   const stack = await findRow(tx, 'stack', { id }, ['operation_id']);
-  if (stack?.operation_id) await core.operations.hasten(stack.operation_id, tx);
+  if (stack?.operation_id) await core.operations.wakeOperation(stack.operation_id, tx);
 }

@@ -105,7 +105,7 @@ export class LiveResource implements Resource {
     return Buffer.from(hkdfSync('sha256', this.secret, '', `${this.id}/${purpose}`, count));
   }
 
-  async ask(request: ServiceRequest): Promise<ValueMap | undefined> {
+  async request(request: ServiceRequest): Promise<ValueMap | undefined> {
     const { row } = this.record;
     const caller = { key: `${this.id}.${row.action}.${row.revision}`, token: () => this.token() };
     const send = (one: ServiceRequest) => sendServiceRequest(this.around.core, caller, one);
@@ -114,15 +114,15 @@ export class LiveResource implements Resource {
   }
 
   get(service: Service, path: string) {
-    return this.ask({ service, method: 'GET', path });
+    return this.request({ service, method: 'GET', path });
   }
 
   put(service: Service, path: string, body: unknown) {
-    return this.ask({ service, method: 'PUT', path, body });
+    return this.request({ service, method: 'PUT', path, body });
   }
 
   delete(service: Service, path: string) {
-    return this.ask({ service, method: 'DELETE', path });
+    return this.request({ service, method: 'DELETE', path });
   }
 
   private async token(): Promise<string> {
@@ -193,7 +193,7 @@ export class LiveResource implements Resource {
       .filter(({ id, row }) => id !== this.id && row.physical_id === physicalId)
       .map(({ row, state }) => ({
         type: row.stands_for,
-        isGoing: row.action === 'DELETE',
+        isDeleting: row.action === 'DELETE',
         properties: state.applied ?? state.wanted,
         data: state.data,
         metadata: state.metadata,

@@ -86,7 +86,7 @@ export function nestedStacks(
         content: { ...content, ...undoing, ...(spec.cleansUp === true ? {} : { defers }) },
       });
     },
-    makeRoom: async () => {
+    freeCapacity: async () => {
       const nested = await findStack(core, id);
       if (defers === 'always' || nested?.has_leftovers !== 1) return false;
       const content = persistentContent(await contentOf(core, id, nested.settled));
@@ -150,7 +150,7 @@ export function nestedStacks(
       const { view, values: all } = await values();
       const isCreated = ({ action, status }: ResourceRecord) =>
         action !== 'CREATE' || status === 'COMPLETE';
-      const names = view.things
+      const names = view.records
         .filter((one) => view.definition.resources.has(one.name))
         .filter((one) => one.isCurrent && (only === undefined || isCreated(one)))
         .map((one) => one.name);

@@ -23,7 +23,7 @@ export const propertiesPath = (name: string): Path => ['resources', name, 'prope
 
 /** Fails with the template path of the error. Call it, like `foresee`, only within a job. */
 export function validateProperties(
-  type: Pick<ResourceType, 'properties' | 'anyProperty' | 'refuses' | 'afford'>,
+  type: Pick<ResourceType, 'properties' | 'anyProperty' | 'propertyConflict' | 'charge'>,
   { name }: Pick<ResourceDefinition, 'name'>,
   input: ValueMap,
   unknown: ReadonlySet<string> = new Set(),
@@ -31,10 +31,10 @@ export function validateProperties(
   if (type.anyProperty === true) return input;
   const path = propertiesPath(name);
   const properties = readProperties(type.properties, input, path, unknown);
-  const why = unknown.size === 0 ? type.refuses?.(properties) : undefined;
+  const why = unknown.size === 0 ? type.propertyConflict?.(properties) : undefined;
   if (why !== undefined) throw withErrorPath(problem(why), ['resources', name]);
   try {
-    type.afford?.(properties);
+    type.charge?.(properties);
   } catch (error) {
     throw withErrorPath(error, ['resources', name]);
   }

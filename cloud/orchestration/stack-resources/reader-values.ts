@@ -13,8 +13,8 @@ export class ReaderValues extends StackValues {
   }
 
   protected override newLive(name: string): TypedResource {
-    const { thing: resource, type } = super.newLive(name);
-    return { thing: resource, type: withoutSecrets(type, this.isOpaque) };
+    const { resource, type } = super.newLive(name);
+    return { resource, type: withoutSecrets(type, this.isOpaque) };
   }
 
   protected override within(nested: StackView): StackValues {

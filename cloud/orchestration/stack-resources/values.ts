@@ -17,7 +17,7 @@ import type { ResourceRecord } from './state.ts';
 import { typeOf } from './types.ts';
 
 export interface TypedResource {
-  readonly thing: LiveResource;
+  readonly resource: LiveResource;
   readonly type: ResourceType;
 }
 
@@ -42,7 +42,7 @@ export class StackValues {
         ? async () => token
         : (token ?? (() => tokenFor(view.core, authorOf(view), view.stack)));
     this.willChange = willChange;
-    this.current = currentOf(view.things);
+    this.current = currentOf(view.records);
   }
 
   /** A plan passes its own `definition`. */
@@ -101,7 +101,7 @@ export class StackValues {
     const around = {
       core: this.view.core,
       stack: this.view.stack,
-      siblings: this.view.things,
+      siblings: this.view.records,
       content: this.view.content,
       evaluation: { token: this.token, within: (nested: StackView) => this.within(nested) },
     };
@@ -110,7 +110,7 @@ export class StackValues {
       { type: record.row.type, standsFor: record.row.stands_for },
       this.view.content.files,
     );
-    return { type, thing: new LiveResource(record, around, properties) };
+    return { type, resource: new LiveResource(record, around, properties) };
   }
 
   protected within(nested: StackView): StackValues {
@@ -118,12 +118,12 @@ export class StackValues {
   }
 
   reference(name: string): Value {
-    const { type, thing: resource } = this.liveOf(name);
+    const { type, resource } = this.liveOf(name);
     return type.reference === undefined ? (resource.physicalId ?? null) : type.reference(resource);
   }
 
   async attribute(name: string, path: readonly Value[]): Promise<Value> {
-    const { type, thing: resource } = this.liveOf(name);
+    const { type, resource } = this.liveOf(name);
     const [first, ...rest] = path;
     // Only group types use the rest of the path.
     const key = JSON.stringify([name, type.anyAttribute === true ? path : path.slice(0, 1)]);

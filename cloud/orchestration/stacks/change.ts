@@ -167,7 +167,7 @@ export const canRollBack = ({ action, committed, wanted }: StackRow): boolean =>
 
 async function awake(core: StackCore, tx: Tx, stack: StackRow): Promise<string> {
   if (stack.operation_id === null) return await startConverging(core.operations, tx, stack);
-  await core.operations.hasten(stack.operation_id, tx);
+  await core.operations.wakeOperation(stack.operation_id, tx);
   return stack.operation_id;
 }
 

@@ -34,14 +34,14 @@ export async function explainStack(view: StackView): Promise<Explanation> {
 }
 
 async function within(view: StackView, prefix: string): Promise<PendingResource[]> {
-  const { core, stack, definition, things } = view;
-  const current = currentOf(things);
+  const { core, stack, definition, records } = view;
+  const current = currentOf(records);
   const isReady = (name: string) => {
     const resource = current.get(name);
     return resource?.status === 'COMPLETE' && resource.revision === stack.wanted;
   };
   const all: PendingResource[] = [];
-  const begun = [...current.values(), ...things.filter((one) => !one.isCurrent)].filter(
+  const begun = [...current.values(), ...records.filter((one) => !one.isCurrent)].filter(
     (one) => one.status !== 'COMPLETE',
   );
   for (const resource of begun) all.push(...(await explained(core, resource, prefix)));
@@ -62,7 +62,7 @@ async function within(view: StackView, prefix: string): Promise<PendingResource[
       reason: undefined,
     });
   }
-  const obsolete = obsoleteResources(definition.resources, things).filter(
+  const obsolete = obsoleteResources(definition.resources, records).filter(
     (one) => !begun.includes(one),
   );
   const goes = { state: 'goes', waitsFor: [], forSeconds: undefined, reason: undefined } as const;

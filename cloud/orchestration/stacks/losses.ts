@@ -60,7 +60,7 @@ export async function nestedLosses(view: StackView, resource: ResourceRecord): P
   const nested = await nestedView(view, resource);
   if (nested === undefined) return [];
   const losses: DataLoss[] = [];
-  for (const one of nested.things) losses.push(...(await lossesOfDeletion(nested, one)));
+  for (const one of nested.records) losses.push(...(await lossesOfDeletion(nested, one)));
   return prefixedLosses(resource.name, losses);
 }
 
@@ -71,9 +71,9 @@ export async function cleanupLosses(
 ): Promise<DataLoss[]> {
   const nested = await nestedView(view, resource);
   if (nested?.stack.has_leftovers !== 1) return [];
-  const obsolete = new Set(obsoleteResources(nested.definition.resources, nested.things));
+  const obsolete = new Set(obsoleteResources(nested.definition.resources, nested.records));
   const losses: DataLoss[] = [];
-  for (const one of nested.things)
+  for (const one of nested.records)
     losses.push(...(await (obsolete.has(one) ? lossesOfDeletion : cleanupLosses)(nested, one)));
   return prefixedLosses(resource.name, losses);
 }

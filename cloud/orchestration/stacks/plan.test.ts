@@ -159,5 +159,5 @@ test('an update has exactly the effects that its plan lists', {
   });
   // Shrinking a failure would take as long again.
   await fc.assert(property, { numRuns: pairs, endOnFailure: true });
-  expect([...cloud.services.things.keys()].filter((one) => /-\d+$/.test(one))).toEqual([]);
+  expect([...cloud.services.resources.keys()].filter((one) => /-\d+$/.test(one))).toEqual([]);
 });

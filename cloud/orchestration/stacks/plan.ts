@@ -69,13 +69,19 @@ export async function planChanges(
   const returning = new Map<string, ResourceRecord>();
   const valuesNow = () => {
     const back = [...returning.values()].map((one) => withChange(one, { is_current: 1 }));
-    return new StackValues({ ...view, things: [...view.things, ...back] }, token, (name, what) => {
-      const { effect, changes = [] } = planned.get(name) ?? {};
-      if (returning.has(name)) return what === 'attribute' && changes.length > 0;
-      return (
-        effect === 'create' || effect === 'replace' || (what === 'attribute' && effect === 'update')
-      );
-    });
+    return new StackValues(
+      { ...view, records: [...view.records, ...back] },
+      token,
+      (name, what) => {
+        const { effect, changes = [] } = planned.get(name) ?? {};
+        if (returning.has(name)) return what === 'attribute' && changes.length > 0;
+        return (
+          effect === 'create' ||
+          effect === 'replace' ||
+          (what === 'attribute' && effect === 'update')
+        );
+      },
+    );
   };
   let values = valuesNow();
   for (const resource of inOrder(definition)) {
@@ -86,7 +92,7 @@ export async function planChanges(
     values = valuesNow();
   }
   const all = [...planned.values()];
-  for (const resource of view.things) {
+  for (const resource of view.records) {
     const stays = resource.isCurrent
       ? planned.has(resource.name)
       : returning.get(resource.name)?.id === resource.id;
@@ -129,7 +135,7 @@ async function plan(
 ): Promise<{ readonly change: PlannedChange; readonly chosen?: ResourceRecord }> {
   const { view, definition, content } = planning;
   const { name, standsFor } = resource;
-  const current = currentOf(view.things).get(name);
+  const current = currentOf(view.records).get(name);
   const identity = { name, type: resource.type, physicalId: current?.row.physical_id ?? null };
   const harmless = { ...identity, changes: [], reason: undefined, refusal: undefined, losses: [] };
   try {
@@ -151,7 +157,7 @@ async function plan(
       surroundings: planning.surroundings,
       converges: content.converge === true,
     });
-    const { thing: record, judged } = choice;
+    const { resource: record, judged } = choice;
     const { effect, changes, reason } = judged;
     const change = {
       ...identity,
@@ -192,7 +198,7 @@ type Harm = Pick<PlannedChange, 'losses' | 'refusal'>;
 
 async function harmOf(planning: Planning, choice: Choice, foreseen: Foreseen): Promise<Harm> {
   const { view } = planning;
-  const { thing: resource, judged } = choice;
+  const { resource, judged } = choice;
   const { effect, changes, refusal, reason } = judged;
   const { type, after } = foreseen;
   const known = changes.filter((one) => one.after !== undefined);
@@ -225,13 +231,15 @@ async function harmWithin(
   resource: ResourceRecord,
   { type, after, unknown }: Foreseen,
 ): Promise<Harm> {
-  const { core, stack, things: siblings } = view;
+  const { core, stack, records: siblings } = view;
   const nested = await nestedView(view, resource);
   if (nested === undefined) return { refusal: undefined, losses: [] };
   const around = { core, stack, siblings, content, token };
   const live = new LiveResource(resource, around, after, resource.state.applied ?? {});
   const spec =
-    unknown.size > 0 ? undefined : ((await type.withinAfter?.(live)) ?? type.within?.(after));
+    unknown.size > 0
+      ? undefined
+      : ((await type.nestedStackAfterUpdate?.(live)) ?? type.nestedStack?.(after));
   if (spec === undefined)
     return { refusal: undefined, losses: uncertainLosses(await nestedLosses(view, resource)) };
   try {

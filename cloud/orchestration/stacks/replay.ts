@@ -88,7 +88,7 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
     watched.push({ ...one, load });
   }
 
-  const current = view.things.find((one) => one.isCurrent && one.name === name);
+  const current = view.records.find((one) => one.isCurrent && one.name === name);
   const price = current && (await priceOf(core, current));
   const members = current && membersIn(current.state.data)?.names.length;
   const group = propertiesOf(groupDefinition);

@@ -37,19 +37,21 @@ test("restoring a snapshot restores the data of the stack's servers and volumes"
   const now = (await cloud.call('member', 'GET', `${path}/resources`)).body.resources;
   const physical = (name: string): string =>
     now.find((one: { resource_name: string }) => one.resource_name === name).physical_resource_id;
-  const { things } = cloud.services;
-  expect(things.get(`/v2.0/networks/${physical('net')}`)?.name).toBe('before');
-  expect(things.get(`/servers/${server.resource_id}`)?.imageRef).toBe(image);
-  expect(things.get(`/volumes/${physical('disk')}`)?.backup_id).toBe(disk.resource_data.backup_id);
+  const { resources } = cloud.services;
+  expect(resources.get(`/v2.0/networks/${physical('net')}`)?.name).toBe('before');
+  expect(resources.get(`/servers/${server.resource_id}`)?.imageRef).toBe(image);
+  expect(resources.get(`/volumes/${physical('disk')}`)?.backup_id).toBe(
+    disk.resource_data.backup_id,
+  );
   expect(cloud.services.retired).toEqual([`/volumes/${disk.resource_id}`]);
   // The server now has the snapshot's image, and an unchanged template does not rebuild it.
   await cloud.call('member', 'PATCH', path, {});
   await cloud.settled('kept');
-  expect(things.get(`/servers/${server.resource_id}`)?.imageRef).toBe(image);
+  expect(resources.get(`/servers/${server.resource_id}`)?.imageRef).toBe(image);
   await cloud.call('member', 'POST', `${path}/snapshots`);
   await cloud.settled('kept');
   expect((await cloud.call('member', 'DELETE', `${path}/snapshots/${id}`)).status).toBe(204);
-  expect(things.has(`/v2/images/${image}`)).toBe(false);
+  expect(resources.has(`/v2/images/${image}`)).toBe(false);
   const last = template('after').replace('{size: 1}}', '{size: 1}, deletion_policy: Snapshot}');
   await cloud.call('member', 'PUT', path, { template: last });
   await cloud.settled('kept');
@@ -57,11 +59,11 @@ test("restoring a snapshot restores the data of the stack's servers and volumes"
   await until(async () =>
     expect((await cloud.call('member', 'GET', '/stacks/kept')).status).toBe(404),
   );
-  const left = [...things.keys()].filter((one) =>
+  const left = [...resources.keys()].filter((one) =>
     /^\/(v2\/images|backups|volumes)\/.*-\d+$/.test(one),
   );
   // The disk that the restore erased stays restorable. The deletion policy made the backup.
-  expect(left.map((one) => [one.split('-')[0], things.get(one)?.name])).toEqual([
+  expect(left.map((one) => [one.split('-')[0], resources.get(one)?.name])).toEqual([
     ['/v2/images/image', expect.stringMatching(/^kept-server-.*-before-rebuild$/)],
     ['/backups/backup', expect.stringMatching(/^kept-disk-/)],
   ]);

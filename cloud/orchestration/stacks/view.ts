@@ -15,7 +15,7 @@ export interface StackView {
   readonly definition: StackDefinition;
   /** A hash of the files and environment that nested stacks inherit. */
   readonly surroundings: string;
-  readonly things: readonly ResourceRecord[];
+  readonly records: readonly ResourceRecord[];
 }
 
 export const findStack = (
@@ -58,5 +58,5 @@ export async function viewOf(core: StackCore, stack: StackRow): Promise<StackVie
   ]);
   const types = rows.map((row) => row.stands_for);
   await loadTemplateTypes({ core, stack }, current.content.files, types);
-  return { core, ...current, things: rows.map((row) => openResource(core.sealer, row)) };
+  return { core, ...current, records: rows.map((row) => openResource(core.sealer, row)) };
 }

@@ -6,7 +6,7 @@ import { at, isMap, mapsIn, type Value, type ValueMap } from '../template/value.
 export interface MemoryServices {
   readonly call: CallService;
   readonly delegations: MemoryDelegations;
-  readonly things: Map<string, ValueMap>;
+  readonly resources: Map<string, ValueMap>;
   /** Requests that changed something, in order. */
   readonly changes: readonly string[];
   /** The text that the object store returns for a template or a file. */
@@ -39,7 +39,7 @@ function portsOf(server: ValueMap): string[] {
 }
 
 export function memoryServices(observe?: (call: ServiceCall) => void): MemoryServices {
-  const things = new Map<string, ValueMap>(known);
+  const resources = new Map<string, ValueMap>(known);
   const answers = new Map<string, ServiceReply>();
   const changes: string[] = [];
   const refusals = new Map<string, ServiceReply>();
@@ -54,8 +54,8 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
   const attach = (path: string | undefined, { volumeId }: ValueMap): void => {
     const [, , server = ''] = path?.split('/') ?? [];
     const volumePath = `/volumes/${volumeId}`;
-    things.set(volumePath, {
-      ...things.get(volumePath),
+    resources.set(volumePath, {
+      ...resources.get(volumePath),
       status: path === undefined ? 'available' : 'in-use',
       attachments: path === undefined ? [] : [{ server_id: server }],
     });
@@ -67,7 +67,7 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
       refusals.delete(path);
       return refused;
     }
-    const used = [...things.keys()].filter((one) => one.startsWith(`${path}/`)).length;
+    const used = [...resources.keys()].filter((one) => one.startsWith(`${path}/`)).length;
     if (used >= (services.quotas.get(path) ?? Infinity))
       return reply(403, { error: { message: 'Quota exceeded' } });
     const [entity, fields] = Object.entries(body).find(([, value]) => isMap(value)) ?? [
@@ -79,16 +79,16 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
       entity === 'keypair' && isMap(fields) ? String(at(fields, 'name')) : `${entity}-${++count}`;
     if (path === '/servers' && isMap(fields)) {
       const ports = portsOf(fields);
-      const taken = ports.find((port) => at(things.get(port) ?? {}, 'device_id') !== undefined);
+      const taken = ports.find((port) => at(resources.get(port) ?? {}, 'device_id') !== undefined);
       if (taken !== undefined)
         return reply(409, { error: { message: `${taken} is still in use` } });
-      for (const port of ports) things.set(port, { ...things.get(port), device_id: id });
+      for (const port of ports) resources.set(port, { ...resources.get(port), device_id: id });
     }
     const born =
       path === '/servers'
         ? { status: 'BUILD', 'OS-EXT-STS:task_state': 'spawning', addresses: {} }
         : { status: 'available' };
-    things.set(`${path}/${id}`, { ...(isMap(fields) ? fields : {}), ...born, id });
+    resources.set(`${path}/${id}`, { ...(isMap(fields) ? fields : {}), ...born, id });
     if (entity === 'volumeAttachment' && isMap(fields)) attach(path, fields);
     changes.push(`POST ${path}/${id}`);
     return reply(201, { [entity]: { id } });
@@ -97,11 +97,12 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
   const act = (path: string, body: ValueMap): ServiceReply => {
     const { createImage: imageRequest, rebuild, addTenantAccess: lent } = body;
     const server = path.replace(/\/action$/, '');
-    if (isMap(rebuild)) things.set(server, { ...things.get(server), ...rebuild });
-    if (isMap(lent)) things.set(server, { ...things.get(server), lent_to: lent.tenant ?? null });
+    if (isMap(rebuild)) resources.set(server, { ...resources.get(server), ...rebuild });
+    if (isMap(lent))
+      resources.set(server, { ...resources.get(server), lent_to: lent.tenant ?? null });
     if (!isMap(imageRequest)) return reply(202);
     const id = `image-${++count}`;
-    things.set(`/v2/images/${id}`, { ...imageRequest, id, status: 'active' });
+    resources.set(`/v2/images/${id}`, { ...imageRequest, id, status: 'active' });
     changes.push(`POST /v2/images/${id}`);
     return reply(202, { image_id: id });
   };
@@ -112,18 +113,22 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
     if (answer !== undefined) return answer;
     if (path === '/v1/secrets') {
       const id = `secret-${++count}`;
-      things.set(`${path}/${id}`, { ...(isMap(call.body) ? call.body : {}), id });
+      resources.set(`${path}/${id}`, { ...(isMap(call.body) ? call.body : {}), id });
       return reply(201, { secret_ref: `http://keys${path}/${id}` });
     }
     if (path === '/v2/images') {
       const id = `image-${++count}`;
-      things.set(`${path}/${id}`, { ...(isMap(call.body) ? call.body : {}), id, status: 'queued' });
+      resources.set(`${path}/${id}`, {
+        ...(isMap(call.body) ? call.body : {}),
+        id,
+        status: 'queued',
+      });
       answers.set(`${path} ${key}`, reply(201, { id }));
       return reply(201, { id });
     }
     const [, image] = /^(\/v2\/images\/.*)\/import$/.exec(path) ?? [];
     if (image !== undefined) {
-      things.set(image, { ...things.get(image), status: 'active' });
+      resources.set(image, { ...resources.get(image), status: 'active' });
       return reply(202);
     }
     const response = /\/(action|os-extra_specs)$/.test(path)
@@ -134,14 +139,14 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
   };
 
   const show = (path: string): ServiceReply => {
-    const resource = things.get(path);
+    const resource = resources.get(path);
     const [, collection = ''] = /\/([^/]+)\/[^/]+$/.exec(path) ?? [];
     if (resource === undefined) return reply(404, { error: { message: 'nothing there' } });
     // A server finishes building after its first GET.
     if (at(resource, 'status') === 'BUILD') {
       const status = services.errors > 0 ? 'ERROR' : 'ACTIVE';
       if (status === 'ERROR') services.errors--;
-      things.set(path, { ...resource, status, 'OS-EXT-STS:task_state': null });
+      resources.set(path, { ...resource, status, 'OS-EXT-STS:task_state': null });
     }
     return reply(
       200,
@@ -156,7 +161,7 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
       .slice(path.lastIndexOf('/') + 1)
       .replace(/^os-/, '')
       .replaceAll('-', '_');
-    const matching = [...things].filter(
+    const matching = [...resources].filter(
       ([one, resource]) =>
         one.startsWith(`${path}/`) &&
         [...query].every(([key, value]) =>
@@ -168,10 +173,10 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
     return reply(200, { [name]: matching.map(([, resource]) => resource) });
   };
 
-  const exists = (path: string) => things.has(path);
+  const exists = (path: string) => resources.has(path);
   const services: MemoryServices = {
     delegations: memoryDelegations(),
-    things,
+    resources,
     changes,
     retired: [],
     quotas: new Map(),
@@ -185,39 +190,39 @@ export function memoryServices(observe?: (call: ServiceCall) => void): MemorySer
       const [path = '', query = ''] = call.path.replace(/\/detail$/, '').split('?', 2);
       if (call.method === 'POST') return post(call, path);
       if (call.headers.accept !== undefined)
-        return reply(200, at(things.get(path.replace(/\/payload$/, '')) ?? {}, 'payload') ?? '');
+        return reply(200, at(resources.get(path.replace(/\/payload$/, '')) ?? {}, 'payload') ?? '');
       if (call.method === 'GET')
         return query !== '' || (!exists(path) && /s$/.test(path))
           ? list(path, new URLSearchParams(query))
           : show(path);
-      const resource = things.get(path);
+      const resource = resources.get(path);
       const [, plugged] = /^\/servers\/[^/]+\/os-interface\/(.+)$/.exec(path) ?? [];
       if (call.method === 'DELETE' && plugged !== undefined) {
-        const { device_id: _, ...port } = things.get(`/v2.0/ports/${plugged}`) ?? {};
-        things.set(`/v2.0/ports/${plugged}`, port);
+        const { device_id: _, ...port } = resources.get(`/v2.0/ports/${plugged}`) ?? {};
+        resources.set(`/v2.0/ports/${plugged}`, port);
         return reply(202);
       }
       const [, volumeId] = /^\/servers\/[^/]+\/os-volume_attachments\/(.+)$/.exec(path) ?? [];
       if (call.method === 'DELETE' && volumeId !== undefined) {
-        for (const [one, { volumeId: own }] of things)
-          if (one.startsWith(path.replace(volumeId, '')) && own === volumeId) things.delete(one);
+        for (const [one, { volumeId: own }] of resources)
+          if (one.startsWith(path.replace(volumeId, '')) && own === volumeId) resources.delete(one);
         attach(undefined, { volumeId });
         return reply(202);
       }
       if (call.method === 'DELETE') {
         if (resource === undefined) return reply(404);
-        things.delete(path);
+        resources.delete(path);
         if (query.startsWith('retire_for=')) services.retired.push(path);
         // Deleting a security group deletes its rules.
-        for (const [one, { security_group_id: group }] of things)
-          if (path === `/v2.0/security-groups/${group}`) things.delete(one);
-        for (const [port, { device_id: device, ...rest }] of things)
-          if (device !== undefined && path === `/servers/${device}`) things.set(port, rest);
+        for (const [one, { security_group_id: group }] of resources)
+          if (path === `/v2.0/security-groups/${group}`) resources.delete(one);
+        for (const [port, { device_id: device, ...rest }] of resources)
+          if (device !== undefined && path === `/servers/${device}`) resources.set(port, rest);
         changes.push(`DELETE ${path}`);
         return reply(204);
       }
       const [, fields] = Object.entries(isMap(call.body) ? call.body : {})[0] ?? [];
-      if (resource !== undefined && isMap(fields)) things.set(path, { ...resource, ...fields });
+      if (resource !== undefined && isMap(fields)) resources.set(path, { ...resource, ...fields });
       changes.push(`PUT ${path}`);
       return reply(200);
     },

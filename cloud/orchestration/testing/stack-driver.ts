@@ -47,7 +47,7 @@ export class StackDriver {
   }
 
   async update(resources: Json, more: Json = {}): Promise<string> {
-    await this.ask('PUT', '', { template: hot(resources), disable_rollback: true, ...more });
+    await this.request('PUT', '', { template: hot(resources), disable_rollback: true, ...more });
     return await this.status();
   }
 
@@ -56,27 +56,27 @@ export class StackDriver {
   }
 
   async act(action: string): Promise<string> {
-    await this.ask('POST', '/actions', { [action]: null });
+    await this.request('POST', '/actions', { [action]: null });
     return await this.status();
   }
 
   async remove(): Promise<string> {
-    await this.ask('DELETE', '');
+    await this.request('DELETE', '');
     return await this.status();
   }
 
-  ask(method: Parameters<CallStacks>[0], below: string, body?: Json): Promise<Parsed> {
+  request(method: Parameters<CallStacks>[0], below: string, body?: Json): Promise<Parsed> {
     return this.call(method, this.path + below, body);
   }
 
   async plan(resources: Json, more: Json = {}): Promise<Parsed[]> {
-    const answer = await this.ask('PUT', '/preview', { template: hot(resources), ...more });
+    const answer = await this.request('PUT', '/preview', { template: hot(resources), ...more });
     return Object.values(answer.resource_changes).flat();
   }
 
   /** Physical ids by name. Names in nested stacks are prefixed with their parent resource. */
   async ids(): Promise<Parsed> {
-    const { resources } = await this.ask('GET', '/resources?nested_depth=5');
+    const { resources } = await this.request('GET', '/resources?nested_depth=5');
     const nameOf = ({ parent_resource: parent, resource_name: name }: Parsed) =>
       parent === undefined ? name : `${parent}/${name}`;
     return Object.fromEntries(
@@ -88,7 +88,7 @@ export class StackDriver {
   async status(): Promise<string> {
     await this.ended?.(basename(this.path));
     const { stack_status: status, stack_status_reason: reason } = await until(
-      async () => (await this.ask('GET', '?resolve_outputs=false')).stack,
+      async () => (await this.request('GET', '?resolve_outputs=false')).stack,
       (stack) => /(COMPLETE|FAILED)$/.test(stack.stack_status),
     );
     return status.endsWith('FAILED') ? `${status}: ${reason}` : status;

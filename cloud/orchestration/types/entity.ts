@@ -56,7 +56,7 @@ export function entityType(declared: Entity): ResourceType {
   const { name, entity, properties, attributes } = declared;
   const show = async (resource: Resource): Promise<ValueMap | undefined> => {
     if (resource.physicalId === undefined) return undefined;
-    const answer = await resource.ask({
+    const answer = await resource.request({
       ...atService(declared),
       method: 'GET',
       path: `${pathOf(declared, resource)}/${resource.physicalId}`,
@@ -139,7 +139,7 @@ const pathOf = ({ path }: Entity, { properties }: Resource): string =>
 async function create(declared: Entity, resource: Resource): Promise<string> {
   await declared.prepare?.(resource);
   const body = bodyOf(declared, resource.properties, resource);
-  const answer = await resource.ask({
+  const answer = await resource.request({
     ...atService(declared),
     method: 'POST',
     path: pathOf(declared, resource),
@@ -176,7 +176,7 @@ async function update(declared: Entity, resource: Resource): Promise<Progress> {
     ([key, value]) => !isEqual(value, at(before, key) ?? null),
   );
   if (changed.length > 0)
-    await resource.ask({
+    await resource.request({
       ...atService(declared),
       method: declared.change ?? 'PUT',
       path: `${pathOf(declared, resource)}/${id}`,
@@ -195,7 +195,7 @@ async function setTags(
 ): Promise<void> {
   const desired = at(resource.properties, 'tags') ?? [];
   if (declared.hasTagsInBody || isEqual(desired, before)) return;
-  await resource.ask({
+  await resource.request({
     ...atService(declared),
     method: 'PUT',
     path: `${pathOf(declared, resource)}/${id}/tags`,
@@ -207,7 +207,7 @@ async function removeEntity(resource: Resource, declared: Entity): Promise<Progr
   if (resource.physicalId === undefined) return done();
   try {
     await declared.leave?.(resource);
-    await resource.ask({
+    await resource.request({
       ...atService(declared),
       method: 'DELETE',
       path: `${pathOf(declared, resource)}/${resource.physicalId}`,

@@ -55,7 +55,7 @@ export const flavor = entityType({
     });
     const specs = at(resource.properties, 'extra_specs');
     if (isMap(specs) && Object.keys(specs).length > 0)
-      await resource.ask({
+      await resource.request({
         service: 'compute',
         method: 'POST',
         path: `/flavors/${id}/os-extra_specs`,
@@ -66,7 +66,7 @@ export const flavor = entityType({
       await resource.delete('compute', `/flavors/${id}/os-extra_specs/${encodeURIComponent(name)}`);
   },
   attribute: async (resource, name) => {
-    const answer = await resource.ask({
+    const answer = await resource.request({
       service: 'compute',
       method: 'GET',
       path: `/flavors/${resource.physicalId}`,
@@ -104,7 +104,7 @@ async function lend(resource: Resource, lending: Lending): Promise<void> {
     await projectsOf(resource.properties),
   ];
   const changeAccess = async (verb: string, project: string) =>
-    await resource.ask({
+    await resource.request({
       service,
       method: 'POST',
       path,
@@ -166,14 +166,14 @@ async function changeSpecs(resource: Resource, id: string): Promise<void> {
   if (isEqual(specs, resource.before.metadata ?? {})) return;
   const endpoint = { service: 'volume', path: `/types/${id}/extra_specs` } as const;
   if (!isEqual(specs, {}))
-    await resource.ask({
+    await resource.request({
       ...endpoint,
       method: 'POST',
       step: 'specs',
       body: { extra_specs: specs },
     });
   for (const name of removedKeys(resource, 'metadata', specs))
-    await resource.ask({
+    await resource.request({
       ...endpoint,
       method: 'DELETE',
       path: `${endpoint.path}/${encodeURIComponent(name)}`,
@@ -189,7 +189,7 @@ export const volumeType: ResourceType = {
     // Renaming frees the name at once, for a stack that is created again.
     const name = `${textOf(properties.name ?? '').slice(0, 200)}-retired-${id}`;
     const endpoint = { service: 'volume', path: `/types/${id}` } as const;
-    await resource.ask({ ...endpoint, method: 'PUT', body: { volume_type: { name } } });
+    await resource.request({ ...endpoint, method: 'PUT', body: { volume_type: { name } } });
     return done({ expiry: endpoint });
   },
 };
@@ -247,7 +247,7 @@ export const encryptedVolumeType: ResourceType = {
   attributes: {},
   create: async (resource) => {
     if ((await encryption(resource)) === undefined)
-      await resource.ask({
+      await resource.request({
         service: 'volume',
         method: 'POST',
         path: ofType(resource),
@@ -264,7 +264,7 @@ export const encryptedVolumeType: ResourceType = {
     if (resource.physicalId === undefined) return done();
     const endpoint = { service: 'volume', path: `${ofType(resource)}/provider` } as const;
     if (await hasOnlyRestorable(resource, resource.physicalId)) return done({ expiry: endpoint });
-    await resource.ask({ ...endpoint, method: 'DELETE' });
+    await resource.request({ ...endpoint, method: 'DELETE' });
     return done();
   },
   show: encryption,

@@ -54,7 +54,7 @@ async function quotaOf(api: QuotaApi, resource: Resource, project: string) {
 
 async function write(api: QuotaApi, resource: Resource, project: string, limits: ValueMap) {
   const endpoint = { service: api.service, path: `${api.path}/${project}` };
-  await resource.ask({ ...endpoint, method: 'PUT', body: { [api.entity]: limits } });
+  await resource.request({ ...endpoint, method: 'PUT', body: { [api.entity]: limits } });
 }
 
 /** The volume service refuses a limit below what is in use. */
@@ -73,7 +73,7 @@ async function restore(
 ) {
   const others = resource.othersWith(project).filter(({ type }) => type === api.name);
   const managedBy = (isDeleting: boolean) =>
-    others.flatMap((one) => (one.isGoing === isDeleting ? managedIn(one.data) : []));
+    others.flatMap((one) => (one.isDeleting === isDeleting ? managedIn(one.data) : []));
   const released = names.filter((name) => !managedBy(false).includes(name));
   if (released.length === 0) return;
   const former = mapIn(resource.data.former);
@@ -139,7 +139,7 @@ function quotaType(api: QuotaApi): ResourceType {
     create: set,
     update: set,
     reclaim: set,
-    refuses: (values) =>
+    propertyConflict: (values) =>
       Object.keys(limitsOf(values)).length === 0
         ? `At least one of the following properties must be specified: ${api.limits.join(', ')}.`
         : undefined,

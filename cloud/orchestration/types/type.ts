@@ -62,7 +62,7 @@ export interface Resource {
    * Calls a service. Returns undefined if a GET or DELETE gets 404, and otherwise fails with the
    * service's message. A POST takes effect once for each `step` of an action.
    */
-  ask(request: ServiceRequest): Promise<ValueMap | undefined>;
+  request(request: ServiceRequest): Promise<ValueMap | undefined>;
   get(service: Service, path: string): Promise<ValueMap | undefined>;
   put(service: Service, path: string, body: unknown): Promise<ValueMap | undefined>;
   delete(service: Service, path: string): Promise<ValueMap | undefined>;
@@ -81,7 +81,7 @@ export interface Resource {
 export interface Sibling extends Pick<Resource, 'properties' | 'data' | 'metadata'> {
   readonly type: string;
   /** Its deletion has begun, or has failed. */
-  readonly isGoing: boolean;
+  readonly isDeleting: boolean;
 }
 
 export type Removal = 'requested' | 'retired' | 'discarded';
@@ -140,7 +140,7 @@ export interface NestedStacks {
    * After a failed change, starts to delete the resources that earlier changes replaced. Returns
    * false if there are none, or a rollback may need them.
    */
-  makeRoom(): Promise<boolean>;
+  freeCapacity(): Promise<boolean>;
   /** Undefined if it does not exist. */
   state(): Promise<NestedState | undefined>;
   /** Returns all outputs, with null for failed ones, or only the named one, which may fail. */
@@ -257,7 +257,7 @@ export interface ResourceType {
   /** Properties that a failed update with this progress has certainly not changed. */
   untouched?(progress: ValueMap): readonly string[];
   /** Why this change in place is refused, if it is. */
-  forbids?(before: ValueMap, after: ValueMap): string | undefined;
+  updateRefusal?(before: ValueMap, after: ValueMap): string | undefined;
   readonly suspend?: ResourceAction;
   readonly resume?: ResourceAction;
   /**
@@ -280,13 +280,13 @@ export interface ResourceType {
   /** For nested stacks: propagates a suspension, resumption, check or snapshot. */
   visit?(resource: Resource, action: string): Promise<Progress>;
   /** For nested stacks: the stack that these properties describe. */
-  within?(properties: ValueMap): NestedStack;
+  nestedStack?(properties: ValueMap): NestedStack;
   /** The same for an update, if the result also depends on the resource's state. */
-  withinAfter?(resource: Resource): Promise<NestedStack>;
+  nestedStackAfterUpdate?(resource: Resource): Promise<NestedStack>;
   /** Validates the properties before anything is created. */
-  examine?(properties: ValueMap, region: string): void;
+  validate?(properties: ValueMap, region: string): void;
   /** Charges the running job for what actions will build, such as a group's members. */
-  afford?(properties: ValueMap): void;
+  charge?(properties: ValueMap): void;
   /** Takes over an existing physical resource. The default is `check`. */
   readonly adopt?: ResourceAction;
   /** The schema of its `update_policy`, which actions read as `policy`. */
@@ -317,5 +317,5 @@ export interface ResourceType {
   /** Returns the resource's data after a signal, or fails. */
   signal?(data: ValueMap, details: Value): { readonly data: ValueMap; readonly reason: string };
   /** Why these individually valid properties conflict, if they do. */
-  refuses?(properties: ValueMap): string | undefined;
+  propertyConflict?(properties: ValueMap): string | undefined;
 }

@@ -72,7 +72,7 @@ const goes = async (name: string) => {
     expect((await cloud.call('member', 'GET', `/stacks/${name}`)).status).toBe(404),
   );
 };
-const existing = () => [...cloud.services.things.keys()].filter((one) => /-\d+$/.test(one));
+const existing = () => [...cloud.services.resources.keys()].filter((one) => /-\d+$/.test(one));
 
 test('simple resource types are created, updated in place and deleted', async () => {
   const created = await cloud.call('member', 'POST', '/stacks', {
@@ -89,10 +89,10 @@ test('simple resource types are created, updated in place and deleted', async ()
   expect(both).toMatch(
     /^Content-Type: multipart\/mixed; boundary="=+\w+=="\n[\s\S]*#cloud-config\npackages:\n {2}- vim\n[\s\S]*filename="run.sh"\n\n#!\/bin\/sh\n--/,
   );
-  expect([...cloud.services.things.values()]).toContainEqual(
+  expect([...cloud.services.resources.values()]).toContainEqual(
     expect.objectContaining({ ram: 64, lent_to: expect.stringMatching(/^project-\d+$/) }),
   );
-  expect([...cloud.services.things.values()]).toContainEqual(
+  expect([...cloud.services.resources.values()]).toContainEqual(
     expect.objectContaining({
       block_device_mapping_v2: [
         expect.objectContaining({ boot_index: 0, device_name: 'vda' }),
@@ -115,7 +115,7 @@ test('simple resource types are created, updated in place and deleted', async ()
     [],
   );
   await goes('all');
-  expect([...cloud.services.things.keys()].filter((one) => /-\d+$/.test(one))).toEqual([]);
+  expect([...cloud.services.resources.keys()].filter((one) => /-\d+$/.test(one))).toEqual([]);
   expect((await cloud.call('member', 'GET', '/software_configs')).body.software_configs).toEqual(
     [],
   );
@@ -186,7 +186,7 @@ test('AWS::EC2 instances, volumes and addresses are created, updated and deleted
   const { resources } = (await cloud.call('member', 'GET', `${await own('ec2')}/resources`)).body;
   const resource = (path: string, name: string) => {
     const match = resources.find((one: { resource_name: string }) => one.resource_name === name);
-    return cloud.services.things.get(`${path}/${match.physical_resource_id}`);
+    return cloud.services.resources.get(`${path}/${match.physical_resource_id}`);
   };
   const web = resource('/servers', 'Web');
   expect(web).toMatchObject({
@@ -207,7 +207,7 @@ test('AWS::EC2 instances, volumes and addresses are created, updated and deleted
   expect(resource('/v2.0/floatingips', 'Address')).toMatchObject({
     port_id: resource('/v2.0/ports', 'Port')?.id,
   });
-  expect([...cloud.services.things.values()]).toContainEqual(
+  expect([...cloud.services.resources.values()]).toContainEqual(
     expect.objectContaining({ port_range_min: 22, remote_ip_prefix: '10.0.0.0/8' }),
   );
   const changes = cloud.services.changes.length;

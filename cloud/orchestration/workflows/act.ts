@@ -38,10 +38,10 @@ export const passiveActions: ReadonlySet<string> = new Set([
 export const returningKey = 'isReturning';
 
 export interface ResourceActionResult {
-  readonly thing: ResourceRecord;
+  readonly resource: ResourceRecord;
   /** Whether the action has ended, or has new state to store. */
   readonly changed: boolean;
-  readonly gone: boolean;
+  readonly isDeleted: boolean;
   readonly expiry?: Expiry | undefined;
 }
 
@@ -53,9 +53,8 @@ export async function advanceActions(view: StackView): Promise<ResourceActionRes
   });
   const lookups = lookupsFor(view);
   return await Promise.all(
-    view.things.map(async (resource) => {
-      if (resource.status !== 'IN_PROGRESS')
-        return { thing: resource, changed: false, gone: false };
+    view.records.map(async (resource) => {
+      if (resource.status !== 'IN_PROGRESS') return { resource, changed: false, isDeleted: false };
       await gate.enter();
       try {
         return await withBudget(() => act(view, resource, lookups));
@@ -68,9 +67,9 @@ export async function advanceActions(view: StackView): Promise<ResourceActionRes
 
 /** Most ids in properties are the stack's own, and need no lookup. */
 export function lookupsFor(view: StackView): Lookups {
-  const { core, stack, things } = view;
+  const { core, stack, records } = view;
   const caller = { key: '', token: () => tokenFor(core, authorOf(view), stack) };
-  const own = things.flatMap(({ row }) =>
+  const own = records.flatMap(({ row }) =>
     isId.test(row.physical_id ?? '') ? [row.physical_id] : [],
   );
   return new Lookups(
@@ -89,8 +88,9 @@ async function act(
 ): Promise<ResourceActionResult> {
   let live: LiveResource | undefined;
   try {
-    if (hookOf(resource) !== undefined) return { thing: resource, changed: false, gone: false };
-    if (isIdle(resource)) return { thing: withFormerStatus(resource), changed: true, gone: false };
+    if (hookOf(resource) !== undefined) return { resource, changed: false, isDeleted: false };
+    if (isIdle(resource))
+      return { resource: withFormerStatus(resource), changed: true, isDeleted: false };
     if (isPausedAfterAction(resource)) return applyProgress(resource, { done: true });
     live = await liveOf(view, resource, lookups);
     return applyProgress(
@@ -103,9 +103,9 @@ async function act(
     // A service is busy or unreachable: retry until the stack's timeout.
     if (isTransientFailure(error))
       return {
-        thing: known,
+        resource: known,
         changed: known.row.physical_id !== resource.row.physical_id,
-        gone: false,
+        isDeleted: false,
       };
     if (!isFailure(error) || error.kind === 'bug')
       view.core.log.error(
@@ -115,7 +115,11 @@ async function act(
     // The stack does not keep an id that it could not adopt.
     const left =
       resource.action === 'ADOPT' && resource.row.adopted_by !== null ? { physical_id: null } : {};
-    return { thing: failedRecord(withChange(known, left), error), changed: true, gone: false };
+    return {
+      resource: failedRecord(withChange(known, left), error),
+      changed: true,
+      isDeleted: false,
+    };
   }
 }
 
@@ -163,7 +167,7 @@ export async function liveOf(
   const unsure = propertiesToReapply(state.progress);
   const applied = Object.entries((row.action === 'UPDATE' ? state.applied : null) ?? {});
   const before = await allNamed(applied.filter(([name]) => !unsure.includes(name)));
-  const { core, stack, things: siblings, content } = view;
+  const { core, stack, records: siblings, content } = view;
   const properties = await allNamed(Object.entries(desired));
   return new LiveResource(record, { core, stack, siblings, content }, properties, before);
 }
@@ -258,7 +262,7 @@ function advanced(resource: ResourceRecord, progress: Progress): ResourceActionR
     const next = withChange(resource, physical, more);
     const hook = hookOf(next);
     const paused = hook === undefined ? {} : { reason: pausedReason(row.action, hook) };
-    return { thing: withChange(next, paused), changed, gone: false };
+    return { resource: withChange(next, paused), changed, isDeleted: false };
   }
   const { drift = {} } = progress;
   const names = Object.keys(drift);
@@ -266,16 +270,16 @@ function advanced(resource: ResourceRecord, progress: Progress): ResourceActionR
     const reason = `resources.${resource.name}: Changed outside the stack: ${names.join(', ')}`;
     const drifting = { progress: { [driftKey]: drift } };
     return {
-      thing: withChange(resource, { ...physical, status: 'FAILED', reason }, drifting),
+      resource: withChange(resource, { ...physical, status: 'FAILED', reason }, drifting),
       changed: true,
-      gone: false,
+      isDeleted: false,
     };
   }
   const complete = { ...physical, status: 'COMPLETE', reason: 'state changed' } as const;
   const settled = { data, progress: {}, applied: state.wanted, appliedBy: undefined };
   return {
-    thing: withChange(resource, complete, settled),
+    resource: withChange(resource, complete, settled),
     changed: true,
-    gone: row.action === 'DELETE',
+    isDeleted: row.action === 'DELETE',
   };
 }

@@ -22,8 +22,8 @@ export async function enforceStackLimits(
 ): Promise<Decision> {
   // A rollback returns to a state that was within the limits.
   if (view.content.rollback !== undefined || decision.failure !== undefined) return decision;
-  const current = currentOf(view.things);
-  const begun = decision.things.filter(
+  const current = currentOf(view.records);
+  const begun = decision.records.filter(
     ({ status, action }) => status === 'IN_PROGRESS' && action !== 'DELETE',
   );
   const added = begun.filter(({ name }) => !current.has(name));
@@ -40,7 +40,7 @@ export async function enforceStackLimits(
     former === undefined
       ? withChange(record, { action: 'CREATE', physical_id: null }, noState)
       : withChange(former, { ...action, revision: record.revision });
-  return { ...emptyDecision, things: [failedRecord(refused, refusal)] };
+  return { ...emptyDecision, records: [failedRecord(refused, refusal)] };
 }
 
 async function countRefusal({ core, stack }: StackView, added: number, tx: Tx) {
@@ -67,11 +67,11 @@ const smallBytesMax = 4_096;
 /** Properties are stored twice, as `applied` and `wanted`, and then encoded. */
 const storedBytesPerByte = 3;
 
-async function sizeRefusal({ core, stack, things }: StackView, grown: readonly Size[], tx: Tx) {
+async function sizeRefusal({ core, stack, records }: StackView, grown: readonly Size[], tx: Tx) {
   if (grown.length === 0) return undefined;
   const { requestValuesMax, requestBytesMax } = core.settings;
   const [valuesMax, bytesMax] = [requestValuesMax / 2, 2 * requestBytesMax];
-  if (totalOf([...things.map(sizeOf), ...grown]).values > valuesMax)
+  if (totalOf([...records.map(sizeOf), ...grown]).values > valuesMax)
     return limitExceeded(
       `The properties of the stack's resources have more than ${valuesMax} values (half of orchestration.requestValuesMax). Split the stack.`,
     );

@@ -18,7 +18,7 @@ import { inspectResource } from './inspect.ts';
 
 export interface Choice {
   /** The current resource, or a replaced one that returns. */
-  readonly thing: ResourceRecord;
+  readonly resource: ResourceRecord;
   readonly judged: UpdateDecision;
 }
 
@@ -30,7 +30,7 @@ export async function choose(
   const { core, stack, content } = view;
   const isRollback = content.rollback !== undefined;
   const judged = async (resource: ResourceRecord): Promise<Choice> => ({
-    thing: resource,
+    resource,
     judged: await decideUpdate(resource, {
       ...target,
       find: configsOf(core, stack.project_id, resource.id).find,
@@ -47,8 +47,8 @@ export async function choose(
   return choices.find((one) => one.judged.refusal !== undefined) ?? own;
 }
 
-function candidates({ stack, things }: StackView, current: ResourceRecord): ResourceRecord[] {
-  const replaced = things
+function candidates({ stack, records }: StackView, current: ResourceRecord): ResourceRecord[] {
+  const replaced = records
     .filter(({ name, isCurrent }) => name === current.name && !isCurrent)
     .filter(({ status }) => status !== 'IN_PROGRESS')
     .reverse();

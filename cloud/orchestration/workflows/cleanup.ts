@@ -22,16 +22,16 @@ import { type Decision, emptyDecision } from './decision.ts';
 import { hookOf, pauseBeforeAction } from './hooks.ts';
 
 export async function cleanUp(view: StackView): Promise<Decision> {
-  const { stack, things, content } = view;
+  const { stack, records, content } = view;
   const { resources } = view.definition;
-  const leftovers = obsoleteResources(resources, things);
+  const leftovers = obsoleteResources(resources, records);
   const nested = await nestedWithLeftovers(view);
-  const holders = things.filter((one) => nested.has(one.id) && !leftovers.includes(one));
+  const holders = records.filter((one) => nested.has(one.id) && !leftovers.includes(one));
   const all = [...leftovers, ...holders];
   if (content.defers !== undefined) return deferred(view, all);
   // A cleanup that frees capacity follows a failed change, whose unreplaced originals stay.
   const unfinished = new Set(
-    things
+    records
       .filter((one) => one.isCurrent && one.status !== 'COMPLETE' && resources.has(one.name))
       .map(({ name }) => name),
   );
@@ -39,7 +39,7 @@ export async function cleanUp(view: StackView): Promise<Decision> {
   const next = removable(obsolete, stack.wanted);
   const waiting = next.flatMap((one) => (holders.includes(one) ? (nested.get(one.id) ?? []) : []));
   const refused = waiting.find((one) => hasFailedSince(one, stack));
-  if (refused !== undefined && !things.some(({ status }) => status === 'IN_PROGRESS'))
+  if (refused !== undefined && !records.some(({ status }) => status === 'IN_PROGRESS'))
     return { ...emptyDecision, failure: failureOf(refused) };
   return {
     ...removals(
@@ -58,10 +58,10 @@ export async function cleanUp(view: StackView): Promise<Decision> {
  * update, and a rollback can create them again.
  */
 function deferred(view: StackView, all: readonly ResourceRecord[]): Decision {
-  const { stack, things } = view;
+  const { stack, records } = view;
   const links = unused(all).filter(({ row }) => typeOf(row)?.link === 'exclusive');
   if (links.length > 0) return removals(view, removable(links, stack.wanted));
-  const hasLeftovers = all.length > 0 || things.some((one) => undoOf(stack, one) !== undefined);
+  const hasLeftovers = all.length > 0 || records.some((one) => undoOf(stack, one) !== undefined);
   return { ...emptyDecision, settled: true, commits: !hasLeftovers, hasLeftovers };
 }
 
@@ -89,7 +89,7 @@ const typeOf = (row: ResourceRecord['row']) => resourceTypes.get(row.stands_for)
 function removals(view: StackView, next: readonly ResourceRecord[]): Decision {
   const deletable = next.filter(isKnown);
   const { resources } = view.definition;
-  const staying = view.things.filter((one) => one.isCurrent && resources.has(one.name));
+  const staying = view.records.filter((one) => one.isCurrent && resources.has(one.name));
   const dropped = deletable.filter(
     (one) =>
       one.row.deletion_policy === 'Retain' ||
@@ -100,7 +100,7 @@ function removals(view: StackView, next: readonly ResourceRecord[]): Decision {
   return {
     ...emptyDecision,
     dropped,
-    things: removed.map((one) => pauseBeforeAction(view, removing(view, one))),
+    records: removed.map((one) => pauseBeforeAction(view, removing(view, one))),
   };
 }
 

@@ -91,11 +91,8 @@ async function advance(
   if (stack === undefined || isAtRest(stack)) return undefined;
   const view = await viewOf(core, stack);
   const acted = await withMaskedFailures(view, await advanceActions(view));
-  const records = acted.filter(({ gone }) => !gone).map(({ thing: resource }) => resource);
-  const decision = await maskedDecision(
-    view,
-    await withBudget(() => decide({ ...view, things: records })),
-  );
+  const records = acted.filter(({ isDeleted }) => !isDeleted).map(({ resource }) => resource);
+  const decision = await maskedDecision(view, await withBudget(() => decide({ ...view, records })));
   const commit: StepResult['commit'] = (untyped) =>
     record(view, acted, decision, tablesOf<StackTables>(untyped));
   // Snapshots are unreachable once their stack is deleted.
@@ -105,7 +102,7 @@ async function advance(
   if (decision.settled) return { commit };
   // Run again at once if resources have started, or a failure may have begun a rollback.
   const isBusy =
-    decision.things.length + decision.dropped.length > 0 || decision.failure !== undefined;
+    decision.records.length + decision.dropped.length > 0 || decision.failure !== undefined;
   const isNews = acted.some(({ changed }) => changed);
   return {
     commit,

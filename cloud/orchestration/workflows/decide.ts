@@ -41,14 +41,14 @@ import { type Decision, emptyDecision } from './decision.ts';
 import { hookOf, idleKey, pauseBeforeAction, pausesBeforeUpdate } from './hooks.ts';
 
 export async function decide(view: StackView): Promise<Decision> {
-  const { stack, things, core } = view;
+  const { stack, records, core } = view;
   const { resources } = view.definition;
-  const failed = things.filter((one) => one.status === 'FAILED' && one.revision === stack.wanted);
-  const busy = things.filter((one) => one.status === 'IN_PROGRESS');
+  const failed = records.filter((one) => one.status === 'FAILED' && one.revision === stack.wanted);
+  const busy = records.filter((one) => one.status === 'IN_PROGRESS');
   const endUs =
     Number(stack.begun_at_us) + (stack.timeout_mins ?? core.settings.timeoutMins) * 60e6;
   if (core.nowUs() > endUs)
-    return { ...emptyDecision, failure: 'Timed out', things: busy.map(aborted) };
+    return { ...emptyDecision, failure: 'Timed out', records: busy.map(aborted) };
   const [first] = failed;
   if (first !== undefined) {
     // Actions in progress end first, so that the state of every resource is known.
@@ -56,23 +56,23 @@ export async function decide(view: StackView): Promise<Decision> {
     return {
       ...emptyDecision,
       failure: `Resource ${first.action} failed: ${first.row.reason}`,
-      things: busy.map(aborted),
+      records: busy.map(aborted),
     };
   }
   // A rollback does not wait for a signal or a hook of the update that it undoes.
   const stalled = busy.filter((one) => one.revision < stack.wanted && isPatient(one));
   if (view.content.rollback !== undefined && stalled.length > 0)
-    return { ...emptyDecision, things: stalled.map(aborted) };
+    return { ...emptyDecision, records: stalled.map(aborted) };
   if (view.content.isCleanup === true) return await cleanUp(view);
   const isVisit = passiveActions.has(stack.action);
-  const all = isVisit ? startedDefinitions(resources, things) : resources;
+  const all = isVisit ? startedDefinitions(resources, records) : resources;
   const order =
     stack.action === 'SUSPEND'
       ? reversed(all)
       : stack.action === 'CHECK'
         ? withoutDependencies(all)
         : all;
-  const next = startable(order, things, stack.wanted);
+  const next = startable(order, records, stack.wanted);
   if (next.length > 0) {
     const values = new StackValues(view);
     const started = await Promise.all(
@@ -81,9 +81,9 @@ export async function decide(view: StackView): Promise<Decision> {
         return definition === undefined ? [] : [begin(view, values, definition)];
       }),
     );
-    return { ...emptyDecision, things: started.flat().map((one) => pauseBeforeAction(view, one)) };
+    return { ...emptyDecision, records: started.flat().map((one) => pauseBeforeAction(view, one)) };
   }
-  if (!isAllReady(all, things, stack.wanted)) return emptyDecision;
+  if (!isAllReady(all, records, stack.wanted)) return emptyDecision;
   // A check or snapshot after a failed update must not delete that update's originals.
   return isVisit ? { ...emptyDecision, settled: true } : await cleanUp(view);
 }
@@ -101,7 +101,7 @@ async function begin(
   definition: ResourceDefinition,
 ): Promise<ResourceRecord[]> {
   const { name } = definition;
-  const current = currentOf(view.things).get(name);
+  const current = currentOf(view.records).get(name);
   try {
     if (passiveActions.has(view.stack.action))
       return current === undefined ? [] : [visited(view, current)];
@@ -187,7 +187,7 @@ async function changed(
   const { wanted, progress, metadata } = fresh.state;
   const { standsFor } = definition;
   const isRestored = at(progress, 'restore') !== undefined;
-  const { thing: resource, judged } = await choose(view, current, {
+  const { resource, judged } = await choose(view, current, {
     type,
     standsFor,
     properties: wanted,

@@ -4,7 +4,7 @@ import type { ResourceRecord } from '../stack-resources/state.ts';
 import type { StackRow } from '../tables.ts';
 
 export interface Decision {
-  readonly things: readonly ResourceRecord[];
+  readonly records: readonly ResourceRecord[];
   /** Rows to delete without touching their physical resources. */
   readonly dropped: readonly ResourceRecord[];
   /** Nested stacks that are to delete their leftovers now. */
@@ -18,7 +18,7 @@ export interface Decision {
 }
 
 export const emptyDecision: Decision = {
-  things: [],
+  records: [],
   dropped: [],
   cleanups: [],
   commits: false,

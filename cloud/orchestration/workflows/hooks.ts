@@ -61,15 +61,15 @@ export function pauseBeforeAction(view: StackView, resource: ResourceRecord): Re
   if (resource.status !== 'IN_PROGRESS') return resource;
   const hooks = hooksFor(view, name);
   // Creating a replacement also counts as an update.
-  const isChange = action === 'CREATE' && view.things.some((one) => one.name === name);
+  const isChange = action === 'CREATE' && view.records.some((one) => one.name === name);
   const [stop] = [action, ...(isChange ? ['UPDATE'] : [])].filter((one) =>
     hooks.includes(`pre-${one.toLowerCase()}`),
   );
   if (stop === undefined) return resource;
   const hook = `pre-${stop.toLowerCase()}`;
   const last =
-    view.things.find(({ id }) => id === resource.id) ??
-    view.things.find((one) => one.name === name && one.isCurrent);
+    view.records.find(({ id }) => id === resource.id) ??
+    view.records.find((one) => one.name === name && one.isCurrent);
   const former = { action: last?.action ?? 'INIT', status: last?.status ?? 'COMPLETE' };
   const progress = { ...resource.state.progress, [hookKey]: hook, [formerKey]: former };
   return withChange(resource, { reason: pausedReason(stop, hook) }, { progress });

@@ -23,7 +23,7 @@ export async function inspectResource(
   );
   try {
     const news = await runAction(view, checking, await liveOf(view, checking, lookupsFor(view)));
-    const { thing: checked } = applyProgress(checking, news);
+    const { resource: checked } = applyProgress(checking, news);
     return checked.status === 'FAILED' ? checked : undefined;
   } catch (error) {
     if (!isFailure(error)) throw error;

@@ -9,18 +9,20 @@ import type { ResourceActionResult } from './act.ts';
 import type { Decision } from './decision.ts';
 
 export async function withMaskedFailures(view: StackView, acted: readonly ResourceActionResult[]) {
-  const news = acted.filter(({ changed }) => changed).map(({ thing: resource }) => resource);
+  const news = acted.filter(({ changed }) => changed).map(({ resource }) => resource);
   const shown = await maskedReasons(view, failuresOf(news));
-  return acted.map((one) => (one.changed ? { ...one, thing: reworded(one.thing, shown) } : one));
+  return acted.map((one) =>
+    one.changed ? { ...one, resource: reworded(one.resource, shown) } : one,
+  );
 }
 
 export async function maskedDecision(view: StackView, decision: Decision): Promise<Decision> {
-  const { things, failure } = decision;
+  const { records, failure } = decision;
   const own = failure === undefined ? [] : [failure];
-  const shown = await maskedReasons(view, [...failuresOf(things), ...own]);
+  const shown = await maskedReasons(view, [...failuresOf(records), ...own]);
   return {
     ...decision,
-    things: things.map((resource) => reworded(resource, shown)),
+    records: records.map((resource) => reworded(resource, shown)),
     failure: failure && shown.get(failure),
   };
 }

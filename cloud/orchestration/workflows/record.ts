@@ -35,14 +35,12 @@ export async function record(
   const { core } = view;
   const news = acted.filter(({ changed }) => changed);
   const events = news
-    .filter(
-      ({ thing: resource }) => resource.status !== 'IN_PROGRESS' || hookOf(resource) !== undefined,
-    )
-    .map(({ thing: resource }) => eventOf(resource));
-  for (const { thing: resource, gone } of news)
-    if (gone) await deleteRows(tx, 'stack_resource', { id: resource.id });
+    .filter(({ resource }) => resource.status !== 'IN_PROGRESS' || hookOf(resource) !== undefined)
+    .map(({ resource }) => eventOf(resource));
+  for (const { resource, isDeleted } of news)
+    if (isDeleted) await deleteRows(tx, 'stack_resource', { id: resource.id });
     else await save(core, tx, resource);
-  for (const { thing: resource, expiry } of news)
+  for (const { resource, expiry } of news)
     if (expiry !== undefined) {
       const { delegation, adopted_by: adopter } = resource.row;
       await startExpiry(core, tx, view.stack, { ...expiry, author: adopter ?? delegation });
@@ -50,31 +48,31 @@ export async function record(
   await recordSnapshotData(
     core,
     tx,
-    news.map(({ thing: resource }) => resource),
+    news.map(({ resource }) => resource),
   );
   const stackRow = await findRow(tx, 'stack', { id: view.stack.id });
   const stack = normalizedStackRow(stackRow);
   // The decision is stale: the stack has been revised, has failed or is gone.
   if (stack === undefined || stack.wanted !== view.stack.wanted || stack.failure !== null)
     return await writeEvents(core, tx, events);
-  const records = acted.filter(({ gone }) => !gone).map(({ thing: resource }) => resource);
-  const decision = await enforceStackLimits({ ...view, things: records }, decided, tx);
-  const known = new Set(view.things.map(({ id }) => id));
-  const before = new Map(acted.map(({ thing: resource }) => [resource.id, resource]));
-  const fresh = decision.things.filter(({ id }) => !known.has(id));
+  const records = acted.filter(({ isDeleted }) => !isDeleted).map(({ resource }) => resource);
+  const decision = await enforceStackLimits({ ...view, records }, decided, tx);
+  const known = new Set(view.records.map(({ id }) => id));
+  const before = new Map(acted.map(({ resource }) => [resource.id, resource]));
+  const fresh = decision.records.filter(({ id }) => !known.has(id));
   if (fresh.length > 0)
     await insertRows(
       tx,
       'stack_resource',
       fresh.map((one) => encryptedRow(core.sealer, one)),
     );
-  const old = decision.things.filter(({ id }) => known.has(id));
+  const old = decision.records.filter(({ id }) => known.has(id));
   const same = old.filter((resource) => isSame(resource, before.get(resource.id)));
   await saveRevision(tx, stack, same);
   for (const resource of old) if (!same.includes(resource)) await save(core, tx, resource);
   for (const resource of decision.dropped)
     await deleteRows(tx, 'stack_resource', { id: resource.id });
-  const begun = decision.things.filter((one) => isNews(one, before.get(one.id)));
+  const begun = decision.records.filter((one) => isNews(one, before.get(one.id)));
   const dropped = decision.dropped.map((one) =>
     eventOf(one, { action: 'DELETE', status: 'COMPLETE', reason: 'state changed' }),
   );
@@ -83,7 +81,7 @@ export async function record(
   if (committed !== stack.committed) await updateRows(tx, 'stack', { id: stack.id }, { committed });
   for (const nested of decision.cleanups) await beginCleanup(view, tx, nested);
   if (decision.failure !== undefined) {
-    for (const resource of decision.things) await giveUpWithin(core, tx, resource);
+    for (const resource of decision.records) await giveUpWithin(core, tx, resource);
     await fail(core, tx, stack, decision.failure);
   } else if (decision.settled) await settle(core, tx, { ...stack, committed }, decision);
 }
@@ -221,5 +219,5 @@ export async function fail(
 async function wakeParent(core: StackCore, tx: Tx, { parent_id: id }: StackRow): Promise<void> {
   if (id === null) return;
   const parent = await findRow(tx, 'stack', { id }, ['operation_id']);
-  if (parent?.operation_id) await core.operations.hasten(parent.operation_id, tx);
+  if (parent?.operation_id) await core.operations.wakeOperation(parent.operation_id, tx);
 }

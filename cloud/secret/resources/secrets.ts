@@ -165,7 +165,7 @@ async function payloadReply(core: SecretCore, request: Request, row: SecretRow):
   if (row.payload === null || row.sealed_key === null || row.content_type === null)
     throw missing('Not Found. Sorry but your secret has no payload.');
   const encrypted = { payload: row.payload, sealed_key: row.sealed_key };
-  const bytes = await core.sealing.open(row.id, encrypted);
+  const bytes = await core.cipher.open(row.id, encrypted);
   const type = negotiatePayloadType(request.headers.accept, {
     contentType: row.content_type,
     bytes,

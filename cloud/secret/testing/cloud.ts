@@ -30,7 +30,13 @@ export async function startSecretCloud(
   engine: EngineName = 'sqlite',
   keyCopies = memoryCopies(),
 ): Promise<SecretCloud> {
-  const { state, made, call, settled, close } = await startServiceCloud({
+  const {
+    state,
+    service: made,
+    call,
+    settled,
+    close,
+  } = await startServiceCloud({
     engine,
     migrations: [secretMigrations],
     start: async (parts) => {

@@ -14,7 +14,7 @@ export interface VolumeRecovery {
   findUnknown(parts: ComparisonParts, stored: StoredVolume): Promise<Difference | undefined>;
   hasAttachment(id: string): Promise<boolean>;
   /** A server's attachments that a repair has added. */
-  foundAttachments(server: {
+  recoveredAttachments(server: {
     readonly id: string;
     readonly project_id: string;
   }): Promise<
@@ -30,7 +30,7 @@ export function volumeRecovery(core: VolumeCore): VolumeRecovery {
       yield* compareVolumes({ ...parts, core });
     },
     findUnknown: (parts, stored) => findUnknownVolume({ ...parts, core }, stored),
-    foundAttachments: (server) =>
+    recoveredAttachments: (server) =>
       core.db
         .selectFrom('volume_attachment as attachment')
         .innerJoin('volume', 'volume.id', 'attachment.volume_id')

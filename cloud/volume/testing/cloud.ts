@@ -83,7 +83,14 @@ export async function startVolumeCloud(
   const { database, engine, keys, images, imageVolumes, objects } =
     life.remains ?? newVolumeTestStorage(engineName);
   const filled = new Map<string, { volume: string; snapshot: string }>();
-  const { state, operations, made, call, settled, close } = await startServiceCloud({
+  const {
+    state,
+    operations,
+    service: made,
+    call,
+    settled,
+    close,
+  } = await startServiceCloud({
     database,
     migrations: [volumeMigrations, usageMigrations],
     ...(life.reached === undefined ? {} : { reached: life.reached }),

@@ -17,26 +17,26 @@ interface MemoryVolume {
 }
 
 export interface MemoryEngine extends VolumeEngine {
-  readonly kept: ReadonlyMap<string, MemoryVolume>;
+  readonly volumes: ReadonlyMap<string, MemoryVolume>;
   /** Calls with this name fail with this failure. */
   failing: { readonly call: string; readonly failure: Failure } | undefined;
 }
 
 export function memoryEngine(): MemoryEngine {
-  const kept = new Map<string, MemoryVolume>();
+  const volumes = new Map<string, MemoryVolume>();
   /** The previous content of each unsettled replacement, by the replacement's ID. */
   const replaced = new Map<string, MemoryVolume | undefined>();
   const the = (id: string): MemoryVolume => {
-    const volume = kept.get(id);
+    const volume = volumes.get(id);
     if (volume !== undefined) return volume;
     throw new Failure('missing', 'volume-missing', 'There is no such volume', { facts: { id } });
   };
   const engine: MemoryEngine = {
-    kept,
+    volumes,
     failing: undefined,
     get: async (id) => the(id),
     list: async (project) => ({
-      entries: [...kept.values()].filter((one) => one.project === project),
+      entries: [...volumes.values()].filter((one) => one.project === project),
       next: undefined,
     }),
     create: async ({
@@ -53,10 +53,10 @@ export function memoryEngine(): MemoryEngine {
       check('create');
       if (from !== undefined && 'volume' in from) the(from.volume);
       if (replace !== undefined && !replaced.has(replace.id)) {
-        replaced.set(replace.id, kept.get(id));
-        kept.delete(id);
+        replaced.set(replace.id, volumes.get(id));
+        volumes.delete(id);
       }
-      const created: MemoryVolume = kept.get(id) ?? {
+      const created: MemoryVolume = volumes.get(id) ?? {
         id,
         name,
         state: 'ready',
@@ -69,20 +69,20 @@ export function memoryEngine(): MemoryEngine {
         qos: qos ?? {},
         keyId: encryption?.keyId,
       };
-      kept.set(id, created);
+      volumes.set(id, created);
       return created;
     },
     settleReplacement: async (volume, replacement, keep) => {
       const old = replaced.get(replacement);
       if (!replaced.delete(replacement) || keep === 'new') return;
-      if (old === undefined) kept.delete(volume);
-      else kept.set(volume, old);
+      if (old === undefined) volumes.delete(volume);
+      else volumes.set(volume, old);
     },
     delete: async (id, { cascade = false } = {}) => {
       check('delete');
       if (the(id).snapshots.size > 0 && !cascade)
         throw new Failure('conflict', 'snapshot-in-use', 'The volume has snapshots');
-      kept.delete(id);
+      volumes.delete(id);
     },
     connected: async () => [],
     extend: async (id, sizeBytes) => {

@@ -13,7 +13,7 @@ export interface ProxyApi {
   readonly path: string;
   readonly policy: string;
   readonly names: readonly [one: string, several: string];
-  readonly there: Pick<ServiceApiCall, 'service' | 'version'> & {
+  readonly backend: Pick<ServiceApiCall, 'service' | 'version'> & {
     readonly path: string;
     /** The singular key is undefined if the service returns a bare object. */
     readonly names: readonly [one: string | undefined, several: string];
@@ -40,15 +40,15 @@ export interface ProxyApi {
 export const proxyVersions = { until: '2.35' } as const;
 
 export const proxyCall = (
-  { there }: ProxyApi,
+  { backend }: ProxyApi,
   method: ServiceApiCall['method'],
   rest = '',
   body?: object,
 ): ServiceApiCall => ({
-  service: there.service,
+  service: backend.service,
   method,
-  path: `${there.path}${rest}`,
-  ...(there.version === undefined ? {} : { version: there.version }),
+  path: `${backend.path}${rest}`,
+  ...(backend.version === undefined ? {} : { version: backend.version }),
   ...(body === undefined ? {} : { body }),
 });
 
@@ -64,7 +64,7 @@ export async function getProxied(
   if (!new RegExp(fields.uuidPattern).test(id))
     throw computeFailure('missing', { why: elsewhere.missing });
   const body = await callService(core, request, proxyCall(elsewhere, 'GET', `/${id}`));
-  return within(body, elsewhere.there.names[0]);
+  return within(body, elsewhere.backend.names[0]);
 }
 
 /** Creates or updates a resource, and returns Nova's view of it. */
@@ -74,10 +74,10 @@ export async function writeProxied(
   elsewhere: ProxyApi,
   { method, rest = '', wanted }: { method: 'POST' | 'PUT'; rest?: string; wanted: object },
 ) {
-  const { names, there } = elsewhere;
-  const body = there.names[0] === undefined ? wanted : { [there.names[0]]: wanted };
+  const { names, backend } = elsewhere;
+  const body = backend.names[0] === undefined ? wanted : { [backend.names[0]]: wanted };
   const created = await callService(core, request, proxyCall(elsewhere, method, rest, body));
-  const [view] = await elsewhere.views(core, request, [within(created, there.names[0])], false);
+  const [view] = await elsewhere.views(core, request, [within(created, backend.names[0])], false);
   return { body: { [names[0]]: view } };
 }
 
@@ -92,11 +92,11 @@ function pageOf(request: Request, rows: readonly Row[]): readonly Row[] {
 }
 
 export function proxyApiRoutes(core: ComputeCore, elsewhere: ProxyApi): Route<ComputeCaller>[] {
-  const { path, policy, names, there, hasDetail, deleted } = elsewhere;
+  const { path, policy, names, backend, hasDetail, deleted } = elsewhere;
   const list = (brief: boolean) => async (request: Request) => {
-    const rest = `${there.detail ?? ''}${elsewhere.query?.(request) ?? ''}`;
+    const rest = `${backend.detail ?? ''}${elsewhere.query?.(request) ?? ''}`;
     const body = await callService(core, request, proxyCall(elsewhere, 'GET', rest));
-    const rows = pageOf(request, body[there.names[1]] as readonly Row[]);
+    const rows = pageOf(request, body[backend.names[1]] as readonly Row[]);
     return { body: { [names[1]]: await elsewhere.views(core, request, rows, brief) } };
   };
   return [

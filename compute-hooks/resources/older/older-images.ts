@@ -44,7 +44,7 @@ const images: ProxyApi = {
   path: '/images',
   policy,
   names: ['image', 'images'],
-  there: { service: 'image', path: '/v2/images', names: [undefined, 'images'] },
+  backend: { service: 'image', path: '/v2/images', names: [undefined, 'images'] },
   missing: 'Image not found.',
   hasDetail: true,
   deleted: 204,

@@ -66,7 +66,7 @@ const groups: ProxyApi = {
   path: '/os-security-groups',
   policy: 'os_compute_api:os-security-groups',
   names: ['security_group', 'security_groups'],
-  there: {
+  backend: {
     service: 'network',
     path: '/v2.0/security-groups',
     names: ['security_group', 'security_groups'],

@@ -38,7 +38,7 @@ export function openLease(
   const monitor = new LeaseMonitor(store, clock);
   const renewed = async (lease: Lease): Promise<void> => {
     const { id } = peers.self;
-    monitor.hear(id, lease);
+    monitor.onRenewal(id, lease);
     const others = peers.list().filter((one) => one.id !== id && peers.isReachable(one.name));
     const sent = others.map(
       async ({ name }) => await peers.of<LeaseCalls>(name, service).renewed(id, lease),
@@ -59,7 +59,7 @@ export function openLease(
   });
   peers.offer<LeaseCalls>(service, {
     readmit: (readmission) => holder.readmit(readmission),
-    renewed: async (id, lease) => monitor.hear(id, lease),
+    renewed: async (id, lease) => monitor.onRenewal(id, lease),
   });
   const leases: HostLeases = {
     list: async () => {

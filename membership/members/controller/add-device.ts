@@ -63,7 +63,7 @@ async function addToRing(
 ): Promise<number> {
   const { membership, closing } = core;
   if (member?.state !== 'active' || data.change.isRunning) throw ringChangeRunning();
-  const [id = 0] = data.deviceIds.give(membership.map, 1);
+  const [id = 0] = data.deviceIds.allocate(membership.map, 1);
   await core.commit();
   const devices = [...member.devices, ...(await open(id))];
   // If the ring is blocked for lack of devices, the reconciler gives this one its weight.

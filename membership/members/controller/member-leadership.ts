@@ -166,7 +166,7 @@ export class MemberLeadership implements Leadership {
     const work = new Undo();
     try {
       const completed = identity.replica.lead(position);
-      for (const peer of mesh.others.values()) void peer.ask();
+      for (const peer of mesh.others.values()) void peer.sendHeartbeat();
       await completed;
       await prepare?.();
       this.parts.startWork(work);

@@ -99,7 +99,7 @@ export class IdentityReplica {
     return this.parts.store.version;
   }
 
-  async heard(
+  async onHeartbeat(
     member: string,
     answer: { readonly accepted: Electorate; readonly identity: CopyVersion },
     sentMs: number,

@@ -15,7 +15,7 @@ async function afterControllerDied() {
     identity: { validateToken: async () => (state.isRevoked ? undefined : info) },
     now: controller,
     soon: controller,
-    tellOthers: () => undefined,
+    broadcast: () => undefined,
   });
   await logins.logIn('p:u', 'right');
   state.isUp = false;

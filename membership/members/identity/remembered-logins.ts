@@ -20,7 +20,7 @@ export interface LoginParts {
   /** The controller; only `soon` waits for one. */
   now(): Promise<Pick<IdentitySource, 'logIn'>>;
   soon(): Promise<Pick<IdentitySource, 'logIn'>>;
-  tellOthers(login: Login): void;
+  broadcast(login: Login): void;
 }
 
 type Answer = ReturnType<IdentitySource['logIn']>;
@@ -47,7 +47,7 @@ export class LoginCache {
       if (issued === undefined) return undefined;
       const login = { user, proof, token: issued.token };
       this.remember(login);
-      this.parts.tellOthers(login);
+      this.parts.broadcast(login);
       return issued;
     };
     try {

@@ -69,7 +69,7 @@ export async function admit(parts: AdmissionParts, application: JoinRequest): Pr
   const ids =
     earlier.length === deviceBytes.length
       ? earlier.map((device) => device.id)
-      : data.deviceIds.give(core.membership.map, deviceBytes.length);
+      : data.deviceIds.allocate(core.membership.map, deviceBytes.length);
   const devices = ids.map((device, at) => ({ id: device, sizeBytes: deviceBytes[at] ?? 0 }));
   const entry: MemberEntry = { ...member, devices, state: 'joining', isPlaced: false };
   await core.commit((record) => ({ ...record, members: [...others, entry] }));

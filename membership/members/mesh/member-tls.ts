@@ -13,7 +13,7 @@ import { type MeshTransport, memberUnreachable } from './transport.ts';
 
 export interface MemberCertificate {
   readonly tls: TlsIdentity;
-  readonly authority: CertificateAndKey;
+  readonly ca: CertificateAndKey;
   readonly secureContext: SecureContext;
 }
 
@@ -52,7 +52,7 @@ export async function ensureMemberCertificate(
   const { certificate, key } = await ensureCertificate(folder, subject, context);
   const ca = authority.certificate;
   const secureContext = createSecureContext({ ca, key, cert: certificate, minVersion: 'TLSv1.3' });
-  return { authority, secureContext, tls: { authority: ca, certificate, key } };
+  return { ca: authority, secureContext, tls: { authority: ca, certificate, key } };
 }
 
 /** Undefined for the certificates of storage nodes and compute hosts, whose names have no dot. */

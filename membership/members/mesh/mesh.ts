@@ -21,7 +21,7 @@ export interface MeshParts {
   wasRemoved(id: string): boolean;
   /** `caller` is undefined for a machine that is not in this member's record. */
   answer(caller: string | undefined): Heartbeat;
-  heard(member: string, heartbeat: Heartbeat, sentMs: number): void;
+  onHeartbeat(member: string, heartbeat: Heartbeat, sentMs: number): void;
 }
 
 const callsProtocol = 'calls';
@@ -144,7 +144,7 @@ export class Mesh implements Peers {
       ...this.parts,
       member: memberOf(member),
       dial: () => this.dial(member, callsProtocol),
-      heard: (heartbeat, sentMs) => this.parts.heard(member.name, heartbeat, sentMs),
+      onHeartbeat: (heartbeat, sentMs) => this.parts.onHeartbeat(member.name, heartbeat, sentMs),
       changed: () => this.listeners.notify(),
     });
     this.others.set(member.name, peer);

@@ -32,7 +32,7 @@ export interface PeerParts {
   readonly log: Logger;
   readonly timeoutMs: number;
   dial(): Promise<Duplex>;
-  heard(heartbeat: Heartbeat, sentMs: number): void;
+  onHeartbeat(heartbeat: Heartbeat, sentMs: number): void;
   changed(): void;
 }
 
@@ -76,13 +76,13 @@ export class Peer {
   }
 
   /** Sends a heartbeat now. A failure shows as the end of the connection. */
-  async ask(): Promise<void> {
+  async sendHeartbeat(): Promise<void> {
     const { root } = this;
     const sentMs = this.parts.clock.monotonicMs();
     const answer = await root?.heartbeat().catch(() => undefined);
     if (answer === undefined || root !== this.root) return;
     this.note(answer.isMember ? answer : undefined);
-    this.parts.heard(answer, sentMs);
+    this.parts.onHeartbeat(answer, sentMs);
   }
 
   async connect(): Promise<void> {
@@ -95,7 +95,7 @@ export class Peer {
     } finally {
       this.isConnecting = false;
     }
-    await this.ask();
+    await this.sendHeartbeat();
   }
 
   close(): void {
@@ -134,7 +134,7 @@ export class Peer {
     void this.connect();
     if (this.isHeartbeatPending) return;
     this.isHeartbeatPending = true;
-    void this.ask().finally(() => {
+    void this.sendHeartbeat().finally(() => {
       this.isHeartbeatPending = false;
     });
   }

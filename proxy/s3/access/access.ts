@@ -58,7 +58,7 @@ export function cachedBucket(
 ): Container | undefined {
   const { caller } = request;
   if (caller === undefined) return undefined;
-  const container = services.objects.containers.remembered(caller.account, bucket);
+  const container = services.objects.containers.findCached(caller.account, bucket);
   return container && addressed(container, bucket, request);
 }
 

@@ -60,7 +60,7 @@ export const notificationDocument: BucketDocument<readonly NotificationRule[]> =
   render: (rules) => rules.map(renderRule).join(''),
   check: (rules, { services }) => {
     for (const { target } of rules)
-      if (!services.notifier.knows(target))
+      if (!services.notifier.hasTarget(target))
         throw invalidArgument(
           target,
           'null',

@@ -21,12 +21,12 @@ async function open() {
     ...parts,
     settings,
   });
-  const { containers, objects, duties } = service;
+  const { containers, objects, workIndex } = service;
   const place = { account: 'a', name: 'stock' };
   const system = { [inventoryField]: JSON.stringify({ all: configuration }) };
   const { container } = await containers.create({ ...place, system });
   const target = (await containers.create({ ...place, name: 'reports' })).container;
-  await duties.ensure(inventoryDuty, place);
+  await workIndex.ensure(inventoryDuty, place);
   for (const name of keys) await objects.put({ container, name, body: Buffer.alloc(1) });
   // With one entry per page, each file has 100 entries.
   const listVersions: ObjectService['containers']['listVersions'] = (of, request) =>

@@ -32,7 +32,7 @@ export function inventoryWork(context: ReportContext & { readonly log: Logger })
     remedy: "correct the bucket's inventory configuration or its destination bucket",
     lastError: undefined as Error | undefined,
     step: async (): Promise<StepOutcome> => {
-      const [entry] = (await context.objects.duties.list(inventoryDuty, after, 1)).entries;
+      const [entry] = (await context.objects.workIndex.list(inventoryDuty, after, 1)).entries;
       if (entry === undefined) {
         after = undefined;
         work.lastError = failedInRound;
@@ -64,16 +64,16 @@ async function visit(context: ReportContext, entry: ContainerName): Promise<bool
     source = await objects.containers.open(entry.account, entry.name);
   } catch (error) {
     if (!isFailure(error, 'missing')) throw error;
-    await objects.duties.drop(inventoryDuty, entry);
+    await objects.workIndex.drop(inventoryDuty, entry);
     return true;
   }
   const all = Object.values(inventoriesOf(source.system[inventoryField]));
-  if (all.length === 0) await objects.duties.drop(inventoryDuty, entry);
+  if (all.length === 0) await objects.workIndex.drop(inventoryDuty, entry);
   if (!isAtHome(source)) return true;
   for (const inner of all) {
     const inventory = parseInventory(parseStoredXml(inner));
     const note = `inventory ${source.id} ${inventory.id}`;
-    const [written, last] = ((await objects.duties.recall(note)) ?? '').split(' ');
+    const [written, last] = ((await objects.workIndex.readCursor(note)) ?? '').split(' ');
     const nowMs = context.clock.nowUs() / 1000;
     const everyMs = inventory.frequency === 'Daily' ? dayMs : 7 * dayMs;
     const isDue = Math.floor(Number(last ?? 0) / everyMs) < Math.floor(nowMs / everyMs);
@@ -81,7 +81,7 @@ async function visit(context: ReportContext, entry: ContainerName): Promise<bool
     const mark = hash('md5', inner);
     if (!inventory.enabled || (!isDue && written === mark)) continue;
     if (!(await writeFile(context, { source, inventory, mark }))) return false;
-    await objects.duties.note(note, `${mark} ${nowMs}`);
+    await objects.workIndex.writeCursor(note, `${mark} ${nowMs}`);
   }
   return true;
 }
@@ -91,18 +91,18 @@ async function writeFile(
   context: ReportContext,
   { source, inventory, mark }: { source: Container; inventory: Inventory; mark: string },
 ): Promise<boolean> {
-  const { duties } = context.objects;
+  const { workIndex } = context.objects;
   const note = `inventory-report ${source.id} ${inventory.id}`;
-  const stored = (await duties.recall(note)) ?? '';
+  const stored = (await workIndex.readCursor(note)) ?? '';
   const report = parseReport(stored, mark) ?? newReport(context);
   const next = await continueReport(context, { source, inventory, report }).catch(
     async (error: unknown) => {
-      if (error instanceof IncompleteReport) await duties.note(note, '');
+      if (error instanceof IncompleteReport) await workIndex.writeCursor(note, '');
       throw error;
     },
   );
-  if (next !== undefined) await duties.note(note, encodeReport(next, mark));
-  else if (stored !== '') await duties.note(note, '');
+  if (next !== undefined) await workIndex.writeCursor(note, encodeReport(next, mark));
+  else if (stored !== '') await workIndex.writeCursor(note, '');
   return next === undefined;
 }
 

@@ -50,7 +50,7 @@ export async function expire(
       { mode: 'strict', onlyIf, newerCountedMax, ...version },
     );
     const createdMarker = done.deleteMarker === true && version.versionId === undefined;
-    notifier.tell(undefined, {
+    notifier.notify(undefined, {
       event: createdMarker
         ? 'LifecycleExpiration:DeleteMarkerCreated'
         : 'LifecycleExpiration:Delete',
@@ -81,7 +81,7 @@ export async function transition(
       context.objects.objects.move({ container, name }, change, { keepModified: true, ...version }),
     );
     if (version.versionId === undefined)
-      context.notifier.tell(undefined, { event: 'LifecycleTransition', container, key: name });
+      context.notifier.notify(undefined, { event: 'LifecycleTransition', container, key: name });
   } catch (error) {
     if (!isFailure(error) || error.kind === 'closed' || error.kind === 'bug') throw error;
     if (

@@ -32,7 +32,7 @@ export class RoundEstimate {
       this.large = undefined;
       return undefined;
     }
-    this.bucketsTotal ??= await this.objects.duties.count(this.duty);
+    this.bucketsTotal ??= await this.objects.workIndex.count(this.duty);
     const { buckets, pages } = position;
     const share = Math.min(1, pages / (this.large?.pagesTotal ?? Number.POSITIVE_INFINITY));
     return { done: (buckets + share) / Math.max(this.bucketsTotal, buckets + 1), total: 1 };

@@ -35,11 +35,11 @@ async function bucket(versioning: string | undefined, action: string, filter = '
       classPolicies: 'GLACIER_IR=cold',
     },
   });
-  const { objects, containers, duties } = service;
+  const { objects, containers, workIndex } = service;
   const rules = `<Rule><ID>r</ID><Status>Enabled</Status><Filter>${filter}</Filter>${action}</Rule>`;
   const system = { 's3-lifecycle': rules, ...(versioning && { versioning }) };
   const { container } = await containers.create({ ...place, system });
-  await duties.ensure('lifecycle', place);
+  await workIndex.ensure('lifecycle', place);
   const ref = { container, name: 'k' };
   const later = async <T>(run: () => Promise<T>) => {
     await clock.advance(1);

@@ -35,7 +35,7 @@ function open() {
     const entry = { account: 'a', name };
     const system = { 's3-lifecycle': rules, ...more };
     const { container } = await service.containers.create({ ...entry, system });
-    await service.duties.ensure('lifecycle', entry);
+    await service.workIndex.ensure('lifecycle', entry);
     for (let at = 0; at < keys; at++)
       for (let version = 0; version < (action === noncurrent ? 2 : 1); version++)
         await service.objects.put({ container, name: `k${at}`, body: Buffer.alloc(1) });

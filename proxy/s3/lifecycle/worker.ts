@@ -76,14 +76,14 @@ async function step(
 ): Promise<Position | undefined> {
   const { clock, objects } = context;
   const untilMs = clock.monotonicMs() + stepMsMax;
-  const stored = parsePosition(await objects.duties.recall(noteName));
+  const stored = parsePosition(await objects.workIndex.readCursor(noteName));
   let at = stored ?? (await nextEntry(context, undefined));
   if (at === undefined) return undefined;
   for (let buckets = 0; at !== undefined && buckets < stepBucketsMax; buckets++) {
     at = await advance(context, at, estimate);
     if (at?.marker.length !== 0 || clock.monotonicMs() >= untilMs) break;
   }
-  await objects.duties.note(noteName, at === undefined ? '' : JSON.stringify(at));
+  await objects.workIndex.writeCursor(noteName, at === undefined ? '' : JSON.stringify(at));
   return at;
 }
 
@@ -95,7 +95,7 @@ async function advance(
   const container = await findContainer(context, at.place);
   const rules = container === undefined ? undefined : documentOf(lifecycleDocument, container);
   if (container === undefined || rules === undefined) {
-    await context.objects.duties.drop(lifecycleDuty, at.place);
+    await context.objects.workIndex.drop(lifecycleDuty, at.place);
     return await nextEntry(context, at);
   }
   // An import has not copied all its versions yet.
@@ -140,7 +140,7 @@ async function nextEntry(
   { objects }: LifecycleContext,
   after: Position | undefined,
 ): Promise<Position | undefined> {
-  const [entry] = (await objects.duties.list(lifecycleDuty, after?.place, 1)).entries;
+  const [entry] = (await objects.workIndex.list(lifecycleDuty, after?.place, 1)).entries;
   const buckets = after === undefined ? 0 : after.buckets + 1;
   return entry && { place: entry, phase: 'objects', marker: [], buckets, pages: 0 };
 }

@@ -39,8 +39,8 @@ export function createNotifier(options: NotifierOptions): Notifier {
   const sender = new Sender(options);
   let sequence = 0n;
   return {
-    knows: (name) => findTarget(targets, name) !== undefined,
-    tell: (request, happened) => {
+    hasTarget: (name) => findTarget(targets, name) !== undefined,
+    notify: (request, happened) => {
       const rules = documentOf(notificationDocument, happened.container);
       if (rules === undefined) return;
       const nowUs = options.clock.nowUs();

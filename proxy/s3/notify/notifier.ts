@@ -14,14 +14,14 @@ export interface BucketEvent {
 
 export interface Notifier {
   /** Whether a target of this name is configured. */
-  knows(target: string): boolean;
+  hasTarget(target: string): boolean;
   /** Returns immediately. If the queue is full, the event is dropped and counted. */
-  tell(request: S3Request | undefined, happened: BucketEvent): void;
+  notify(request: S3Request | undefined, happened: BucketEvent): void;
   close(): Promise<void>;
 }
 
 export const silentNotifier: Notifier = {
-  knows: () => false,
-  tell: () => undefined,
+  hasTarget: () => false,
+  notify: () => undefined,
   close: async () => undefined,
 };

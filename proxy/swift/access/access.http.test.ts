@@ -17,7 +17,7 @@ const bob = { as: 'bob' };
 
 describe('account ACLs', () => {
   const grant = (acl: unknown) =>
-    client.ask('POST', '', { headers: { 'X-Account-Access-Control': JSON.stringify(acl) } });
+    client.request('POST', '', { headers: { 'X-Account-Access-Control': JSON.stringify(acl) } });
 
   test('grant read-only, read-write or admin access', async () => {
     const path = await client.container();
@@ -32,11 +32,11 @@ describe('account ACLs', () => {
     expect(await client.status('PUT', '/bobs', bob)).toBe(201);
     const meta = { headers: { 'X-Account-Meta-A': 'a' } };
     expect(await client.status('POST', '', { ...bob, ...meta })).toBe(403);
-    const seen = await client.ask('HEAD', '', bob);
+    const seen = await client.request('HEAD', '', bob);
     expect(seen.headers.get('x-account-access-control')).toBeNull();
     await grant({ admin: ['other:bob'] });
     expect(await client.status('POST', '', { ...bob, ...meta })).toBe(204);
-    const owner = await client.ask('HEAD', '', bob);
+    const owner = await client.request('HEAD', '', bob);
     expect(owner.headers.get('x-account-access-control')).toBe('{"admin":["other:bob"]}');
     expect(await client.status('GET', '', { as: 'nora' })).toBe(403);
     await grant({});
@@ -53,7 +53,7 @@ describe('account ACLs', () => {
       '{"admin":[1]}',
     ]) {
       const headers = { 'X-Account-Access-Control': acl };
-      const answer = await client.ask('POST', '', { headers });
+      const answer = await client.request('POST', '', { headers });
       expect([answer.status, answer.text.slice(0, 33)]).toEqual([
         400,
         'X-Account-Access-Control invalid:',
@@ -98,15 +98,15 @@ describe('container ACLs', () => {
       'X-Container-Meta-Temp-Url-Key': 'secret',
     });
     for (const as of ['bob', 'nora']) {
-      const answer = await client.ask('HEAD', path, { as });
+      const answer = await client.request('HEAD', path, { as });
       expect(answer.status).toBe(204);
       expect(answer.headers.get('x-container-meta-temp-url-key')).toBeNull();
       expect(answer.headers.get('x-container-read')).toBeNull();
     }
-    await client.ask('POST', path, { headers: { 'X-Container-Read': 'AUTH_id-other' } });
+    await client.request('POST', path, { headers: { 'X-Container-Read': 'AUTH_id-other' } });
     expect(await client.status('HEAD', path, { as: 'bob' })).toBe(204);
     expect(await client.status('HEAD', path, { as: 'nora' })).toBe(403);
-    const own = await client.ask('HEAD', path);
+    const own = await client.request('HEAD', path);
     expect(own.headers.get('x-container-meta-temp-url-key')).toBe('secret');
   });
 
@@ -130,25 +130,27 @@ describe('/info for administrators', () => {
       const signature = createHmac('sha1', key).update(text).digest('hex');
       return `/info?swiftinfo_sig=${signature}&swiftinfo_expires=${until}`;
     };
-    const good = JSON.parse((await client.ask('GET', sign('GET'), { as: null })).text);
+    const good = JSON.parse((await client.request('GET', sign('GET'), { as: null })).text);
     expect(good.admin.pipeline).toContain('tempurl');
-    expect(JSON.parse((await client.ask('GET', '/info')).text).admin).toBeUndefined();
+    expect(JSON.parse((await client.request('GET', '/info')).text).admin).toBeUndefined();
     for (const path of [sign('PUT'), sign('GET', 'other'), sign('GET', 'info-key', '1')])
       expect(await client.status('GET', path)).toBe(401);
     expect(await client.status('HEAD', sign('GET'), { as: null })).toBe(200);
     // Empty parameters are ignored, and any origin may read the public information.
     const headers = { Origin: 'http://pages.example' };
-    const plain = await client.ask('GET', '/info?swiftinfo_sig=&swiftinfo_expires=', { headers });
+    const plain = await client.request('GET', '/info?swiftinfo_sig=&swiftinfo_expires=', {
+      headers,
+    });
     expect(plain.status).toBe(200);
     expect(JSON.parse(plain.text).admin).toBeUndefined();
     expect(plain.headers.get('access-control-allow-origin')).toBe('http://pages.example');
   });
 
   test('recon and crossdomain.xml are served', async () => {
-    const load = await client.ask('GET', '/recon/load', { as: null });
+    const load = await client.request('GET', '/recon/load', { as: null });
     expect(JSON.parse(load.text)).toHaveProperty('1m');
     expect(await client.status('GET', '/recon/secrets')).toBe(404);
-    const page = await client.ask('GET', '/crossdomain.xml', { as: null });
+    const page = await client.request('GET', '/crossdomain.xml', { as: null });
     expect(page.text).toContain('<allow-access-from domain="*" secure="false" />');
   });
 });
@@ -156,7 +158,7 @@ describe('/info for administrators', () => {
 describe('a pipeline without a stage', () => {
   test('does not advertise it, and an unknown stage fails at startup', async () => {
     const bare = await SwiftClient.open({ pipeline: 'bulk copy' });
-    const info = JSON.parse((await bare.ask('GET', '/info')).text);
+    const info = JSON.parse((await bare.request('GET', '/info')).text);
     expect(Object.keys(info).sort()).toEqual(
       ['bulk_delete', 'bulk_upload', 'dlo', 'slo', 'swift', 'symlink', 'tempauth'].sort(),
     );
@@ -171,8 +173,8 @@ describe('a pipeline without a stage', () => {
 describe('domains', () => {
   const allowed = async (account: string, owner: string, acl: string, as: string) => {
     const headers = { 'X-Container-Read': acl };
-    await client.ask('PUT', '/domains', { account, as: owner, headers });
-    await client.ask('POST', '/domains', { account, as: owner, headers });
+    await client.request('PUT', '/domains', { account, as: owner, headers });
+    await client.request('POST', '/domains', { account, as: owner, headers });
     return (await client.status('GET', '/domains', { account, as })) === 204;
   };
 
@@ -190,7 +192,7 @@ describe('domains', () => {
   });
 
   test("an account reports its project's domain", async () => {
-    const seen = await client.ask('HEAD', '', { account: 'AUTH_id-far', as: 'root' });
+    const seen = await client.request('HEAD', '', { account: 'AUTH_id-far', as: 'root' });
     expect(seen.headers.get('x-account-project-domain-id')).toBe('abroad');
   });
 });

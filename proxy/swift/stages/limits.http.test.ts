@@ -22,7 +22,7 @@ describe('quotas', () => {
       'X-Container-Meta-Quota-Count': '2',
     });
     await client.put(`${path}/a`, '12345');
-    const over = await client.ask('PUT', `${path}/b`, { body: '123456' });
+    const over = await client.request('PUT', `${path}/b`, { body: '123456' });
     expect([over.status, over.text]).toEqual([413, 'Upload exceeds quota.']);
     const headers = { 'X-Copy-From': `${path}/a`, 'X-Fresh-Metadata': 'true' };
     expect(await client.status('PUT', `${path}/b`, { headers })).toBe(201);
@@ -36,11 +36,11 @@ describe('quotas', () => {
   test('of an account, set by resellers only, also by policy', async () => {
     const other = { as: 'bob', account: 'AUTH_id-other' };
     const path = '/quota';
-    await client.ask('PUT', path, { ...other, headers: { 'X-Storage-Policy': 'silver' } });
+    await client.request('PUT', path, { ...other, headers: { 'X-Storage-Policy': 'silver' } });
     const quota = { 'X-Account-Quota-Bytes-Policy-silver': '10' };
     expect(await client.status('POST', '', { ...other, headers: quota })).toBe(403);
     expect(await client.status('POST', '', { ...other, ...root, headers: quota })).toBe(204);
-    const seen = await client.ask('HEAD', '', { ...other, ...root });
+    const seen = await client.request('HEAD', '', { ...other, ...root });
     expect(seen.headers.get('x-account-quota-bytes-policy-silver')).toBe('10');
     expect(await client.status('PUT', `${path}/a`, { ...other, body: '12345' })).toBe(201);
     expect(await client.status('PUT', `${path}/b`, { ...other, body: '123456' })).toBe(413);
@@ -48,7 +48,7 @@ describe('quotas', () => {
       201,
     );
     const total = { 'X-Account-Meta-Quota-Bytes': '11' };
-    await client.ask('POST', '', {
+    await client.request('POST', '', {
       ...other,
       ...root,
       headers: { ...total, 'X-Remove-Account-Quota-Bytes-Policy-silver': 'x' },
@@ -67,7 +67,7 @@ describe('storage policies', () => {
     const silver = await client.container({ 'X-Storage-Policy': 'Argent' });
     await client.put(`${silver}/o`, '12345');
     const policyOf = async (path: string) =>
-      (await client.ask('HEAD', path)).headers.get('x-storage-policy');
+      (await client.request('HEAD', path)).headers.get('x-storage-policy');
     expect([await policyOf(byDefault), await policyOf(silver)]).toEqual(['gold', 'silver']);
     for (const name of ['old', 'bronze']) {
       const headers = { 'X-Storage-Policy': name };
@@ -75,10 +75,10 @@ describe('storage policies', () => {
     }
     const gold = { headers: { 'X-Storage-Policy': 'gold' } };
     expect(await client.status('PUT', silver, gold)).toBe(409);
-    const { headers } = await client.ask('HEAD', '');
+    const { headers } = await client.request('HEAD', '');
     expect(headers.get('x-account-storage-policy-silver-bytes-used')).toBe('5');
     expect(headers.get('x-account-storage-policy-silver-object-count')).toBe('1');
-    const info = JSON.parse((await client.ask('GET', '/info')).text);
+    const info = JSON.parse((await client.request('GET', '/info')).text);
     expect(info.swift.policies).toEqual([
       { name: 'gold', aliases: 'gold', default: true },
       { name: 'silver', aliases: 'silver, argent' },
@@ -90,13 +90,13 @@ describe('read-only mode', () => {
   test('of an account, by a reseller', async () => {
     const other = { account: 'AUTH_id-still' };
     const mark = (value: string) =>
-      client.ask('POST', '', {
+      client.request('POST', '', {
         ...other,
         ...root,
         headers: { 'X-Account-Sysmeta-Read-Only': value },
       });
     await mark('true');
-    const refused = await client.ask('PUT', '/c', { ...other, ...root });
+    const refused = await client.request('PUT', '/c', { ...other, ...root });
     expect([refused.status, refused.text]).toEqual([405, 'Writes are disabled for this account.']);
     expect(await client.status('GET', '', { ...other, ...root })).toBe(204);
     // Only a reseller admin can turn it off again.
@@ -107,7 +107,7 @@ describe('read-only mode', () => {
     expect(await client.status('POST', '', { ...shut, ...root })).toBe(204);
     expect(await client.status('PUT', '/c', { ...other, ...root })).toBe(201);
     // Other callers can neither set nor see it.
-    await client.ask('POST', '', { headers: { 'X-Account-Sysmeta-Read-Only': 'true' } });
+    await client.request('POST', '', { headers: { 'X-Account-Sysmeta-Read-Only': 'true' } });
     expect(await client.status('PUT', '/still-open')).toBe(201);
   });
 
@@ -115,7 +115,7 @@ describe('read-only mode', () => {
     const shut = await SwiftClient.open({ readOnly: true, readOnlyDeletes: true });
     expect(await shut.status('PUT', '/c')).toBe(405);
     expect(await shut.status('DELETE', '/c')).toBe(404);
-    expect(JSON.parse((await shut.ask('GET', '/info')).text).read_only).toEqual({});
+    expect(JSON.parse((await shut.request('GET', '/info')).text).read_only).toEqual({});
     await shut.close();
   });
 });

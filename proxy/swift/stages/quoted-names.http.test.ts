@@ -15,7 +15,7 @@ afterAll(() => client.close());
 describe('ETags', () => {
   const bare = '5d41402abc4b2a76b9719d911017c592';
   const etagOf = async (path: string, method = 'HEAD') =>
-    (await client.ask(method, path)).headers.get('etag');
+    (await client.request(method, path)).headers.get('etag');
   const say = (path: string, headers: Record<string, string>) =>
     client.status('POST', path, { headers });
 
@@ -24,15 +24,15 @@ describe('ETags', () => {
     await client.put(`${path}/o`, 'hello');
     expect(await etagOf(`${path}/o`)).toBe(bare);
     expect(await say('', { 'X-Account-Rfc-Compliant-Etags': 'yes' })).toBe(204);
-    const account = await client.ask('HEAD', '');
+    const account = await client.request('HEAD', '');
     expect(account.headers.get('x-account-rfc-compliant-etags')).toBe('True');
     expect(await etagOf(`${path}/o`, 'GET')).toBe(`"${bare}"`);
     const written = await client.put(`${path}/o`, 'hello', { ETag: `"${bare}"` });
     expect(written.headers.get('etag')).toBe(`"${bare}"`);
     expect(await say(path, { 'X-Container-Rfc-Compliant-Etags': 'no' })).toBe(204);
-    expect((await client.ask('HEAD', path)).headers.get('x-container-rfc-compliant-etags')).toBe(
-      'False',
-    );
+    expect(
+      (await client.request('HEAD', path)).headers.get('x-container-rfc-compliant-etags'),
+    ).toBe('False');
     expect(await etagOf(`${path}/o`)).toBe(bare);
     await say(path, { 'X-Remove-Container-Rfc-Compliant-Etags': 'x' });
     expect(await etagOf(`${path}/o`)).toBe(`"${bare}"`);
@@ -45,7 +45,7 @@ describe('ETags', () => {
     await client.put(`${path}/o`, 'hello');
     for (const tag of [bare, `"${bare}"`]) {
       const headers = { 'If-None-Match': tag };
-      const same = await client.ask('GET', `${path}/o`, { headers });
+      const same = await client.request('GET', `${path}/o`, { headers });
       expect([same.status, same.headers.get('etag')]).toEqual([304, `"${bare}"`]);
     }
   });
@@ -55,7 +55,7 @@ describe('names', () => {
   test('are refused by character, length and pattern', async () => {
     const path = await client.container();
     const refused = async (name: string) => {
-      const { status, text } = await client.ask('PUT', `${path}/${name}`, { body: '' });
+      const { status, text } = await client.request('PUT', `${path}/${name}`, { body: '' });
       return `${status} ${text}`;
     };
     expect(await refused('a%3Cb')).toMatch(/^400 .*forbidden chars from '"`<>$/);

@@ -10,7 +10,7 @@ const account = '/v1/AUTH_id-demo';
 
 beforeAll(async () => {
   client = await SwiftClient.open();
-  await client.ask('POST', '', { headers: { 'X-Account-Meta-Temp-Url-Key': 'account-key' } });
+  await client.request('POST', '', { headers: { 'X-Account-Meta-Temp-Url-Key': 'account-key' } });
   await client.put('/box', '', { 'X-Container-Meta-Temp-Url-Key-2': 'box-key' });
   await client.put('/vault', '');
   await client.put('/box/o', 'hello', {
@@ -54,7 +54,7 @@ const anyone = { as: null };
 describe('temporary URLs', () => {
   test('allow one method on one object until they expire', async () => {
     const url = signed(`${account}/box/o`);
-    const answer = await client.ask('GET', url, anyone);
+    const answer = await client.request('GET', url, anyone);
     expect([answer.status, answer.text]).toEqual([200, 'hello']);
     expect(answer.headers.get('content-disposition')).toBe(
       `attachment; filename="o"; filename*=UTF-8''o`,
@@ -66,7 +66,7 @@ describe('temporary URLs', () => {
     for (const method of ['PUT', 'POST', 'DELETE', 'COPY'])
       expect(await client.status(method, url, anyone)).toBe(401);
     const past = signed(`${account}/box/o`, { expires: later() - 700 });
-    expect((await client.ask('GET', past, anyone)).text).toBe(
+    expect((await client.request('GET', past, anyone)).text).toBe(
       '401 Unauthorized: Temp URL invalid\n',
     );
     expect(await client.status('GET', url.replace('/box/o', '/vault/o'), anyone)).toBe(401);
@@ -74,7 +74,11 @@ describe('temporary URLs', () => {
 
   test('the error names a disabled digest', async () => {
     const strict = await SwiftClient.open({ digests: 'sha256' });
-    const answer = await strict.ask('GET', signed(`${account}/box/o`, { digest: 'sha1' }), anyone);
+    const answer = await strict.request(
+      'GET',
+      signed(`${account}/box/o`, { digest: 'sha1' }),
+      anyone,
+    );
     await strict.close();
     expect([answer.status, answer.text]).toEqual([
       401,
@@ -102,7 +106,7 @@ describe('temporary URLs', () => {
 
   test('support a prefix, an IP range, a file name and inline display', async () => {
     const below = signed(`${account}/box/dir/p`, { prefix: 'dir/' });
-    expect((await client.ask('GET', below, anyone)).text).toBe('below');
+    expect((await client.request('GET', below, anyone)).text).toBe('below');
     expect(await client.status('GET', below.replace('/dir/p', '/o'), anyone)).toBe(401);
     const here = signed(`${account}/box/o`, { ip: '127.0.0.0/8' });
     expect(await client.status('GET', here, anyone)).toBe(200);
@@ -110,7 +114,7 @@ describe('temporary URLs', () => {
     for (const ip of ['10.0.0.0/8', '127.0.0.1/99', 'x', '::1', '::/64'])
       expect(await client.status('GET', signed(`${account}/box/o`, { ip }), anyone)).toBe(401);
     const named = `${signed(`${account}/box/o`)}&filename=a%22b%0a&inline`;
-    const { headers } = await client.ask('GET', named, anyone);
+    const { headers } = await client.request('GET', named, anyone);
     expect(headers.get('content-disposition')).toBe(
       `inline; filename="a%22b%0A"; filename*=UTF-8''a%22b%0A`,
     );
@@ -121,7 +125,7 @@ describe('temporary URLs', () => {
     await client.put('/site/top', 'top');
     await client.put('/site/dir/a b', 'file');
     await client.put('/site/dir/sub/p', 'deep');
-    const page = await client.ask(
+    const page = await client.request(
       'GET',
       signed(`${account}/site/dir/`, { prefix: 'dir/' }),
       anyone,
@@ -132,17 +136,17 @@ describe('temporary URLs', () => {
       [...text.matchAll(/href="([^"]*)"/g)].map(([, link = '']) => link.replaceAll('&amp;', '&'));
     const [folder = '', file = '', ...more] = linksOf(page.text);
     expect(more).toEqual([]);
-    expect((await client.ask('GET', `${account}/site/dir/${file}`, anyone)).text).toBe('file');
-    const below = await client.ask('GET', `${account}/site/dir/${folder}`, anyone);
+    expect((await client.request('GET', `${account}/site/dir/${file}`, anyone)).text).toBe('file');
+    const below = await client.request('GET', `${account}/site/dir/${folder}`, anyone);
     expect(linksOf(below.text).map((link) => link.split('?')[0])).toEqual(['../', 'p']);
 
     const root = signed(`${account}/site/`, { prefix: '' });
-    expect((await client.ask('GET', root, anyone)).text).toContain('>top</a>');
+    expect((await client.request('GET', root, anyone)).text).toContain('>top</a>');
     expect(await client.status('GET', root.replace('/site/', '/site/top'), anyone)).toBe(200);
     // The JSON listing stays private, as does a container without static web.
     const vault = signed(`${account}/vault/`, { prefix: '' });
     expect(await client.status('GET', `${vault}&format=json`, anyone)).toBe(401);
-    expect((await client.ask('GET', `${root}&format=json`, anyone)).text).toContain('<html>');
+    expect((await client.request('GET', `${root}&format=json`, anyone)).text).toContain('<html>');
     expect(await client.status('GET', signed(`${account}/site/`), anyone)).toBe(401);
     expect(await client.status('GET', signed(`${account}/site/`, { prefix: 'dir/' }), anyone)).toBe(
       401,
@@ -172,7 +176,7 @@ describe('temporary URLs', () => {
     const slo = `${put}&multipart-manifest=put`;
     expect(await client.status('PUT', slo, { ...anyone, body: manifest })).toBe(201);
     // The manifest was stored as plain data, because other query parameters are ignored.
-    expect((await client.ask('GET', '/box/stolen')).text).toBe(manifest);
+    expect((await client.request('GET', '/box/stolen')).text).toBe(manifest);
     const remove = `${signed(`${account}/box/stolen`, { method: 'DELETE' })}&multipart-manifest=delete`;
     expect(await client.status('DELETE', remove, anyone)).toBe(204);
     expect(await client.status('GET', '/vault/o')).toBe(200);
@@ -202,7 +206,7 @@ async function post(form: Form) {
   for (const [name, value] of Object.entries(fields)) data.append(name, value);
   for (const [name, content] of form.files ?? [['f', 'content']])
     data.append('file', new Blob([content], { type: 'text/plain' }), name);
-  const response = await fetch(`${client.door.origin}${path}`, {
+  const response = await fetch(`${client.server.origin}${path}`, {
     method: 'POST',
     body: data,
     redirect: 'manual',
@@ -217,7 +221,7 @@ describe('forms', () => {
       ['two', '22'],
     ] as const;
     expect(await post({ files })).toMatchObject({ status: 201, text: '201 Created' });
-    const two = await client.ask('GET', '/box/up-two');
+    const two = await client.request('GET', '/box/up-two');
     expect([two.text, two.headers.get('content-type')]).toEqual(['22', 'text/plain']);
   });
 

@@ -27,27 +27,27 @@ describe('static sites', () => {
   });
 
   test('a folder serves its index, and its URL ends in a slash', async () => {
-    expect((await client.ask('GET', `${site}/`, anyone)).text).toBe('page index.html');
-    expect((await client.ask('GET', `${site}/sub/`, anyone)).text).toBe('page sub/index.html');
+    expect((await client.request('GET', `${site}/`, anyone)).text).toBe('page index.html');
+    expect((await client.request('GET', `${site}/sub/`, anyone)).text).toBe('page sub/index.html');
     for (const path of [site, `${site}/sub`]) {
-      const moved = await client.ask('GET', path, anyone);
+      const moved = await client.request('GET', path, anyone);
       expect(moved.status).toBe(301);
-      expect(moved.headers.get('location')).toBe(`${client.door.origin}/v1/AUTH_id-demo${path}/`);
+      expect(moved.headers.get('location')).toBe(`${client.server.origin}/v1/AUTH_id-demo${path}/`);
     }
   });
 
   test("a missing object gets the site's error page with the original status", async () => {
-    const missing = await client.ask('GET', `${site}/nowhere`, anyone);
+    const missing = await client.request('GET', `${site}/nowhere`, anyone);
     expect([missing.status, missing.text]).toEqual([404, 'page 404error.html']);
   });
 
   test('folder listings are optional, and escape names', async () => {
-    const refused = await client.ask('GET', `${site}/files/`, anyone);
+    const refused = await client.request('GET', `${site}/files/`, anyone);
     expect(refused.status).toBe(404);
-    await client.ask('POST', site, {
+    await client.request('POST', site, {
       headers: { 'X-Container-Meta-Web-Listings': 'true', 'X-Container-Read': '.r:*,.rlistings' },
     });
-    const listed = await client.ask('GET', `${site}/files/`, anyone);
+    const listed = await client.request('GET', `${site}/files/`, anyone);
     expect(listed.status).toBe(200);
     expect(listed.text).toContain('<a href="%3Cb%3E.txt">&lt;b&gt;.txt</a>');
     expect(listed.text).toContain('<a href="../">../</a>');
@@ -55,8 +55,8 @@ describe('static sites', () => {
   });
 
   test('authenticated callers get the API unless they send X-Web-Mode', async () => {
-    expect((await client.ask('GET', site)).text).toContain('index.html\n');
-    const asked = await client.ask('GET', `${site}/`, { headers: { 'X-Web-Mode': 'true' } });
+    expect((await client.request('GET', site)).text).toContain('index.html\n');
+    const asked = await client.request('GET', `${site}/`, { headers: { 'X-Web-Mode': 'true' } });
     expect(asked.text).toBe('page index.html');
   });
 
@@ -74,7 +74,7 @@ describe('cross-origin requests', () => {
 
   test('get no CORS headers unless the container allows their origin', async () => {
     const shut = await client.container();
-    const answer = await client.ask('GET', shut, { headers: origin });
+    const answer = await client.request('GET', shut, { headers: origin });
     expect(answer.headers.get('access-control-allow-origin')).toBeNull();
     expect(await client.status('OPTIONS', `${shut}/o`, { headers: asks })).toBe(401);
   });
@@ -85,7 +85,7 @@ describe('cross-origin requests', () => {
       'X-Container-Meta-Access-Control-Expose-Headers': 'x-more',
       'X-Container-Meta-Access-Control-Max-Age': '60',
     });
-    const before = await client.ask('OPTIONS', `${open}/o`, {
+    const before = await client.request('OPTIONS', `${open}/o`, {
       as: null,
       headers: { ...asks, 'Access-Control-Request-Headers': 'x-a, x-b' },
     });
@@ -94,12 +94,12 @@ describe('cross-origin requests', () => {
     expect(before.headers.get('access-control-allow-methods')).toContain('COPY');
     expect(before.headers.get('access-control-allow-headers')).toBe('x-a, x-b');
     expect(before.headers.get('access-control-max-age')).toBe('60');
-    const got = await client.ask('GET', `${open}/none`, { headers: origin });
+    const got = await client.request('GET', `${open}/none`, { headers: origin });
     expect(got.status).toBe(404);
     expect(got.headers.get('access-control-allow-origin')).toBe('https://app.example');
     expect(got.headers.get('access-control-expose-headers')).toContain('x-more');
     const strange = { Origin: 'https://evil.example' };
-    const other = await client.ask('GET', open, { headers: strange });
+    const other = await client.request('GET', open, { headers: strange });
     expect(other.headers.get('access-control-allow-origin')).toBeNull();
   });
 });
@@ -107,7 +107,7 @@ describe('cross-origin requests', () => {
 describe('host names', () => {
   /** `fetch` sets Host itself. */
   async function at(host: string, path: string): Promise<string> {
-    const answer = await request(`${client.door.origin}${path}`, {
+    const answer = await request(`${client.server.origin}${path}`, {
       headers: { host, 'x-auth-token': 'token-alice' },
     });
     return `${answer.statusCode} ${await answer.body.text()}`;

@@ -11,7 +11,7 @@ export interface LazyImports {
 const pollMs = 3_000;
 
 /** One worker of each process calls this. Close the result before the object service. */
-export function startImports({ internals, containers, duties }: ObjectService): LazyImports {
+export function startImports({ internals, containers, workIndex }: ObjectService): LazyImports {
   const { context } = internals;
   let loaded: Promise<Imports> | undefined;
   const load = () =>
@@ -22,7 +22,7 @@ export function startImports({ internals, containers, duties }: ObjectService): 
   const step = async (): Promise<StepOutcome> => {
     // Under a sole coordinator, every later import is started through `load`.
     if (!hasListed || loaded !== undefined || !context.sole.isActive)
-      for await (const container of indexedContainers(duties, importWorkKind))
+      for await (const container of indexedContainers(workIndex, importWorkKind))
         (await load()).resume(container);
     hasListed = true;
     return 'idle';

@@ -69,7 +69,7 @@ async function* compareWith(parts: CompareParts, projectIds: readonly string[]):
       compute.compare({
         getVolume: (id) => store.get(id),
         hasAttachment: (id) => volumes.hasAttachment(id),
-        foundAttachments: (server) => volumes.foundAttachments(server),
+        foundAttachments: (server) => volumes.recoveredAttachments(server),
         findAttached: async (projectId, attachmentId) => {
           const index = attached.get(projectId) ?? attachmentsOf(gateway, projectId);
           attached.set(projectId, index);

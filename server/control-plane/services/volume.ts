@@ -64,7 +64,7 @@ export const open: OpenService<'volume'> = async (parts) => {
 function imagesOf(services: OtherServices): VolumeImages {
   const images = () => services.get('image').forVolumes;
   return {
-    find: async (...call) => images().look(...call),
+    find: async (...call) => images().describe(...call),
     volumeOf: async (...call) => images().volumeOf(...call),
     create: async (...call) => images().create(...call),
     fill: async (...call) => images().fill(...call),

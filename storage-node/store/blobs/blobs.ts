@@ -199,7 +199,7 @@ export class Blobs implements BlobSink {
       // Until the log is truncated, recovery could find the record and would need the file.
       else if (slot !== undefined && change?.isDiscarded === true)
         // A slot that could not be removed only wastes space, until the next stray scan.
-        log.onceCut(() => void this.returnSlot(slot).catch(() => {}));
+        log.afterTruncation(() => void this.returnSlot(slot).catch(() => {}));
     }
   }
 

@@ -83,7 +83,7 @@ export class Rows {
       const keys = fences.addKeys(this.registers.keysOf(at), at.key.fence);
       // The commit needs the aggregate, which is cheaper in this lookup than in a separate one.
       if (keys.length > 0) keys.push(at.aggregate);
-      return fences.addForgottenKey(keys);
+      return fences.addPurgeFenceKey(keys);
     };
     return this.registers.parts.index.decide('client', keysOf, decision);
   }

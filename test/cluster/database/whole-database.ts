@@ -15,14 +15,14 @@ export async function checkDatabase(
   const work = fs.mkdtempSync(join(folder, 'check-'));
   const { uid, gid } = postgresUser();
   fs.chownSync(work, uid, gid);
-  const disk = { file: join(work, 'disk.raw'), place: join(work, 'disk') };
+  const disk = { file: join(work, 'disk.raw'), mountPoint: join(work, 'disk') };
   execFileSync('nbdcopy', ['--', uri, disk.file]);
   const { status, stdout } = spawnSync('e2fsck', ['-f', '-n', disk.file], { encoding: 'utf8' });
   if (status !== 0) return [`the file system is damaged: ${stdout}`];
-  fs.mkdirSync(disk.place);
+  fs.mkdirSync(disk.mountPoint);
   mountDisk(disk);
   try {
-    return faultsOfLedger(work, join(disk.place, 'ledger'), committed);
+    return faultsOfLedger(work, join(disk.mountPoint, 'ledger'), committed);
   } finally {
     await unmountDisk(disk);
     fs.rmSync(work, { recursive: true });

@@ -60,7 +60,7 @@ async function flipStored(
   folder: 'log' | 'blobs',
 ): Promise<Fault> {
   for (const marker of kept.markersFor(`${machine.name} ${folder}`)) {
-    const flip = await flipWithin(join(machine.disk.place, folder), marker);
+    const flip = await flipWithin(join(machine.disk.mountPoint, folder), marker);
     if (flip !== undefined) return { where: flip.file, end: nothing };
   }
   return { where: 'nothing left to turn over', end: nothing };
@@ -89,9 +89,9 @@ export const faults: Readonly<Record<string, Strike>> = {
     return { where: front.name, end: nothing };
   },
   'disk full': async ({ machine }) => {
-    const { place } = machine.disk;
-    const filling = join(place, 'lost+found', 'filling');
-    const { bavail, bsize } = fs.statfsSync(place);
+    const { mountPoint } = machine.disk;
+    const filling = join(mountPoint, 'lost+found', 'filling');
+    const { bavail, bsize } = fs.statfsSync(mountPoint);
     spawnSync('fallocate', ['-l', String(bavail * bsize - spareBytes), filling]);
     return { where: machine.name, end: async () => fs.rmSync(filling) };
   },

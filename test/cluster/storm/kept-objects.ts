@@ -23,7 +23,7 @@ export class WriteOnceObjects {
     for (const [at, name] of this.names.entries()) {
       const body = bodyOf(name, write, lengths[at % lengths.length] ?? 0);
       const put = { method: 'PUT', path: `/s3/${name}`, body };
-      const { status } = await this.client.ask('s3', 'prepare', put);
+      const { status } = await this.client.request('s3', 'prepare', put);
       if (status !== 200) throw new Error(`${name}: ${status}`);
     }
   }
@@ -55,7 +55,7 @@ export class WriteOnceObjects {
 
   private async check(name: string): Promise<void> {
     const get = { method: 'GET', path: `/s3/${name}` };
-    const { status, body } = await this.client.ask('s3', 'get kept', get);
+    const { status, body } = await this.client.request('s3', 'get kept', get);
     if (status === unanswered || status >= 500) return;
     if (status !== 200 || writeOf(name, body, 0) !== write)
       this.wrong.push(`${name}: ${status}, ${body.length} B: ${body.toString('latin1', 0, 64)}`);

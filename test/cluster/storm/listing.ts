@@ -12,7 +12,7 @@ export async function listNames(
 ): Promise<Map<string, number> | undefined> {
   const query = dialect === 's3' ? 'list-type=2' : 'format=json';
   const path = `/${dialect}?${query}&prefix=${encodeURIComponent(prefix)}`;
-  const { status, body } = await client.ask(dialect, 'list', { method: 'GET', path });
+  const { status, body } = await client.request(dialect, 'list', { method: 'GET', path });
   if (status !== 200 && status !== 204) return undefined;
   const text = body.toString();
   if (dialect === 's3')

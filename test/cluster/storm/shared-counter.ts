@@ -27,7 +27,11 @@ export class SharedCounter {
   }
 
   async prepare(): Promise<void> {
-    const { status } = await this.client.ask('s3', 'prepare', { method: 'PUT', path, body: '0' });
+    const { status } = await this.client.request('s3', 'prepare', {
+      method: 'PUT',
+      path,
+      body: '0',
+    });
     if (status !== 200) throw new Error(`${path}: ${status}`);
   }
 
@@ -48,7 +52,7 @@ export class SharedCounter {
     const next = read.number + 1;
     const headers = { 'if-match': read.etag };
     const put = { method: 'PUT', path, headers, body: String(next) };
-    const { status } = await this.client.ask('s3', 'put if match', put);
+    const { status } = await this.client.request('s3', 'put if match', put);
     // 409 means repeated contention, and the write may still have taken effect.
     if (status === unanswered || status >= 500 || status === 409) this.unsure += 1;
     else if (status === 200) this.take(next, client);
@@ -67,7 +71,10 @@ export class SharedCounter {
 
   private async read(): Promise<{ number: number; etag: string } | undefined> {
     const least = this.highest;
-    const { status, headers, body } = await this.client.ask('s3', 'get', { method: 'GET', path });
+    const { status, headers, body } = await this.client.request('s3', 'get', {
+      method: 'GET',
+      path,
+    });
     if (status === unanswered || status >= 500) return undefined;
     const number = Number(body.toString());
     if (status !== 200 || !(number >= least))

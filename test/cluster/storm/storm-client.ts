@@ -28,7 +28,7 @@ export class StormClient {
   }
 
   /** `what` is the kind of request in the figures. The next request goes to another API node. */
-  async ask(dialect: Dialect, what: string, call: S3Call): Promise<S3ClientResponse> {
+  async request(dialect: Dialect, what: string, call: S3Call): Promise<S3ClientResponse> {
     const endpoint = this.endpoints[this.requestCount % this.endpoints.length];
     if (endpoint === undefined) throw new Error('no fronts');
     this.requestCount += 1;

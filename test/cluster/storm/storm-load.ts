@@ -53,7 +53,7 @@ export class StormLoad {
 
   async prepare(): Promise<void> {
     for (const path of ['/swift', '/s3', '/parts']) {
-      const { status } = await this.client.ask('swift', 'prepare', { method: 'PUT', path });
+      const { status } = await this.client.request('swift', 'prepare', { method: 'PUT', path });
       if (status >= 300 || status === unanswered) throw new Error(`${path}: ${status}`);
     }
   }
@@ -89,7 +89,7 @@ export class StormLoad {
     const { write, ...sent } = call;
     const beganMs = performance.now() - this.startedMs;
     const path = `/${dialect}/${known.name}`;
-    const answer = await this.client.ask(dialect, what, { ...sent, path });
+    const answer = await this.client.request(dialect, what, { ...sent, path });
     const why = answer.status === unanswered ? ` ${answer.body.toString()}` : '';
     known.remember(
       `${Math.round(beganMs)} to ${Math.round(performance.now() - this.startedMs)} ms: ${what} ${write ?? ''} → ${answer.status}${why}`,

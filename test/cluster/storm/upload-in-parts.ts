@@ -28,7 +28,7 @@ async function putMultipart({
   random,
 }: Upload): Promise<S3ClientResponse | undefined> {
   const path = `/s3/${known.name}`;
-  const begun = await client.ask('s3', 'multipart begin', {
+  const begun = await client.request('s3', 'multipart begin', {
     method: 'POST',
     path: `${path}?uploads`,
   });
@@ -44,7 +44,7 @@ async function putMultipart({
   const parts: string[] = [];
   let from = 0;
   for (const [at, length] of lengths.entries()) {
-    const { status, headers } = await client.ask('s3', 'multipart part', {
+    const { status, headers } = await client.request('s3', 'multipart part', {
       method: 'PUT',
       path: `${path}?partNumber=${at + 1}&uploadId=${id}`,
       body: body.subarray(from, from + length),
@@ -54,7 +54,7 @@ async function putMultipart({
     from += length;
   }
   known.begin(write, body.length);
-  const answer = await client.ask('s3', 'multipart complete', {
+  const answer = await client.request('s3', 'multipart complete', {
     method: 'POST',
     path: `${path}?uploadId=${id}`,
     body: `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`,
@@ -75,13 +75,17 @@ async function putStaticLarge({
   for (const [at, length] of lengths.entries()) {
     const path = `/parts/${known.name}/${write}/${at}`;
     const piece = body.subarray(from, from + length);
-    const { status } = await client.ask('swift', 'segment', { method: 'PUT', path, body: piece });
+    const { status } = await client.request('swift', 'segment', {
+      method: 'PUT',
+      path,
+      body: piece,
+    });
     if (status !== 201) return undefined;
     manifest.push({ path, size_bytes: length });
     from += length;
   }
   known.begin(write, body.length);
-  return client.ask('swift', 'manifest', {
+  return client.request('swift', 'manifest', {
     method: 'PUT',
     path: `/swift/${known.name}?multipart-manifest=put`,
     body: JSON.stringify(manifest),

@@ -34,13 +34,13 @@ export class VersionedObjects {
   async prepare(): Promise<void> {
     const enabled = '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>';
     for (const call of [{ path: bucket }, { path: `${bucket}?versioning`, body: enabled }]) {
-      const { status } = await this.client.ask('s3', 'prepare', { method: 'PUT', ...call });
+      const { status } = await this.client.request('s3', 'prepare', { method: 'PUT', ...call });
       if (status !== 200) throw new Error(`${call.path}: ${status}`);
     }
     // The other API nodes see the change a little later.
     for (let informed = 0; informed < this.client.frontCount; ) {
       const put = { method: 'PUT', path: `${bucket}/first`, body: 'first' };
-      const { headers } = await this.client.ask('s3', 'prepare', put);
+      const { headers } = await this.client.request('s3', 'prepare', put);
       informed = headers['x-amz-version-id'] === undefined ? 0 : informed + 1;
     }
   }
@@ -65,7 +65,7 @@ export class VersionedObjects {
     const write = this.lastWrite;
     const body = bodyOf(name, write, lengths[random.below(lengths.length)] ?? 0);
     const put = { method: 'PUT', path: `${bucket}/${name}`, body };
-    const { status, headers } = await this.client.ask('s3', 'put version', put);
+    const { status, headers } = await this.client.request('s3', 'put version', put);
     if (status === unanswered || status >= 500) return;
     const id = headers['x-amz-version-id'];
     if (status !== 200 || typeof id !== 'string') {
@@ -103,7 +103,7 @@ export class VersionedObjects {
 
   private request(method: string, what: string, { name, id }: Version) {
     const path = `${bucket}/${name}?versionId=${encodeURIComponent(id)}`;
-    return this.client.ask('s3', what, { method, path });
+    return this.client.request('s3', what, { method, path });
   }
 
   /** After recovery, acknowledged versions must be readable and listed, and deleted ones not. */
@@ -117,7 +117,10 @@ export class VersionedObjects {
 
   private async checkListing(name: string): Promise<void> {
     const path = `${bucket}?versions&prefix=${encodeURIComponent(name)}`;
-    const { status, body } = await this.client.ask('s3', 'list versions', { method: 'GET', path });
+    const { status, body } = await this.client.request('s3', 'list versions', {
+      method: 'GET',
+      path,
+    });
     if (status !== 200) this.wrong.push(`the versions of ${name} are listed with ${status}`);
     const listed = [...body.toString().matchAll(/<VersionId>([^<]*)</g)].map(([, id = '']) => id);
     for (const version of this.live.values())

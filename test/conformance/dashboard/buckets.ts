@@ -36,7 +36,7 @@ export async function useVersions(person: DashboardUser): Promise<void> {
   const link = await shareLinkOf(person, name);
   await page.getByText('<b>second</b>').waitFor();
   expect(await (await fetch(link)).text()).toBe('<b>second</b>');
-  expect(await person.broken()).toEqual([]);
+  expect(await person.accessibilityViolations()).toEqual([]);
   await person.button(`Restore ${name}`).click();
   await page.getByText('<b>first</b>').waitFor();
   await person.button('Close').click();

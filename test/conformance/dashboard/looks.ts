@@ -19,10 +19,12 @@ export async function checkPage(person: DashboardUser, name: string): Promise<vo
   const save = (view: string) =>
     folder &&
     page.screenshot({ path: `${folder}/${encodeURIComponent(name)}-${view}.png`, fullPage: true });
-  expect.soft([name, ...(await person.broken())]).toEqual([name]);
+  expect.soft([name, ...(await person.accessibilityViolations())]).toEqual([name]);
   await save('wide');
   await page.emulateMedia({ colorScheme: 'dark' });
-  expect.soft([name, ...(await person.broken(['color-contrast']))]).toEqual([name]);
+  expect
+    .soft([name, ...(await person.accessibilityViolations(['color-contrast']))])
+    .toEqual([name]);
   await page.setViewportSize({ width: 390, height: 800 });
   expect
     .soft([name, await page.evaluate('document.documentElement.scrollWidth')])

@@ -229,7 +229,7 @@ export class DashboardUser {
     }
   }
 
-  async broken(rules?: readonly string[]): Promise<string[]> {
+  async accessibilityViolations(rules?: readonly string[]): Promise<string[]> {
     await this.page.evaluate('for (const one of document.getAnimations()) one.finish()');
     if (!(await this.page.evaluate("'axe' in globalThis"))) await this.page.evaluate(axe);
     return this.page.evaluate(async (only) => {

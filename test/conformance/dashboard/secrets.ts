@@ -22,7 +22,7 @@ export async function exerciseSecret(person: DashboardUser): Promise<void> {
   expect(await dialog.textContent()).not.toContain(text);
   await person.button('Show payload').click();
   await dialog.getByText(text).waitFor();
-  expect(await person.broken()).toEqual([]);
+  expect(await person.accessibilityViolations()).toEqual([]);
   await person.button('Close').click();
   expect(await page.getByText(text).count()).toBe(0);
 
@@ -49,7 +49,7 @@ export async function setPrices(person: DashboardUser): Promise<void> {
     // The cost so far may be zero.
     await page.getByRole('row', { name: /^red\b/ }).waitFor();
   }
-  expect(await person.broken()).toEqual([]);
+  expect(await person.accessibilityViolations()).toEqual([]);
   // The shortcut `n` creates a resource on any page.
   await person.link('Servers').click();
   await person.link('Create server').waitFor();

@@ -20,7 +20,7 @@ export async function exerciseStack(person: DashboardUser): Promise<void> {
   await page.getByLabel('Template').fill(template);
   await page.getByLabel('called').fill('first');
   await page.getByText('Create: subnet').waitFor();
-  expect(await person.broken()).toEqual([]);
+  expect(await person.accessibilityViolations()).toEqual([]);
   await person.button('Create stack').click();
   // Progress appears without a reload.
   const state = page.locator('.title').first().getByText('complete');
@@ -28,7 +28,7 @@ export async function exerciseStack(person: DashboardUser): Promise<void> {
   await person.button(/^Subnet subnet/).click();
   await page.getByText('OS::Neutron::Subnet').waitFor();
   await page.getByText('first', { exact: true }).first().waitFor();
-  expect(await person.broken()).toEqual([]);
+  expect(await person.accessibilityViolations()).toEqual([]);
 
   await page.keyboard.press('Control+k');
   await page.getByRole('combobox', { name: 'Search' }).fill('INSID');

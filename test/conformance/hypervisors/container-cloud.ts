@@ -151,8 +151,8 @@ export class ContainerCloud {
     );
     const terminal = new ConsoleClient(remote_console.url);
     await until(() => expect(terminal.ready).toBe(true));
-    terminal.say(`echo BEG''IN; ${command}; echo EN''D\n`);
-    const output = await terminal.hear(/BEGIN.*END/s).finally(() => terminal.close());
+    terminal.write(`echo BEG''IN; ${command}; echo EN''D\n`);
+    const output = await terminal.receive(/BEGIN.*END/s).finally(() => terminal.close());
     return output.slice('BEGIN'.length, -'END'.length).replaceAll('\r', '').trim();
   }
 

@@ -18,7 +18,7 @@ test('a container on a compute-only host survives kill -9 of that role', async (
   const id = await world.server(await world.image(archives.system), { host: host.name });
   expect(await world.shell(id, 'kept=yes; ip address show eth0')).toContain('inet 10.2.0.');
   await host.killNine();
-  await host.again();
+  await host.restart();
   expect(await world.shell(id, 'echo $kept >/kept && sync /kept && cat /kept')).toBe('yes');
   await world.deleteServers();
   expect(activeContainers(join(host.data, 'guests'))).toEqual([]);

@@ -48,7 +48,7 @@ test('the dashboard offers containers, with only their images and actions', asyn
   await radio(/^Container/).check();
   for (const name of ['web-container', 'isolated']) await radio(name).check();
   expect(await radio(/raw-disk|Bare metal/).count()).toBe(0);
-  expect(await person.broken()).toEqual([]);
+  expect(await person.accessibilityViolations()).toEqual([]);
   await person.submit({ Name: 'clicked' });
   await person.row('clicked').getByText('Active', { exact: true }).waitFor();
   await person.link('clicked').click();

@@ -27,7 +27,7 @@ export function olderCalls(of: GetClients): void {
     const shown = await call('GET', `/os-snapshots/${snapshot.id}`);
     expect(shown.body.snapshot).toMatchObject({ displayName: 'older', volumeId: volume.id });
     expect((await call('DELETE', `/os-snapshots/${snapshot.id}`)).status).toBe(202);
-    await admin.gone('volume snapshot show older');
+    await admin.untilDeleted('volume snapshot show older');
     const { volumes } = (await call('GET', '/os-volumes/detail')).body;
     expect(volumes).toContainEqual(expect.objectContaining({ displayName: 'old', size: 1 }));
     const after = (await call('GET', `/os-volumes?limit=1&offset=${volumes.length}`)).body;

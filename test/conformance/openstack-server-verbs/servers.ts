@@ -74,6 +74,6 @@ export function serverVerbs(of: GetClients): void {
     await admin.ok(`server restore ${id}`);
     await admin.until(`server show ${id}`, idleWithStatus('ACTIVE'));
     await admin.ok('server delete gone --force');
-    await admin.gone(`server show ${id}`);
+    await admin.untilDeleted(`server show ${id}`);
   });
 }

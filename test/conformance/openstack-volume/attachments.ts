@@ -50,7 +50,7 @@ export function attachmentVerbs(of: GetClients): void {
     await admin.ok(`volume attachment delete ${ro.ID}`);
     await admin.ok('volume backup delete b');
     await admin.ok('volume delete --purge data');
-    await admin.gone('volume show data');
+    await admin.untilDeleted('volume show data');
     await admin.ok('server delete box --wait');
     await admin.until('volume show disk', { status: 'available' });
   });

@@ -79,7 +79,7 @@ export function groupVerbs(of: GetClients): void {
     const names = column(await admin.json('volume group snapshot list --all-projects'), 'Name');
     expect(names).toEqual(['later', 'at']);
     await admin.ok('volume group snapshot delete later');
-    await admin.gone('consistency group snapshot show later');
+    await admin.untilDeleted('consistency group snapshot show later');
   });
 
   it('consistency group create from another or its snapshot', async () => {
@@ -96,10 +96,11 @@ export function groupVerbs(of: GetClients): void {
       await admin.until(`volume show ${id}`, { status: 'available' });
     expect(await admin.refused('consistency group delete now')).toContain('still contains volumes');
     await admin.ok('consistency group snapshot delete at');
-    await admin.gone('consistency group snapshot show at');
+    await admin.untilDeleted('consistency group snapshot show at');
     await admin.ok('consistency group remove volume both b');
     await admin.ok('consistency group delete --force both then now');
-    for (const name of ['both', 'then', 'now']) await admin.gone(`consistency group show ${name}`);
+    for (const name of ['both', 'then', 'now'])
+      await admin.untilDeleted(`consistency group show ${name}`);
     expect(column(await admin.json('volume list'), 'Name')).toEqual(['b']);
     await admin.ok('volume delete b');
   });

@@ -41,6 +41,6 @@ export function ratingVerbs(of: GetClients): void {
     expect(column(seen, 'Tenant ID')).not.toContain(project);
     expect(await member.refused(own)).toContain('403');
     await admin.ok(`volume delete ${id}`);
-    await admin.gone(`volume show ${id}`);
+    await admin.untilDeleted(`volume show ${id}`);
   });
 }

@@ -117,10 +117,10 @@ export function secretVerbs(of: GetClients): void {
     await admin.ok('volume backup create safe --name b');
     await admin.until('volume backup show b', { status: 'available' });
     await admin.ok('volume delete safe');
-    await admin.gone('volume show safe');
+    await admin.untilDeleted('volume show safe');
     expect(await keys()).toHaveLength(1);
     await admin.ok('volume backup delete b');
-    await admin.gone('volume backup show b');
+    await admin.untilDeleted('volume backup show b');
     expect(await keys()).toEqual([]);
     await admin.ok('volume type delete sealed');
   });

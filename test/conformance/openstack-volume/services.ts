@@ -36,7 +36,7 @@ export function serviceVerbs(of: GetClients): void {
     await admin.ok(`volume message delete ${notifications.ID}`);
     expect(await admin.json('volume message list')).toEqual([]);
     await admin.ok('volume delete no');
-    await admin.gone('volume show no');
+    await admin.untilDeleted('volume show no');
     await admin.ok('volume type delete odd');
   });
 

@@ -30,7 +30,7 @@ export function snapshotVerbs(of: GetClients): void {
     await admin.ok('volume snapshot set t --state creating');
     expect(await admin.refused('volume snapshot delete t')).toContain('must be available or error');
     await admin.ok('volume snapshot delete --force t');
-    await admin.gone('volume snapshot show t');
+    await admin.untilDeleted('volume snapshot show t');
   });
 
   it('volume backup', async () => {
@@ -86,9 +86,9 @@ export function snapshotVerbs(of: GetClients): void {
       'Incremental backups exist',
     );
     await admin.ok('volume backup delete taken');
-    await admin.gone('volume backup show taken');
+    await admin.untilDeleted('volume backup show taken');
     await admin.ok('volume backup delete --force next');
-    await admin.gone('volume backup show next');
+    await admin.untilDeleted('volume backup show next');
     await admin.ok('volume backup delete whole');
     await admin.ok('volume delete --purge disk');
     await admin.ok('volume delete back again');

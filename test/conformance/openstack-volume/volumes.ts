@@ -97,13 +97,14 @@ export function volumeVerbs(of: GetClients): void {
     const { admin } = of();
     expect(await admin.refused('volume delete one')).toContain('dependent snapshots');
     await admin.ok('volume delete --purge one');
-    await admin.gone('volume show one');
+    await admin.untilDeleted('volume show one');
     expect(await admin.json('volume snapshot list')).toEqual([]);
     await admin.ok('volume set trio --state creating');
     expect(await admin.refused('volume delete trio')).toContain('must be available');
     await admin.ok('volume delete --force trio');
     await admin.ok('volume delete copy plain booted');
-    for (const name of ['trio', 'copy', 'plain', 'booted']) await admin.gone(`volume show ${name}`);
+    for (const name of ['trio', 'copy', 'plain', 'booted'])
+      await admin.untilDeleted(`volume show ${name}`);
     await admin.ok('volume type delete quick');
     await admin.ok('image delete small');
   });

@@ -141,7 +141,7 @@ describe('load balancers between guests', () => {
       await person.button('Add member').click();
       await person.submit({ 'Member port': '81' });
       await page.getByText('Degraded').first().waitFor();
-      expect(await person.broken()).toEqual([]);
+      expect(await person.accessibilityViolations()).toEqual([]);
       await person.show('networks');
       await page.getByText('Degraded').first().waitFor();
     } finally {

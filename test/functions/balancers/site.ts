@@ -62,12 +62,12 @@ export class Site {
   /** The network of member `c` has no router. */
   async populate(): Promise<void> {
     const { hosts } = this;
-    const { world, lab, made } = hosts;
+    const { world, lab, created } = hosts;
     for (const name of ['one', 'two'])
       sh(
         `cd ${lab.folder}; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name}.test -keyout ${name}.key -out ${name}.crt`,
       );
-    made.public =
+    created.public =
       (await world.call(alice, 'GET', '/v2.0/networks?name=public')).json.networks?.[0] ?? {};
     const router = await world.make(alice, 'routers', 'router', {
       external_gateway_info: { network_id: hosts.id('public') },

@@ -22,9 +22,9 @@ export function partialFaults(
   };
   return {
     'disk full': async (victim) => {
-      const { place } = diskOf(victim);
-      const filling = join(place, 'lost+found', 'filling');
-      const { bavail, bsize } = fs.statfsSync(place);
+      const { mountPoint } = diskOf(victim);
+      const filling = join(mountPoint, 'lost+found', 'filling');
+      const { bavail, bsize } = fs.statfsSync(mountPoint);
       execFileSync('fallocate', ['-l', String(bavail * bsize - spareBytes), filling]);
       return async () => fs.rmSync(filling);
     },
@@ -38,9 +38,9 @@ export function partialFaults(
       return () => victim.boot();
     },
     'corrupt byte': async (victim) => {
-      const { place } = diskOf(victim);
+      const { mountPoint } = diskOf(victim);
       for (const marker of kept.markersFor('any device'))
-        if ((await flipWithin(join(place, 'log'), marker)) !== undefined) break;
+        if ((await flipWithin(join(mountPoint, 'log'), marker)) !== undefined) break;
       return endsByItself;
     },
     'data plane killed': async ({ data }) => {

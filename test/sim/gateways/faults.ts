@@ -66,13 +66,13 @@ export class Faults {
       outage: (forMs) => this.outage(cloud.some(this.machines), forMs),
       replace: () => this.replace(),
       storm: async (forMs) => {
-        network.weather = {
+        network.conditions = {
           ...healthyNetwork,
           loss: random.unit() * 0.1,
           delayMs: random.unit() * 100,
         };
         await time.sleep(forMs);
-        network.weather = healthyNetwork;
+        network.conditions = healthyNetwork;
       },
       full: (forMs) => {
         this.wasFull = true;
@@ -131,6 +131,8 @@ export class Faults {
     await machine.start();
     // As in production, the refill starts at once.
     const { front } = this.cloud.some(this.cloud.gateways);
-    await front.ask(() => bestEffort(() => front.pass((replicator) => replicator.repairOnce())));
+    await front.request(() =>
+      bestEffort(() => front.pass((replicator) => replicator.repairOnce())),
+    );
   }
 }

@@ -66,7 +66,7 @@ export class Machine {
     const parts = { id: this.name, store, clock, guard: this.guard(clock), log: silentLogger };
     const renewed = async (lease: Lease): Promise<void> => {
       const tell = (other: Machine) =>
-        this.send(() => other.process?.monitor.hear(this.name, lease));
+        this.send(() => other.process?.monitor.onRenewal(this.name, lease));
       await Promise.all([monitor.observe(), ...this.world.machines.map(tell)]);
     };
     const holder = new LeaseHolder({ ...parts, renewed });

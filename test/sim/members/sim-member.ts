@@ -47,7 +47,7 @@ export class SimMember {
       member: name,
       map: disk.map,
       local: new Map(),
-      keep: (map) => disk.write(clock, () => Object.assign(disk, { map })),
+      saveMap: (map) => disk.write(clock, () => Object.assign(disk, { map })),
       connect: ({ devices: [first = -1] }) => nodeClient(() => cluster.reaches(name, first)),
     });
     const transport = cluster.network.transportOf(host);
@@ -79,10 +79,14 @@ export class SimMember {
   }
 
   async start(): Promise<void> {
-    await openMemberStorage(this.core, { tell: async () => new Set() }, async ({ ringEpochs }) => {
-      this.epochs = ringEpochs;
-      return async () => {};
-    });
+    await openMemberStorage(
+      this.core,
+      { publish: async () => new Set() },
+      async ({ ringEpochs }) => {
+        this.epochs = ringEpochs;
+        return async () => {};
+      },
+    );
     await this.role.start(async () => {}, new Undo());
   }
 
@@ -95,9 +99,15 @@ export class SimMember {
     const partitionsMax = settings.waveMovesMax;
     return {
       replicator,
-      change: new RingChange({ kept: disk.ringChange, membership, replicator, partitionsMax, log }),
+      change: new RingChange({
+        store: disk.ringChange,
+        membership,
+        replicator,
+        partitionsMax,
+        log,
+      }),
       objects: { codingPolicies: [] },
-      deviceIds: { give: (_map, count) => cluster.newDeviceIds(count) },
+      deviceIds: { allocate: (_map, count) => cluster.newDeviceIds(count) },
     };
   }
 

@@ -80,7 +80,7 @@ export class ObjectApiNode {
     const service = anyOf(services, this.random);
     const { clock } = front;
     // A paused process accepts no request until it resumes.
-    return await front.ask(async () => {
+    return await front.request(async () => {
       await new Promise<void>((resolve) => clock.run(resolve));
       return await run(service);
     });

@@ -208,10 +208,10 @@ class ObjectSimulation {
     };
     // Only the shards of a spread container are in other slices than the first.
     const isSpread = hasSeveral(workerCountsOf(this.options)) && this.moments.below(3) > 0;
-    await this.surely(async ({ containers, duties, shards }) => {
+    await this.surely(async ({ containers, workIndex, shards }) => {
       await containers.create({ account, name, system });
       if (isSpread) await shards.spread(await containers.open(account, name), spreadShards);
-      if (rules !== undefined) await duties.ensure('lifecycle', { account, name });
+      if (rules !== undefined) await workIndex.ensure('lifecycle', { account, name });
     });
     const box = new ModelContainer(plan);
     this.names = [...this.names, ...plan.names.map((one) => new KeyHistory(box, one))];
@@ -252,7 +252,7 @@ class ObjectSimulation {
     ];
     changes.push(...this.others.map((other) => other.run(chaosMs)));
     this.aside(this.stalls(chaosMs));
-    await faults.rage(chaosMs);
+    await faults.inject(chaosMs);
     await this.settled(changes);
     this.event('calm');
     for (const client of clients) client.thinkMs = 5 * minuteMs;

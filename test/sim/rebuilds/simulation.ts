@@ -84,7 +84,7 @@ class Cluster {
     this.fleet = fleet;
     const membership = new Membership({
       map: { clusterId: 'large-cluster', epoch: 1, ring: fleet.ring, nodes: [] },
-      keep: () => undefined,
+      saveMap: () => undefined,
       local: new Map(fleet.machine(0).links),
       clock: fleet.time,
       log: silentLogger,
@@ -93,21 +93,21 @@ class Cluster {
       },
     });
     let toldEpoch = 1;
-    const tell = async ({ epoch }: { readonly epoch: number }) => {
+    const publish = async ({ epoch }: { readonly epoch: number }) => {
       const others = fleet.machines.slice(1).filter(({ isMute }) => !isMute);
       if (epoch > toldEpoch) await fleet.follow(viewOf(membership.map), epoch, others);
       toldEpoch = epoch;
       return new Set<string>();
     };
     membership.followedBy([fleet.coordinator]);
-    membership.tells([{ tell }]);
+    membership.publishTo([{ publish }]);
     this.membership = membership;
     this.change = new RingChange({
       membership,
       replicator: fleet.coordinator,
       partitionsMax: 0,
       log: silentLogger,
-      kept: {
+      store: {
         load: () => this.file,
         save: (file) => {
           this.file = file;

@@ -125,7 +125,7 @@ export class ApiNode {
   }
 
   /** Runs a request on a random worker. Returns `died` if the process dies first. */
-  async ask<T>(run: (cluster: ApiWorker['cluster']) => Promise<T>): Promise<T | 'died'> {
+  async request<T>(run: (cluster: ApiWorker['cluster']) => Promise<T>): Promise<T | 'died'> {
     const { died, workers } = this.life;
     return await Promise.race([run(anyOf(workers, this.parts.random).cluster), died]);
   }
@@ -161,12 +161,12 @@ export class ApiNode {
     const caller: Caller = {
       name: this.name,
       isAlive: () => clock.isAlive,
-      hear: (answer) => clock.run(answer),
+      deliver: (answer) => clock.run(answer),
       ringEpoch,
     };
     const membership = new Membership({
       map: this.map,
-      keep: (map) => {
+      saveMap: (map) => {
         this.map = map;
       },
       local: new Map([...machines].map(([id, machine]) => [id, network.link(caller, machine)])),

@@ -152,7 +152,7 @@ export class Client {
     const apply = () => ({ next: text });
     await this.record(register, `put ${text}`, {
       run: () =>
-        this.parts.front.ask(async ({ tables }) => {
+        this.parts.front.request(async ({ tables }) => {
           const { version } = await tables.put(register.ref, rowOf(text), { mode, frees });
           this.parts.onWritten?.(version);
         }),
@@ -165,7 +165,7 @@ export class Client {
     const mode = register.isAvailable ? 'available' : 'strict';
     const apply = () => ({ next: undefined });
     await this.record(register, 'delete', {
-      run: () => this.parts.front.ask(({ tables }) => tables.delete(register.ref, { mode })),
+      run: () => this.parts.front.request(({ tables }) => tables.delete(register.ref, { mode })),
       apply: () => apply,
       maybe: apply,
     });
@@ -181,7 +181,7 @@ export class Client {
     );
     let id: string;
     try {
-      const stored = await front.ask(({ blobs }) => this.store(blobs, bytes));
+      const stored = await front.request(({ blobs }) => this.store(blobs, bytes));
       if (stored === 'died') return;
       id = stored.id;
       this.parts.onWritten?.(id);
@@ -226,7 +226,7 @@ export class Client {
     const longer = (state: Value) => shortened(`${state ?? ''}${more}`);
     await this.record(register, `append ${more}`, {
       run: () =>
-        front.ask(({ tables }) =>
+        front.request(({ tables }) =>
           tables.update(register.ref, (row) => rowOf(longer(textOf(row))), { body: true, frees }),
         ),
       apply:
@@ -243,7 +243,7 @@ export class Client {
     const text = this.text();
     await this.record(register, `create ${text}`, {
       run: () =>
-        front.ask(({ tables }) =>
+        front.request(({ tables }) =>
           tables.update(register.ref, (row) => (row === undefined ? rowOf(text) : 'keep')),
         ),
       apply:
@@ -260,7 +260,7 @@ export class Client {
   private async get(register: Register): Promise<void> {
     const { front, report } = this.parts;
     const row = await this.record(register, 'get', {
-      run: () => front.ask(async ({ tables }) => ({ row: await this.read(tables, register) })),
+      run: () => front.request(async ({ tables }) => ({ row: await this.read(tables, register) })),
       apply: (answer) => (state) =>
         register.isAvailable || state === answer.row ? { next: state, isRead: true } : 'impossible',
       say: (answer) => String(answer.row),
@@ -286,7 +286,7 @@ export class Client {
     const offset = random.below(2) === 0 ? 0 : random.below(body.length);
     const length = random.below(2) === 0 ? blobReadBytesMax : random.below(smallBytes);
     try {
-      const bytes = await front.ask(({ blobs }) => blobs.read(id, offset, length));
+      const bytes = await front.request(({ blobs }) => blobs.read(id, offset, length));
       if (bytes === 'died' || bytes.equals(bytesOfBody(body, offset, length))) return undefined;
       return `has wrong bytes from ${offset} on`;
     } catch (error) {
@@ -300,7 +300,7 @@ export class Client {
 
   private async stillRefers(register: Register, id: string): Promise<boolean> {
     try {
-      const row = await this.parts.front.ask(({ tables }) => tables.get(register.ref));
+      const row = await this.parts.front.request(({ tables }) => tables.get(register.ref));
       return row !== 'died' && Bodies.idsIn(row?.meta.toString()).includes(id);
     } catch (error) {
       if (isFailure(error)) return false;
@@ -316,7 +316,7 @@ export class Client {
     const first = new Map([...before.keys()].map((one) => [one, outcomeOf(one)]));
     try {
       const request = { table: 'object', partition, limit: 1000 };
-      const page = await front.ask(({ tables }) => tables.list(request));
+      const page = await front.request(({ tables }) => tables.list(request));
       if (page === 'died') return;
       const found = new Map(page.entries.map(({ row }) => [row?.sort, row?.meta.toString()]));
       for (const [register, changes] of before) {

@@ -30,7 +30,7 @@ export class Faults {
   }
 
   /** Starts a fault about every minute, each with its own duration. */
-  async rage(forMs: number): Promise<void> {
+  async inject(forMs: number): Promise<void> {
     const { time, random } = this.parts;
     const untilMs = time.monotonicMs() + forMs;
     while (time.monotonicMs() < untilMs) {
@@ -104,7 +104,7 @@ export class Faults {
   private async storm(forMs: number): Promise<void> {
     const { network, random, note } = this.parts;
     const [loss, duplicates] = [random.unit() * 0.2, random.unit() * 0.2];
-    network.weather = {
+    network.conditions = {
       loss,
       duplicates,
       delayMs: random.unit() * 100,
@@ -112,7 +112,7 @@ export class Faults {
     };
     note('storm');
     await this.parts.time.sleep(forMs);
-    network.weather = healthyNetwork;
+    network.conditions = healthyNetwork;
   }
 
   /** Cuts a zone off from one API node or from all. */
@@ -222,7 +222,7 @@ export class Faults {
       machines.filter(({ zone }) => zone === zones[(turn + at) % zones.length]),
     );
     const swapped = this.some(second ?? machines);
-    if (!this.mayForget(swapped)) return;
+    if (!this.mayLoseData(swapped)) return;
     this.parts.note(`one after another: ${first?.map(({ name }) => name)}, ${swapped.name}, …`);
     for (const machine of first ?? []) machine.powerOff();
     await time.sleep(forMs);
@@ -236,7 +236,7 @@ export class Faults {
   }
 
   /** Only the first machine to be asked about may lose data, until the next recovery. */
-  mayForget(machine: Machine): boolean {
+  mayLoseData(machine: Machine): boolean {
     this.forgetful ??= machine;
     return this.forgetful === machine;
   }
@@ -246,7 +246,7 @@ export class Faults {
   }
 
   private async rot(machine: Machine): Promise<void> {
-    if (!this.mayForget(machine)) return;
+    if (!this.mayLoseData(machine)) return;
     for (let flips = 1 + this.parts.random.below(4); flips > 0; flips--) {
       const what = await machine.rot();
       this.parts.note(`rot ${machine.name} ${what}`);
@@ -254,7 +254,7 @@ export class Faults {
   }
 
   private async replace(machine: Machine, forMs: number): Promise<void> {
-    if (!this.mayForget(machine)) return;
+    if (!this.mayLoseData(machine)) return;
     await this.loseDiskOrStore(machine);
     await this.parts.time.sleep(forMs);
     await machine.start();

@@ -7,7 +7,7 @@ export interface Caller {
   /** A dead caller receives no replies, but its requests may still arrive. */
   readonly isAlive: () => boolean;
   /** Delivers a reply, after any pause of the caller. */
-  readonly hear: (answer: () => void) => void;
+  readonly deliver: (answer: () => void) => void;
   readonly ringEpoch: () => number;
 }
 
@@ -74,7 +74,7 @@ const lateMs = 60_000;
 const lostAfterMs = 30_000;
 
 export class Network {
-  weather: NetworkConditions = healthyNetwork;
+  conditions: NetworkConditions = healthyNetwork;
   /** The longest delay of a stuck message, which exceeds the lifetime of tombstones. */
   stuckMsMax = 5 * 3_600_000;
   /** If set, all row writes but tombstones are replayed after at least this time. */
@@ -117,7 +117,7 @@ export class Network {
 
   /** Ends all network faults. */
   heal(): void {
-    this.weather = healthyNetwork;
+    this.conditions = healthyNetwork;
     this.cuts.clear();
     this.unheard.clear();
     this.healings += 1;
@@ -223,11 +223,11 @@ export class Network {
     return new Promise((resolve, reject) => {
       let patience: Timer | undefined;
       const answer = (settle: () => void) => {
-        const { mute = 0 } = this.weather;
+        const { mute = 0 } = this.conditions;
         if (this.isLost(from, to) || (mute > 0 && this.random.unit() < mute)) return;
         if (row !== undefined && this.isUnheard(from, row)) return;
         this.time.after(this.delayMs(), () =>
-          from.hear(() => {
+          from.deliver(() => {
             patience?.cancel();
             settle();
           }),
@@ -261,12 +261,12 @@ export class Network {
       this.spring(from.name, what, 'send', row);
       // The trigger may have killed the caller.
       if (!from.isAlive()) return;
-      patience = this.time.after(lostAfterMs, () => from.hear(() => reject(lost(to.name))));
+      patience = this.time.after(lostAfterMs, () => from.deliver(() => reject(lost(to.name))));
       if (row !== undefined && this.rowFilter?.isAbout(row) && !this.rowFilter.reaches(to.name))
         return;
       const heldMs = what === 'accept-row' && row !== undefined ? this.heldMs(from, row) : 0;
       if (!this.isLost(from, to)) this.time.after(this.delayMs() + heldMs, arrive);
-      if (request.again !== 'never' && this.random.unit() < this.weather.duplicates)
+      if (request.again !== 'never' && this.random.unit() < this.conditions.duplicates)
         this.time.after(this.random.unit() * this.delayMs() * 100, arrive);
       const lateByMs = this.stuckMs(request.again);
       if (lateByMs !== undefined) this.time.after(lateByMs, arriveLate);
@@ -279,7 +279,7 @@ export class Network {
     if (again === 'never' || again === 'soon') return undefined;
     if (again === 'value' && writesAgainMs !== undefined)
       return writesAgainMs + random.unit() * (stuckMsMax - writesAgainMs);
-    return random.unit() < this.weather.stuck ? random.unit() * stuckMsMax : undefined;
+    return random.unit() < this.conditions.stuck ? random.unit() * stuckMsMax : undefined;
   }
 
   private spring(
@@ -314,12 +314,12 @@ export class Network {
   }
 
   private isLost(from: Caller, to: Callee): boolean {
-    return this.isCut(from, to) || this.random.unit() < this.weather.loss;
+    return this.isCut(from, to) || this.random.unit() < this.conditions.loss;
   }
 
   /** One message in a hundred takes far longer, which reorders messages. */
   private delayMs(): number {
-    const { delayMs } = this.weather;
+    const { delayMs } = this.conditions;
     const usual = delayMs * (1 + this.random.unit());
     return Math.min(this.random.unit() < 0.01 ? usual * 50 : usual, lateMs);
   }

@@ -42,7 +42,7 @@ export class RingChanges implements MapPublisher {
     const { controller, others } = parts;
     controller.onBegin = () => {
       this.open();
-      void this.tell(controller.membership.map);
+      void this.publish(controller.membership.map);
     };
     for (const front of others) front.onBegin = () => void front.adopt(controller.membership.map);
     this.open();
@@ -59,7 +59,7 @@ export class RingChanges implements MapPublisher {
   }
 
   /** API nodes get the map first, because devices reject callers with an older one. */
-  async tell(map: ClusterMap): Promise<ReadonlySet<string>> {
+  async publish(map: ClusterMap): Promise<ReadonlySet<string>> {
     this.checkMotion(map);
     if (map.next === undefined) await this.moves.end(map.ring);
     for (const front of this.parts.others) await front.adopt(map);
@@ -166,15 +166,15 @@ export class RingChanges implements MapPublisher {
   /** Resumes an unfinished change, as the controller does at startup. */
   private open(): void {
     const { membership, replicator } = this.parts.controller;
-    membership.tells([this]);
-    const kept: RingChangeStore = {
+    membership.publishTo([this]);
+    const store: RingChangeStore = {
       load: () => this.file,
       save: (file) => {
         this.file = file;
       },
     };
     const ring = new RingChange({
-      kept,
+      store,
       membership,
       replicator,
       partitionsMax,

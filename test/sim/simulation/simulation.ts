@@ -157,7 +157,7 @@ class Simulation {
       devicesMin: active.length,
       report,
       note: (what) => this.event(what),
-      mayForget: (machine) => this.faults.mayForget(machine),
+      mayForget: (machine) => this.faults.mayLoseData(machine),
     });
     this.rings = rings;
     this.faults = new Faults({
@@ -247,7 +247,7 @@ class Simulation {
     this.event('chaos');
     for (const client of clients) Object.assign(client, { thinkMs, share: 1 });
     this.changeRing(chaosMs);
-    await faults.rage(chaosMs);
+    await faults.inject(chaosMs);
     await this.settled();
     this.event('calm');
     for (const client of clients) Object.assign(client, { thinkMs: 10 * minuteMs, share: 0.6 });

@@ -66,7 +66,7 @@ export async function startSimulatedCloud(
     forServers: storage.forServers,
     mirrors: storage.mirrors,
     call: async (token, method, path, body, version = '3.0') => {
-      const { status, text } = await server.askFor({
+      const { status, text } = await server.callFor({
         from: '127.0.0.1',
         method: method as ClientRequest['method'],
         path: `/v3${path}`,

@@ -5,10 +5,10 @@ import { Content } from './content.ts';
 /** Writes 1 to 3 go to sector 0, and 4 to sector 1. The last is never acknowledged. */
 function written(): Content {
   const content = new Content(2);
-  content.write(0, 1, { stamp: 1, asked: 10, answered: 11 });
-  content.write(0, 1, { stamp: 2, asked: 20, answered: 21 });
-  content.write(1, 1, { stamp: 4, asked: 30, answered: 31 });
-  content.write(0, 1, { stamp: 3, asked: 40, answered: Infinity });
+  content.write(0, 1, { stamp: 1, requested: 10, answered: 11 });
+  content.write(0, 1, { stamp: 2, requested: 20, answered: 21 });
+  content.write(1, 1, { stamp: 4, requested: 30, answered: 31 });
+  content.write(0, 1, { stamp: 3, requested: 40, answered: Infinity });
   return content;
 }
 

@@ -26,7 +26,7 @@ export class Moments {
 
 export interface Write {
   readonly stamp: Stamp;
-  readonly asked: Moment;
+  readonly requested: Moment;
   /** Infinity until the reply arrives, and forever if it is lost. */
   answered: Moment;
 }
@@ -47,7 +47,7 @@ export class Content {
   private isUnknown = false;
 
   constructor(sectors: number) {
-    const empty: Write = { stamp: 0, asked: 0, answered: 0 };
+    const empty: Write = { stamp: 0, requested: 0, answered: 0 };
     this.sectors = Array.from({ length: sectors }, () => [empty]);
   }
 
@@ -70,7 +70,7 @@ export class Content {
   }
 
   grow(sectors: number): void {
-    const empty: Write = { stamp: 0, asked: 0, answered: 0 };
+    const empty: Write = { stamp: 0, requested: 0, answered: 0 };
     while (this.sectors.length < sectors) this.sectors.push([empty]);
   }
 
@@ -86,7 +86,7 @@ export class Content {
   lastPauses(): Bounds[] {
     return this.sectors.flatMap((writes) => {
       const [before, last] = writes.slice(-2);
-      return before && last ? [{ from: before.answered, until: last.asked }] : [];
+      return before && last ? [{ from: before.answered, until: last.requested }] : [];
     });
   }
 
@@ -111,7 +111,7 @@ export class Content {
       if (possible.length === 0)
         return `${wrong(at, stamp, writes)}; all before it was of ${before?.from} to ${before?.until}`;
     }
-    const read = seen.map((stamp) => [{ stamp: stamp ?? 0, asked: 0, answered: 0 }]);
+    const read = seen.map((stamp) => [{ stamp: stamp ?? 0, requested: 0, answered: 0 }]);
     // The volume may have grown during the read.
     this.sectors = [...read, ...this.sectors.slice(seen.length)];
     this.isUnknown = false;
@@ -124,7 +124,7 @@ function mayHold(writes: readonly Write[], stamp: Stamp | undefined, within: Bou
   for (let at = writes.length - 1; at >= 0; at--) {
     const write = writes[at];
     if (write === undefined) return false;
-    if (write.stamp === stamp && write.asked < within.until) return true;
+    if (write.stamp === stamp && write.requested < within.until) return true;
     // Earlier writes were overwritten before the bounds began.
     if (write.answered < within.from) return false;
   }
@@ -138,7 +138,8 @@ function spansOf(writes: readonly Write[], stamp: Stamp | undefined): Bounds[] {
     if (write.stamp !== stamp) continue;
     const until = writes[at + 1]?.answered ?? Infinity;
     const last = spans.at(-1);
-    if (last === undefined || last.until < write.asked) spans.push({ from: write.asked, until });
+    if (last === undefined || last.until < write.requested)
+      spans.push({ from: write.requested, until });
     else spans[spans.length - 1] = { from: last.from, until: Math.max(last.until, until) };
   }
   return spans;
@@ -153,6 +154,6 @@ function common(one: Bounds, other: Bounds): Bounds[] {
 function wrong(sector: number, stamp: Stamp | undefined, writes: readonly Write[]): string {
   const known = writes
     .slice(-4)
-    .map((write) => `${describeStamp(write.stamp)} (${write.asked} to ${write.answered})`);
+    .map((write) => `${describeStamp(write.stamp)} (${write.requested} to ${write.answered})`);
   return `sector ${sector} holds ${describeStamp(stamp)}; written there were ${known.join(', ')}`;
 }

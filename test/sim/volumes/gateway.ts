@@ -101,7 +101,7 @@ export class Gateway {
     const shared = { settings, clock, random, log: silentLogger };
     const disk = diskOf(clock, new SlowDisk(time, this.disk), { time, random });
     try {
-      const volumes = await this.front.ask((cluster) =>
+      const volumes = await this.front.request((cluster) =>
         createVolumes({
           memory: this.memory,
           ...shared,
@@ -179,7 +179,7 @@ export class Gateway {
   async ask<T>(run: (volumes: VolumesOfGateway) => Promise<T>): Promise<T | undefined> {
     const { volumes } = this;
     if (volumes === undefined) return undefined;
-    const answer = await this.front.ask(() => run(volumes));
+    const answer = await this.front.request(() => run(volumes));
     return answer === 'died' ? undefined : answer;
   }
 }

@@ -184,7 +184,7 @@ export class Guest {
     const write = this.volume.begin({ first, count }, stamp);
     await this.disk.write(first * sectorBytes, stamped(stamp, first, count), flags);
     write.answered = this.parts.moments.next();
-    if (flags !== 0) this.volume.flushed(write.asked);
+    if (flags !== 0) this.volume.flushed(write.requested);
   }
 
   private async zero({ first, count }: Range, how: 'trim' | 'zeroes'): Promise<void> {

@@ -90,8 +90,8 @@ export class VolumeModel {
   }
 
   begin({ first, count }: Range, stamp: Stamp): Write {
-    const write: Write = { stamp, asked: this.moments.next(), answered: Infinity };
-    const retained = write.asked - retainedMs;
+    const write: Write = { stamp, requested: this.moments.next(), answered: Infinity };
+    const retained = write.requested - retainedMs;
     this.content.horizon = Math.min(this.safe, retained, ...this.holds);
     this.content.write(first, count, write);
     return write;

@@ -129,7 +129,7 @@ export class Operations {
     );
     if ('refused' in outcome) return this.unexpected('create', outcome.refused);
     known.madeAt = this.parts.moments.next();
-    if (isFilled) known.content.write(0, sectors, { stamp, asked: 0, answered: 0 });
+    if (isFilled) known.content.write(0, sectors, { stamp, requested: 0, answered: 0 });
     this.parts.volumes.push(known);
   }
 

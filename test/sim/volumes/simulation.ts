@@ -161,7 +161,7 @@ class VolumeSimulation {
     const left = (mostMs: number) => Math.min(mostMs, Math.max(0, endMs - time.monotonicMs()));
     this.event('chaos');
     tenants.begin({ thinkMs: 1000, operationMs: 800 });
-    await troubles.rage(left(chaosMs));
+    await troubles.inject(left(chaosMs));
     await troubles.heal();
     this.event('check');
     await tenants.settle();

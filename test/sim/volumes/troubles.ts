@@ -92,7 +92,7 @@ export class VolumeFaults {
     };
   }
 
-  async rage(forMs: number): Promise<void> {
+  async inject(forMs: number): Promise<void> {
     const { time, random } = this.parts;
     const { pauseMs, troubleMs } = this.tempo;
     const untilMs = time.monotonicMs() + forMs;
@@ -210,7 +210,7 @@ export class VolumeFaults {
   private async storm(forMs: number): Promise<void> {
     const { network, random, note } = this.parts;
     const [loss, duplicates] = [random.unit() * 0.2, random.unit() * 0.2];
-    network.weather = {
+    network.conditions = {
       loss,
       duplicates,
       delayMs: random.unit() * 50,
@@ -218,16 +218,16 @@ export class VolumeFaults {
     };
     note('storm');
     await this.parts.time.sleep(forMs);
-    network.weather = healthyNetwork;
+    network.conditions = healthyNetwork;
   }
 
   /** All requests take effect, but many replies are lost. */
   private async silence(forMs: number): Promise<void> {
     const { network, random, note } = this.parts;
-    network.weather = { ...healthyNetwork, mute: 0.3 + random.unit() * 0.5 };
+    network.conditions = { ...healthyNetwork, mute: 0.3 + random.unit() * 0.5 };
     note('silence');
     await this.parts.time.sleep(forMs / 4);
-    network.weather = healthyNetwork;
+    network.conditions = healthyNetwork;
   }
 
   private async partition(forMs: number): Promise<void> {

@@ -50,7 +50,7 @@ export class TestMachine extends SimulatedMachine {
     super({ ...plan, endsWithThisProcess: true });
     const disk = (name: string): DiskImage => ({
       file: join(plan.folder, `${name}.disk`),
-      place: join(plan.folder, name),
+      mountPoint: join(plan.folder, name),
     });
     this.region = plan.region;
     this.diskMib = plan.diskMib;
@@ -61,7 +61,7 @@ export class TestMachine extends SimulatedMachine {
   }
 
   get deviceOptions(): string[] {
-    return this.disks.flatMap(({ place }) => ['--device', place]);
+    return this.disks.flatMap(({ mountPoint }) => ['--device', mountPoint]);
   }
 
   /** Never fails for the exit code. */
@@ -117,8 +117,8 @@ export class TestMachine extends SimulatedMachine {
   /** Replaces disks with empty ones while the machine is off. The default is all disks. */
   wipe(disks: readonly DiskImage[] = this.allDisks): void {
     for (const disk of disks) {
-      fs.rmSync(disk.place, { recursive: true, force: true });
-      fs.mkdirSync(disk.place);
+      fs.rmSync(disk.mountPoint, { recursive: true, force: true });
+      fs.mkdirSync(disk.mountPoint);
       if (this.diskMib !== undefined) createDiskImage(disk, this.diskMib);
     }
   }

@@ -204,14 +204,14 @@ export function userRoutes(
       check: async (row, before, transaction) => {
         if (before === undefined) await namedDomain(transaction, row.domain_id);
       },
-      written: async (row, { before, given, prepared: hash }, transaction) => {
-        await linkFederated(transaction, row, given.federated);
+      written: async (row, { before, input, prepared: hash }, transaction) => {
+        await linkFederated(transaction, row, input.federated);
         if (hash !== undefined) await setPassword(core, transaction, row, hash);
         if (before === undefined) return;
-        if (given.password === null)
+        if (input.password === null)
           await transaction.deleteFrom('identity_password').where('user_id', '=', row.id).execute();
         // Re-enabling a user must not make old tokens valid again.
-        if (given.password !== undefined || row.enabled === 0)
+        if (input.password !== undefined || row.enabled === 0)
           await core.revokeUser(transaction, row.id);
       },
       removing: (row, transaction) => removeActor(transaction, 'user', row.id),

@@ -32,7 +32,7 @@ export class RouterGuard {
     this.desired = macs;
   }
 
-  async look(started: boolean): Promise<void> {
+  async check(started: boolean): Promise<void> {
     if (started) this.unsettled = checksAfterStart;
     this.checks++;
     const due = this.unsettled > 0 || this.checks % checksBetween === 0;

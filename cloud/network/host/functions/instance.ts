@@ -237,7 +237,7 @@ export class Instance {
       monitorDevice: outerDevice(id),
       ports: () => this.progress.written?.ports ?? [],
       connect: (name) => connectIn(folder, name),
-      ask: (name, request) => querySocketIn(folder, name, request),
+      query: (name, request) => querySocketIn(folder, name, request),
       open: (name) => openIn(folder, name),
       exec: (...command) => this.daemon.exec(kind, 'config', command),
       tool: (program, ...args) => run(program, args, { namespace: namespaceOf(host, id) }),

@@ -76,7 +76,7 @@ export interface Sandbox {
   /** Connects to a Unix socket in `runFolder`. The socket fails after 5 s of silence. */
   connect(name: string): Promise<Socket>;
   /** Sends `request` to that socket, half-closes it, and returns the reply (at most 4 MiB). */
-  ask(name: string, request: string): Promise<string>;
+  query(name: string, request: string): Promise<string>;
   /** Opens a regular file in `runFolder` for reading and writing; undefined if there is none. */
   open(name: string): Promise<FileHandle | undefined>;
   /** Runs a short command confined like the daemon, and returns its output. */

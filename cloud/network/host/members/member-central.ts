@@ -34,7 +34,7 @@ export class MemberCentral {
     const { clock, self } = this.parts;
     const outcome = await pollUntil({ clock, everyMs: pollMs, limitMs: readyMs }, async () => {
       if (isClosed()) return 'closed';
-      await this.cluster.look();
+      await this.cluster.check();
       return this.cluster.isReady && 'ready';
     });
     if (outcome === undefined) throw notReady(this.cluster.problems.get(self));
@@ -42,7 +42,7 @@ export class MemberCentral {
   }
 
   async ensure(): Promise<string[]> {
-    await this.cluster.look();
+    await this.cluster.check();
     return [];
   }
 

@@ -24,7 +24,7 @@ export class MemberMeshes {
   }
 
   /** Called every second. `isNew`: the switch may have lost its flows. */
-  async look(isNew: boolean): Promise<void> {
+  async check(isNew: boolean): Promise<void> {
     const { host } = this;
     const { publicBridge } = this.options;
     const endpoints = await this.options.endpoints();

@@ -69,7 +69,7 @@ export class RaftCluster {
     this.nextPassMs = 0;
   }
 
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const { clock, self } = this.parts;
     if (clock.monotonicMs() < this.nextPassMs) return;
     const { wakes } = this;

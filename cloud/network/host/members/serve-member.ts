@@ -45,7 +45,7 @@ export function openMemberNetwork(parts: MemberNetworkParts): NetworkHost {
     log,
     everyMs: 1_000,
     work: 'OVN database supervision',
-    looked: (started) => {
+    onChecked: (started) => {
       if (started.length > 0) log.warn({ started }, 'restarted OVN daemons that had exited');
     },
     failed: (error) => log.error({ err: error }, `failed to start OVN: ${messageOf(error)}`),

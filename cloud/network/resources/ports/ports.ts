@@ -51,7 +51,7 @@ export function ports(core: NetworkCore): Resource<'port'> {
       const own = await core.list(db, 'network', { projectId });
       return [{ by: { network_id: own.map(({ id }) => id) } }];
     },
-    written: { mac_address: (value) => canonicalMac(value) ?? value },
+    normalizers: { mac_address: (value) => canonicalMac(value) ?? value },
     filters: {
       fixed_ips: byFixedIp,
       security_groups: (view, values) => values.some((value) => holds(view.security_groups, value)),
@@ -85,7 +85,7 @@ async function createPort(
   change: WriteContext,
 ): Promise<Port> {
   const input = values as Partial<Port> & Input;
-  const network = await visibleNetwork(core, tx, String(input.network_id), change.asker);
+  const network = await visibleNetwork(core, tx, String(input.network_id), change.actor);
   const projectId = String(input.project_id);
   const networkDevice = String(input.device_owner).startsWith('network:');
   const security =
@@ -96,7 +96,7 @@ async function createPort(
     byDefault && defaultGroup !== undefined ? [defaultGroup] : [...(input.security_groups ?? [])];
   await checkGroups(core, tx, groups, change);
   checkSecurity(security, groups, input.allowed_address_pairs ?? []);
-  await checkQos(core, tx, input.qos_policy_id ?? null, change.asker);
+  await checkQos(core, tx, input.qos_policy_id ?? null, change.actor);
   await checkDevice(core, tx, input, change);
   const { mac_address, fixed_ips, device_id, device_owner, network_id, ...rest } = input;
   const created = await insertPort(core, tx, network, {
@@ -111,10 +111,10 @@ async function createPort(
       extra_dhcp_opts: (input.extra_dhcp_opts ?? []).filter((one) => one.opt_value != null),
       port_security_enabled: security,
       security_groups: groups,
-      ...(change.asker.isAdmin && isRouterPort(input) && { approvedByAdmin: true }),
+      ...(change.actor.isAdmin && isRouterPort(input) && { approvedByAdmin: true }),
     },
   });
-  if (isRouterPort(created)) await approvePort(core, tx, created, change.asker);
+  if (isRouterPort(created)) await approvePort(core, tx, created, change.actor);
   return created;
 }
 
@@ -125,14 +125,14 @@ async function checkGroups(
   core: NetworkCore,
   tx: Tx,
   ids: readonly string[],
-  { asker }: WriteContext,
+  { actor }: WriteContext,
 ): Promise<void> {
   const byId = new Map(
     (await core.list(tx, 'security_group', { ids })).map((one) => [one.id, one]),
   );
   for (const id of ids) {
     const group = byId.get(id);
-    if (group === undefined || !(await mayUse(core, tx, group, 'security_group', asker)))
+    if (group === undefined || !(await mayUse(core, tx, group, 'security_group', actor)))
       throw fail('security-group-not-found', `Security group ${id} does not exist`);
   }
 }
@@ -177,7 +177,7 @@ async function updatePort(
     updated.allowed_address_pairs,
   );
   if (input.qos_policy_id !== undefined)
-    await checkQosChange(core, tx, before.qos_policy_id, input.qos_policy_id, change.asker);
+    await checkQosChange(core, tx, before.qos_policy_id, input.qos_policy_id, change.actor);
   const mac = await changeMac(core, tx, network, before, input.mac_address);
   const owner = { portId: before.id, mac, deviceOwner: updated.device_owner };
   const fixed =
@@ -202,7 +202,7 @@ async function updatePort(
     input.fixed_ips !== undefined;
   const approval =
     isMoved && isRouterPort(updated)
-      ? await approvePort(core, tx, { ...updated, fixed_ips: fixed }, change.asker)
+      ? await approvePort(core, tx, { ...updated, fixed_ips: fixed }, change.actor)
       : {};
   return await core.update(tx, 'port', before, {
     ...input,
@@ -234,11 +234,11 @@ async function checkDevice(
   core: NetworkCore,
   tx: Tx,
   { device_id: id = '', device_owner: owner = '' }: Partial<Port>,
-  { asker }: WriteContext,
+  { actor }: WriteContext,
 ): Promise<void> {
-  if (asker.isAdmin || id === '' || !owner.startsWith('network:')) return;
+  if (actor.isAdmin || id === '' || !owner.startsWith('network:')) return;
   const device = (await core.find(tx, 'router', id)) ?? (await core.find(tx, 'floatingip', id));
-  if (device !== undefined && device.project_id !== asker.projectId)
+  if (device !== undefined && device.project_id !== actor.projectId)
     throw fail(
       'device-id-not-owned-by-tenant',
       `The following device_id ${id.slice(0, 64)} is not owned by your tenant or matches another tenants router.`,

@@ -88,7 +88,7 @@ async function createRouter(
   core: NetworkCore,
   tx: Tx,
   values: Input,
-  { asker }: WriteContext,
+  { actor }: WriteContext,
 ): Promise<Router> {
   const { external_gateway_info: spec, ...input } = values as Partial<Router> & Input;
   if ((input.routes ?? []).length > 0)
@@ -108,7 +108,7 @@ async function createRouter(
     gatewayPortId: null,
   });
   await core.count(tx, 'router', router);
-  return spec == null ? router : await setGateway(core, tx, router, spec, asker);
+  return spec == null ? router : await setGateway(core, tx, router, spec, actor);
 }
 
 function refuseUnsupported(input: Partial<Router>): void {
@@ -131,7 +131,7 @@ async function updateRouter(
   tx: Tx,
   before: Router,
   values: Input,
-  { asker }: WriteContext,
+  { actor }: WriteContext,
 ): Promise<Router> {
   const { external_gateway_info: gateway, ...input } = values as Partial<Router>;
   refuseUnsupported(input);
@@ -141,7 +141,7 @@ async function updateRouter(
   const changed = await core.update(tx, 'router', before, rest);
   if (gateway === undefined) return changed;
   if (gateway === null) return await removeGateway(core, tx, changed);
-  return await changeGateway(core, tx, changed, gateway, asker);
+  return await changeGateway(core, tx, changed, gateway, actor);
 }
 
 /** Each next hop must be on a connected subnet, and not an address of the router itself. */

@@ -20,12 +20,12 @@ export function endpointGroups(core: NetworkCore): Resource<'endpoint_group'> {
     ...vpnResource('endpoint_group', 'endpoint-groups'),
     attributes,
     views: async (_db, documents) => documents.map((one) => plainView(attributes, one)),
-    create: async (tx, { endpoints, ...values }, { asker }) => {
+    create: async (tx, { endpoints, ...values }, { actor }) => {
       const typed = required(listOf(values.type === 'cidr' ? cidr : uuid, endpointsMax));
       const read = readBody({ endpoints: typed }, { endpoints }, 'post').values;
       const group = await insert(core, tx, 'endpoint_group', { ...values, ...read });
       if (group.endpoints.length === 0) throw invalid('An endpoint group needs an endpoint.');
-      if (group.type === 'subnet') await checkSubnets(core, tx, group.endpoints, asker);
+      if (group.type === 'subnet') await checkSubnets(core, tx, group.endpoints, actor);
       return group;
     },
     update: (tx, before, values) => core.update(tx, 'endpoint_group', before, values),

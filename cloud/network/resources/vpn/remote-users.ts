@@ -79,13 +79,13 @@ export function remoteUsers(core: NetworkCore): Resource<'remote_user'> {
     attributes,
     lock: ({ router_id }) => (router_id === undefined ? undefined : `remote users ${router_id}`),
     views: (db, documents) => viewsOf(core, db, documents),
-    create: async (tx, values, { asker }) => {
-      await getOwn(core, tx, ['router', values.router_id], asker);
-      await checkSubnets(core, tx, values.subnet_ids, asker);
+    create: async (tx, values, { actor }) => {
+      await getOwn(core, tx, ['router', values.router_id], actor);
+      await checkSubnets(core, tx, values.subnet_ids, actor);
       return await createUser(core, tx, values);
     },
-    update: async (tx, before, values, { asker }) => {
-      await checkSubnets(core, tx, values.subnet_ids, asker);
+    update: async (tx, before, values, { actor }) => {
+      await checkSubnets(core, tx, values.subnet_ids, actor);
       const user = await core.update(tx, 'remote_user', before, values);
       await declareUsers(core, tx, user);
       return user;

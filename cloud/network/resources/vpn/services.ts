@@ -60,9 +60,9 @@ export function vpnServices(core: NetworkCore): Resource<'vpnservice'> {
         };
       });
     },
-    create: async (tx, values, { asker }) => {
-      await getOwn(core, tx, ['router', values.router_id], asker);
-      await checkSubnets(core, tx, values.subnet_id, asker);
+    create: async (tx, values, { actor }) => {
+      await getOwn(core, tx, ['router', values.router_id], actor);
+      await checkSubnets(core, tx, values.subnet_id, actor);
       if (values.flavor_id !== null) throw notImplemented('A flavor for VPN services');
       const service = await insert(core, tx, 'vpnservice', values);
       await declareTunnels(core, tx, service.id);

@@ -135,12 +135,12 @@ export function siteConnections(core: NetworkCore): Resource<typeof kind> {
     ...vpnResource(kind, 'ipsec-site-connections'),
     attributes,
     views: (db, documents) => viewsOf(core, db, documents),
-    create: async (tx, values, { asker }) => {
-      const fields = await read(tx, values, { id: core.newId(), dpd: defaultDpd }, asker);
+    create: async (tx, values, { actor }) => {
+      const fields = await read(tx, values, { id: core.newId(), dpd: defaultDpd }, actor);
       return await declare(tx, await insert(core, tx, kind, fields));
     },
-    update: async (tx, before, values, { asker }) =>
-      declare(tx, await core.update(tx, kind, before, await read(tx, values, before, asker))),
+    update: async (tx, before, values, { actor }) =>
+      declare(tx, await core.update(tx, kind, before, await read(tx, values, before, actor))),
     remove: async (tx, connection) => {
       await removeCharged(core, tx, connection);
       await declare(tx, connection);

@@ -74,7 +74,7 @@ const pathOf = ({ physicalId = '' }: Resource) => `${alarms.path}/${physicalId}`
 const show = async (resource: Resource): Promise<ValueMap | undefined> =>
   resource.physicalId === undefined
     ? undefined
-    : await resource.ask({ ...alarms, method: 'GET', path: pathOf(resource) });
+    : await resource.request({ ...alarms, method: 'GET', path: pathOf(resource) });
 
 const alarmType = (declared: Declared): ResourceType => ({
   name: declared.name,
@@ -82,7 +82,7 @@ const alarmType = (declared: Declared): ResourceType => ({
   attributes: {},
   show,
   create: async (resource) => {
-    const response = await resource.ask({
+    const response = await resource.request({
       ...alarms,
       method: 'POST',
       body: bodyOf(declared, resource),
@@ -91,12 +91,12 @@ const alarmType = (declared: Declared): ResourceType => ({
   },
   update: async (resource) => {
     const body = bodyOf(declared, resource);
-    await resource.ask({ ...alarms, method: 'PUT', path: pathOf(resource), body });
+    await resource.request({ ...alarms, method: 'PUT', path: pathOf(resource), body });
     return done();
   },
   remove: async (resource) => {
     if (resource.physicalId !== undefined)
-      await resource.ask({ ...alarms, method: 'DELETE', path: pathOf(resource) });
+      await resource.request({ ...alarms, method: 'DELETE', path: pathOf(resource) });
     return done();
   },
   check: async (resource) => {

@@ -30,7 +30,13 @@ const callOctavia = (
   path: string,
   body?: unknown,
 ): Promise<ValueMap | undefined> =>
-  resource.ask({ service: 'load_balancer', method, path: `${lbaas}/${path}`, body, step: path });
+  resource.request({
+    service: 'load_balancer',
+    method,
+    path: `${lbaas}/${path}`,
+    body,
+    step: path,
+  });
 
 /** Octavia has no monitor without a pool, so this resource's reference is its definition. */
 const monitor: ResourceType = {

@@ -312,7 +312,7 @@ export const ec2Address: ResourceType = {
         'There is no external network. Ask an administrator to create one',
         { worded: true },
       );
-    const answer = await resource.ask({
+    const answer = await resource.request({
       ...network,
       method: 'POST',
       path: '/v2.0/floatingips',

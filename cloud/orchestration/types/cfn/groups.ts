@@ -28,7 +28,7 @@ interface Group {
   /** Metadata keys by which alarms find the members. */
   readonly tags: readonly string[];
   sizes(properties: ValueMap): ValueMap;
-  readonly refuses?: NonNullable<ResourceType['refuses']>;
+  readonly refuses?: NonNullable<ResourceType['propertyConflict']>;
 }
 
 const size = { ...inPlace, constraints: [{ range: { min: 0, max: 1_000 } }] };
@@ -135,10 +135,10 @@ const groupType = (group: Group): ResourceType => ({
   },
   attributes: { InstanceList: 'The IP addresses of the members, separated by commas.' },
   policies: { [group.policy]: rollingUpdate },
-  ...(group.refuses === undefined ? {} : { refuses: group.refuses }),
+  ...(group.refuses === undefined ? {} : { propertyConflict: group.refuses }),
   ...nestedStackActions((resource) => settleGroup(group, resource)),
-  withinAfter: async (resource) =>
-    (await autoScalingGroup.withinAfter?.(asScalingGroup(group, resource))) ?? {
+  nestedStackAfterUpdate: async (resource) =>
+    (await autoScalingGroup.nestedStackAfterUpdate?.(asScalingGroup(group, resource))) ?? {
       template: {},
       parameters: {},
     },
@@ -190,7 +190,7 @@ export const awsScalingGroup = groupType({
   refuses: (properties) =>
     (properties.InstanceId === undefined) === (properties.LaunchConfigurationName === undefined)
       ? "Either 'InstanceId' or 'LaunchConfigurationName' must be provided."
-      : autoScalingGroup.refuses?.(scalingSizes(properties)),
+      : autoScalingGroup.propertyConflict?.(scalingSizes(properties)),
 });
 
 const adjustments: ValueMap = {
@@ -211,7 +211,7 @@ export const awsScalingPolicy: ResourceType = {
   },
   attributes: { AlarmUrl: 'The URL that an alarm signals.' },
   secret: { attribute: () => true, reference: true },
-  refuses: ({ AdjustmentType: type, MinAdjustmentStep: step }) =>
+  propertyConflict: ({ AdjustmentType: type, MinAdjustmentStep: step }) =>
     step !== undefined && type !== 'PercentChangeInCapacity'
       ? 'MinAdjustmentStep property should only be specified for AdjustmentType with value PercentChangeInCapacity.'
       : undefined,

@@ -43,7 +43,7 @@ export const launchConfiguration: ResourceType = {
     UserData: text(),
   },
   attributes: {},
-  refuses: ({ InstanceId: server, ImageId: image, InstanceType: flavor }) =>
+  propertyConflict: ({ InstanceId: server, ImageId: image, InstanceType: flavor }) =>
     server || (image && flavor)
       ? undefined
       : 'If without InstanceId, ImageId and InstanceType are required.',

@@ -44,7 +44,10 @@ export const put = (
 export async function post(resource: Resource, entity: Entity, fields: ValueMap): Promise<string> {
   const body = { [entity]: { name: resource.physicalName, ...fields } };
   const path = `/v2.0/${entity}s`;
-  return idOf(await resource.ask({ service, method: 'POST', path, body, step: entity }), entity);
+  return idOf(
+    await resource.request({ service, method: 'POST', path, body, step: entity }),
+    entity,
+  );
 }
 
 /** Creates the resource's own entity, with its `Tags` in the form `Key=Value`. */

@@ -31,7 +31,7 @@ export const cfnStack: ResourceType = {
       ? convergeNested(resource, await nestedOf(resource))
       : nestedProgress(resource),
   ),
-  withinAfter: nestedOf,
+  nestedStackAfterUpdate: nestedOf,
   reference: ({ stack, physicalName, id }) =>
     `arn:openstack:heat::${stack.projectId}:stacks/${physicalName}/${id}`,
   anyAttribute: true,

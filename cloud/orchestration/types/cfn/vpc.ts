@@ -208,7 +208,7 @@ const gatewayAttachment: ResourceType = {
   },
   remove: (resource) =>
     retryWhileInUse(resource, async () => {
-      if (resource.othersWith(resource.physicalId ?? '').every(({ isGoing }) => isGoing))
+      if (resource.othersWith(resource.physicalId ?? '').every(({ isDeleting }) => isDeleting))
         await setGateways(resource, undefined);
     }),
 };

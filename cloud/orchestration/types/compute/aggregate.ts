@@ -22,7 +22,7 @@ const namesIn = (value: Value | undefined): string[] => (isList(value) ? value.m
 
 async function show(resource: Resource): Promise<ValueMap | undefined> {
   if (resource.physicalId === undefined) return undefined;
-  const answer = await resource.ask({ ...compute, method: 'GET', path: pathOf(resource) });
+  const answer = await resource.request({ ...compute, method: 'GET', path: pathOf(resource) });
   const shown = mapIn(answer?.aggregate);
   const isOwn = shown.uuid !== undefined && shown.uuid === (resource.data.uuid ?? shown.uuid);
   return isOwn ? shown : undefined;
@@ -35,7 +35,7 @@ async function existing(resource: Resource): Promise<ValueMap> {
 }
 
 async function act(resource: Resource, action: string, body: ValueMap): Promise<void> {
-  await resource.ask({
+  await resource.request({
     ...compute,
     method: 'POST',
     path: `${pathOf(resource)}/action`,
@@ -60,7 +60,7 @@ const converge: ResourceAction = async (resource) => {
       await act(resource, 'remove_host', { host });
   if (shown.name !== properties.name) {
     const body = { aggregate: { name: properties.name } };
-    await resource.ask({ ...compute, method: 'PUT', path: pathOf(resource), body });
+    await resource.request({ ...compute, method: 'PUT', path: pathOf(resource), body });
   }
   // After a failed update it is not known which keys were set.
   const isUnsure = Object.keys(before).length > 0 && before.metadata === undefined;
@@ -91,7 +91,7 @@ export const hostAggregate: ResourceType = {
   create: async (resource) => {
     if (resource.physicalId !== undefined) return await converge(resource);
     const { name, availability_zone: zone } = resource.properties;
-    const answer = await resource.ask({
+    const answer = await resource.request({
       ...compute,
       method: 'POST',
       path: '/os-aggregates',
@@ -105,7 +105,7 @@ export const hostAggregate: ResourceType = {
     const shown = await show(resource);
     if (shown === undefined) return done();
     for (const host of namesIn(shown.hosts)) await act(resource, 'remove_host', { host });
-    await resource.ask({ ...compute, method: 'DELETE', path: pathOf(resource) });
+    await resource.request({ ...compute, method: 'DELETE', path: pathOf(resource) });
     return done();
   },
   check: async (resource) => done({ data: { uuid: (await existing(resource)).uuid ?? null } }),

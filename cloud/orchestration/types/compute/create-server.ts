@@ -37,7 +37,7 @@ export async function createServer(resource: Resource): Promise<Progress> {
 async function make(resource: Resource, tries: number): Promise<Progress> {
   if (!(await takeOverPorts(resource))) return waiting();
   const { body, version } = await serverRequest(resource);
-  const answer = await resource.ask({
+  const answer = await resource.request({
     ...compute,
     method: 'POST',
     path: '/servers',

@@ -11,7 +11,7 @@ export async function serverOf(
   id = resource.physicalId,
 ): Promise<ValueMap | undefined> {
   if (id === undefined) return undefined;
-  const answer = await resource.ask({
+  const answer = await resource.request({
     ...compute,
     method: 'GET',
     path: `/servers/${id}`,

@@ -32,7 +32,7 @@ export const keyPair: ResourceType = {
       user,
     } = resource.properties;
     // Later microversions do not generate keys.
-    const answer = await resource.ask({
+    const answer = await resource.request({
       ...compute,
       method: 'POST',
       path: '/os-keypairs',
@@ -85,7 +85,7 @@ async function pairOf(resource: Resource): Promise<ValueMap | undefined> {
 }
 
 const groupOf = async (resource: Resource): Promise<ValueMap | undefined> => {
-  const answer = await resource.ask({
+  const answer = await resource.request({
     ...compute,
     method: 'GET',
     path: `/os-server-groups/${resource.physicalId}`,
@@ -109,7 +109,7 @@ export const serverGroup: ResourceType = {
   attributes: {},
   create: async (resource) => {
     const { name, policies, rules } = resource.properties;
-    const answer = await resource.ask({
+    const answer = await resource.request({
       ...compute,
       method: 'POST',
       path: '/os-server-groups',

@@ -69,7 +69,7 @@ async function rebuild(resource: Resource): Promise<Progress> {
   const data = hasData ? await userData(resource) : {};
   const keep = at(properties, 'image_update_policy') === 'REBUILD_PRESERVE_EPHEMERAL';
   const imageRef = (await existing(resource, progress.from ?? null)) ?? properties.image ?? null;
-  await resource.ask({
+  await resource.request({
     ...compute,
     method: 'POST',
     path: `/servers/${resource.physicalId}/action`,

@@ -39,10 +39,10 @@ export async function preserveVolumes(
     version: '2.85',
     path: `/servers/${serverId}/os-volume_attachments`,
   };
-  const attached = (await resource.ask({ ...endpoint, method: 'GET' }))?.volumeAttachments;
+  const attached = (await resource.request({ ...endpoint, method: 'GET' }))?.volumeAttachments;
   for (const { volumeId = '' } of mapsIn(attached))
     if (disks.some((disk) => disk.volume_id === volumeId))
-      await resource.ask({
+      await resource.request({
         ...endpoint,
         method: 'PUT',
         path: `${endpoint.path}/${textOf(volumeId)}`,

@@ -13,7 +13,7 @@ export async function imageServer(
   if (id === undefined || (at(properties, 'image') === undefined && !isLast)) return done();
   const known = at(progress, 'image');
   if (known === undefined) {
-    const answer = await resource.ask({
+    const answer = await resource.request({
       service: 'compute',
       method: 'POST',
       path: `/servers/${id}/action`,

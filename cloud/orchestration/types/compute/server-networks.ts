@@ -57,7 +57,7 @@ async function ownPort(resource: Resource, spec: ValueMap, index: number): Promi
     ...(address === undefined ? {} : { ip_address: address }),
   };
   const groups = await groupsOf(resource);
-  const answer = await resource.ask({
+  const answer = await resource.request({
     ...network,
     method: 'POST',
     path: '/v2.0/ports',
@@ -157,7 +157,7 @@ export async function changeNetworks(resource: Resource): Promise<ValueMap | und
     ...(port === undefined ? { net_id: id ?? null } : { port_id: port }),
     ...(address === undefined ? {} : { fixed_ips: [{ ip_address: address }] }),
   };
-  await resource.ask({
+  await resource.request({
     ...compute,
     method: 'POST',
     path,

@@ -38,7 +38,7 @@ import { serverProperties } from './server-schema.ts';
 import { reclaimPorts } from './take-over-ports.ts';
 
 const act = async (resource: Resource, body: ValueMap, more: Partial<ServiceRequest> = {}) =>
-  await resource.ask({
+  await resource.request({
     ...compute,
     method: 'POST',
     path: `/servers/${resource.physicalId}/action`,
@@ -89,7 +89,7 @@ const changes: readonly (readonly [
 
 async function setTags(resource: Resource): Promise<void> {
   const tags = at(resource.properties, 'tags') ?? [];
-  await resource.ask({
+  await resource.request({
     ...compute,
     method: 'PUT',
     path: `/servers/${resource.physicalId}/tags`,
@@ -184,7 +184,7 @@ export const server: ResourceType = {
       'A dict of assigned network addresses of the form: {"public": [ip1, ip2...], "private": [ip3, ip4], "public_uuid": [ip1, ip2...], "private_uuid": [ip3, ip4]}.',
     tags: 'Tags from the server.',
   },
-  refuses: (properties) => {
+  propertyConflict: (properties) => {
     const disks = [
       at(properties, 'block_device_mapping'),
       at(properties, 'block_device_mapping_v2'),
@@ -243,7 +243,7 @@ export const server: ResourceType = {
     }
     if (name === 'instance_name') return at(shown, 'OS-EXT-SRV-ATTR:instance_name') ?? null;
     if (name === 'tags') {
-      const answer = await resource.ask({
+      const answer = await resource.request({
         ...compute,
         method: 'GET',
         path: `/servers/${resource.physicalId}/tags`,
@@ -257,7 +257,7 @@ export const server: ResourceType = {
 };
 
 async function consoles(resource: Resource): Promise<Value> {
-  const answer = await resource.ask({
+  const answer = await resource.request({
     ...compute,
     method: 'POST',
     path: `/servers/${resource.physicalId}/remote-consoles`,

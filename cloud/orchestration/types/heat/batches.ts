@@ -37,7 +37,7 @@ export interface MemberOrdering {
   order(stage: BatchState, size: number): readonly string[];
   next(members: readonly string[], size: number): string;
   /** Whether members beyond the desired size are temporary, and are removed after the update. */
-  readonly isByPlace: boolean;
+  readonly isByIndex: boolean;
 }
 
 const batch: Schema = {
@@ -87,7 +87,7 @@ export function planBatches(
     const served = Math.min(pace.inServiceMin, size, count);
     const changing = Math.min(pace.batchMax, Math.max(size - changed, 0));
     const next = changing + Math.max(Math.min(count, size - changing), served);
-    const extra = by.isByPlace ? Math.max(next - Math.max(count, size), 0) : 0;
+    const extra = by.isByIndex ? Math.max(next - Math.max(count, size), 0) : 0;
     stage = advanced(stage, { size: next, changing }, by);
     changed += changing - extra;
     stages.push(stage);
@@ -172,7 +172,7 @@ async function settleBatch(resource: Resource, spec: NestedStack, step: number):
     return await convergeNested(resource, spec, step);
   } catch (error) {
     const mayHelp = step > 0 && isFailure(error) && capacityError.test(error.message);
-    if (!mayHelp || !(await resource.nested.makeRoom())) throw error;
+    if (!mayHelp || !(await resource.nested.freeCapacity())) throw error;
     return waiting({ progress: { room: 'clearing' } });
   }
 }
@@ -184,7 +184,7 @@ function wholeOf(
   pace: BatchPolicy,
   by: MemberOrdering,
 ): BatchState[] {
-  if (by.isByPlace) return planBatches(first, size, pace, by);
+  if (by.isByIndex) return planBatches(first, size, pace, by);
   const stages = planBatches(first, Math.min(size, first.members.length), pace, by);
   const last = stages.at(-1) ?? first;
   return last.members.length === size
@@ -216,7 +216,7 @@ export const orderByIndex = (candidates: readonly string[], desired: number): Me
     return at_ < desired ? desired - at_ : Number.POSITIVE_INFINITY;
   };
   return {
-    isByPlace: true,
+    isByIndex: true,
     order: ({ members }, size) =>
       [...members].sort((one, other) => {
         const [left, right] = [rank(one, size), rank(other, size)];
@@ -231,7 +231,7 @@ export const orderByIndex = (candidates: readonly string[], desired: number): Me
 
 /** Orders by age: the oldest change and are removed first. New names count up from `next`. */
 export const orderByAge = (next: number): MemberOrdering => ({
-  isByPlace: false,
+  isByIndex: false,
   order: ({ members, fresh }) => [
     ...members.filter((one) => !fresh.has(one)),
     ...members.filter((one) => fresh.has(one)),

@@ -179,19 +179,19 @@ export const autoScalingGroup: ResourceType = {
     refs: 'A list of resource IDs for the resources in the group.',
     refs_map: 'A map of resource names to IDs for the resources in the group.',
   },
-  refuses: ({ min_size: min, max_size: max, desired_capacity: desired }) => {
+  propertyConflict: ({ min_size: min, max_size: max, desired_capacity: desired }) => {
     if (Number(min) > Number(max)) return 'MinSize can not be greater than MaxSize';
     const isWithin =
       desired === undefined || (Number(desired) >= Number(min) && Number(desired) <= Number(max));
     return isWithin ? undefined : 'DesiredCapacity must be between MinSize and MaxSize';
   },
   ...nestedStackActions(settleScaling),
-  within: (properties) => {
+  nestedStack: (properties) => {
     const desired = Number(at(properties, 'desired_capacity') ?? 0);
     const members = resized({ names: [], next: 0 }, desired, properties);
     return { template: templateOf(properties, members), parameters: {} };
   },
-  withinAfter: async (resource) => ({
+  nestedStackAfterUpdate: async (resource) => ({
     template: templateOf(resource.properties, membersAfter(resource, membersIn(resource.data))),
     parameters: {},
   }),
@@ -248,7 +248,7 @@ export const scalingPolicy: ResourceType = {
     signal_url: 'A url to handle the alarm using native API.',
   },
   secret: { attribute: (name) => name !== 'signal_url' },
-  refuses: ({ adjustment_type: type, min_adjustment_step: step, ...rest }) =>
+  propertyConflict: ({ adjustment_type: type, min_adjustment_step: step, ...rest }) =>
     step !== undefined && type !== 'percent_change_in_capacity'
       ? 'min_adjustment_step property should only be specified for adjustment_type with value percent_change_in_capacity.'
       : scheduleProblem(rest),

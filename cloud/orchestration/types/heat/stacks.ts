@@ -56,8 +56,8 @@ export const stack: ResourceType = {
     stack_name: 'Name of the stack.',
   },
   ...nestedStackActions((resource) => convergeNested(resource, nestedOf(resource.properties))),
-  within: (properties) => nestedOf(properties),
-  examine: examineStack,
+  nestedStack: (properties) => nestedOf(properties),
+  validate: examineStack,
   attribute: async (resource, name) =>
     name === 'stack_name' ? resource.physicalName : await resource.nested.outputs(),
 };
@@ -126,13 +126,13 @@ export function templateType(
   source: string,
   offered: TemplateInterface,
 ): ResourceType {
-  const within = (properties: ValueMap): NestedStack => ({
+  const nestedStack = (properties: ValueMap): NestedStack => ({
     template: source,
     parameters: properties,
   });
   const hasOwnId = Object.hasOwn(offered.attributes, idOutput);
   const converge = async (resource: Resource, takesId: boolean): Promise<Progress> => {
-    const progress = await convergeNested(resource, within(resource.properties));
+    const progress = await convergeNested(resource, nestedStack(resource.properties));
     if (!progress.done || !takesId) return progress;
     const reference = at(await resource.nested.outputs(idOutput), idOutput) ?? null;
     return { ...progress, data: { ...progress.data, reference } };
@@ -143,7 +143,7 @@ export function templateType(
     ...nestedStackActions((resource) => converge(resource, hasOwnId)),
     // One created without the output keeps its reference; a new one would replace its dependents.
     update: (resource) => converge(resource, resource.data.reference !== undefined),
-    within,
+    nestedStack,
     isReferenceMutable: hasOwnId,
     reference: ({ physicalId, data }) => data.reference ?? physicalId ?? null,
     attribute: async (resource, attribute) => {
@@ -194,8 +194,8 @@ export function groupOf({ members, attributeOf, isPaced, ...declared }: Group): 
   return {
     ...declared,
     ...nestedStackActions(settled),
-    within: (properties) => templateWith(members(properties)),
-    afford: (properties) => {
+    nestedStack: (properties) => templateWith(members(properties)),
+    charge: (properties) => {
       for (const member of Object.values(members(properties))) spendOnMembers(member, 1);
     },
     ...(isPaced === true ? { policies: groupPolicies } : {}),
@@ -336,9 +336,9 @@ export const resourceGroup: ResourceType = {
     removed_rsrc_list: 'A list of removed resource names.',
   },
   ...nestedStackActions(settleGroup),
-  afford: ({ count, resource_def: member = {} }) => spendOnMembers(member, Number(count)),
-  within: (properties) => groupWith(memberNames(properties, []), memberOf(properties)),
-  withinAfter: async (resource) =>
+  charge: ({ count, resource_def: member = {} }) => spendOnMembers(member, Number(count)),
+  nestedStack: (properties) => groupWith(memberNames(properties, []), memberOf(properties)),
+  nestedStackAfterUpdate: async (resource) =>
     groupWith(
       memberNames(resource.properties, await removedOf(resource)),
       memberOf(resource.properties),

@@ -62,7 +62,7 @@ export async function setRoles(
   before = resource.before,
 ): Promise<void> {
   const desired = await rolePaths(resource, kind, id, properties);
-  for (const path of desired) await resource.ask({ service: 'identity', method: 'PUT', path });
+  for (const path of desired) await resource.request({ service: 'identity', method: 'PUT', path });
   for (const path of await rolePaths(resource, kind, id, before))
     if (!desired.includes(path)) await resource.delete('identity', path);
 }
@@ -141,7 +141,11 @@ async function setGroups(resource: Resource, id: string): Promise<void> {
     await Promise.all((isList(groups) ? groups : []).map((one) => idOf(resource, 'groups', one)));
   const desired = await of(resource.properties);
   for (const one of desired)
-    await resource.ask({ service: 'identity', method: 'PUT', path: `/groups/${one}/users/${id}` });
+    await resource.request({
+      service: 'identity',
+      method: 'PUT',
+      path: `/groups/${one}/users/${id}`,
+    });
   for (const one of await of(resource.before))
     if (!desired.includes(one)) await resource.delete('identity', `/groups/${one}/users/${id}`);
 }

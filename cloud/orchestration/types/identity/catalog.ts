@@ -18,7 +18,7 @@ export const domain = entityType({
   body: (properties) => properties,
   // An enabled domain cannot be deleted.
   leave: async (resource) => {
-    await resource.ask({
+    await resource.request({
       service: 'identity',
       method: 'PATCH',
       path: `/domains/${resource.physicalId}`,

@@ -43,11 +43,11 @@ async function create(resource: Resource): Promise<Progress> {
   const { physicalId, properties } = resource;
   if (physicalId === undefined) {
     const body = bodyOf(resource, properties);
-    const created = await resource.ask({ ...image, method: 'POST', path: '/v2/images', body });
+    const created = await resource.request({ ...image, method: 'POST', path: '/v2/images', body });
     return waiting({ physicalId: textOf((created && at(created, 'id')) ?? '') });
   }
   if (at(resource.progress, 'asked') === undefined) {
-    await resource.ask({
+    await resource.request({
       ...image,
       method: 'POST',
       path: `/v2/images/${physicalId}/import`,
@@ -80,7 +80,7 @@ async function update(resource: Resource): Promise<Progress> {
     return [{ op: before[name] === undefined ? 'add' : 'replace', path: pointer(name), value }];
   });
   if (changes.length > 0)
-    await resource.ask({
+    await resource.request({
       ...image,
       method: 'PATCH',
       path: `/v2/images/${resource.physicalId}`,
@@ -97,13 +97,13 @@ async function remove(resource: Resource): Promise<Progress> {
   // Protection does not apply to the remains of a failed creation.
   const isRemnant = resource.removal === 'discarded' || shown.status === 'queued';
   if (isRemnant && shown.protected === true)
-    await resource.ask({
+    await resource.request({
       ...endpoint,
       method: 'PATCH',
       contentType: patchType,
       body: [{ op: 'replace', path: '/protected', value: false }],
     });
-  await resource.ask({ ...endpoint, method: 'DELETE' });
+  await resource.request({ ...endpoint, method: 'DELETE' });
   return done();
 }
 

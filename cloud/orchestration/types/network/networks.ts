@@ -168,7 +168,7 @@ export const routerInterface: ResourceType = {
     port: lookupProperty('neutron.port', { formerly: ['port_id'] }),
   },
   attributes: {},
-  refuses: ({ port, subnet: id }) => {
+  propertyConflict: ({ port, subnet: id }) => {
     if (port !== undefined && id !== undefined)
       return 'Cannot define the following properties at the same time: subnet, port.';
     return port === undefined && id === undefined

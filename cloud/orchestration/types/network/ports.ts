@@ -178,7 +178,7 @@ async function setRules(resource: Resource, id: string): Promise<void> {
   for (const rule of odd)
     await resource.delete('network', `/v2.0/security-group-rules/${at(rule, 'id')}`);
   for (const rule of missing)
-    await resource.ask({
+    await resource.request({
       service: 'network',
       method: 'POST',
       path: '/v2.0/security-group-rules',

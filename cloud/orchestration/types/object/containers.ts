@@ -102,7 +102,7 @@ export const container: ResourceType = {
     RootURL: 'The URL of the account.',
     WebsiteURL: 'The URL of the container.',
   },
-  refuses: (properties) =>
+  propertyConflict: (properties) =>
     headerProblem({ ...containerHeaders(properties), ...accountHeaders(properties) }),
   create: createContainer,
   reclaim: createContainer,
@@ -162,7 +162,7 @@ export const bucket: ResourceType = {
     DomainName: 'The host name of the object store.',
     WebsiteURL: 'The URL of the bucket.',
   },
-  refuses: (properties) => headerProblem(bucketHeaders(properties, '')),
+  propertyConflict: (properties) => headerProblem(bucketHeaders(properties, '')),
   create: (resource) =>
     claim(
       resource,

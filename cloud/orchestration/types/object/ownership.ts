@@ -82,7 +82,7 @@ export async function release(resource: Resource, { purges, remedy }: Release): 
   const mark = markOf(resource);
   if (container === undefined || shown?.headers[mark] === undefined) return done();
   // Only the stack's last resource for this container releases it.
-  if (sharersOf(resource, container).some(({ isGoing }) => !isGoing)) return done();
+  if (sharersOf(resource, container).some(({ isDeleting }) => !isDeleting)) return done();
   const marks = Object.keys(shown.headers).filter((name) => name.startsWith(markPrefix));
   if (shown.headers[mark] !== 'created' || marks.length > 1) {
     const headers = { ...overwritten(resource, container), [mark]: '' };

@@ -35,7 +35,7 @@ export async function callSwift(
     throw refused(`"${container}" is not a container name: it is empty or contains a slash`);
   const names = [accountOf(resource), container, object].filter((name) => name !== undefined);
   const path = `/${names.map(encodeURIComponent).join('/')}${query === undefined ? '' : `?${query}`}`;
-  const answer = await resource.ask({ ...request, service: 'object_store', path });
+  const answer = await resource.request({ ...request, service: 'object_store', path });
   if (answer === undefined) return undefined;
   return {
     status: Number(answer.status),

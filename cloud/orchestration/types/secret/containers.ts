@@ -26,7 +26,7 @@ const containerType = (name: string, type: string, members: Schema): ResourceTyp
     secret_refs: 'The URLs of its secrets, by name.',
     status: 'The status of the container.',
   },
-  refuses: (properties) => {
+  propertyConflict: (properties) => {
     const references = membersOf(properties).map(({ secret_ref: reference }) => reference);
     return new Set(references).size < references.length
       ? 'Duplicate refs are not allowed.'
@@ -35,7 +35,12 @@ const containerType = (name: string, type: string, members: Schema): ResourceTyp
   create: async (resource) => {
     const { properties } = resource;
     const body = { type, name: properties.name ?? null, secret_refs: membersOf(properties) };
-    const answer = await resource.ask({ service, method: 'POST', path: '/v1/containers', body });
+    const answer = await resource.request({
+      service,
+      method: 'POST',
+      path: '/v1/containers',
+      body,
+    });
     return done({ physicalId: textOf(answer?.container_ref ?? '') });
   },
   attribute: async (resource, attribute) => {

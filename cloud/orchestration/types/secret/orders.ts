@@ -40,7 +40,7 @@ export const order: ResourceType = {
     if (resource.physicalId === undefined) {
       const { type, ...meta } = resource.properties;
       const body = { type, meta };
-      const answer = await resource.ask({ service, method: 'POST', path: '/v1/orders', body });
+      const answer = await resource.request({ service, method: 'POST', path: '/v1/orders', body });
       return waiting({ physicalId: textOf(answer?.order_ref ?? '') });
     }
     const { status, error_reason: reason = '' } = await get(resource, 'order');
@@ -55,6 +55,6 @@ export const order: ResourceType = {
     const key = mapsIn(members).find((one) => one.name === name);
     if (key === undefined) return null;
     const path = `${pathOf('secrets', key.secret_ref)}/payload`;
-    return (await resource.ask({ service, method: 'GET', path, accept: '*/*' }))?.text ?? null;
+    return (await resource.request({ service, method: 'GET', path, accept: '*/*' }))?.text ?? null;
   },
 };

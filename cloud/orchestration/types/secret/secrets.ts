@@ -39,7 +39,7 @@ export const secret: ResourceType = {
     const { payload, payload_content_type: type, ...rest } = resource.properties;
     const payloadFields =
       payload === undefined ? {} : { payload, payload_content_type: type ?? 'text/plain' };
-    const created = await resource.ask({
+    const created = await resource.request({
       ...keys,
       method: 'POST',
       path: '/v1/secrets',
@@ -58,7 +58,7 @@ export const secret: ResourceType = {
   attribute: async (resource, name) => {
     if (name === 'status') return at((await secretOf(resource)) ?? {}, 'status') ?? null;
     const path = `${pathOf(resource)}/payload`;
-    const answer = await resource.ask({ ...keys, method: 'GET', path, accept: 'text/plain' });
+    const answer = await resource.request({ ...keys, method: 'GET', path, accept: 'text/plain' });
     return (answer && at(answer, 'text')) ?? null;
   },
 };

@@ -25,7 +25,7 @@ export const qosSpecs: ResourceType = {
   create: async (resource) => {
     const name = resource.properties.name || resource.physicalName;
     const body = { qos_specs: { ...specsOf(resource.properties), name } };
-    const answer = await resource.ask({ service, method: 'POST', path: '/qos-specs', body });
+    const answer = await resource.request({ service, method: 'POST', path: '/qos-specs', body });
     return done({ physicalId: idOf(answer, 'qos_specs') });
   },
   update: async (resource) => {
@@ -62,7 +62,9 @@ async function associated(resource: Resource): Promise<string[]> {
 
 async function disassociate(resource: Resource, types: readonly string[]): Promise<void> {
   const present = await associated(resource);
-  const others = resource.othersWith(resource.physicalId ?? '').filter(({ isGoing }) => !isGoing);
+  const others = resource
+    .othersWith(resource.physicalId ?? '')
+    .filter(({ isDeleting }) => !isDeleting);
   const retained = others.flatMap(({ data }) => idsIn(data.types));
   for (const id of types.filter((one) => present.includes(one) && !retained.includes(one)))
     await getBelow(resource, `disassociate?vol_type_id=${id}`);

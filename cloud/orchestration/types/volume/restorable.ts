@@ -8,7 +8,10 @@ const volumes = { service: 'volume', version: 'volume 3.63', method: 'GET' } as 
 export async function hasOnlyRestorable(resource: Resource, typeId: string): Promise<boolean> {
   const isUsed = async (query: string): Promise<boolean> => {
     for (let marker = ''; ; ) {
-      const answer = await resource.ask({ ...volumes, path: `/volumes/detail?${query}${marker}` });
+      const answer = await resource.request({
+        ...volumes,
+        path: `/volumes/detail?${query}${marker}`,
+      });
       const listed: Value | undefined = answer && at(answer, 'volumes');
       const page = mapsIn(listed);
       if (page.some((one) => one.volume_type_id === typeId)) return true;

@@ -10,7 +10,7 @@ export async function backUpVolume(resource: Resource): Promise<Progress> {
   if (physicalId === undefined) return done();
   const known = at(progress, 'backup');
   if (known === undefined) {
-    const answer = await resource.ask({
+    const answer = await resource.request({
       ...volumes,
       method: 'POST',
       path: '/backups',
@@ -20,7 +20,7 @@ export async function backUpVolume(resource: Resource): Promise<Progress> {
     const backup = textOf(mapAt(answer, 'backup')?.id ?? '');
     return waiting({ progress: { backup }, data: { kept: { backup_id: backup } } });
   }
-  const answer = await resource.ask({
+  const answer = await resource.request({
     ...volumes,
     method: 'GET',
     path: `/backups/${textOf(known)}`,

@@ -23,7 +23,7 @@ async function volumeOf(
   id: Value = resource.physicalId ?? null,
 ): Promise<ValueMap | undefined> {
   if (id === null) return undefined;
-  const answer = await resource.ask({ ...volumes, method: 'GET', path: `/volumes/${id}` });
+  const answer = await resource.request({ ...volumes, method: 'GET', path: `/volumes/${id}` });
   return mapAt(answer, 'volume');
 }
 
@@ -65,7 +65,7 @@ async function create(resource: Resource): Promise<Progress> {
     volume_type: type,
   } = properties;
   const from = image ?? imageRef;
-  const answer = await resource.ask({
+  const answer = await resource.request({
     ...volumes,
     method: 'POST',
     path: '/volumes',
@@ -110,7 +110,7 @@ async function update(resource: Resource): Promise<Progress> {
   const changed = (name: string) =>
     !isEqual(at(properties, name) ?? null, at(before, name) ?? null);
   const act = (body: ValueMap, version = volumes.version) =>
-    resource.ask({
+    resource.request({
       ...volumes,
       version,
       method: 'POST',
@@ -125,7 +125,7 @@ async function update(resource: Resource): Promise<Progress> {
     [
       changed('name') || changed('description'),
       () =>
-        resource.ask({
+        resource.request({
           ...volumes,
           method: 'PUT',
           path: `/volumes/${id}`,
@@ -140,7 +140,7 @@ async function update(resource: Resource): Promise<Progress> {
     [
       changed('metadata'),
       () =>
-        resource.ask({
+        resource.request({
           ...volumes,
           method: 'PUT',
           path: `/volumes/${id}/metadata`,
@@ -210,7 +210,13 @@ export const volume: ResourceType = {
     status: 'The current status of the volume.',
     volume_type: 'The type of the volume mapping to a backend, if any.',
   },
-  refuses: ({ size, snapshot_id: snapshot, source_volid: source, image, backup_id: backup }) =>
+  propertyConflict: ({
+    size,
+    snapshot_id: snapshot,
+    source_volid: source,
+    image,
+    backup_id: backup,
+  }) =>
     size === undefined && [snapshot, source, backup].every((one) => one === undefined)
       ? image === undefined
         ? 'If neither "backup_id" nor "size" is provided, one of "image", "source_volid", "snapshot_id" must be specified.'
@@ -218,11 +224,11 @@ export const volume: ResourceType = {
       : undefined,
   // The backup is restored into a new volume, so that the present contents stay restorable.
   replaces: (property, _before, after) => property === 'backup_id' && after.backup_id !== undefined,
-  forbids: (before, after) => shrinking(Number(before.size), Number(after.size)),
+  updateRefusal: (before, after) => shrinking(Number(before.size), Number(after.size)),
   create: async (resource) => {
     const creation = await create(resource);
     if (creation.done && at(resource.properties, 'read_only') === true)
-      await resource.ask({
+      await resource.request({
         ...volumes,
         method: 'POST',
         path: `/volumes/${resource.physicalId}/action`,
@@ -252,7 +258,7 @@ export const volume: ResourceType = {
       return waiting();
     }
     const path = `/volumes/${resource.physicalId}${retirementQuery(resource)}`;
-    await resource.ask({ ...volumes, method: 'DELETE', path });
+    await resource.request({ ...volumes, method: 'DELETE', path });
     return waiting();
   },
   check: (resource) => until(resource, settled),
@@ -303,7 +309,7 @@ async function attach(resource: Resource): Promise<Progress> {
       );
     return waiting();
   }
-  await resource.ask({
+  await resource.request({
     service: 'compute',
     method: 'POST',
     path: `/servers/${server}/os-volume_attachments`,

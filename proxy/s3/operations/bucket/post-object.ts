@@ -71,7 +71,7 @@ export const postObject: Operation = async (sent, services) => {
     ...(encryption === undefined ? {} : { encryption }),
   });
   const about = { container, key: request.key, size: info.size, etag: info.etag };
-  services.notifier.tell(request, { event: 'ObjectCreated:Post', ...about, ...versionOf(info) });
+  services.notifier.notify(request, { event: 'ObjectCreated:Post', ...about, ...versionOf(info) });
   return answer(request, fields, info);
 };
 

@@ -57,7 +57,7 @@ export const copyObject: Operation = async (request, services) => {
   const created = await conditionally(() => services.objects.objects.put(put), conditions);
   const { size, etag } = created.info;
   const about = { container, key, size, etag, ...versionOf(created.info) };
-  services.notifier.tell(request, { event: 'ObjectCreated:Copy', ...about });
+  services.notifier.notify(request, { event: 'ObjectCreated:Copy', ...about });
   const inner =
     element('LastModified', listingDate(created.info.modifiedUs)) +
     element('ETag', `"${etag}"`) +

@@ -51,7 +51,7 @@ export function notifyDeleted(
   }: { readonly container: Container; readonly key: string; readonly done: DeleteOutcome },
 ): void {
   const created = done.deleteMarker === true && request.query.get('versionId') === undefined;
-  services.notifier.tell(request, {
+  services.notifier.notify(request, {
     event: created ? 'ObjectRemoved:DeleteMarkerCreated' : 'ObjectRemoved:Delete',
     container,
     key,

@@ -30,7 +30,7 @@ export const putObjectAcl: Operation = async (request, services) => {
   const changed = await changeObject(services, { container, wanted: lookup }, () => ({
     [aclField]: encodeAcl(acl),
   }));
-  services.notifier.tell(request, { event: 'ObjectAcl:Put', container, key: request.key });
+  services.notifier.notify(request, { event: 'ObjectAcl:Put', container, key: request.key });
   const version = changed.versionId === undefined ? {} : { 'x-amz-version-id': changed.versionId };
   return emptyReply(200, version);
 };

@@ -36,7 +36,7 @@ export const putObjectTagging: Operation = async (request, services) => {
     checkMayDo(tagged, container, action, { key: request.key, info: present });
     return { [tagsField]: requestTags.length === 0 ? undefined : encodeTags(requestTags) };
   });
-  services.notifier.tell(request, { event: 'ObjectTagging:Put', container, key: request.key });
+  services.notifier.notify(request, { event: 'ObjectTagging:Put', container, key: request.key });
   return emptyReply(200, versionHeader(changed));
 };
 
@@ -46,6 +46,6 @@ export const deleteObjectTagging: Operation = async (request, services) => {
   const changed = await changeObject(services, { container, wanted: lookup }, () => ({
     [tagsField]: undefined,
   }));
-  services.notifier.tell(request, { event: 'ObjectTagging:Delete', container, key: request.key });
+  services.notifier.notify(request, { event: 'ObjectTagging:Delete', container, key: request.key });
   return emptyReply(204, versionHeader(changed));
 };

@@ -45,7 +45,7 @@ export const putObject: Operation = async (request, services) => {
   const write = () => services.objects.objects.put(put);
   const { info } = await conditionally(write, conditions);
   const { size, etag } = info;
-  services.notifier.tell(request, {
+  services.notifier.notify(request, {
     event: 'ObjectCreated:Put',
     container,
     key,

@@ -60,7 +60,7 @@ export const putInventory: Operation = async (request, services) => {
   };
   if (Object.keys(all).length > inventoriesMax) throw new S3Failure('TooManyConfigurations');
   await changeSystem(container, services, { [inventoryField]: JSON.stringify(all) });
-  await services.objects.duties.ensure(inventoryDuty, containerNameOf(container));
+  await services.objects.workIndex.ensure(inventoryDuty, containerNameOf(container));
   return emptyReply(200);
 };
 

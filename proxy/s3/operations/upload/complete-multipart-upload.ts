@@ -68,7 +68,7 @@ export const completeMultipartUpload: Operation = async (request, services) => {
     checksumElements(info.checksums, true);
   const { size, etag } = info;
   const about = { container, key: request.key, size, etag, ...versionOf(info) };
-  services.notifier.tell(request, { event: 'ObjectCreated:CompleteMultipartUpload', ...about });
+  services.notifier.notify(request, { event: 'ObjectCreated:CompleteMultipartUpload', ...about });
   return xmlReply(200, s3Document('CompleteMultipartUploadResult', inner), {
     ...writtenVersion(info),
     ...encryptionHeaders(info.system),

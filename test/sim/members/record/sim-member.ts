@@ -111,7 +111,7 @@ export class SimMember {
       accepted: peer.record.state.accepted,
       identity: peer.identity.answer(peer.others.includes(name) ? name : undefined),
     }));
-    if (answer.isMember) void this.identity.heard(to, answer, sentMs);
+    if (answer.isMember) void this.identity.onHeartbeat(to, answer, sentMs);
     const { committed } = this.record.state;
     if (isNewer(committed, answer.record))
       await cluster.call(this, to, ({ record }) => record.calls.learn(committed));

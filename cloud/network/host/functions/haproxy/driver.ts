@@ -44,7 +44,7 @@ export class ProxyDriver implements FunctionDriver<ProxySpec> {
   }
 
   private query(command: string): Promise<string> {
-    return this.sandbox.ask(adminSocket, `${command}\n`);
+    return this.sandbox.query(adminSocket, `${command}\n`);
   }
 
   private async runs(spec: ProxySpec): Promise<boolean> {

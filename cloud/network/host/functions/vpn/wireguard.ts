@@ -58,7 +58,7 @@ async function readPeers(sandbox: Sandbox): Promise<Static<typeof WireguardState
 }
 
 async function query(sandbox: Sandbox, lines: readonly string[]): Promise<string> {
-  const reply = await sandbox.ask(`wireguard/${tunnel}.sock`, `${lines.join('\n')}\n\n`);
+  const reply = await sandbox.query(`wireguard/${tunnel}.sock`, `${lines.join('\n')}\n\n`);
   const [, errno] = /^errno=(-?\d+)$/m.exec(reply) ?? [];
   if (errno === '0') return reply;
   throw new Failure('unreachable', 'wireguard-failed', `wireguard-go answered with error ${errno}`);
