@@ -9,7 +9,11 @@ import { join } from 'node:path';
 import { BillingCore, billingMigrations } from '../cloud/billing/index.ts';
 import { csvOf } from '../cloud/billing/invoices/csv.ts';
 import { computeInvoice, issue } from '../cloud/billing/invoices/issue.ts';
-import { expectedInvoice, pricesOf, simulateMonth } from '../cloud/billing/testing/lived-month.ts';
+import {
+  expectedInvoice,
+  pricesOf,
+  simulateMonth,
+} from '../cloud/billing/testing/simulated-month.ts';
 import { openState, type State, stateSettings } from '../cloud/state/index.ts';
 import { listUsage, type UsageSpan, usageMigrations } from '../cloud/usage/index.ts';
 import {

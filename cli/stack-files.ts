@@ -1,6 +1,6 @@
 /** Builds a stack request from the template, environments and parameters of a command. */
 
-import { readSmallFile } from '#common/documents/typed-file';
+import { readSmallFile } from '#common/documents/operator-file';
 import { Failure } from '#common/failure';
 import { call } from '#server/operator/client';
 import { type DataOptions, folderOf } from './commands/options.ts';

@@ -6,7 +6,7 @@ import { commandName } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { FirstStartConfig } from '#server/control-plane/first-start';
-import type { CloudInfo } from '#server/operator/answers';
+import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 
 /** Empty unless there are several replicas and all are on one file system. */

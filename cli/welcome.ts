@@ -6,7 +6,7 @@ import type { MemberInvitation } from '#membership/call-table';
 import type { CloudStatus, MissingRequirement } from '#membership/status/cloud-status';
 import { downServices, outageText } from '#membership/status/service-problems';
 import { catalogAt } from '#server/interfaces/endpoints';
-import type { CloudInfo } from '#server/operator/answers';
+import type { CloudInfo } from '#server/operator/call-results';
 
 export interface WelcomeOptions {
   /** Whether to print secrets. Output that goes to a file or a journal may be read by others. */

@@ -10,7 +10,7 @@ import {
   FragmentLocator,
   type FragmentPlacementOf,
   fragmentPlacementOfRing,
-} from './erasure/fragment-places.ts';
+} from './erasure/fragment-locator.ts';
 import { PolicyBlobs } from './erasure/policy-blobs.ts';
 import type { OpenFeed } from './feed/change-feed.ts';
 import { HybridClock } from './hybrid-clock.ts';

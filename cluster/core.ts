@@ -16,9 +16,9 @@ import { FailureDomains } from './failure-domains.ts';
 import type { ReplicaSet } from './gather.ts';
 import type { HybridClock } from './hybrid-clock.ts';
 import type { KeyHasher } from './key-hash.ts';
-import type { StreamLag } from './lanes.ts';
 import type { Placement } from './placement.ts';
 import { Replica } from './replica.ts';
+import type { StreamLag } from './replica-streams.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { TimerWheel } from './timer-wheel.ts';
 

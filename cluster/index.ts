@@ -17,7 +17,7 @@ export {
   type FragmentPlacementOf,
   fragmentPlacementOfRing,
   ownersOf,
-} from './erasure/fragment-places.ts';
+} from './erasure/fragment-locator.ts';
 export type { FragmentDevice } from './erasure/fragment-ring.ts';
 export { ReedSolomon } from './erasure/reed-solomon.ts';
 export { decodeTrailer, encodeTrailer, trailerBytes } from './erasure/trailer.ts';

@@ -1,17 +1,17 @@
 /** Servers: the compute API, the scheduler, and the drivers that run guests. */
 export type { HostForecast } from './availability/forecast.ts';
 export { type HostLeases, recoverHost } from './availability/host-recovery.ts';
-export { type ServerDisks, serverDisksOf } from './belonging.ts';
 export type { ComputeCaller } from './caller.ts';
 export type { ComputeHost } from './core.ts';
+export { type ServerDisks, serverDisksOf } from './disk-access.ts';
 export type { Hypervisor } from './drivers/driver.ts';
-export { countGuests, powerOffGuests } from './drivers/left-guests.ts';
 export { kvmProblem } from './drivers/qemu/probe.ts';
 export { runningGuests } from './drivers/qemu/processes.ts';
+export { countGuests, powerOffGuests } from './drivers/unmanaged-guests.ts';
 export { type Compute, type ComputeOptions, createCompute } from './hosts/compute-service.ts';
+export { type EnrolledHost, type EnrolledHosts, enrolledHostsOf } from './hosts/enrolled-hosts.ts';
 export { hostSummaries } from './hosts/hosts.ts';
 export type { MeasuredServer } from './hosts/measured-servers.ts';
-export { type EnrolledHost, type EnrolledHosts, enrolledHostsOf } from './hosts/members.ts';
 export type { DeploymentSource, GuestSignal, SignalHandler } from './metadata/signals.ts';
 export { computeMigrations } from './migrations/index.ts';
 export type {

@@ -5,7 +5,7 @@
 
 import { type Allocations, dropAllocations, setAllocations } from './allocations.ts';
 import type { ComputeCore, Tx } from './core.ts';
-import { type FlavorSpec, resourcesOf } from './guests/flavor-facts.ts';
+import { type FlavorSpec, resourcesOf } from './guests/flavor-spec.ts';
 import {
   type DriverRequest,
   driverProblem,
@@ -16,7 +16,7 @@ import { type HostView, hostViews, isUp } from './hosts/host-views.ts';
 import type { DestinationCheck } from './hosts/live-compatibility.ts';
 import { findCandidates } from './placement/candidates/find.ts';
 import { flavorRequest } from './placement/candidates/flavor-request.ts';
-import { type ProviderSnapshot, readProviders } from './placement/world.ts';
+import { type ProviderSnapshot, readProviders } from './placement/snapshot.ts';
 import type { GroupRow } from './tables.ts';
 
 export interface RequestSpec extends DriverRequest {

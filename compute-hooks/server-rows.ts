@@ -10,7 +10,7 @@ import {
   type UsageFacts,
 } from '#cloud/usage';
 import type { ComputeCore, Db, Tx } from './core.ts';
-import { parseFlavor } from './guests/flavor-facts.ts';
+import { parseFlavor } from './guests/flavor-spec.ts';
 import type { ComputeTables, ServerRow } from './tables.ts';
 
 /** The columns that determine usage, its timestamps and its cost labels. */

@@ -7,7 +7,7 @@ import { buildRing, parseRingSpec } from '#ring';
 import { type ClusterMap, loadMap, saveMap } from './cluster-map.ts';
 import { type DataFolder, dataFolder } from './folder/data-folder.ts';
 import { readDevicesInUse, writeDevicesInUse } from './folder/devices-in-use.ts';
-import { restoredFiles } from './folder/kept-files.ts';
+import { restoredFiles } from './folder/file-copies.ts';
 import { copyMap, disksInUse, restoreNewerMap } from './map-copies.ts';
 
 const clusterId = 'some-cluster';

@@ -12,7 +12,7 @@ import { unlessHung } from '#common/system/unless-hung';
 import { type ClusterMap, decodeMap, encodeMap, loadMap, MapFile, saveMap } from './cluster-map.ts';
 import type { DataFolder } from './folder/data-folder.ts';
 import { type DevicesInUse, readDevicesInUse, writeDevicesInUse } from './folder/devices-in-use.ts';
-import { noteRestored, scrubDeviceFiles } from './folder/kept-files.ts';
+import { noteRestored, scrubDeviceFiles } from './folder/file-copies.ts';
 
 const Copy = Type.Object({
   version: Type.Literal(1),

@@ -3,8 +3,8 @@
 import type { Blobs, Tables } from '#cluster';
 import type { Clock, Locks, Logger, Random, Shares } from '#common';
 import type { ChangedContainers } from './accounts/changed-containers.ts';
-import type { DeletionQueue } from './blobs/blob-garbage.ts';
 import type { CodingPolicies } from './blobs/coding-policies.ts';
+import type { DeletionQueue } from './blobs/deletion-queue.ts';
 import type { ContainerCache } from './containers/container-cache.ts';
 import type { SoleCoordinator } from './containers/sole-coordinator.ts';
 import type { ObjectEncryption } from './encryption/object-encryption.ts';

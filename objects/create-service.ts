@@ -17,14 +17,13 @@ import { onceSuccessful } from '#common/work/once-successful';
 import { createAccounts } from './accounts/accounts.ts';
 import { ChangedContainers } from './accounts/changed-containers.ts';
 import { RecentUsage } from './accounts/recent-usage.ts';
-import { DeletionQueue } from './blobs/blob-garbage.ts';
 import { sharedHolds } from './blobs/blob-holds.ts';
 import { CodingPolicies } from './blobs/coding-policies.ts';
+import { DeletionQueue } from './blobs/deletion-queue.ts';
 import { ContainerCache } from './containers/container-cache.ts';
 import { createContainers } from './containers/containers.ts';
 import { SoleCoordinator } from './containers/sole-coordinator.ts';
 import type { ObjectContext } from './context.ts';
-import { createWorkIndex } from './duties.ts';
 import { KeyStore } from './encryption/key-store.ts';
 import { ObjectEncryption } from './encryption/object-encryption.ts';
 import { CacheInvalidations } from './epochs/cache-invalidations.ts';
@@ -46,10 +45,11 @@ import { withoutReplication } from './replication/without-replication.ts';
 import type { ObjectSettings } from './settings.ts';
 import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
-import { ShardedTables } from './shards/spread-tables.ts';
+import { ShardedTables } from './shards/sharded-tables.ts';
 import { createUploads } from './uploads/uploads.ts';
 import { finishChanges } from './versions/change-versions.ts';
 import { UnfinishedChanges } from './versions/unfinished-changes.ts';
+import { createWorkIndex } from './work-index.ts';
 
 export interface ObjectServiceOptions {
   readonly tables: Tables;

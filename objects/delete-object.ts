@@ -1,7 +1,7 @@
 import { checkDeletion, ruleNoLongerApplies } from './conditions.ts';
-import { type CurrentContainer, withCurrentContainer } from './containers/present-container.ts';
+import { type CurrentContainer, withCurrentContainer } from './containers/current-container.ts';
 import type { ObjectContext } from './context.ts';
-import { discardReplaced } from './drop-previous.ts';
+import { discardReplaced } from './discard-replaced.ts';
 import { checkName } from './live-rows.ts';
 import type {
   DeleteOptions,
@@ -10,7 +10,7 @@ import type {
   ObjectInfo,
   ObjectRef,
 } from './object-service.ts';
-import { replaceUnversioned } from './replace-only.ts';
+import { replaceUnversioned } from './replace-unversioned.ts';
 import { objectRef } from './rows/tables.ts';
 import { deleteVersion } from './versions/delete-version.ts';
 import { putMarker } from './versions/put-version.ts';

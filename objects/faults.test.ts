@@ -11,7 +11,7 @@ import {
   VirtualClock,
 } from '#common';
 import { until } from '#common/testing/until';
-import { DeletionQueue } from './blobs/blob-garbage.ts';
+import { DeletionQueue } from './blobs/deletion-queue.ts';
 import type { Container } from './containers/container-service.ts';
 import { createObjectService } from './create-service.ts';
 import { patterned } from './object-service.contract.ts';

@@ -12,10 +12,10 @@ export { readBlobs } from './blobs/stored-object.ts';
 export { containerMissing, leaseWaitMs } from './containers/change-container.ts';
 export { defaultPolicy } from './containers/containers.ts';
 export { countContainer, isEmpty } from './containers/count-container.ts';
-export { type CurrentContainer, withCurrentContainer } from './containers/present-container.ts';
+export { type CurrentContainer, withCurrentContainer } from './containers/current-container.ts';
 export { readContainer } from './containers/read-container-row.ts';
 export { deleteObject } from './delete-object.ts';
-export { discardReplaced } from './drop-previous.ts';
+export { discardReplaced } from './discard-replaced.ts';
 export { ActiveImport, type ImportParts } from './import/active-import.ts';
 export { possibleDeleteMarker, recordImportDeletion } from './import/deletion-records.ts';
 export type { Throttle } from './import/download.ts';
@@ -92,10 +92,10 @@ export { containerAt } from './shards/shard-map.ts';
 export { updateObject } from './update-object.ts';
 export { changeVersions, type VersionChange } from './versions/change-versions.ts';
 export { type VersionedRef, versionMissing } from './versions/find-version.ts';
+export { insertVersion, reviseVersion } from './versions/insert-version.ts';
 export { isLeftover } from './versions/legacy-versions.ts';
 export { listVersions } from './versions/list-versions.ts';
 export { NameVersions } from './versions/name-versions.ts';
-export { insertVersion, reviseVersion } from './versions/place-version.ts';
 export {
   type Entry,
   entryWithoutBody,

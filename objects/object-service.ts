@@ -5,7 +5,6 @@ import type { AccountService } from './accounts/account-service.ts';
 import type { CodingPolicy } from './blobs/coding-policies.ts';
 import type { Container, ContainerService } from './containers/container-service.ts';
 import type { ObjectContext } from './context.ts';
-import type { WorkIndex } from './duties.ts';
 import type { KeyStore } from './encryption/key-store.ts';
 import type { ObjectEncryption, WriteKey } from './encryption/object-encryption.ts';
 import type { CacheInvalidations } from './epochs/cache-invalidations.ts';
@@ -17,6 +16,7 @@ import type { Replication } from './replication/replication-service.ts';
 import type { VersionCopies } from './replication/version-copies.ts';
 import type { ContainerShards } from './shards/container-shards.ts';
 import type { UploadService } from './uploads/upload-service.ts';
+import type { WorkIndex } from './work-index.ts';
 
 export interface ObjectRef {
   readonly container: Container;

@@ -6,7 +6,7 @@ import {
   type CurrentContainer,
   containerChanged,
   withCurrentContainer,
-} from './containers/present-container.ts';
+} from './containers/current-container.ts';
 import type { ObjectContext } from './context.ts';
 import { decryptMetadata } from './encryption/encrypted-metadata.ts';
 import { encryptionField, encryptionFields } from './encryption/object-encryption.ts';

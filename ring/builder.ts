@@ -10,13 +10,13 @@
  */
 import assert from 'node:assert/strict';
 import { Failure, seededRandom } from '#common';
-import { countHeld, locked, RebalanceState } from './board.ts';
 import { anyExtraMoves, balanceByChains, noExtraMoves } from './chains.ts';
-import { assignInitial } from './draw.ts';
+import { assignInitial } from './initial-assignment.ts';
 import { noDevice } from './limits.ts';
 import { balanceDirectly, disperse, placeUnassigned } from './passes.ts';
 import { Ring } from './placement.ts';
 import { planQuotas } from './quotas.ts';
+import { countHeld, locked, RebalanceState } from './rebalance-state.ts';
 import type { RingSpec } from './spec.ts';
 import { evenSplit, planTargets } from './targets.ts';
 import { buildTree, type Tree } from './tree.ts';

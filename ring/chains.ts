@@ -7,8 +7,9 @@
  *
  * Replicas that this build has placed are tried first, because moving them again is free.
  */
-import { addAlongPath, locked, type RebalanceState, untouched } from './board.ts';
+
 import { noDevice } from './limits.ts';
+import { addAlongPath, locked, type RebalanceState, untouched } from './rebalance-state.ts';
 
 const roundsMax = 12;
 /** Longer chains cost more moves than the balance they bring is worth. */

@@ -3,9 +3,9 @@
  * most one replica of a partition, so that the others keep serving.
  */
 import assert from 'node:assert/strict';
-import type { RebalanceState } from './board.ts';
-import { locked, untouched } from './board.ts';
 import { noDevice } from './limits.ts';
+import type { RebalanceState } from './rebalance-state.ts';
+import { locked, untouched } from './rebalance-state.ts';
 
 /**
  * Places added replicas and those of removed devices. A partition that only gains a replica does

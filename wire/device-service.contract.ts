@@ -1,8 +1,8 @@
 /** Contract tests for every `DeviceService`: on disk, in memory and remote. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { deviceScanContract, purgeContract } from './device-scans.contract.ts';
 import type { BlobKey, DeviceService, RowKey, RowWrite } from './device-service.ts';
 import { blobReadBytesMax, rowBodyBytesMax } from './device-service.ts';
-import { deviceScanContract, purgeContract } from './device-surveys.contract.ts';
 import {
   at,
   blobOf,

@@ -13,8 +13,9 @@
  * - `conflict`: blob-exists, if the content differs
  * - `invalid`: bad-request
  */
+
+import type { DeviceScanReply, DeviceScanRequest } from './device-scan.ts';
 import type { DiskStatus } from './disk-status.ts';
-import type { DeviceScanReply, DeviceScanRequest } from './survey.ts';
 import type { Version } from './versions.ts';
 
 export interface RowKey {

@@ -1,5 +1,5 @@
 /** The protocol between nodes. */
-export { type RpcCallOptions, RpcClient } from './calls/ask.ts';
+export { type RpcCallOptions, RpcClient } from './calls/rpc-client.ts';
 export { type CallContext, type CallHandler, type RpcServer, serveCalls } from './calls/serve.ts';
 export * from './certificates.ts';
 export {
@@ -8,13 +8,13 @@ export {
   type NodeClient,
   type NodeClientParts,
 } from './client/node-client.ts';
+export * from './device-scan.ts';
 export * from './device-service.ts';
 export type * from './disk-status.ts';
 export { type DeviceServer, type ServeParts, serveDevices } from './server/serve-devices.ts';
 export type { RingEpochs } from './server/session.ts';
 export * from './settings.ts';
 export * from './slices.ts';
-export * from './survey.ts';
 export {
   isProtocolRefused,
   nodeServerName,

@@ -1,7 +1,7 @@
 /** Batches the frames of one event loop iteration into a message. A single frame is not delayed. */
 import { Encoder } from './codec/encoder.ts';
 import { writeFrame } from './codec/frames.ts';
-import type { NodeTransport } from './link.ts';
+import type { NodeTransport } from './transport.ts';
 
 export interface OutboxParts {
   readonly link: NodeTransport;

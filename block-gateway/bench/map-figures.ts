@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises';
 import { seededRandom } from '#common';
 import type { Figure, FigureOptions } from './figures.ts';
-import { BenchStore } from './made-up-volume.ts';
+import { BenchStore } from './synthetic-volume.ts';
 
 const kib = 1024;
 const mib = 2 ** 20;

@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { closedHead, decodeHead, encodeHead } from '../volume/head/head.ts';
-import { decodeSharedRecord, peekSharedRecord } from '../volume/head/kept-record.ts';
-import type { SegmentCipher } from '../volume/line-cipher.ts';
+import { decodeSharedRecord, peekSharedRecord } from '../volume/head/shared-record.ts';
 import { decodeLog } from '../volume/log/log-format.ts';
 import { decodeCheckpointPart } from '../volume/map/checkpoint-format.ts';
 import { ExtentMap } from '../volume/map/extent-map.ts';
 import { decodePin, encodePin } from '../volume/points/pin-rows.ts';
 import { decodeBootSet, encodeBootSet } from '../volume/reading/boot-set.ts';
-import { segmentBufferFrom } from '../volume/segments/line-memory.ts';
+import type { SegmentCipher } from '../volume/segment-cipher.ts';
+import { segmentBufferFrom } from '../volume/segments/segment-buffer.ts';
 import {
   decodeBlock,
   decodeSegmentHeader,

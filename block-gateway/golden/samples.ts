@@ -2,14 +2,14 @@
 import { zstdCompressSync } from 'node:zlib';
 import { seededRandom } from '#common';
 import { encodeHead, type VolumeHead } from '../volume/head/head.ts';
-import { SharedRecord, sharedDataAt } from '../volume/head/kept-record.ts';
-import { SegmentCipher } from '../volume/line-cipher.ts';
+import { SharedRecord, sharedDataAt } from '../volume/head/shared-record.ts';
 import { type Batch, encodeBatchHeader, encodeJournalRecord } from '../volume/log/log-format.ts';
 import { encodeCheckpoint } from '../volume/map/checkpoint-format.ts';
 import { dataEntry, EntryList, movedEntry, timeEntry, zeroEntry } from '../volume/map/entries.ts';
 import { ExtentMap } from '../volume/map/extent-map.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
-import { memoryBytesFor, segmentBufferFrom } from '../volume/segments/line-memory.ts';
+import { SegmentCipher } from '../volume/segment-cipher.ts';
+import { memoryBytesFor, segmentBufferFrom } from '../volume/segments/segment-buffer.ts';
 import {
   blockEndsOf,
   encodeBlocks,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { EngineFixture, volumeId } from '../testing/world.ts';
+import { EngineFixture, volumeId } from '../testing/engine-fixture.ts';
 import { ByteDevice, trimRuns } from './byte-device.ts';
 
 it('concurrent partial writes to one sector all take effect, whether it is cached or not', async () => {

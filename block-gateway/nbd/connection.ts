@@ -6,7 +6,7 @@ import type { NbdExports, NbdOrigin } from './exports.ts';
 import { type Handshake, handshakeBytesMax, type Negotiated } from './handshake.ts';
 import { HandshakeInput } from './input.ts';
 import type { IoCounts } from './io-counts.ts';
-import { NbdStream } from './link.ts';
+import { NbdStream } from './nbd-stream.ts';
 import { type IoBuffers, ReplyWriter } from './reply-writer.ts';
 import type { NbdTls } from './tls.ts';
 import { Transmission } from './transmission.ts';

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { seededRandom, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
-import { type NbdFixture, startNbdFixture } from '../testing/nbd-world.ts';
+import { type NbdFixture, startNbdFixture } from '../testing/nbd-fixture.ts';
 import { Client, command, go, option, request, u32 } from '../testing/raw-nbd-client.ts';
 
 const mib = 1024 * 1024;

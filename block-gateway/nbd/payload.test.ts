@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '#common';
 import { until } from '#common/testing/until';
-import { type NbdFixture, startNbdFixture } from '../testing/nbd-world.ts';
+import { type NbdFixture, startNbdFixture } from '../testing/nbd-fixture.ts';
 import { Client, request } from '../testing/raw-nbd-client.ts';
 import { command } from './protocol.ts';
 

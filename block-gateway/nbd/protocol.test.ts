@@ -1,9 +1,9 @@
 /** Parts of the NBD protocol that ordinary clients seldom use. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type NbdFixture, startNbdFixture } from '../testing/nbd-world.ts';
+import { volumeId } from '../testing/engine-fixture.ts';
+import { type NbdFixture, startNbdFixture } from '../testing/nbd-fixture.ts';
 import { Client, go, option, request, u32 } from '../testing/raw-nbd-client.ts';
-import { volumeId } from '../testing/world.ts';
 
 const kib = 1024;
 const structured = option(8, Buffer.alloc(0));

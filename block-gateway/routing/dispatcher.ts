@@ -11,9 +11,9 @@ import type { Duplex } from 'node:stream';
 import { Failure, isFailure } from '#common';
 import type { VolumeHead } from '../volume/head/head.ts';
 import { findHead, missingVolume } from '../volume/head/head-row.ts';
-import { isOpenElsewhere } from '../volumes/elsewhere.ts';
 import type { HolderCalls } from '../volumes/holder/holder-calls.ts';
 import type { RouterParts } from '../volumes/holder/sole-router.ts';
+import { isOpenElsewhere } from '../volumes/open-elsewhere.ts';
 import type { Takeovers } from './takeovers.ts';
 
 /** Calls and streams to a dead or silent gateway must fail `unreachable` within seconds. */

@@ -1,8 +1,8 @@
 /** Two gateways on virtual time. `test/sim/gateways/` adds relays and random faults. */
 import { describe, expect, it } from 'vitest';
 import { createMetrics, Failure } from '#common';
+import { smallSettings } from '../testing/engine-fixture.ts';
 import { Gateways } from '../testing/gateways.ts';
-import { smallSettings } from '../testing/world.ts';
 import { volumeExports } from '../volumes/nbd-exports.ts';
 import type { Durability } from '../volumes/service.ts';
 import type { VolumesOfGateway } from '../volumes/volumes.ts';

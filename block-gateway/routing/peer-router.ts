@@ -2,19 +2,19 @@
 import { Counter, Failure, isFailure, type Metrics, unlessLate } from '#common';
 import type { ExportRequest, NbdAttachment, NbdRelay } from '../nbd/exports.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
-import type { GroupBarrier } from '../volume/points/meeting.ts';
+import type { GroupBarrier } from '../volume/points/group-barrier.ts';
 import { findCurrentHead } from '../volumes/contents/content-row.ts';
-import { checkNotOpenElsewhere } from '../volumes/elsewhere.ts';
 import type { ConnectionFilter } from '../volumes/holder/holder-calls.ts';
 import type { HolderCall, Router } from '../volumes/holder/router.ts';
 import type { RouterParts } from '../volumes/holder/sole-router.ts';
+import { checkNotOpenElsewhere } from '../volumes/open-elsewhere.ts';
 import { requireHead } from '../volumes/points.ts';
 import type { OpenVolume } from '../volumes/service.ts';
 import type { VolumesOfGateway } from '../volumes/volumes.ts';
 import { Dispatcher, type GatewayPeers, moved } from './dispatcher.ts';
 import { MemberWriters } from './member-writers.ts';
 import { openRelay } from './nbd-relay.ts';
-import { PausingBarrier } from './pausing-cut.ts';
+import { PausingBarrier } from './pausing-barrier.ts';
 import { Takeovers } from './takeovers.ts';
 
 /** Volume listings call every gateway, and must not wait long for one that is down. */

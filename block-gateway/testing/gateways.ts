@@ -10,8 +10,8 @@ import {
 import type { BlockGatewaySettings } from '../settings.ts';
 import { singleMachine } from '../volume/head/durability.ts';
 import { createVolumes, type VolumesOfGateway } from '../volumes/volumes.ts';
+import { advanceUntilSettled, compressSync } from './engine-fixture.ts';
 import { MemoryStore } from './memory-store.ts';
-import { advanceUntilSettled, compressSync } from './world.ts';
 
 export interface FreezingGateway {
   readonly volumes: VolumesOfGateway;

@@ -1,6 +1,6 @@
 /** A raw NBD client that can send arbitrary bytes, valid or not. */
 import { connect, type Socket } from 'node:net';
-import { volumeId } from './world.ts';
+import { volumeId } from './engine-fixture.ts';
 
 export const command = { read: 0, write: 1, flush: 3, zero: 6 } as const;
 

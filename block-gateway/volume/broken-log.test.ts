@@ -1,7 +1,7 @@
 /** If neither the write log nor the cluster has space, a FLUSH and all later ones must fail. */
 import { expect, it } from 'vitest';
 import { Failure } from '#common';
-import { EngineFixture, volumeId } from '../testing/world.ts';
+import { EngineFixture, volumeId } from '../testing/engine-fixture.ts';
 import { changeHead } from './head/head-row.ts';
 
 const full = new Failure('busy', 'device-full', 'The device has no room for more');

@@ -1,7 +1,7 @@
 /** Per-volume data keys, each wrapped by a key from the key store. Rekeying rewrites no data. */
 import { Failure, type Random } from '#common';
 import type { HeadEncryption } from './head/head.ts';
-import { dataKeyBytes, SegmentCipher } from './line-cipher.ts';
+import { dataKeyBytes, SegmentCipher } from './segment-cipher.ts';
 
 /** Holds the keys that must not be stored with the data. */
 export interface KeyStore {

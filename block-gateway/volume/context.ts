@@ -4,14 +4,14 @@ import type { Clock, Gate, Logger } from '#common';
 import type { BlockGatewaySettings } from '../settings.ts';
 import type { KeyStore } from './ciphers.ts';
 import type { ClusterTraits } from './head/durability.ts';
-import type { OpenMarkers } from './head/open-notes.ts';
+import type { OpenMarkers } from './head/open-markers.ts';
 import type { LogFiles } from './log/log-files.ts';
-import type { BlockCache } from './reading/line-cache.ts';
-import type { BlockFetcher } from './reading/line-fetcher.ts';
+import type { BlockCache } from './reading/block-cache.ts';
+import type { BlockFetcher } from './reading/block-fetcher.ts';
 import type { BufferPool } from './segments/buffers.ts';
-import type { SharedSegments } from './segments/kept-segments.ts';
-import type { Compress } from './segments/packing.ts';
+import type { Compress } from './segments/compression.ts';
 import type { CacheIds } from './segments/segments.ts';
+import type { SharedSegments } from './segments/shared-segments.ts';
 import type { StoreSpace } from './segments/store-space.ts';
 
 export interface EngineContext {

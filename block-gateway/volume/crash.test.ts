@@ -7,7 +7,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Random, seededRandom } from '#common';
 import { casesOf } from '../../common/testing/cases.ts';
-import { EngineFixture, smallSettings, volumeId } from '../testing/world.ts';
+import { EngineFixture, smallSettings, volumeId } from '../testing/engine-fixture.ts';
 import type { Engine } from './engine.ts';
 import type { Volume } from './volume.ts';
 

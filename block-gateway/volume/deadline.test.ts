@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { expect, it } from 'vitest';
 import { Failure, VirtualClock } from '#common';
-import { smallSettings } from '../testing/world.ts';
+import { smallSettings } from '../testing/engine-fixture.ts';
 import { withinDeadline } from './deadline.ts';
 
 /** The log levels at which a failure after the deadline is reported. */

@@ -7,8 +7,7 @@
  */
 import { assert, Failure, isFailure } from '#common';
 import type { EngineContext } from './context.ts';
-import type { HeadWriter } from './head/head-keeper.ts';
-import type { SegmentCipher } from './line-cipher.ts';
+import type { HeadWriter } from './head/head-writer.ts';
 import { writeBatchSynced } from './log/batch-writer.ts';
 import {
   type Batch,
@@ -16,8 +15,9 @@ import {
   encodeBatchHeader,
   encodeJournalRecord,
 } from './log/log-format.ts';
-import type { PendingSegment } from './pending.ts';
-import { viewsOf } from './segments/line-memory.ts';
+import type { PendingSegment } from './pending-segment.ts';
+import type { SegmentCipher } from './segment-cipher.ts';
+import { viewsOf } from './segments/segment-buffer.ts';
 import type { SegmentListener, SegmentQueue } from './segments/segment-queue.ts';
 import { sectorBytes } from './units.ts';
 

@@ -1,7 +1,7 @@
 /** A close that timed out must write nothing when the cluster finally responds. */
 import { expect, it } from 'vitest';
 import { Failure } from '#common';
-import { EngineFixture, smallSettings, volumeId } from '../testing/world.ts';
+import { EngineFixture, smallSettings, volumeId } from '../testing/engine-fixture.ts';
 import { cacheBlockBytes } from './units.ts';
 import type { Volume } from './volume.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom, VirtualClock } from '#common';
-import { EngineFixture, smallSettings, volumeId } from '../testing/world.ts';
+import { EngineFixture, smallSettings, volumeId } from '../testing/engine-fixture.ts';
 import { createEngine } from './engine.ts';
 import { ReadOnlyVolume } from './reading/read-only-volume.ts';
 import { BufferPool } from './segments/buffers.ts';

@@ -8,14 +8,13 @@ import type { EngineContext } from './context.ts';
 import { withinDeadline } from './deadline.ts';
 import { Flusher } from './flusher.ts';
 import { closedHead, type Durability, type VolumeHead } from './head/head.ts';
-import { HeadWriter } from './head/head-keeper.ts';
+import { HeadWriter } from './head/head-writer.ts';
 import { Lease } from './head/lease.ts';
-import { LiveSettings } from './head/terms.ts';
+import { LiveSettings } from './head/live-settings.ts';
 import { Backlog } from './log/backlog.ts';
 import { type OpenGuard, openVolume, type RecoveredVolume } from './log/recovery.ts';
 import { Checkpointer } from './map/checkpointer.ts';
 import { type DifferenceRange, type DifferenceRun, differenceOf } from './map/difference.ts';
-import { WriteThrottle } from './pace.ts';
 import type { Pin } from './points/pin-rows.ts';
 import { Pinning, type PinRequest } from './points/pinning.ts';
 import type { QosLimits } from './qos.ts';
@@ -32,6 +31,7 @@ import { storeFull } from './segments/store-space.ts';
 import { Uploader } from './segments/uploader.ts';
 import { checkRange, pieceBytesOf, sectorBytes } from './units.ts';
 import { statsOf, type VolumeStats } from './volume-stats.ts';
+import { WriteThrottle } from './write-throttle.ts';
 import { Writer } from './writer.ts';
 
 export class Volume {

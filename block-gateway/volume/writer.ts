@@ -2,12 +2,12 @@
 import { assert } from '#common';
 import type { Reservation } from '../nbd/exports.ts';
 import type { EngineContext } from './context.ts';
-import type { SharedRecord } from './head/kept-record.ts';
+import type { SharedRecord } from './head/shared-record.ts';
 import type { Overwrite } from './log/write-group.ts';
 import { dataEntry, timeEntry, zeroEntry } from './map/entries.ts';
-import type { PendingSegment } from './pending.ts';
+import type { PendingSegment } from './pending-segment.ts';
 import type { VolumeState } from './reading/reader.ts';
-import { copyToBlocks, viewsOf } from './segments/line-memory.ts';
+import { copyToBlocks, viewsOf } from './segments/segment-buffer.ts';
 import type { SegmentQueue } from './segments/segment-queue.ts';
 import { sectorBytes } from './units.ts';
 

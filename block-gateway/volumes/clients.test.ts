@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { systemClock, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
-import { startVolumesFixture, type VolumesFixture } from '../testing/service-world.ts';
+import { startVolumesFixture, type VolumesFixture } from '../testing/volumes-fixture.ts';
 
 const mib = 1024 * 1024;
 const python = '/usr/bin/python3';

@@ -1,8 +1,8 @@
 /** The clock is set back while a volume with retention is being written. */
 import { expect, test } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes } from './volumes.ts';
 
 const bytes = 4096;

@@ -9,7 +9,7 @@ import { findCurrentHead } from './contents/content-row.ts';
 import { putIndex } from './index-rows.ts';
 import { badVolume, type NewContent, newHead, sectorAlignedSize } from './new-volume.ts';
 import { bestEffort, checkReady, requireHead } from './points.ts';
-import type { VolumeCreatorParts } from './volume-maker.ts';
+import type { VolumeCreatorParts } from './volume-creator.ts';
 
 /** The ID prefix of the pin that the clones of a read-only volume share. */
 const sealedPin = 'sealed';

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { createMetrics, type Random, seededRandom, silentLogger } from '#common';
-import { compressSync, EngineFixture, smallSettings } from '../testing/world.ts';
+import { compressSync, EngineFixture, smallSettings } from '../testing/engine-fixture.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const sizeBytes = 96 * 1024;

@@ -2,9 +2,9 @@
 import { Buffer } from 'node:buffer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import { smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryBackups } from '../testing/memory-backups.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { smallSettings } from '../testing/world.ts';
 import { dataEntry, EntryList, timeEntry, zeroEntry } from '../volume/map/entries.ts';
 import { encodeBackupObject, manifestName, objectName } from './backups/backup-format.ts';
 import type { BackupRecord } from './backups/backup-types.ts';

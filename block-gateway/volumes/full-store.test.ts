@@ -11,7 +11,7 @@ import {
   VirtualClock,
 } from '#common';
 import { createMemoryDevice } from '#storage-node';
-import { compressSync, smallSettings } from '../testing/world.ts';
+import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { createVolumes } from './volumes.ts';
 
 const blockBytes = 16 * 1024;

@@ -10,9 +10,9 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { advanceUntilSettled, compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { testKeys } from '../testing/service-world.ts';
-import { advanceUntilSettled, compressSync, smallSettings } from '../testing/world.ts';
+import { testKeys } from '../testing/volumes-fixture.ts';
 import { findHead } from '../volume/head/head-row.ts';
 import type { CreateVolume } from './service.ts';
 import { createVolumes } from './volumes.ts';

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { seededRandom } from '#common';
-import { startVolumesFixture, type VolumesFixture } from '../testing/service-world.ts';
+import { startVolumesFixture, type VolumesFixture } from '../testing/volumes-fixture.ts';
 
 const mib = 1024 * 1024;
 

@@ -1,9 +1,9 @@
 /** Incremental backups of a point in time inside a segment that garbage collection rewrites. */
 import { expect, it } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryBackups } from '../testing/memory-backups.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressSync, smallSettings } from '../testing/world.ts';
 import type { PointName } from './point-reader.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 

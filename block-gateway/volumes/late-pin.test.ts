@@ -12,9 +12,9 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { advanceUntilSettled, compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { orphansOf } from '../testing/reclaim.ts';
-import { advanceUntilSettled, compressSync, smallSettings } from '../testing/world.ts';
 import { listPins } from '../volume/points/pin-rows.ts';
 import { draftLifeMs } from '../volume/points/pinning.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';

@@ -4,7 +4,7 @@ import { type KeyStore, newEncryption } from '../volume/ciphers.ts';
 import { isVolumeId, type VolumeHead } from '../volume/head/head.ts';
 import { decodeQos } from '../volume/qos.ts';
 import { sectorBytes, volumeBytesMax } from '../volume/units.ts';
-import { checkNotOpenElsewhere } from './elsewhere.ts';
+import { checkNotOpenElsewhere } from './open-elsewhere.ts';
 import type { ChangeVolume, CreateVolume } from './service.ts';
 
 const nameLengthMax = 255;

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import type { NbdClient } from '../nbd/exports.ts';
+import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressSync, smallSettings } from '../testing/world.ts';
 import { volumeExports } from './nbd-exports.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 

@@ -10,8 +10,8 @@ import {
   VirtualClock,
 } from '#common';
 import { casesOf } from '#common/testing/cases';
+import { advanceUntilSettled, compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { advanceUntilSettled, compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const [a, b] = ['00000000-0000-4000-8000-00000000000a', '00000000-0000-4000-8000-00000000000b'];

@@ -12,8 +12,8 @@ import {
   VirtualClock,
 } from '#common';
 import { seedsOf } from '#common/testing/cases';
+import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const kib = 1024;

@@ -15,7 +15,7 @@ import {
   isHeldBy,
   missingVolume,
 } from '../volume/head/head-row.ts';
-import { closeRuns } from '../volume/points/past.ts';
+import { closeRuns } from '../volume/points/history.ts';
 import {
   changePin,
   confirmPin,
@@ -37,9 +37,9 @@ import { PinSet } from '../volume/points/pin-set.ts';
 import { contended, type PinRequest, releaseCheckpoint } from '../volume/points/pinning.ts';
 import { deleteBootSet } from '../volume/reading/boot-set.ts';
 import { deleteVolumeBlobs } from '../volume/segments/deletion.ts';
-import { checkNotOpenElsewhere } from './elsewhere.ts';
 import type { Router } from './holder/router.ts';
 import { settleIndex } from './index-rows.ts';
+import { checkNotOpenElsewhere } from './open-elsewhere.ts';
 import type { OpenVolumes } from './open-volumes.ts';
 
 export interface PointsOptions {

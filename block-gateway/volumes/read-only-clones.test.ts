@@ -9,8 +9,8 @@ import {
   silentLogger,
   systemClock,
 } from '#common';
+import { smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const sizeBytes = 64 * 1024;

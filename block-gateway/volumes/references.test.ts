@@ -12,10 +12,10 @@ import {
   VirtualClock,
 } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
+import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryBackups } from '../testing/memory-backups.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { reclaim } from '../testing/reclaim.ts';
-import { compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const kib = 1024;

@@ -5,7 +5,7 @@
 import { Failure } from '#common';
 import { nextSegmentOf, type VolumeHead } from '../volume/head/head.ts';
 import { isHeldBy } from '../volume/head/head-row.ts';
-import { closeRuns, rebase } from '../volume/points/past.ts';
+import { closeRuns, rebase } from '../volume/points/history.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
 
 const revertsMax = 16;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '#common';
-import { EngineFixture, volumeId } from '../testing/world.ts';
+import { EngineFixture, volumeId } from '../testing/engine-fixture.ts';
 import { changeHead } from '../volume/head/head-row.ts';
 import { LogFiles } from '../volume/log/log-files.ts';
 import { releaseStaleLogs } from './stale-logs.ts';

@@ -2,10 +2,10 @@
 
 import type { Tables } from '#cluster';
 import { isFailure, type Logger } from '#common';
+import { volumeIdText } from '../volume/encoding.ts';
 import { findHead } from '../volume/head/head-row.ts';
 import type { LogFile, LogFiles } from '../volume/log/log-files.ts';
-import type { SharedSegments } from '../volume/segments/kept-segments.ts';
-import { volumeIdText } from '../volume/words.ts';
+import type { SharedSegments } from '../volume/segments/shared-segments.ts';
 
 export interface StaleLogsOptions {
   readonly tables: Tables;

@@ -11,8 +11,8 @@ import {
   systemClock,
   systemDisk,
 } from '#common';
+import { smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { smallSettings } from '../testing/world.ts';
 import type { StoredBytes } from './stored-bytes.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 

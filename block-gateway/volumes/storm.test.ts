@@ -12,8 +12,8 @@ import {
   VirtualClock,
 } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
+import { advanceUntilSettled, compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
-import { advanceUntilSettled, compressSync, smallSettings } from '../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 
 const callsMax = 1000;

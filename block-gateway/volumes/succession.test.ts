@@ -6,10 +6,10 @@
 import { expect, it } from 'vitest';
 import { isFailure, type Random, randomUuid, seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
+import { smallSettings } from '../testing/engine-fixture.ts';
 import { type FreezingGateway, Gateways } from '../testing/gateways.ts';
 import { MemoryBackups } from '../testing/memory-backups.ts';
 import { reclaim } from '../testing/reclaim.ts';
-import { smallSettings } from '../testing/world.ts';
 import { draftLifeMs } from '../volume/points/pinning.ts';
 import type { BackupRecord } from './backups/backup-types.ts';
 import type { VolumesOfGateway } from './volumes.ts';

@@ -10,9 +10,9 @@ import {
   systemDisk,
   VirtualClock,
 } from '#common';
+import { smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { reclaim } from '../testing/reclaim.ts';
-import { smallSettings } from '../testing/world.ts';
 import type { ConnectionFilter } from './holder/holder-calls.ts';
 import { createVolumes, type VolumesOfGateway } from './volumes.ts';
 

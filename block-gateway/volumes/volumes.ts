@@ -21,7 +21,6 @@ import { type ConnectionFilter, holderCalls } from './holder/holder-calls.ts';
 import type { HolderCall, NbdWriter, Router } from './holder/router.ts';
 import { type RouterParts, soleRouter } from './holder/sole-router.ts';
 import { idsByName, pageIndex, settleIndex } from './index-rows.ts';
-import { findUnclosedVolumes, UnclosedVolumes } from './left-volumes.ts';
 import {
   checkSnapshot,
   checkVolumeRequest,
@@ -48,8 +47,9 @@ import type {
 } from './service.ts';
 import { releaseStaleLogs } from './stale-logs.ts';
 import type { BlobHolds } from './stored-bytes.ts';
+import { findUnclosedVolumes, UnclosedVolumes } from './unclosed-volumes.ts';
 import { infoOf, snapshotOf } from './views.ts';
-import { VolumeCreator } from './volume-maker.ts';
+import { VolumeCreator } from './volume-creator.ts';
 
 export interface VolumesOptions extends EngineOptions {
   readonly random: Random;

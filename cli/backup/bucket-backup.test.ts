@@ -7,8 +7,8 @@ import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeEach, expect, test } from 'vitest';
 import { s3Backups } from '#block-gateway/backup-stores/s3-backups';
 import { seededRandom, systemClock } from '#common';
+import { endpointFrom } from './backup-location.ts';
 import { BucketBackup } from './bucket-backup.ts';
-import { endpointFrom } from './places.ts';
 
 const mib = 2 ** 20;
 const objects = new Map<string, Buffer>();

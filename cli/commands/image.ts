@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { renderBytes } from '#common/amounts';
-import type { ImageSummary } from '#server/operator/answers';
+import type { ImageSummary } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { progressLine } from '../progress.ts';
 import {

@@ -1,6 +1,6 @@
 /** `pileus key …`: the master keys of encrypted objects. */
 import { Command } from 'commander';
-import type { KeyVersion } from '#server/operator/answers';
+import type { KeyVersion } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import {
   type DataOptions,

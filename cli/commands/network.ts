@@ -1,6 +1,6 @@
 /** `pileus network …`: how networks are connected, and whether OVN is in sync. */
 import { Command } from 'commander';
-import type { NetworkStatus } from '#server/operator/answers';
+import type { NetworkStatus } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import {
   type DataOptions,

@@ -31,7 +31,7 @@ export function runCommand(): Command {
       }
       ensureDataPlaneFlags();
       const { readNodeConfig } = await import('#server/start/node-config');
-      const { runApiNode, runStorage } = await import('#server/start/processes');
+      const { runApiNode, runStorage } = await import('#server/start/run');
       const config = readNodeConfig(options.config);
       if (selected.size === 1 && selected.has('storage')) return runStorage(config, print);
       if (apiNodeRoles.every((role) => selected.has(role)) && selected.size === apiNodeRoles.length)

@@ -1,6 +1,6 @@
 /** `pileus stack …`: previews a stack update, and explains what a stack is waiting for. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import type { StackExplanation, StackPlanEntry, StackReplay } from '#server/operator/answers';
+import type { StackExplanation, StackPlanEntry, StackReplay } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { readStackRequest, type StackFileOptions } from '../stack-files.ts';
 import {

@@ -26,7 +26,7 @@ import { findMemberId } from '#membership/folder/member-id';
 import { portBaseDefault, portBaseMax } from '#membership/ports';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { readFirstStart } from '#server/control-plane/first-start';
-import type { CloudInfo } from '#server/operator/answers';
+import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { becomeSupervisor, supervisedCommand, takeSupervisor } from '#server/process/supervisor';
 import { lastStep, notifySystemdReady } from '#server/start/start-steps';
@@ -123,7 +123,7 @@ export function upCommand(): Command {
             if (supervisor === undefined) becomeSupervisor(folder.root, only);
             claimDataFolder(folder, supervisor.pid);
             // Only the process that runs the cloud loads its modules.
-            const { runCloud } = await import('#server/start/foreground');
+            const { runCloud } = await import('#server/start/up');
             return runCloud(
               folder,
               { ...choice, supervisor, isStorageOnly: only === 'storage' },

@@ -1,6 +1,6 @@
 /** `pileus user …`: projects, users and S3 keys of a running cloud. */
 import { Command } from 'commander';
-import type { CreatedUser } from '#server/operator/answers';
+import type { CreatedUser } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { readPassword } from '../password-input.ts';
 import {

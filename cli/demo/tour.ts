@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Failure } from '#common/failure';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import { dataFolder } from '#membership/folder/data-folder';
-import type { CloudInfo } from '#server/operator/answers';
+import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { demoFailure, Shell } from './shell.ts';
 

@@ -1,7 +1,7 @@
 /** Findings about stored documents that this version would refuse. */
 import { printable } from '#common/documents/printable';
 import { commandName } from '#common/system/environment';
-import type { InvalidDocumentReport } from '#server/operator/answers';
+import type { InvalidDocumentReport } from '#server/operator/call-results';
 import type { Finding } from './findings.ts';
 
 const textMax = 1_000;

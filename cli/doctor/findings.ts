@@ -8,7 +8,7 @@ import { findMemberId } from '#membership/folder/member-id';
 import { findRoleFolder, type RoleFolder } from '#membership/folder/role-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { version } from '#membership/version';
-import type { InvalidDocumentReport } from '#server/operator/answers';
+import type { InvalidDocumentReport } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { readSettings } from '#server/settings';
 import { checkStart } from '#server/start/start-check';

@@ -5,7 +5,7 @@ import type { CloudEvent, EventFilter, NewEvent } from '#cloud/journal';
 import type { Operations } from '#cloud/operations';
 import type { Quotas } from '#cloud/quotas';
 import type { AnyTransaction } from '#cloud/state';
-import type { MeasureQuery, PeriodValue } from './rules/question.ts';
+import type { MeasureQuery, PeriodValue } from './rules/measure-query.ts';
 import type { AlarmSettings } from './settings.ts';
 import type { AlarmTables } from './tables.ts';
 

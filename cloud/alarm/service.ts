@@ -10,8 +10,8 @@ import type { AlarmCaller } from './caller.ts';
 import type { AlarmCore } from './core.ts';
 import { alarmDialect } from './failures.ts';
 import { alarmRules } from './policies.ts';
-import { alarmDiscoveryRoutes } from './resources/about.ts';
 import { alarmRoutes } from './resources/alarms.ts';
+import { alarmDiscoveryRoutes } from './resources/discovery.ts';
 import { historyRoutes } from './resources/history.ts';
 import { quotaRoutes } from './resources/quotas.ts';
 

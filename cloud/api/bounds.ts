@@ -1,6 +1,6 @@
 /** Limits of the API port. The data plane imports this file, and no other of this module. */
 import type { AdmissionBounds } from './admission.ts';
-import type { PipelineBounds } from './edge.ts';
+import type { PipelineBounds } from './request-pipeline.ts';
 
 export interface ApiBounds extends PipelineBounds, AdmissionBounds {
   readonly bodyBytesMax: number;

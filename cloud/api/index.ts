@@ -2,19 +2,19 @@
 export { tenantOf } from './admission.ts';
 export { Creations, type CreationsOptions } from './creations/creations.ts';
 export { apiMigrations } from './creations/migrations.ts';
-export type { ApiService, AuditRecord, RequestLine } from './edge.ts';
 export * from './failures.ts';
 export * from './faults.ts';
-export { sourceOfBody } from './json-body.ts';
-export * from './microversions.ts';
 export type {
   CallForClient,
   ClientRequest,
   InProcessCall,
   InProcessReply,
   InProcessRequest,
-} from './neighbour-calls.ts';
+} from './in-process-calls.ts';
+export { sourceOfBody } from './json-body.ts';
+export * from './microversions.ts';
 export * from './policy.ts';
+export type { ApiService, AuditRecord, RequestLine } from './request-pipeline.ts';
 export * from './resources/caller.ts';
 export * from './resources/collection.ts';
 export * from './resources/fields.ts';
@@ -22,11 +22,11 @@ export * from './resources/listing.ts';
 export * from './resources/paging.ts';
 export * from './resources/properties.ts';
 export * from './resources/query-arguments.ts';
-export * from './retirement.ts';
 export * from './routes.ts';
 export * from './schema.ts';
 export * from './server.ts';
 export * from './service-core.ts';
 export type * from './service-interfaces.ts';
 export { type ApiSettings, apiSettings } from './settings.ts';
+export * from './soft-delete.ts';
 export type { UnavailableService } from './unavailable.ts';

@@ -33,15 +33,20 @@ import { Admission } from './admission.ts';
 import { type ApiBounds, apiBounds, isBelow } from './bounds.ts';
 import { allowOrigins } from './cors.ts';
 import type { Creations } from './creations/creations.ts';
-import { type ApiServerParts, type ApiService, type AuditRecord, RequestPipeline } from './edge.ts';
 import {
   type CallForClient,
   clientCalls,
   type InProcessCall,
   inProcessCalls,
-} from './neighbour-calls.ts';
+} from './in-process-calls.ts';
 import type { Policy, PolicyRules } from './policy.ts';
 import { RateLimiter } from './rate-limit.ts';
+import {
+  type ApiServerParts,
+  type ApiService,
+  type AuditRecord,
+  RequestPipeline,
+} from './request-pipeline.ts';
 import type { Caller, Method, Route } from './routes.ts';
 import { type BodyCheck, bodyCheckOf } from './schema.ts';
 import { type ApiSettings, apiSettings, trustedProxiesOf } from './settings.ts';

@@ -7,7 +7,7 @@ import {
   carol,
   openTestNetwork,
   type TestNetwork,
-} from '../network/testing/world.ts';
+} from '../network/testing/test-network.ts';
 import { startBalancers, type TestBalancers } from './testing/service.ts';
 
 let world: TestNetwork;

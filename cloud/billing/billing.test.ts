@@ -28,7 +28,7 @@ import { engines, TestDatabase } from '../state/testing/engines.ts';
 import { budgetWatch } from './budgets.ts';
 import type { BillingCaller } from './caller.ts';
 import { BillingCore } from './core.ts';
-import { invalidPriceBooks } from './doubtful-price-books.ts';
+import { invalidPriceBooks } from './invalid-price-books.ts';
 import { billingMigrations } from './migrations/index.ts';
 import { Bill } from './money/charge.ts';
 import { decimalOf, Sum } from './money/exact.ts';

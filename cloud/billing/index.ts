@@ -1,7 +1,7 @@
 /** The rating service: price books, CloudKitty reports and invoices. */
 export { budgetWatch } from './budgets.ts';
 export { BillingCore, type BillingCoreOptions } from './core.ts';
-export { invalidPriceBooks } from './doubtful-price-books.ts';
 export { hourlyPrice } from './hourly.ts';
+export { invalidPriceBooks } from './invalid-price-books.ts';
 export { billingMigrations } from './migrations/index.ts';
 export { billingService } from './service.ts';

@@ -9,7 +9,7 @@ import {
   type Route,
   routesFor,
 } from '#cloud/api';
-import { callAsUser, type Json } from './neighbours.ts';
+import { callAsUser, type Json } from './service-calls.ts';
 
 const route = routesFor<Caller>();
 

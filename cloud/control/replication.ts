@@ -7,7 +7,7 @@ import {
   routesFor,
 } from '#cloud/api';
 import { forwardOperatorCall, type OperatorCall } from './cloud/operator-calls.ts';
-import { callAsUser, type Json } from './neighbours.ts';
+import { callAsUser, type Json } from './service-calls.ts';
 
 const route = routesFor<Caller>();
 type Request = ApiRequest<Caller, unknown>;

@@ -13,8 +13,8 @@ import type { AuditTrail } from '#cloud/journal';
 import type { Operations } from '#cloud/operations';
 import { Failure, isFailure } from '#common';
 import { auditView } from './journal.ts';
-import { callAsUser, type Json } from './neighbours.ts';
 import { operationView } from './operations.ts';
+import { callAsUser, type Json } from './service-calls.ts';
 
 const route = routesFor<Caller>();
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MemoryDisk, seededRandom } from '#common';
+import { ensureEncryptionKey } from './at-rest-cipher.ts';
 import { ensureAdminCredentials } from './bootstrap.ts';
-import { ensureEncryptionKey } from './sealing.ts';
 
 test.each([
   ['the sealing key', ensureEncryptionKey],

@@ -17,12 +17,12 @@ import {
   reportSuccess,
   type Timer,
 } from '#common';
+import { AtRestCipher } from './at-rest-cipher.ts';
 import { type CopyTarget, Publisher } from './copy/publisher.ts';
 import type { Facts } from './facts/facts.ts';
 import { factsIn, storedEpoch, trimChanges } from './facts/stored-facts.ts';
 import { Passwords } from './passwords.ts';
 import { FormerNames } from './regions/former-names.ts';
-import { AtRestCipher } from './sealing.ts';
 import type { IdentitySettings } from './settings.ts';
 import type { Db, IdentityTables } from './tables.ts';
 import { Keyring } from './tokens/keyring.ts';

@@ -1,8 +1,8 @@
 /** Token authentication for the other services of this cloud. */
 import type { RequestLine } from '#cloud/api';
+import { authorizationSnapshotOf } from './authorization-snapshot.ts';
 import { credentialsOf } from './caller.ts';
 import type { Identity } from './identity.ts';
-import { authorizationSnapshotOf } from './standing.ts';
 
 /** Access rules are matched against the service type; without one, tokens with rules fail. */
 export const authenticatorFor =

@@ -3,6 +3,13 @@ import type { MountableService, PolicyRules } from '#cloud/api';
 import { type Account, type AccountSummary, Accounts, type NewAccount } from './accounts.ts';
 import { Authenticator, type IssuedToken } from './authenticate/authenticator.ts';
 import {
+  authorizationSnapshotOf,
+  isStillAuthorized,
+  limitDelegation,
+  memberDelegation,
+  userOfDelegation,
+} from './authorization-snapshot.ts';
+import {
   type AdminCredentials,
   bootstrap,
   type CatalogEntry,
@@ -21,13 +28,6 @@ import { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
 import { isProjectOpen } from './rules/context.ts';
 import { findS3Access, type KeyPair, type S3Access } from './rules/s3-keys.ts';
 import { identityService } from './service.ts';
-import {
-  authorizationSnapshotOf,
-  isStillAuthorized,
-  limitDelegation,
-  memberDelegation,
-  userOfDelegation,
-} from './standing.ts';
 import type { TokenInfo } from './tokens/signed-tokens.ts';
 import { Tokens } from './tokens/tokens.ts';
 

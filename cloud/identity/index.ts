@@ -6,7 +6,9 @@ export {
   startApiServer,
 } from '#cloud/api';
 export type { Account, AccountSummary, NewAccount } from './accounts.ts';
+export { AtRestCipher, ensureEncryptionKey } from './at-rest-cipher.ts';
 export type { IssuedToken } from './authenticate/authenticator.ts';
+export { authorizationSnapshotOf } from './authorization-snapshot.ts';
 export {
   type AdminCredentials,
   type CatalogEntry,
@@ -23,8 +25,6 @@ export type { IdentityReplication } from './regions/replication.ts';
 export { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
 export type { Context, DomainRef, ScopeInfo, UserRef } from './rules/context.ts';
 export type { KeyPair, S3Access } from './rules/s3-keys.ts';
-export { AtRestCipher, ensureEncryptionKey } from './sealing.ts';
 export { type IdentitySettings, identitySettings } from './settings.ts';
-export { authorizationSnapshotOf } from './standing.ts';
 export type { FormerName } from './tables.ts';
 export type { TokenInfo } from './tokens/signed-tokens.ts';

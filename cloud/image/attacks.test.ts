@@ -7,7 +7,7 @@ import {
   newImageTestStorage,
   removeImageTestStorage,
   startImageTestService,
-} from './testing/world.ts';
+} from './testing/test-service.ts';
 
 const owner = 'alpha/member,reader/ann';
 const reader = 'alpha/reader/rob';

@@ -9,7 +9,7 @@ import {
   newImageTestStorage,
   removeImageTestStorage,
   startImageTestService,
-} from './testing/world.ts';
+} from './testing/test-service.ts';
 
 const owner = 'alpha/member,reader/ann';
 const data = Buffer.from('the bytes of an image');

@@ -2,7 +2,7 @@
 
 import { updateRows } from '#cloud/state';
 import { Failure, type FailureKind } from '#common';
-import { ingestImageData } from './content/intake.ts';
+import { ingestImageData } from './content/ingest.ts';
 import {
   activate,
   beginTransfer,

@@ -7,7 +7,7 @@ import { sql } from 'kysely';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
-import { crashTestWorkflow } from '../operations/testing/examine.ts';
+import { crashTestWorkflow } from '../operations/testing/crash-test.ts';
 import { newImage, patch, textOf } from './testing/client.ts';
 import {
   type ImageTestService,
@@ -15,7 +15,7 @@ import {
   newImageTestStorage,
   removeImageTestStorage,
   startImageTestService,
-} from './testing/world.ts';
+} from './testing/test-service.ts';
 
 const owner = 'alpha/member,reader/ann';
 const data = Buffer.from('the bytes of an image');

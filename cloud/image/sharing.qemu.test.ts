@@ -10,7 +10,7 @@ import {
   newImageTestStorage,
   removeImageTestStorage,
   startImageTestService,
-} from './testing/world.ts';
+} from './testing/test-service.ts';
 
 const ann = 'alpha/member,reader/ann';
 

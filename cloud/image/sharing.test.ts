@@ -11,7 +11,7 @@ import {
   newImageTestStorage,
   removeImageTestStorage,
   startImageTestService,
-} from './testing/world.ts';
+} from './testing/test-service.ts';
 
 const ann = 'alpha/member,reader/ann';
 const bob = 'beta/member,reader/bob';

@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Policy } from '#cloud/api';
 import { engines } from '../state/testing/engines.ts';
-import { purgeNextGroup } from './forget.ts';
 import { meteringRules } from './policies.ts';
+import { purgeNextGroup } from './purge.ts';
 import { Readings } from './readings.ts';
 import { type MeteringCloud, projects, startMeteringCloud } from './testing/cloud.ts';
 

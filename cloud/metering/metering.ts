@@ -1,10 +1,10 @@
 /** Opens the metering service. */
 import { type MountableService, Policy } from '#cloud/api';
 import { MeteringCore, type MeteringCoreOptions } from './core.ts';
-import { startPurging } from './forget.ts';
 import type { Monitor } from './monitors/monitor.ts';
 import { startMonitors } from './monitors/sweeps.ts';
 import { meteringRules } from './policies.ts';
+import { startPurging } from './purge.ts';
 import { Readings } from './readings.ts';
 import { type Authenticate, type LogIn, meteringService } from './service.ts';
 

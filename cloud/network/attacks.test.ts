@@ -12,7 +12,7 @@ import {
   type Json,
   openTestNetwork,
   type TestNetwork,
-} from './testing/world.ts';
+} from './testing/test-network.ts';
 
 let world: TestNetwork;
 /** Resources of Alice, Bob and the cloud, by name. */

@@ -21,8 +21,8 @@ import {
   udp,
 } from './testing/frames.ts';
 import { Guest, readOverTcp } from './testing/lab.ts';
+import { admin, alice, bob, type Json } from './testing/test-network.ts';
 import { addressOf, type PluggedGuest, TwoHosts } from './testing/two-hosts.ts';
-import { admin, alice, bob, type Json } from './testing/world.ts';
 
 let cloud: TwoHosts;
 const guests: Record<string, PluggedGuest> = {};

@@ -4,6 +4,8 @@ export { firstFreeRange } from './addresses/free-range.ts';
 export { canonicalIp, parseCidr, parseIp, renderCidr, versionOf } from './addresses/ip.ts';
 export * from './balancing/interface.ts';
 export { containsIp } from './balancing/topology.ts';
+export type { ExternalTraffic } from './external-traffic.ts';
+export { ExternalTrafficMeter } from './external-traffic-meter.ts';
 export { networkFailures } from './failures.ts';
 export type * from './functions/interface.ts';
 export type { HostPlan } from './host/backend.ts';
@@ -36,8 +38,6 @@ export {
   type Networks,
   type NetworksOptions,
 } from './networks.ts';
-export type { ExternalTraffic } from './outside-traffic.ts';
-export { ExternalTrafficMeter } from './outside-watch.ts';
 export type { ServerAddress, ServerPort } from './server-ports.ts';
 export type { AdoptedPort, NewServerPort, ServerPorts } from './servers.ts';
 export { type NetworkSettings, networkSettings } from './settings.ts';

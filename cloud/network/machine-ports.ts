@@ -9,7 +9,7 @@ import type { WriteContext } from './model/resource.ts';
 import { unclaim } from './model/store.ts';
 import { addEgress } from './resources/default-group.ts';
 import { networks } from './resources/networks.ts';
-import { allocateMac, insertPort } from './resources/ports/making.ts';
+import { allocateMac, insertPort } from './resources/ports/insert-port.ts';
 import { serviceOwner } from './resources/ports/service-port.ts';
 import { subnets } from './resources/subnets.ts';
 import type { ServerPorts } from './servers.ts';

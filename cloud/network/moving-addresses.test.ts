@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { arp, ethernet, tagged } from './testing/frames.ts';
 import { readOverTcp, sh } from './testing/lab.ts';
+import { admin, alice } from './testing/test-network.ts';
 import { type PluggedGuest, TwoHosts } from './testing/two-hosts.ts';
-import { admin, alice } from './testing/world.ts';
 
 let cloud: TwoHosts;
 let external = '';

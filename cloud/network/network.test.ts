@@ -10,7 +10,7 @@ import {
   type Json,
   openTestNetwork,
   type TestNetwork,
-} from './testing/world.ts';
+} from './testing/test-network.ts';
 
 describe.each(engines)('networks on %s', (engine) => {
   let world: TestNetwork;

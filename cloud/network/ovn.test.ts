@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { deviceNames, tapOf } from './host/names.ts';
 import { type Guest, type Lab, readOverTcp, sh, tryCommand } from './testing/lab.ts';
+import { admin, alice, bob, type Json, type TestNetwork } from './testing/test-network.ts';
 import { addressOf, type PluggedGuest, TwoHosts } from './testing/two-hosts.ts';
-import { admin, alice, bob, type Json, type TestNetwork } from './testing/world.ts';
 
 let cloud: TwoHosts;
 let lab: Lab;

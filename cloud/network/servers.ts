@@ -10,7 +10,7 @@ import { sharedWith } from './model/sharing.ts';
 import type { Db } from './model/store.ts';
 import { ensureTopology } from './resources/auto-topology.ts';
 import { ensureDefaultGroup } from './resources/default-group.ts';
-import { insertPort } from './resources/ports/making.ts';
+import { insertPort } from './resources/ports/insert-port.ts';
 import { deletePort } from './resources/ports/ports.ts';
 import { type ServerPort, serverPortsOf } from './server-ports.ts';
 

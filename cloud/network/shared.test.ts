@@ -1,6 +1,6 @@
 /** Sharing by RBAC policies, and what the target project may do. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { admin, alice, bob, openTestNetwork, type TestNetwork } from './testing/world.ts';
+import { admin, alice, bob, openTestNetwork, type TestNetwork } from './testing/test-network.ts';
 
 let world: TestNetwork;
 beforeAll(async () => {

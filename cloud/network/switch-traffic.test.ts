@@ -16,8 +16,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { deviceNames, tapOf } from './host/names.ts';
 import { type Guest, sh } from './testing/lab.ts';
+import { admin, alice } from './testing/test-network.ts';
 import { addressOf, TwoHosts } from './testing/two-hosts.ts';
-import { admin, alice } from './testing/world.ts';
 
 const seconds = Number(process.env.PILEUS_SWITCH_SECONDS ?? 1);
 

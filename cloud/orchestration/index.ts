@@ -18,6 +18,6 @@ export {
 } from './orchestration.ts';
 export type { ReplayView } from './resources/replay.ts';
 export { type OrchestrationSettings, orchestrationSettings } from './settings.ts';
-export type { TemplateReader, TemplateStore } from './stacks/fetched.ts';
-export { collectLocalFiles } from './stacks/local-files.ts';
-export { dataLossView } from './stacks/losses.ts';
+export type { TemplateReader, TemplateStore } from './stack-model/fetch-files.ts';
+export { collectLocalFiles } from './stack-model/local-files.ts';
+export { dataLossView } from './stack-model/losses.ts';

@@ -3,14 +3,14 @@ import type { StackCore } from './core.ts';
 import { stackFailure } from './failures.ts';
 import { withBudget } from './jobs/compute.ts';
 import { prepareStack } from './jobs/read-stack.ts';
+import { authorOf, tokenFor } from './resource-runtime/rights.ts';
 import { type ReplayView, viewOf as viewOfReplay } from './resources/replay.ts';
-import { authorOf, tokenFor } from './stack-resources/rights.ts';
-import { type Explanation, explainStack } from './stacks/explain.ts';
-import { maskedChanges } from './stacks/masked.ts';
-import { type PlannedChange, planChanges } from './stacks/plan.ts';
-import { replay } from './stacks/replay.ts';
-import type { StackRequest } from './stacks/request.ts';
-import { normalizedStackRow, type StackView, viewOf } from './stacks/view.ts';
+import { type Explanation, explainStack } from './stack-model/explain.ts';
+import { maskedChanges } from './stack-model/masked.ts';
+import { type PlannedChange, planChanges } from './stack-model/plan.ts';
+import { replay } from './stack-model/replay.ts';
+import type { StackRequest } from './stack-model/request.ts';
+import { normalizedStackRow, type StackView, viewOf } from './stack-model/view.ts';
 
 export interface StackOperators {
   /** `stack` is a name, or an id if the name is ambiguous. What `body` omits is unchanged. */

@@ -4,11 +4,11 @@ import type { BackgroundWork, SuspectDocumentSource } from '#common';
 import { type CoreOptions, StackCore } from './core.ts';
 import { type Guest, guestDeploymentDocument } from './deployments/guests.ts';
 import { type StackOperators, stackOperators } from './operators.ts';
+import { nestedStacks } from './resource-runtime/nested.ts';
 import { type Authenticate, stackService } from './service.ts';
 import { type GuestSignal, takeGuestSignal } from './signals/guests.ts';
 import { scheduleWork } from './signals/schedules.ts';
-import { nestedStacks } from './stack-resources/nested.ts';
-import { invalidStoredStacks } from './stacks/doubtful.ts';
+import { invalidStoredStacks } from './stack-model/invalid-stored.ts';
 import { convergeWorkflow } from './workflows/converge.ts';
 import { expireWorkflow } from './workflows/expire.ts';
 

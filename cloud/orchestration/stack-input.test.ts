@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import { tablesOf, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import { until } from '#common/testing/until';
-import { collectLocalFiles } from './stacks/local-files.ts';
+import { collectLocalFiles } from './stack-model/local-files.ts';
 import type { StackTables } from './tables.ts';
 import { noEnvironment } from './template/environment.ts';
 import { Numeral } from './template/value.ts';

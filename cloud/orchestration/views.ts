@@ -2,10 +2,10 @@
 
 import { isoSeconds, messageOf } from '#common';
 import type { Request } from './caller.ts';
-import type { ResourceRecord } from './stack-resources/state.ts';
-import type { StackValues } from './stack-resources/values.ts';
-import { reasonOf, statusOf } from './stacks/status.ts';
-import type { StackView } from './stacks/view.ts';
+import type { ResourceRecord } from './resource-runtime/state.ts';
+import type { StackValues } from './resource-runtime/values.ts';
+import { reasonOf, statusOf } from './stack-model/status.ts';
+import type { StackView } from './stack-model/view.ts';
 import type { StackEventRow, StackRow } from './tables.ts';
 import type { OutputDefinition, ResourceDefinition } from './template/definition.ts';
 import type { Environment } from './template/environment.ts';

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { type State, tablesOf } from '#cloud/state';
 import { defaultsOf, systemClock } from '#common';
 import { startServiceCloud } from '../api/testing/service-cloud.ts';
-import { crashTestWorkflow } from '../operations/testing/examine.ts';
+import { crashTestWorkflow } from '../operations/testing/crash-test.ts';
 import { TestDatabase } from '../state/testing/engines.ts';
 import { secretMigrations } from './migrations/index.ts';
 import { createSecrets } from './secrets.ts';

@@ -1,4 +1,11 @@
 /** The control plane's database, opened once and shared by all services. */
+
+export {
+  type InsertedRow,
+  type InsertObserver,
+  observeInserts,
+  withoutInsertObserver,
+} from './insert-observer.ts';
 export type { Migration, ModuleMigrations } from './migrations.ts';
 export * from './rows.ts';
 export { type StateSettings, stateSettings } from './settings.ts';
@@ -14,12 +21,6 @@ export {
   tablesOf,
 } from './state.ts';
 export { addColumns, createIndex, createTable, type MigrationDb } from './table-builder.ts';
-export {
-  type InsertedRow,
-  type InsertObserver,
-  observeInserts,
-  withoutInsertObserver,
-} from './witness.ts';
 
 /** Loaded lazily, because it imports PostgreSQL's client. */
 export const loadCopier = () => import('./copy/copy-database.ts');

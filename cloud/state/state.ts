@@ -3,11 +3,11 @@ import { type Kysely, PostgresAdapter, Transaction } from 'kysely';
 import { type Clock, type Disk, Failure, type Logger, type Random, systemRandom } from '#common';
 import { CommitListeners } from './commit-listeners.ts';
 import type { Engine } from './engine.ts';
+import { withInsertReporting } from './insert-observer.ts';
 import { type ModuleMigrations, migrate } from './migrations.ts';
 import type { StateSettings } from './settings.ts';
 import type { CommitLog } from './sqlite/commit-log.ts';
 import { sqliteEngine } from './sqlite/engine.ts';
-import { withInsertReporting } from './witness.ts';
 
 export interface StateOptions {
   /** The SQLite file. Its folder is created if necessary. */

@@ -1,6 +1,6 @@
 /** Usage records of resources, from which invoices and reports are computed. */
-export { beginUsage, type ExistingResource, type ListExistingResources } from './beginning.ts';
-export { addUsage, type CountedUse, countUsage } from './counted.ts';
+export { beginUsage, type ExistingResource, type ListExistingResources } from './begin-usage.ts';
+export { addUsage, type CountedUse, countUsage } from './counters.ts';
 export {
   type Labelled,
   type Labels,

@@ -12,7 +12,7 @@ import { parseMap } from './fields.ts';
 import { chooseProtocol, iscsiData } from './iscsi/connections.ts';
 import { refuseMirror, refuseMirrorById } from './mirrors/mirror-rules.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
-import { volumeDetailsOf } from './volume-facts.ts';
+import { volumeDetailsOf } from './volume-details.ts';
 import { ignoreMissingResource } from './workflows/missing.ts';
 
 export interface Connector {

@@ -9,7 +9,7 @@ import { refuseReimage, reimageForServer } from './reimage.ts';
 import { findRow } from './rows.ts';
 import { lockRowForOperation } from './status/operations.ts';
 import type { AttachmentRow, VolumeRow, VolumeTables } from './tables.ts';
-import { volumeDetailsOf } from './volume-facts.ts';
+import { volumeDetailsOf } from './volume-details.ts';
 
 export function volumesForServers(core: VolumeCore): ServerVolumes {
   return {

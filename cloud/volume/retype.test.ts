@@ -1,7 +1,7 @@
 /** Retype and key rotation: refusals, results, and a crash at each point. */
 // @slow
 import { expect, it } from 'vitest';
-import { crashTestWorkflow } from '../operations/testing/examine.ts';
+import { crashTestWorkflow } from '../operations/testing/crash-test.ts';
 import { newVolumeTestStorage, startVolumeCloud, type VolumeCloud } from './testing/cloud.ts';
 
 it('encrypts a volume, rotates its key, and decrypts it', async () => {

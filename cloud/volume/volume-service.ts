@@ -7,7 +7,7 @@ import type { VolumeMirrors } from './mirrors/mirror-link.ts';
 import { findLocalVolumes, recordLocalDurability } from './recovery/chosen-durability.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
 import { type Authenticate, volumeService } from './service.ts';
-import { consistentType } from './volume-facts.ts';
+import { consistentType } from './volume-details.ts';
 import { backupWorkflows } from './workflows/backups.ts';
 import { volumeWorkflows } from './workflows/change-volume.ts';
 import { convertWorkflow } from './workflows/convert.ts';

@@ -4,9 +4,9 @@ import type { BlobKey, BlobWriteOptions } from '#wire';
 import type { BlobRef, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
 import { replaceWithHandoffs } from '../handoff.ts';
-import { afterCalls, ReplicaStreams } from '../lanes.ts';
 import type { Placement } from '../placement.ts';
 import { thresholdsOf } from '../quorum.ts';
+import { afterCalls, ReplicaStreams } from '../replica-streams.ts';
 import { bytesOf, checkBlobBytes } from './blob-key.ts';
 import type { BlobRepair } from './blob-repair.ts';
 

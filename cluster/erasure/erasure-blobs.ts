@@ -12,9 +12,9 @@ import type { BlobOptions, BlobRef, Blobs, ChunkRelease, ClusterBlobWriter } fro
 import type { Core } from '../core.ts';
 import { type HedgedOutcome, readOrder, sendHedged } from '../gather.ts';
 import { deviceSuspended } from '../handoff.ts';
-import { afterCalls } from '../lanes.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
+import { afterCalls } from '../replica-streams.ts';
 import { codedId, codeOfId, fragmentsToWrite, stemOf } from './code.ts';
 import { ErasureBlobWriter, type ErasureWriterParts } from './erasure-writer.ts';
 import {
@@ -22,7 +22,7 @@ import {
   type FragmentLocation,
   type FragmentLocator,
   fragmentKey,
-} from './fragment-places.ts';
+} from './fragment-locator.ts';
 import { FragmentTargets } from './fragment-targets.ts';
 import { bytesToSegmentEnd, runsWithin } from './layout.ts';
 import { putFragments } from './put-fragments.ts';

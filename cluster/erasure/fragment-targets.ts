@@ -10,7 +10,7 @@ import {
 } from '../handoff.ts';
 import type { Replica } from '../replica.ts';
 import { type Code, fragmentsToWrite } from './code.ts';
-import type { CodedKey, FragmentLocator } from './fragment-places.ts';
+import type { CodedKey, FragmentLocator } from './fragment-locator.ts';
 
 export class FragmentTargets {
   readonly owners: readonly Replica[];

@@ -6,7 +6,7 @@ import { deviceSuspended } from '../handoff.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import { afterGrace, type Replica } from '../replica.ts';
 import type { Deadline } from '../timer-wheel.ts';
-import { type CodedKey, fragmentKey } from './fragment-places.ts';
+import { type CodedKey, fragmentKey } from './fragment-locator.ts';
 import type { FragmentTargets } from './fragment-targets.ts';
 import type { BufferList } from './kernel.ts';
 

@@ -12,7 +12,7 @@ import { shortestLimitMs } from '../gather.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
 import type { Deadline, TimerWheel } from '../timer-wheel.ts';
-import { type CodedKey, type FragmentLocation, fragmentKey } from './fragment-places.ts';
+import { type CodedKey, type FragmentLocation, fragmentKey } from './fragment-locator.ts';
 import type { Run } from './layout.ts';
 import { coderOf } from './segments.ts';
 

@@ -7,7 +7,7 @@
 import { afterPrefix, compareUtf8 } from '#common';
 import { type Row, type ScanRequest, scanRowsMax } from '#wire';
 import type { ListEntry, ListPage, ListRequest } from '../tables.ts';
-import type { QuorumPage } from './settled-scan.ts';
+import type { QuorumPage } from './quorum-scan.ts';
 
 export type ScanPages = (request: ScanRequest) => Promise<QuorumPage>;
 

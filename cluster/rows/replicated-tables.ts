@@ -2,10 +2,10 @@
 import { Failure, KeyedLocks } from '#common';
 import { type Fence, type Row, type RowKey, type ScanRequest, scanRowsMax } from '#wire';
 import type { Core } from '../core.ts';
-import { moveRows } from '../spread/carry-rows.ts';
+import { moveRows } from '../spread/move-rows.ts';
 import { isMoved, rowMoved } from '../spread/moved-mark.ts';
-import { type MovingRowKeys, RowMover } from '../spread/passages.ts';
-import { scanShards } from '../spread/spread-scan.ts';
+import { type MovingRowKeys, RowMover } from '../spread/row-mover.ts';
+import { scanShards } from '../spread/scan-shards.ts';
 import type {
   ListPage,
   ListRequest,
@@ -27,13 +27,13 @@ import type {
   WriteOutcome,
 } from '../tables.ts';
 import { listRows } from './listing.ts';
+import { QuorumScan } from './quorum-scan.ts';
 import { raiseRowFence } from './row-fences.ts';
 import { keyOf, liveRow, nameOf } from './row-key.ts';
 import { RowReader } from './row-reader.ts';
 import { decide, RowRegister } from './row-register.ts';
 import { RowRepair } from './row-repair.ts';
 import { RowWriter } from './row-writer.ts';
-import { QuorumScan } from './settled-scan.ts';
 import { Totals } from './totals.ts';
 
 export class ReplicatedTables implements Tables {

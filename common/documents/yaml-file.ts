@@ -1,7 +1,7 @@
 /** Reads an operator's YAML file. Errors name the file and any copy-and-paste damage. */
 import { parse, YAMLParseError } from 'yaml';
 import { Failure, isFailure, messageOf } from '../failure.ts';
-import { readOperatorFile } from './typed-file.ts';
+import { readOperatorFile } from './operator-file.ts';
 import { typingHint } from './typing-hints.ts';
 
 export interface YamlFile<T> {

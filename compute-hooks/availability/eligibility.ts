@@ -1,7 +1,7 @@
 /** Which servers are restarted without an operator. */
 import type { ComputeCore, Db, Tx } from '../core.ts';
 import { parseMap } from '../fields.ts';
-import { parseFlavor } from '../guests/flavor-facts.ts';
+import { parseFlavor } from '../guests/flavor-spec.ts';
 import { driverOfServer } from '../hosts/driver-choice.ts';
 import type { Initiator } from '../operations.ts';
 import { disksOf } from '../rows.ts';

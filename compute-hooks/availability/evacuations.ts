@@ -1,7 +1,7 @@
 /** Evacuates the servers of fenced hosts, and records why some must wait. */
 import { isFailure, messageOf } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
-import { parseFlavor } from '../guests/flavor-facts.ts';
+import { parseFlavor } from '../guests/flavor-spec.ts';
 import { beginEvacuation, reschedule } from '../resources/actions/moves.ts';
 import { findServer } from '../rows.ts';
 import type { ServerRow } from '../tables.ts';

@@ -12,10 +12,10 @@ import { systemPath } from '#common/system/distribution';
 import { frozenState, outerGroup, setFrozen } from '../drivers/container/cgroups.ts';
 import { activeContainers } from '../drivers/container/layout.ts';
 import type { Hypervisor } from '../drivers/driver.ts';
-import { countGuests } from '../drivers/left-guests.ts';
 import { activeDomains } from '../drivers/libvirt/run-folder.ts';
 import { files } from '../drivers/qemu/arguments.ts';
 import { guestsIn, runningGuests } from '../drivers/qemu/processes.ts';
+import { countGuests } from '../drivers/unmanaged-guests.ts';
 import type { GuestGuard } from './lease-holder.ts';
 
 export interface ProcessGuardParts {

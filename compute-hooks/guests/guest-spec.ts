@@ -11,8 +11,8 @@ import type { ServerPort } from '../neighbours.ts';
 import { attachmentOf, disksOf, portsOf } from '../rows.ts';
 import type { DiskRow, PortRow, ServerRow } from '../tables.ts';
 import { addressingOf, containerSpec } from './container-spec.ts';
-import { cpuLimitsOf, parseFlavor } from './flavor-facts.ts';
-import { existingPorts } from './living-ports.ts';
+import { existingPorts } from './existing-ports.ts';
+import { cpuLimitsOf, parseFlavor } from './flavor-spec.ts';
 
 export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<GuestSpec> {
   const host = core.host(server.host);

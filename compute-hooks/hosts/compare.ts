@@ -3,7 +3,7 @@ import { type Difference, type Differences, inPages, orUnchecked } from '#cloud/
 import { updateRows } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
 import type { ComputeCore } from '../core.ts';
-import { parseFlavor } from '../guests/flavor-facts.ts';
+import { parseFlavor } from '../guests/flavor-spec.ts';
 import { restoreQuota } from '../quotas.ts';
 import { beginDelete } from '../resources/servers/servers.ts';
 import { disksOf } from '../rows.ts';

@@ -8,7 +8,7 @@ import { ConsoleProxy } from '../consoles/proxy.ts';
 import { ComputeCore, type ComputeCoreOptions, type ComputeHost } from '../core.ts';
 import type { BareMetalNodes } from '../drivers/bare-metal/node-driver.ts';
 import { followNodes } from '../drivers/bare-metal/node-hosts.ts';
-import { onVolumeExtended } from '../guests/grown-disks.ts';
+import { onVolumeExtended } from '../guests/extended-volumes.ts';
 import { type GuestIdentity, MetadataService } from '../metadata/service.ts';
 import type { Initiator } from '../operations.ts';
 import { placementService } from '../placement/service.ts';

@@ -4,7 +4,7 @@ import { findRow } from '#cloud/state';
 import { isFailure } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
 import { computeFailure } from '../failures.ts';
-import { parseFlavor } from '../guests/flavor-facts.ts';
+import { parseFlavor } from '../guests/flavor-spec.ts';
 import type { Initiator } from '../operations.ts';
 import { beginLiveMigration, beginRelocation, reschedule } from '../resources/actions/moves.ts';
 import { serverStatus, vmState } from '../status.ts';

@@ -10,7 +10,7 @@ import {
   qemuDriver,
 } from '../drivers/capabilities.ts';
 import { computeFailure, refused } from '../failures.ts';
-import { type FlavorSpec, parseFlavor } from '../guests/flavor-facts.ts';
+import { type FlavorSpec, parseFlavor } from '../guests/flavor-spec.ts';
 import type { BootImage } from '../neighbours.ts';
 import type { HostRow, ServerRow } from '../tables.ts';
 import { hostReport } from './host-views.ts';

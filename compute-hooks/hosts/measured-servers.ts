@@ -2,7 +2,7 @@
 import { messageOf } from '#common';
 import type { ComputeCore } from '../core.ts';
 import type { Diagnostics } from '../drivers/driver.ts';
-import { parseFlavor } from '../guests/flavor-facts.ts';
+import { parseFlavor } from '../guests/flavor-spec.ts';
 import type { PortTraffic } from '../neighbours.ts';
 import type { ServerRow } from '../tables.ts';
 

@@ -1,7 +1,7 @@
 /** The documents of the metadata service and the config drive. */
 import type { ComputeCore } from '../core.ts';
 import { parseMap } from '../fields.ts';
-import { parseFlavor } from '../guests/flavor-facts.ts';
+import { parseFlavor } from '../guests/flavor-spec.ts';
 import { filesOf } from '../guests/injected-files.ts';
 import { keyTypeOf } from '../key-material.ts';
 import type { ServerPort } from '../neighbours.ts';

@@ -7,12 +7,12 @@ import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import { uuidPattern } from '../fields.ts';
 import type { AllocationRow } from '../tables.ts';
-import { idOf, noContentReply, providerIn, uncachedReply } from './answers.ts';
 import { type ConsumerBody, replaceAllocations } from './consumers.ts';
 import { missing, placementFailure } from './failures.ts';
 import { writeInventories } from './inventories.ts';
+import { idOf, noContentReply, providerIn, uncachedReply } from './replies.ts';
 import * as schemas from './schemas.ts';
-import { readProviders } from './world.ts';
+import { readProviders } from './snapshot.ts';
 
 const path = '/allocations/:uuid';
 

@@ -4,9 +4,9 @@ import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import { capacityIn } from '../hosts/inventories.ts';
 import type { AllocationRow } from '../tables.ts';
-import { idOf } from './answers.ts';
 import { conflicting, placementFailure } from './failures.ts';
-import { type Provider, type ProviderSnapshot, readProviders } from './world.ts';
+import { idOf } from './replies.ts';
+import { type Provider, type ProviderSnapshot, readProviders } from './snapshot.ts';
 
 export interface ConsumerBody {
   readonly allocations:

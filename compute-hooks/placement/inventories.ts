@@ -5,10 +5,10 @@ import { type ComputeCaller, parameter, placement, type Request } from '../calle
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import { type Inventories, type Inventory, reportedInventories } from '../hosts/inventories.ts';
-import { noContentReply, providerIn, uncachedReply } from './answers.ts';
 import { conflicting, missing, placementFailure } from './failures.ts';
+import { noContentReply, providerIn, uncachedReply } from './replies.ts';
 import * as schemas from './schemas.ts';
-import { type Provider, type ProviderSnapshot, readProviders } from './world.ts';
+import { type Provider, type ProviderSnapshot, readProviders } from './snapshot.ts';
 
 const path = '/resource_providers/:uuid/inventories';
 const one = `${path}/:name`;

@@ -5,11 +5,11 @@ import { type ComputeCaller, parameter, placement, type Request } from '../calle
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import type { CustomNameRow } from '../tables.ts';
-import { noContentReply, uncachedReply } from './answers.ts';
 import { conflicting, missing } from './failures.ts';
 import { refuseUnknown } from './query.ts';
+import { noContentReply, uncachedReply } from './replies.ts';
 import * as schemas from './schemas.ts';
-import { readProviders } from './world.ts';
+import { readProviders } from './snapshot.ts';
 
 type Kind = CustomNameRow['kind'];
 const words = {

@@ -5,12 +5,12 @@ import { type ComputeCaller, parameter, placement, type Request } from '../calle
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import { hasCapacity } from '../hosts/inventories.ts';
-import { idOf, noContentReply, providerIn, uncachedReply } from './answers.ts';
 import { matches } from './candidates/request.ts';
 import { conflicting, placementFailure } from './failures.ts';
 import { groupIn, refuseUnknown } from './query.ts';
+import { idOf, noContentReply, providerIn, uncachedReply } from './replies.ts';
 import * as schemas from './schemas.ts';
-import { type Provider, type ProviderSnapshot, readProviders } from './world.ts';
+import { type Provider, type ProviderSnapshot, readProviders } from './snapshot.ts';
 
 const path = '/resource_providers';
 const one = `${path}/:uuid`;

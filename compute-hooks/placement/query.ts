@@ -3,7 +3,7 @@ import type { Request } from '../caller.ts';
 import { refused } from '../failures.ts';
 import { uuidPattern } from '../fields.ts';
 import type { RequestGroup, SetFilter } from './candidates/request.ts';
-import type { ProviderSnapshot } from './world.ts';
+import type { ProviderSnapshot } from './snapshot.ts';
 
 const bad = (why: string) => refused(`Invalid query string parameters: ${why}`);
 const shown = (text: string) => text.slice(0, 255);

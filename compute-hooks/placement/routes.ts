@@ -5,9 +5,9 @@ import type { ComputeCore } from '../core.ts';
 import { allocationRoutes } from './allocations.ts';
 import { candidateRoutes } from './candidates/routes.ts';
 import { inventoryRoutes } from './inventories.ts';
-import { traitAndAggregateRoutes } from './marks.ts';
 import { nameRoutes } from './names.ts';
 import { providerRoutes } from './providers.ts';
+import { traitAndAggregateRoutes } from './traits-and-aggregates.ts';
 import { usageRoutes } from './usages.ts';
 import { placementMax, placementMin } from './versions.ts';
 

@@ -6,9 +6,9 @@ import type { ComputeCore } from '../core.ts';
 import { refused } from '../failures.ts';
 import type { AllocationRow } from '../tables.ts';
 import { sumOf } from './allocations.ts';
-import { providerIn, uncachedReply } from './answers.ts';
 import { refuseUnknown } from './query.ts';
-import { readProviders } from './world.ts';
+import { providerIn, uncachedReply } from './replies.ts';
+import { readProviders } from './snapshot.ts';
 
 export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const provider = async (request: Request) =>

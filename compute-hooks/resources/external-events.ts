@@ -5,7 +5,7 @@ import { type ComputeCaller, compute, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { computeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { onVolumeExtended } from '../guests/grown-disks.ts';
+import { onVolumeExtended } from '../guests/extended-volumes.ts';
 import { findServer, portsOf } from '../rows.ts';
 import type { ServerRow } from '../tables.ts';
 import { beginChange } from './actions/action.ts';

@@ -6,7 +6,7 @@ import { type ComputeCaller, compute, parameter, type Request } from '../caller.
 import type { ComputeCore } from '../core.ts';
 import { computeFailure, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { pluggedPorts } from '../guests/living-ports.ts';
+import { pluggedPorts } from '../guests/existing-ports.ts';
 import type { ServerPort } from '../neighbours.ts';
 import { portsOf, serverInPath, serverTarget } from '../rows.ts';
 import type { PortRow, ServerRow } from '../tables.ts';

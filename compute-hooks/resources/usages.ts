@@ -6,7 +6,7 @@ import { type ComputeCaller, compute, parameter, type Request } from '../caller.
 import type { ComputeCore } from '../core.ts';
 import { refused } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { parseFlavor } from '../guests/flavor-facts.ts';
+import { parseFlavor } from '../guests/flavor-spec.ts';
 import { vmState } from '../status.ts';
 import type { ServerRow } from '../tables.ts';
 import { pageOf } from './pages.ts';

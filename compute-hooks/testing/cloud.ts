@@ -11,7 +11,7 @@ import {
 } from '../../cloud/api/testing/service-cloud.ts';
 import type { EngineName } from '../../cloud/state/testing/engines.ts';
 import { checkUsage } from '../../cloud/usage/testing/check-usage.ts';
-import { serverDisksOf } from '../belonging.ts';
+import { serverDisksOf } from '../disk-access.ts';
 import { FakeHypervisor } from '../drivers/fake.ts';
 import { type Compute, createCompute } from '../hosts/compute-service.ts';
 import type { GuestSignal } from '../metadata/signals.ts';

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { w } from '../i18n/index.ts';
-import { useDebouncedRequest } from '../live/use-answer.ts';
+import { useDebouncedRequest } from '../live/use-debounced-request.ts';
 import { FormDialog } from './form.tsx';
 import { textOf } from './toasts.tsx';
 

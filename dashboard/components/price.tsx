@@ -2,7 +2,7 @@
 import { isStorageOnly } from '../api/session.ts';
 import { estimateOf, type Priced } from '../api/usage/costs.ts';
 import { money, w } from '../i18n/index.ts';
-import { useDebouncedRequest } from '../live/use-answer.ts';
+import { useDebouncedRequest } from '../live/use-debounced-request.ts';
 
 export function Price({ of }: { readonly of: readonly Priced[] }) {
   const { found } = useDebouncedRequest(

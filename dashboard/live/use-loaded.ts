@@ -3,7 +3,7 @@
 import { signal, useSignal } from '@preact/signals';
 import { useMemo, useRef } from 'preact/hooks';
 import { Collection, type Loading, useCollection } from './collection.ts';
-import { useLocalCollection } from './use-own.ts';
+import { useLocalCollection } from './use-local-collection.ts';
 
 /** One value, loaded again when `key` changes. `delayMs` throttles reloads of expensive values. */
 export function useLoaded<T>(

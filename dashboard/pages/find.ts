@@ -11,7 +11,7 @@ import type { Entry } from '../components/palette.tsx';
 import { report } from '../components/toasts.tsx';
 import { w } from '../i18n/index.ts';
 import { plain } from '../i18n/plain.ts';
-import { useDebouncedRequest } from '../live/use-answer.ts';
+import { useDebouncedRequest } from '../live/use-debounced-request.ts';
 import { bucketHref, currentLocation } from '../routes.ts';
 import { allRoutes, quickForms } from './navigation.tsx';
 

@@ -7,7 +7,7 @@ import { decodeRingFile } from '#ring';
 import { loadMap } from '../cluster-map.ts';
 import { ringChangeStore } from '../folder/change-file.ts';
 import { type DataFolder, dataFolder } from '../folder/data-folder.ts';
-import { scrubFiles } from '../folder/kept-files.ts';
+import { scrubFiles } from '../folder/file-copies.ts';
 
 function folderWith(golden: string, path: string): DataFolder {
   const folder = dataFolder(fs.mkdtempSync(join(tmpdir(), 'pileus-golden-')));

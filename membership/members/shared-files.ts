@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { ifThere, isFailure, type Logger } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
-import { scrubFiles } from '../folder/kept-files.ts';
+import { scrubFiles } from '../folder/file-copies.ts';
 import { savePrivate } from '../folder/save-private.ts';
 import { FileReplica, type LocalFiles } from './file-replica.ts';
 import type { CheckSettings } from './member-parts.ts';

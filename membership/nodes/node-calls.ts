@@ -18,7 +18,7 @@ import { checkMayStop } from '../status/machine-problems.ts';
 import { ensureCa, fingerprintOf } from '../tls/certificates.ts';
 import { acceptsVersion, version } from '../version.ts';
 import { JoinTokens } from './join-tokens.ts';
-import type { NodeSessions } from './links.ts';
+import type { NodeSessions } from './node-sessions.ts';
 
 export interface NodeCallsParts {
   readonly folder: DataFolder;

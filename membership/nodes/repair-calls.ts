@@ -5,7 +5,7 @@ import { Failure } from '#common';
 import { type RepairMachine, type RepairService, repairSchemas } from '#replicator';
 import type { CallHandler } from '#wire';
 import type { Membership } from '../membership.ts';
-import type { NodeSessions } from './links.ts';
+import type { NodeSessions } from './node-sessions.ts';
 
 type Method = keyof RepairService;
 

@@ -1,7 +1,7 @@
 /** The status of a running cloud. `up --json` and `status --json` print it, so names are stable. */
 
 import type { ShardState } from '#objects';
-import type { JoinedRegionStatus } from '#replicator/regions/region-lines';
+import type { JoinedRegionStatus } from '#replicator/regions/region-status';
 import type { DeviceState, DiskHealth, DiskStatus } from '#wire';
 import type { RingProgress } from '../call-types.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';

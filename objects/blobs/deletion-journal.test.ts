@@ -16,7 +16,7 @@ import { createObjectService } from '../create-service.ts';
 import { objectRef, partRef } from '../rows/tables.ts';
 import { objectSettings } from '../settings.ts';
 import { createMemoryCluster, type MemoryCluster } from '../testing/memory-cluster.ts';
-import { DeletionQueue } from './blob-garbage.ts';
+import { DeletionQueue } from './deletion-queue.ts';
 
 const settings = { ...defaultsOf(objectSettings), inlineBytesMax: 0, partBytesMin: 1 };
 const random = seededRandom(1);

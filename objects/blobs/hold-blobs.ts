@@ -5,7 +5,7 @@ import { encryptionField } from '../encryption/object-encryption.ts';
 import { findLive } from '../live-rows.ts';
 import type { HeldBlob, ShareBlobs } from '../object-service.ts';
 import { objectRef } from '../rows/tables.ts';
-import { shareBlobs } from './lend-blobs.ts';
+import { shareBlobs } from './share-blobs.ts';
 
 export async function holdBlobs(
   context: ObjectContext,

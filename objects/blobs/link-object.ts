@@ -1,16 +1,16 @@
 /** Copies an object by sharing its blobs. That takes one row, so full devices accept it. */
 import { Buffer } from 'node:buffer';
-import { withCurrentContainer } from '../containers/present-container.ts';
+import { withCurrentContainer } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
-import { discardReplaced } from '../drop-previous.ts';
+import { discardReplaced } from '../discard-replaced.ts';
 import { checkName, liveRow } from '../live-rows.ts';
 import type { ObjectRef } from '../object-service.ts';
-import { replaceUnversioned } from '../replace-only.ts';
+import { replaceUnversioned } from '../replace-unversioned.ts';
 import { encodeObjectRow } from '../rows/object-row.ts';
 import { objectRef } from '../rows/tables.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import { BlobShares, borrowedField } from './blob-shares.ts';
-import { checkSourceUnchanged } from './lend-blobs.ts';
+import { checkSourceUnchanged } from './share-blobs.ts';
 
 export async function linkObject(
   context: ObjectContext,

@@ -4,7 +4,7 @@ import type { Clock } from '#common';
 import { ContainerFences } from '../epochs/container-fences.ts';
 import { blobsOf } from '../rows/object-row.ts';
 import { mapLifeMs, ShardMaps } from '../shards/shard-maps.ts';
-import { ShardedTables } from '../shards/spread-tables.ts';
+import { ShardedTables } from '../shards/sharded-tables.ts';
 import { partBlobs } from '../uploads/upload-rows.ts';
 import { BlobShares } from './blob-shares.ts';
 

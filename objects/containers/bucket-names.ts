@@ -5,8 +5,8 @@
 import type { StoredRow } from '#cluster';
 import type { ObjectContext } from '../context.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
+import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
 import { nameRef } from '../rows/tables.ts';
-import { retryUnknownOutcome } from '../rows/until-known.ts';
 import type { Container } from './container-service.ts';
 
 export interface NameRegistry {

@@ -22,7 +22,7 @@ import type { NameRegistry } from './bucket-names.ts';
 import { announceChange, containerMissing } from './change-container.ts';
 import type { Container } from './container-service.ts';
 import { countContainer, isEmpty } from './count-container.ts';
-import { setDeletionMark } from './present-container.ts';
+import { setDeletionMark } from './current-container.ts';
 
 const triesMax = 3;
 

@@ -1,7 +1,7 @@
 import type { ObjectContext } from '../context.ts';
-import type { ContainerName } from '../duties.ts';
 import { decodeContainer } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
+import type { ContainerName } from '../work-index.ts';
 import type { Container } from './container-service.ts';
 
 /** Reads a container's row, bypassing the cache. */

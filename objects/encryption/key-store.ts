@@ -9,7 +9,7 @@ import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
 import { type Clock, decryptGcm, encryptGcm, gcmNonceBytes, type Random } from '#common';
 import { objectFailure } from '../failures.ts';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
-import { retryUnknownOutcome } from '../rows/until-known.ts';
+import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
 
 const table = 'object-key';
 export const defaultKeyName = 'default';

@@ -15,8 +15,8 @@ import { Buffer } from 'node:buffer';
 import type { RaisedFence, RowRef, RowValue, StoredRow, Tables } from '#cluster';
 import type { Fence } from '#wire';
 import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
+import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
 import { fenceTable, objectTable, uploadTable, versionTable } from '../rows/tables.ts';
-import { retryUnknownOutcome } from '../rows/until-known.ts';
 import { decodeShardRow, partitionsOf, shardMapRef, unshardedMap } from '../shards/shard-map.ts';
 
 interface Slot {

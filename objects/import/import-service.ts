@@ -6,10 +6,10 @@ import type {
   PrefixEntry,
   Versioning,
 } from '../containers/container-service.ts';
-import type { ContainerName } from '../duties.ts';
 import type { EncryptionRequest } from '../encryption/object-encryption.ts';
 import type { Fields } from '../fields.ts';
 import type { ObjectInfo, ObjectRef } from '../object-service.ts';
+import type { ContainerName } from '../work-index.ts';
 import type { ImportConfig, ImportProgress } from './import-rows.ts';
 
 /** System fields of a container: its last import, and that import's ID while it is active. */

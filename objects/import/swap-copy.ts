@@ -5,13 +5,13 @@ import {
   type CurrentContainer,
   containerChanged,
   withCurrentContainer,
-} from '../containers/present-container.ts';
-import { discardReplaced } from '../drop-previous.ts';
+} from '../containers/current-container.ts';
+import { discardReplaced } from '../discard-replaced.ts';
 import { encodeObjectRow } from '../rows/object-row.ts';
 import { objectRef } from '../rows/tables.ts';
 import { changeVersions } from '../versions/change-versions.ts';
+import { insertVersion } from '../versions/insert-version.ts';
 import { NameVersions } from '../versions/name-versions.ts';
-import { insertVersion } from '../versions/place-version.ts';
 import type { Entry } from '../versions/version-rows.ts';
 import { tooManyChanges } from '../versions/version-table.ts';
 import { versioningOf } from '../versions/versioning.ts';

@@ -4,7 +4,7 @@
  */
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
-import type { ContainerName } from '../duties.ts';
+import type { ContainerName } from '../work-index.ts';
 
 export interface ScanPage {
   readonly names: readonly string[];

@@ -2,7 +2,7 @@
 
 import { borrowedField } from '../blobs/blob-shares.ts';
 import type { Container } from '../containers/container-service.ts';
-import { withCurrentContainer } from '../containers/present-container.ts';
+import { withCurrentContainer } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
 import type { Fields } from '../fields.ts';
 import { rewriteBlobs } from '../move-object.ts';
@@ -12,7 +12,7 @@ import type { BodyBlob } from '../rows/object-row.ts';
 import { isOrder, orderTimeUs } from '../rows/version-block.ts';
 import { changeVersions } from '../versions/change-versions.ts';
 import { readVersions, type VersionedRef, versionMissing } from '../versions/find-version.ts';
-import { insertVersion, reviseVersion } from '../versions/place-version.ts';
+import { insertVersion, reviseVersion } from '../versions/insert-version.ts';
 
 export interface ListedVersion {
   /** As stored: encrypted metadata is not decrypted. */

@@ -1,5 +1,5 @@
 /** Replication in a process without a follower. It only updates the work index. */
-import { createWorkIndex } from '../duties.ts';
+import { createWorkIndex } from '../work-index.ts';
 import { type OpenReplication, replicationWorkKind } from './replication-service.ts';
 
 export const withoutReplication: OpenReplication = (context) => ({

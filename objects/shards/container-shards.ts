@@ -5,10 +5,10 @@ import type { Container } from '../containers/container-service.ts';
 import { decodeContainer, encodeContainer, isDeleting } from '../rows/container-row.ts';
 import { containerRef } from '../rows/tables.ts';
 import { fullDevices } from './running-moves.ts';
-import { ShardPlanner, type ShardPlannerParts } from './shard-keeper.ts';
 import { layoutOf, type ShardMap, type ShardRow } from './shard-map.ts';
 import type { ShardMaps } from './shard-maps.ts';
 import { type MoverParts, ShardMover } from './shard-mover.ts';
+import { ShardPlanner, type ShardPlannerParts } from './shard-planner.ts';
 
 export interface ShardState {
   readonly account: string;

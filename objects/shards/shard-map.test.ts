@@ -1,7 +1,6 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { targetShardCount } from './shard-keeper.ts';
 import {
   decodeShardRow,
   encodeShardRow,
@@ -12,6 +11,7 @@ import {
   type ShardRow,
   unshardedMap,
 } from './shard-map.ts';
+import { targetShardCount } from './shard-planner.ts';
 
 const golden = join(import.meta.dirname, '../rows/golden/container-shards-v1.bin');
 

@@ -24,9 +24,9 @@ import { infoOf } from '../live-rows.ts';
 import type { PutOutcome } from '../object-service.ts';
 import { writeRow } from '../objects.ts';
 import { decodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
+import { rewriteRow } from '../rows/rewrite-row.ts';
 import { claimLifeUs, objectRef, partRef, uploadRef } from '../rows/tables.ts';
 import { orderTimeUs } from '../rows/version-block.ts';
-import { rewriteRow } from '../rows/write-again.ts';
 import { readVersions } from '../versions/find-version.ts';
 import { chooseParts, combinedEtag } from './upload-parts.ts';
 import {

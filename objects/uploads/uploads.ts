@@ -11,7 +11,7 @@ import type { RowRef } from '#cluster';
 import { afterPrefix, isFailure, randomHex } from '#common';
 import { storeBody } from '../blobs/body-writer.ts';
 import type { Container } from '../containers/container-service.ts';
-import { containerChanged, withCurrentContainer } from '../containers/present-container.ts';
+import { containerChanged, withCurrentContainer } from '../containers/current-container.ts';
 import { fetchSuccessor, readInContainer } from '../containers/read-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { encryptBody } from '../encryption/body-cipher.ts';

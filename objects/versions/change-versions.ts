@@ -16,7 +16,7 @@ import assert from 'node:assert/strict';
 import type { RowValue, UpdateOutcome } from '#cluster';
 import { isFailure, messageOf } from '#common';
 import { sameVersion } from '#wire';
-import { type CurrentContainer, containerChanged } from '../containers/present-container.ts';
+import { type CurrentContainer, containerChanged } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { isOutdatedBy } from '../epochs/row-epoch.ts';
 import { isRefusal } from '../failures.ts';

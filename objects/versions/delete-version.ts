@@ -3,7 +3,7 @@ import { checkDeletion } from '../conditions.ts';
 import type { ObjectContext } from '../context.ts';
 import type { DeleteOptions, DeleteOutcome, ObjectRef } from '../object-service.ts';
 import { changeVersions, type Decision } from './change-versions.ts';
-import { checkDeletionRule } from './deletion-facts.ts';
+import { checkDeletionRule } from './deletion-rule.ts';
 import type { NameVersions } from './name-versions.ts';
 import { checkUnlocked } from './version-lock.ts';
 import { type Entry, entryWithoutBody, type VersionRow } from './version-rows.ts';

@@ -1,7 +1,7 @@
 /** Adds a new top entry: an object, a delete marker, or a restored version. */
 import type { WriteOptions } from '#cluster';
 import { checkConditions, checkDeletion } from '../conditions.ts';
-import type { CurrentContainer } from '../containers/present-container.ts';
+import type { CurrentContainer } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';
 import type {
   DeleteOptions,
@@ -13,7 +13,7 @@ import type {
 import type { ObjectRow } from '../rows/object-row.ts';
 import { publicVersionId, type RowVersion } from '../rows/version-block.ts';
 import { changeVersions, type VersionChange } from './change-versions.ts';
-import { checkDeletionRule } from './deletion-facts.ts';
+import { checkDeletionRule } from './deletion-rule.ts';
 import { type VersionedRef, versionMissing } from './find-version.ts';
 import type { NameVersions } from './name-versions.ts';
 import { checkUnlocked } from './version-lock.ts';

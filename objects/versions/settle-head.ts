@@ -6,9 +6,9 @@
 import { isFailure } from '#common';
 import { containerLeaseMs } from '../containers/container-cache.ts';
 import { containerEpochOf } from '../epochs/row-epoch.ts';
+import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
+import { rewriteRow } from '../rows/rewrite-row.ts';
 import { objectRef } from '../rows/tables.ts';
-import { retryUnknownOutcome } from '../rows/until-known.ts';
-import { rewriteRow } from '../rows/write-again.ts';
 import type { NameVersions } from './name-versions.ts';
 
 const settlingUs = 3_600_000_000;

@@ -11,7 +11,7 @@ import { cacheAuthenticator } from '../auth-cache.ts';
 import type { Exchange, Handler } from '../exchange.ts';
 import { createPipeline } from '../pipeline.ts';
 import { createS3Handler, s3Settings } from '../s3/index.ts';
-import { blueKey, testAuthenticator } from '../s3/testing/s3-world.ts';
+import { blueKey, testAuthenticator } from '../s3/testing/s3-test-server.ts';
 import { proxySettings } from '../settings.ts';
 import { createSwiftHandler, swiftSettings } from '../swift/index.ts';
 

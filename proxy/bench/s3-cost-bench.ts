@@ -9,7 +9,7 @@ import { parseQuery } from '../s3/request/query.ts';
 import { readHead } from '../s3/request/request-head.ts';
 import { authenticate } from '../s3/sigv4/authenticate.ts';
 import { SigningKeys } from '../s3/sigv4/signing-key.ts';
-import { blueKey, testAuthenticator } from '../s3/testing/s3-world.ts';
+import { blueKey, testAuthenticator } from '../s3/testing/s3-test-server.ts';
 import { proxySettings } from '../settings.ts';
 
 const cluster = createMemoryCluster(seededRandom(1));

@@ -17,7 +17,7 @@ import { type LogTarget, loggingDocument } from './config/logging.ts';
 import { isSubresource } from './request/find-route.ts';
 import { regionName } from './request/region.ts';
 import type { S3Request } from './request/request.ts';
-import { withoutSignatures } from './request/without-proofs.ts';
+import { withoutSignatures } from './request/without-signatures.ts';
 
 export interface AccessLine {
   readonly request: S3Request;

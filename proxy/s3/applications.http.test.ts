@@ -6,7 +6,12 @@ import { Failure } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { accountNumber } from './access/account-number.ts';
-import { blueReader, redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import {
+  blueReader,
+  redKey,
+  type S3TestServer,
+  startS3TestServer,
+} from './testing/s3-test-server.ts';
 import { type Call, send, texts } from './testing/signed-client.ts';
 
 let world: S3TestServer;

@@ -3,7 +3,7 @@ import * as http from 'node:http';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 import {
   type Call,
   type S3TestResponse,

@@ -4,7 +4,7 @@ import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { systemClock } from '#common';
 import { deriveSigningKey } from './sigv4/signing-key.ts';
-import { blueKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { blueKey, type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 import { type S3TestResponse, send, sendRaw, signCall } from './testing/signed-client.ts';
 
 let world: S3TestServer;

@@ -7,7 +7,7 @@ import {
   redKey,
   type S3TestServer,
   startS3TestServer,
-} from './testing/s3-world.ts';
+} from './testing/s3-test-server.ts';
 import { type Call, send, sendRaw, signCall, texts } from './testing/signed-client.ts';
 
 let world: S3TestServer;

@@ -7,7 +7,7 @@ import {
   checksumAlgorithms,
   startChecksum,
 } from './body/checksum-algorithms.ts';
-import { type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 import { type Call, send, texts } from './testing/signed-client.ts';
 
 let world: S3TestServer;

@@ -5,7 +5,7 @@ import * as os from 'node:os';
 import * as path from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { programs, pythonWithBoto3, run, tree } from './testing/clients.ts';
-import { blueKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { blueKey, type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 
 let world: S3TestServer;
 let folder: string;

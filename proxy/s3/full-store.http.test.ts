@@ -7,7 +7,7 @@ import { createMetrics, defaultsOf, seededRandom, silentLogger, systemClock } fr
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { createMemoryDevice } from '#storage-node';
-import { type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 import { send, texts } from './testing/signed-client.ts';
 
 const devices = [0, 1, 2].map(() => createMemoryDevice());

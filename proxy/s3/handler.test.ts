@@ -5,7 +5,7 @@ import { renderedError } from './reply/render-error.ts';
 import { S3Failure } from './reply/s3-failure.ts';
 import { decodeToken, encodeToken } from './request/continuation-token.ts';
 import { routes } from './routes.ts';
-import { type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 import { type RawCall, send, sendRaw, signCall } from './testing/signed-client.ts';
 
 let world: S3TestServer;

@@ -2,7 +2,7 @@
 import * as http from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { exchangeRaw } from '../testing/raw-http.ts';
-import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 import { type Call, type S3TestResponse, send, signCall } from './testing/signed-client.ts';
 
 let world: S3TestServer;

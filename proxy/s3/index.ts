@@ -2,7 +2,6 @@
 
 export { AccessLog } from './access-log.ts';
 export { startS3Work } from './background.ts';
-export { suspectS3Documents } from './doubtful-documents.ts';
 export { createS3Handler, type S3Options } from './handler.ts';
 export { Accounts } from './iam/accounts.ts';
 export { queryActions } from './iam/query-api.ts';
@@ -10,3 +9,4 @@ export { createNotifier } from './notify/create-notifier.ts';
 export { createS3Refusal } from './request/refuse-early.ts';
 export { type Route, routes as s3Routes } from './routes.ts';
 export { type S3Settings, s3Settings } from './settings.ts';
+export { suspectS3Documents } from './suspect-documents.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 import { type S3TestResponse, send, texts } from './testing/signed-client.ts';
 
 let world: S3TestServer;

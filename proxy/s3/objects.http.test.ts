@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 import { type Call, send, sendRaw, signCall, texts } from './testing/signed-client.ts';
 
 let world: S3TestServer;

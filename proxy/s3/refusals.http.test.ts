@@ -4,7 +4,7 @@ import * as net from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { exchangeRaw } from '../testing/raw-http.ts';
-import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 import {
   type Call,
   type S3TestResponse,

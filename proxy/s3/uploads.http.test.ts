@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-world.ts';
+import { redKey, type S3TestServer, startS3TestServer } from './testing/s3-test-server.ts';
 import { type Call, send, texts } from './testing/signed-client.ts';
 
 let world: S3TestServer;

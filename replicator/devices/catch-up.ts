@@ -3,8 +3,9 @@
  * return until a complete pass that began afterwards finds nothing to copy to it. In a cluster, all
  * devices start in this state.
  */
+
+import type { DeviceClient } from './device-client.ts';
 import type { Layout } from './layout.ts';
-import type { DeviceClient } from './peer.ts';
 
 /** Each device's count of reconnections at the start of a pass. */
 export type ReconnectCounts = ReadonlyMap<DeviceClient, number>;

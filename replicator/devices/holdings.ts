@@ -1,7 +1,7 @@
 /** Decides whether a drained device is empty, and so safe to unplug. */
 import { isFailure } from '#common';
+import type { DeviceClient } from './device-client.ts';
 import type { Layout } from './layout.ts';
-import type { DeviceClient } from './peer.ts';
 
 const badMax = 1000;
 

@@ -10,7 +10,7 @@ import {
 } from '#cluster';
 import { type Clock, Failure } from '#common';
 import type { DeviceService } from '#wire';
-import { DeviceClient } from './peer.ts';
+import { DeviceClient } from './device-client.ts';
 
 /** The part of a ring that the replicator uses. */
 export interface ReplicatorRing {

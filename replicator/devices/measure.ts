@@ -7,8 +7,8 @@ import { type BlobInfo, deviceScanEntriesMax, type ScannedPartition } from '#wir
 import { blobPages, compareBlobs } from './compare/blob-differences.ts';
 import { merged, paged } from './compare/merge.ts';
 import { partitionPages } from './compare/row-differences.ts';
+import type { DeviceClient } from './device-client.ts';
 import type { Layout } from './layout.ts';
-import type { DeviceClient } from './peer.ts';
 
 /** Each partition takes several round trips, which add up between regions. */
 const partitionsAtOnce = 32;

@@ -32,7 +32,7 @@ import { Scheduler } from './machines/scheduler.ts';
 import { Throttle } from './machines/throttle.ts';
 import { measureMoves } from './measure.ts';
 import { declareMetrics } from './metrics.ts';
-import { RepairCounters } from './tally.ts';
+import { RepairCounters } from './repair-counters.ts';
 import { Heal } from './workers/heal.ts';
 import { type MoveProgress, Moves } from './workers/moves.ts';
 import { Rebuild, type RebuildProgress } from './workers/rebuild.ts';

@@ -1,4 +1,4 @@
-import './candidate.ts';
+import './follower-election.ts';
 import { expect, test } from 'vitest';
 import { defaultsOf, Failure, silentLogger } from '#common';
 import { createObjectService, type FeedDestination } from '#objects';

@@ -11,7 +11,7 @@ import {
   type Replication,
   replicationWorkKind,
 } from '#objects';
-import type { FollowerElection } from './candidate.ts';
+import type { FollowerElection } from './follower-election.ts';
 
 export interface FeedOptions {
   readonly open: OpenFeed;
@@ -92,7 +92,7 @@ class LazyReplication implements Replication {
   }
 
   private load(): Promise<FollowerElection> {
-    this.candidate ??= import('./candidate.ts').then(
+    this.candidate ??= import('./follower-election.ts').then(
       ({ FollowerElection }) => new FollowerElection(this.context),
     );
     return this.candidate;

@@ -9,7 +9,7 @@ import {
   path,
   takes,
 } from '#wire/operator/call-table';
-import type * as regions from './region-lines.ts';
+import type * as regions from './region-status.ts';
 
 export type RegionHandlers = HandlersOf<typeof regionCallTable>;
 export type RegionArguments<Name extends keyof RegionHandlers> = ArgumentsOf<

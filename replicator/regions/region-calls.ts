@@ -5,8 +5,8 @@ import type { RegionArguments, RegionHandlers } from './call-table.ts';
 import { chooseName, withHome, withoutRegions } from './directory.ts';
 import { createInvitation } from './invitations.ts';
 import { type JoiningParts, joinRegion } from './joining.ts';
-import type { JoinedRegionStatus, RegionJoined, RegionRemoved } from './region-lines.ts';
 import { regionStatuses } from './region-report.ts';
+import type { JoinedRegionStatus, RegionJoined, RegionRemoved } from './region-status.ts';
 
 export interface RegionCallParts extends JoiningParts {
   /** Resolves when the roles are open and the region port listens. */

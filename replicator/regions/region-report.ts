@@ -2,7 +2,7 @@
 import { type Clock, Counter, Gauge, isoSeconds, type Metrics } from '#common';
 import type { RegionEntry } from './directory.ts';
 import type { JoinedRegions } from './joined-regions.ts';
-import type { JoinedRegionStatus, RegionReplicationStatus } from './region-lines.ts';
+import type { JoinedRegionStatus, RegionReplicationStatus } from './region-status.ts';
 import type { RegionStore } from './region-store.ts';
 
 export interface ReportParts {

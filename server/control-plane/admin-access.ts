@@ -6,7 +6,7 @@ import { type AdminCredentials, type Identity, writeAdminCredentials } from '#cl
 import { type Logger, messageOf, systemDisk } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { writeClientFiles } from '../interfaces/client-files.ts';
-import type { CloudInfo } from '../operator/answers.ts';
+import type { CloudInfo } from '../operator/call-results.ts';
 
 export interface AdminAccessParts {
   readonly folder: DataFolder;

@@ -18,7 +18,7 @@ import type {
   DataPlane,
   ObjectApi,
 } from '../interfaces/plane-interfaces.ts';
-import type { CloudInfo } from '../operator/answers.ts';
+import type { CloudInfo } from '../operator/call-results.ts';
 import { dispatch } from '../operator/dispatch.ts';
 import type { ServerContext } from '../process/context.ts';
 import { AdminAccess } from './admin-access.ts';
@@ -28,7 +28,7 @@ import { createBuckets, firstBucketCalls } from './calls/first-buckets.ts';
 import { largestBuckets } from './calls/largest-buckets.ts';
 import { operationCalls } from './calls/operation-calls.ts';
 import { userCalls } from './calls/user-calls.ts';
-import { type ControlCore, openControlCore } from './controller.ts';
+import { type ControlCore, openControlCore } from './core.ts';
 import { readFirstStart } from './first-start.ts';
 import { ObjectTraffic } from './metering/traffic.ts';
 import { openRegionCalls } from './regions.ts';

@@ -12,7 +12,7 @@ import type { ApiServer } from '#cloud/identity';
 import { type Address, clientOf, originOf, type ServerTls, systemClock } from '#common';
 import type { ServiceSet } from '#membership/endpoints';
 import type { ServerContext } from '../process/context.ts';
-import type { ControlCore } from './controller.ts';
+import type { ControlCore } from './core.ts';
 
 export interface DashboardOptions {
   readonly address: Address & { readonly host: string; readonly port: number };

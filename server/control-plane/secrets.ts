@@ -6,7 +6,7 @@ import { authenticatorFor } from '#cloud/identity';
 import { createSecrets, type KeyCopies, type MasterKeys, type Secrets } from '#cloud/secret';
 import { systemClock } from '#common';
 import type { ServerContext } from '../process/context.ts';
-import type { ControlCore } from './controller.ts';
+import type { ControlCore } from './core.ts';
 
 export interface SecretsParts
   extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'identity'> {

@@ -1,6 +1,6 @@
 /** Composes `status` from the parts of this process, the linked nodes and the control plane. */
 import type { Endpoints } from '#membership/endpoints';
-import { restoredFiles } from '#membership/folder/kept-files';
+import { restoredFiles } from '#membership/folder/file-copies';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { watchFileSystems } from '#membership/status/shared-file-systems';
 import { joinStatus } from '#membership/status/status-parts';

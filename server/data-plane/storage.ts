@@ -3,7 +3,7 @@ import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
 import { DeviceIds } from '#membership/device-ids';
 import { ringChangeStore } from '#membership/folder/change-file';
-import { NodeSessions } from '#membership/nodes/links';
+import { NodeSessions } from '#membership/nodes/node-sessions';
 import { RingChange } from '#membership/ring/ring-change';
 import { ensureNbdCertificate, keepRenewed } from '#membership/tls/certificates';
 import { type CodingPolicy, parseCodingPolicies } from '#objects';

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { stringify } from 'yaml';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
-import type { CloudInfo } from '../operator/answers.ts';
+import type { CloudInfo } from '../operator/call-results.ts';
 
 /** The region's name in the catalog. */
 const region = 'RegionOne';

@@ -16,7 +16,7 @@ import { clientCa } from '#membership/tls/public-tls';
 import { writeClientFiles } from '../interfaces/client-files.ts';
 import { endpointsAt, publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
-import type { CloudInfo } from '../operator/answers.ts';
+import type { CloudInfo } from '../operator/call-results.ts';
 
 export interface AccessParts {
   readonly core: MemberCore;

@@ -2,14 +2,10 @@
 
 import { Failure, isFailure, joinStreams } from '#common';
 import type { ControllerClient } from '#membership/members/controller/controller-client';
-import {
-  type Login,
-  LoginCache,
-  type LoginParts,
-} from '#membership/members/identity/remembered-logins';
+import { type Login, LoginCache, type LoginParts } from '#membership/members/identity/login-cache';
 import type { MemberCore } from '#membership/members/member-core';
+import { batchAccountChanges } from '../interfaces/account-changes.ts';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
-import { batchAccountChanges } from '../interfaces/stored-accounts.ts';
 
 const service = 'control-plane';
 

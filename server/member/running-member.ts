@@ -17,8 +17,8 @@ import type { ControllerClient } from '#membership/members/controller/controller
 import { ControllerRole, repeatStep } from '#membership/members/controller/controller-role';
 import { memberCalls } from '#membership/members/controller/member-calls';
 import { ringControl } from '#membership/members/controller/ring-control';
-import type { JoinRequest, JoinResponse } from '#membership/members/joining/application';
 import { followJoin } from '#membership/members/joining/join-progress';
+import type { JoinRequest, JoinResponse } from '#membership/members/joining/join-request';
 import { Listeners } from '#membership/members/listeners';
 import { MemberCore } from '#membership/members/member-core';
 import type { ControllerMember } from '#membership/members/member-interfaces';
@@ -36,7 +36,7 @@ import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { ControlCalls, ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
 import { dispatch } from '../operator/dispatch.ts';
-import type { ControlInput } from '../planes/control-process.ts';
+import type { ControlInput } from '../planes/control-supervisor.ts';
 import type { LocalControlPlane } from '../planes/local-control-plane.ts';
 import type { ServerContext } from '../process/context.ts';
 import { findLaunch, relaunch } from '../process/supervisor.ts';

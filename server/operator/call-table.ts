@@ -10,7 +10,7 @@ import type { RingPlan } from '#membership/call-types';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { LossForecast } from '#membership/status/machine-types';
 import type { ImportStatus, ShardState } from '#objects';
-import type { BucketRegionsStatus, ConflictPage } from '#replicator/regions/bucket-lines';
+import type { BucketRegionsStatus, ConflictPage } from '#replicator/regions/bucket-status';
 import type { RegionPolicy } from '#replicator/regions/buckets/bucket-calls';
 import { regionCallTable } from '#replicator/regions/call-table';
 import {
@@ -26,7 +26,7 @@ import {
   takes,
   text,
 } from '#wire/operator/call-table';
-import type * as answers from './answers.ts';
+import type * as answers from './call-results.ts';
 import type {
   CloudInfo,
   ComputeHostSummary,
@@ -34,7 +34,7 @@ import type {
   LargestBuckets,
   NetworkStatus,
   ReplicationBacklog,
-} from './answers.ts';
+} from './call-results.ts';
 
 export type CallName = keyof typeof callTable;
 export type CallArguments<Name extends CallName> = ArgumentsOf<typeof callTable, Name>;

@@ -6,11 +6,11 @@ import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { Clock, Logger, Timer } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { RpcChannel } from '#wire/rpc/link';
+import { RpcChannel } from '#wire/rpc/rpc-channel';
 import type { DataPlane } from '../interfaces/plane-interfaces.ts';
 import { pidFileOf, writePidFile } from '../process/pid-files.ts';
 import { controlPlaneFlags, dataPlaneFlags } from '../process/supervisor.ts';
-import type { ControlInput, ControlPlaneInstance, OpenServices } from './control-process.ts';
+import type { ControlInput, ControlPlaneInstance, OpenServices } from './control-supervisor.ts';
 import { type ControlRoot, linkDescriptor, type ServedDataPlane } from './handover.ts';
 import { serveRows } from './remote-rows.ts';
 

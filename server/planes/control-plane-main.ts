@@ -17,7 +17,7 @@ import { watchIdleMemory } from '#common/system/idle-memory';
 import { dataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import { nodeJobs } from '#membership/status/jobs';
-import { RpcChannel } from '#wire/rpc/link';
+import { RpcChannel } from '#wire/rpc/rpc-channel';
 import { type OpenedIdentity, openIdentity, openServices } from '../control-plane/control-plane.ts';
 import { hostSocketOf } from '../host/guest-sockets.ts';
 import type { DataPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';

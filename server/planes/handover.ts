@@ -3,7 +3,7 @@ import type { KeyAndCertificate } from '#common';
 import type { ControlPlaneParts } from '../control-plane/control-plane.ts';
 import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { GatewayCalls } from '../interfaces/storage-calls.ts';
-import type { CloudInfo } from '../operator/answers.ts';
+import type { CloudInfo } from '../operator/call-results.ts';
 import type { ServerContext } from '../process/context.ts';
 import type { ServedRows } from './remote-rows.ts';
 

@@ -7,7 +7,7 @@ import type { ServerContext } from '../process/context.ts';
 import { controlWaitMs } from './api-listener.ts';
 import { ControlChild } from './control-child.ts';
 import { ControlInProcess } from './control-in-process.ts';
-import { ControlPlaneSupervisor } from './control-process.ts';
+import { ControlPlaneSupervisor } from './control-supervisor.ts';
 import { remoteControlPlane } from './remote-control-plane.ts';
 
 export interface LocalControlPlaneOptions {

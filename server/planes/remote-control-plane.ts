@@ -2,10 +2,10 @@
 
 import { isFailure, systemClock, unlessLate } from '#common';
 import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
+import { batchAccountChanges } from '../interfaces/account-changes.ts';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
-import { batchAccountChanges } from '../interfaces/stored-accounts.ts';
 import { controlWaitMs } from './api-listener.ts';
-import type { ControlPlaneSupervisor } from './control-process.ts';
+import type { ControlPlaneSupervisor } from './control-supervisor.ts';
 import { passHost } from './host-connections.ts';
 
 /** For `status`, `/health` and `/metrics`, which must answer when the control plane does not. */

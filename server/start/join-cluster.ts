@@ -22,7 +22,7 @@ import {
   type JoinRequest,
   JoinResponse,
   nameFromHost,
-} from '#membership/members/joining/application';
+} from '#membership/members/joining/join-request';
 import { deviceSizes } from '#membership/members/member-storage';
 import { SharedFiles } from '#membership/members/shared-files';
 import { connectTrusted } from '#membership/nodes/join';
@@ -33,7 +33,7 @@ import { fingerprintOf } from '#membership/tls/certificates';
 import { version } from '#membership/version';
 import { RpcClient } from '#wire';
 import { readSettings } from '../settings.ts';
-import { joinDetails } from './join-facts.ts';
+import { joinDetails } from './join-details.ts';
 import { checkMachine, checkMemberPorts } from './start-check.ts';
 
 export interface JoinClusterOptions {

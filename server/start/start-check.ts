@@ -17,7 +17,7 @@ import {
 import type { ServiceSet } from '#membership/endpoints';
 import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { scrubFiles } from '#membership/folder/kept-files';
+import { scrubFiles } from '#membership/folder/file-copies';
 import { checkDevicePaths, linkedDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/folder/member-id';
 import { type BaseAddress, portBaseDefault, portOf, type Service } from '#membership/ports';

@@ -14,7 +14,7 @@ import {
   listenForVolumes,
 } from '../data-plane/listeners.ts';
 import type { DataPlaneParts } from '../data-plane/parts.ts';
-import type { CloudInfo } from '../operator/answers.ts';
+import type { CloudInfo } from '../operator/call-results.ts';
 import { listenAtApiPort } from '../planes/api-port.ts';
 import type { LocalControlPlane } from '../planes/local-control-plane.ts';
 import type { ServerContext } from '../process/context.ts';

@@ -3,7 +3,7 @@
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import type { OwnDevice } from '#membership/disks/own-devices';
 import type { DataFolder } from '#membership/folder/data-folder';
-import { scrubFiles } from '#membership/folder/kept-files';
+import { scrubFiles } from '#membership/folder/file-copies';
 import { copyMap, restoreNewerMap } from '#membership/map-copies';
 import type { RingEpochs } from '#wire';
 import { openDevices } from '../data-plane/devices.ts';

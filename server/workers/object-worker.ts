@@ -7,7 +7,7 @@ import { connectNodes } from '#membership/nodes/node-connections';
 import { keepRenewed } from '#membership/tls/certificates';
 import { TrafficCounts } from '#proxy';
 import type { DeviceService } from '#wire';
-import { batchAccountChanges } from '../interfaces/stored-accounts.ts';
+import { batchAccountChanges } from '../interfaces/account-changes.ts';
 import type { ServerContext, SharedCounters } from '../process/context.ts';
 import { followIdentity } from './authenticator.ts';
 import { borrowLease } from './borrowed-lease.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { giveBack, seededRandom, VirtualClock } from '#common';
-import { SimulatedDevice } from '../testing/device-world.ts';
+import { SimulatedDevice } from '../testing/simulated-device.ts';
 import { ReadCache } from './read-cache.ts';
 
 const mebibyte = 1024 * 1024;

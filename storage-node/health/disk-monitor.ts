@@ -8,7 +8,7 @@
  */
 import { type Clock, type Disk, joinPath, type Logger, type Timer } from '#common';
 import type { DeviceStatus, DiskStatus } from '#wire';
-import { DiskMeasurements } from './disk-signs.ts';
+import { DiskMeasurements } from './disk-measurements.ts';
 import { DiskVerdict, type HealthSettings } from './disk-verdict.ts';
 import { type SharedDisk, tickMs } from './shared-disk.ts';
 

@@ -5,7 +5,7 @@
  */
 import type { DiskHealth } from '#wire';
 import type { StorageNodeSettings } from '../settings.ts';
-import type { DiskMeasurements, Sample } from './disk-signs.ts';
+import type { DiskMeasurements, Sample } from './disk-measurements.ts';
 import type { SharedDisk } from './shared-disk.ts';
 
 export type HealthSettings = Pick<StorageNodeSettings, 'diskHungMs' | 'diskSlowMs'>;

@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
-import { BufferedIndex } from './gathered-index.ts';
+import { BufferedIndex } from './buffered-index.ts';
 import type { IndexRange } from './index-store.ts';
 import { MemoryIndex } from './memory-index.ts';
 

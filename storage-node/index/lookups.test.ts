@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
-import { BufferedIndex } from './gathered-index.ts';
+import { BufferedIndex } from './buffered-index.ts';
 import { MemoryIndex } from './memory-index.ts';
 
 /** Reads immediately, but returns the result only when the test releases it. */

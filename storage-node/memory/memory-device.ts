@@ -36,6 +36,7 @@ import {
   checkVersion,
   totalLength,
 } from '../checks.ts';
+import { checkDeviceScan } from '../device-scan.ts';
 import { blobMissing, refilling, refusalOf, rowCorrupt, rowFenced } from '../failures.ts';
 import {
   decideAccept,
@@ -45,10 +46,9 @@ import {
 } from '../register.ts';
 import { classOfBlob, classOfRow, isAdmitted, type WriteClass } from '../reserve.ts';
 import { storageNodeSettings } from '../settings.ts';
-import { checkDeviceScan } from '../survey.ts';
 import { MemoryBlobs, MemoryBlobWriter } from './memory-blobs.ts';
 import { MemoryRows, withoutBody } from './memory-rows.ts';
-import { scanMemoryDevice } from './memory-survey.ts';
+import { scanMemoryDevice } from './scan-memory-device.ts';
 
 export interface MemoryDevice extends DeviceService {
   /** Simulates a device state. A full device has exactly `reserveBytes` left. */

@@ -4,9 +4,9 @@ import { type Random, seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { refuses } from '../../wire/testing/requests.ts';
 import { actUntilCrash } from '../testing/act-until-crash.ts';
-import { SimulatedDevice } from '../testing/device-world.ts';
 import { check, Model, type ModelledDevice } from '../testing/history.ts';
 import { viaAnyWorker } from '../testing/open-workers.ts';
+import { SimulatedDevice } from '../testing/simulated-device.ts';
 
 const slices = [0, 1, 2, 3, 5, 6, 4, 9, 13, 31];
 const workerCounts = [1, 4, 2, 7];

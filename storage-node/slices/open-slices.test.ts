@@ -3,10 +3,10 @@ import { describe, expect, test } from 'vitest';
 import { Failure, readWhole, replaceWhole, seededRandom } from '#common';
 import { blobIdInSlice, type DeviceService, partitionInSlice, purgeFenceScope } from '#wire';
 import { at, blobOf, patterned, refuses, writeOf } from '../../wire/testing/requests.ts';
-import { SimulatedDevice } from '../testing/device-world.ts';
 import { settings } from '../testing/history.ts';
 import { loseFolder } from '../testing/lose-folder.ts';
 import type { WorkersOptions } from '../testing/open-workers.ts';
+import { SimulatedDevice } from '../testing/simulated-device.ts';
 import { findSliceMap } from './slice-map.ts';
 
 const mapPath = '/device/slices.json';

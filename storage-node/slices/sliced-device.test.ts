@@ -16,8 +16,8 @@ import { deviceServiceContract } from '../../wire/device-service.contract.ts';
 import { at, blobOf, patterned, tombstoneFields, writeOf } from '../../wire/testing/requests.ts';
 import { createMemoryDevice } from '../memory/memory-device.ts';
 import { storageNodeSettings } from '../settings.ts';
-import { SimulatedDevice } from '../testing/device-world.ts';
 import type { WorkersOptions } from '../testing/open-workers.ts';
+import { SimulatedDevice } from '../testing/simulated-device.ts';
 
 async function open(more: Partial<WorkersOptions> = {}) {
   const world = new SimulatedDevice();

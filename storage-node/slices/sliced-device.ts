@@ -10,8 +10,8 @@ import {
   sliceOfBlob,
   sliceOfPartition,
 } from '#wire';
+import { scanStores } from './scan-stores.ts';
 import { type SliceMap, storeOfSlice, storesIn } from './slice-map.ts';
-import { scanStores } from './survey-stores.ts';
 
 export interface SlicedDeviceParts {
   readonly map: SliceMap;

@@ -12,7 +12,7 @@
  * before the next. While the index cannot write, groups are rejected before step 2.
  */
 import { assert, Failure, isFailure } from '#common';
-import type { BufferedIndex } from '../index/gathered-index.ts';
+import type { BufferedIndex } from '../index/buffered-index.ts';
 import { chainKey } from '../index/keys.ts';
 import { GroupBuffer, leadBytesMax } from '../log/group-buffer.ts';
 import type { Log, LogPosition } from '../log/log.ts';

@@ -18,10 +18,10 @@ import { type LogItem, walkLog } from '../log/walk-log.ts';
 import type { Blobs } from './blobs/blobs.ts';
 import type { Committer } from './committer.ts';
 import type { Fences } from './fences.ts';
-import type { RowPurger } from './forgetting.ts';
 import type { Ledger } from './ledger.ts';
 import { partsOf } from './recovery.ts';
 import { blobKeyOf, namedOf } from './replay.ts';
+import type { RowPurger } from './row-purger.ts';
 import type { Rows } from './rows/rows.ts';
 
 export interface CompactionOptions {

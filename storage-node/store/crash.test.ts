@@ -3,8 +3,8 @@ import { test } from 'vitest';
 import { seededRandom } from '#common';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { actUntilCrash } from '../testing/act-until-crash.ts';
-import { SimulatedDevice } from '../testing/device-world.ts';
 import { check, Model } from '../testing/history.ts';
+import { SimulatedDevice } from '../testing/simulated-device.ts';
 
 async function story(seed: number): Promise<void> {
   const random = seededRandom(seed);

@@ -1,13 +1,14 @@
 /** The components and dependencies of an open store. */
 import type { Clock, Gate, Logger, Metrics } from '#common';
 import type { Slots } from '../blobs/slots.ts';
+import type { BufferedIndex } from '../index/buffered-index.ts';
 import type { DeviceFeed } from '../index/change-feed.ts';
-import type { BufferedIndex } from '../index/gathered-index.ts';
 import type { Log } from '../log/log.ts';
 import type { StorageNodeSettings } from '../settings.ts';
 import type { Blobs } from './blobs/blobs.ts';
 import type { Committer } from './committer.ts';
 import type { Compaction } from './compaction.ts';
+import type { DeviceScans } from './device-scans.ts';
 import type { Fences } from './fences.ts';
 import type { DeviceFormat, DeviceIdentity } from './identity.ts';
 import type { Ledger } from './ledger.ts';
@@ -17,7 +18,6 @@ import type { RefillMark } from './refill-mark.ts';
 import type { Rows } from './rows/rows.ts';
 import type { ScanPacer } from './rows/scan-pacer.ts';
 import type { Space } from './space.ts';
-import type { DeviceScans } from './survey.ts';
 import type { Turns } from './turns.ts';
 
 export interface DeviceParts {

@@ -44,11 +44,11 @@ import {
   checkVersion,
   totalLength,
 } from '../checks.ts';
+import { checkDeviceScan } from '../device-scan.ts';
 import { refusalOf } from '../failures.ts';
 import { cleanKey } from '../index/keys.ts';
 import { classOfBlob, classOfRow, type WriteClass } from '../reserve.ts';
 import type { StorageNodeSettings } from '../settings.ts';
-import { checkDeviceScan } from '../survey.ts';
 import { unwatchDevice, watchDevice } from './device-metrics.ts';
 import type { DeviceDependencies, DeviceParts } from './device-parts.ts';
 import type { DeviceIdentity } from './identity.ts';

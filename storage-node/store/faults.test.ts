@@ -7,8 +7,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { isFailure, type Random, seededRandom } from '#common';
 import type { RowKey } from '#wire';
 import { seedsOf } from '../../common/testing/cases.ts';
-import { SimulatedDevice } from '../testing/device-world.ts';
 import { act, check, Model } from '../testing/history.ts';
+import { SimulatedDevice } from '../testing/simulated-device.ts';
 import type { DeviceStore } from './device-store.ts';
 
 const kinds = ['busy', 'unreachable', 'closed'] as const;

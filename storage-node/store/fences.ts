@@ -2,7 +2,7 @@
 import { assert } from '#common';
 import { type BlobWriteOptions, type Fence, purgeFenceScope } from '#wire';
 import { fenced, rowFenced } from '../failures.ts';
-import type { BufferedIndex } from '../index/gathered-index.ts';
+import type { BufferedIndex } from '../index/buffered-index.ts';
 import { fenceKey } from '../index/keys.ts';
 import type { Decided } from '../index/lookups.ts';
 import type { LogPosition } from '../log/log.ts';

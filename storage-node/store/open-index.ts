@@ -1,6 +1,6 @@
 /** Opens and validates the index. An invalid index is deleted, so that log replay rebuilds it. */
 import { isFailure, type Logger } from '#common';
-import { BufferedIndex } from '../index/gathered-index.ts';
+import { BufferedIndex } from '../index/buffered-index.ts';
 import type { IndexStorage, IndexStore } from '../index/index-store.ts';
 import {
   chainKey,

@@ -9,10 +9,10 @@ import {
   type RecordHead,
   recordTypes,
 } from '../log/record.ts';
+import type { BlobStates } from './blob-states.ts';
 import { type BlobState, decodeDescriptor } from './blobs/blob-state.ts';
 import type { Effect } from './committer.ts';
 import type { Fences } from './fences.ts';
-import type { BlobStates } from './holdings.ts';
 import { type NamedKey, PurgeRecord, type Register, type Registers } from './rows/registers.ts';
 import type { RowState } from './rows/row-state.ts';
 import { named } from './rows/same-call.ts';

@@ -20,7 +20,7 @@ import { blobKeyOf, rowKeyOf } from '../index/keys.ts';
 import { wholeBlocks } from '../log/group-buffer.ts';
 import { type Log, type LogPosition, logHeaderBytes } from '../log/log.ts';
 import type { RecordHeads } from '../log/record-heads.ts';
-import { SuspectRegions } from '../log/suspects.ts';
+import { SuspectRegions } from '../log/suspect-regions.ts';
 import { type LogItem, walkLog } from '../log/walk-log.ts';
 import { type BlobState, decodeBlobState } from './blobs/blob-state.ts';
 import type { Blobs } from './blobs/blobs.ts';

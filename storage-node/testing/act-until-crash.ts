@@ -1,8 +1,8 @@
 /** Runs random operations on a device until it crashes or is closed. */
 import { expect } from 'vitest';
 import { isFailure, type Random } from '#common';
-import type { SimulatedDevice } from './device-world.ts';
 import { act, type Model, type ModelledDevice, settings } from './history.ts';
+import type { SimulatedDevice } from './simulated-device.ts';
 
 interface Life {
   readonly world: SimulatedDevice;

@@ -11,8 +11,8 @@ import { seededRandom } from '#common';
 import { launcher, runOk, scratchFolder } from '../support/cloud.ts';
 import { keepLogs } from '../support/kept-logs.ts';
 import { SplitCloud } from '../support/split-cloud.ts';
+import { checkDatabase } from './database/check-database.ts';
 import { DatabaseFiles, DatabaseGuest } from './database/database-guest.ts';
-import { checkDatabase } from './database/whole-database.ts';
 
 const kills = Number(process.env.PILEUS_FRONT_KILLS ?? 3);
 const seed = Number(process.env.PILEUS_STORM_SEED ?? 1);

@@ -11,8 +11,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { scratchFolder, type TestCloud } from '../support/cloud.ts';
 import { startSimulated } from '../support/light-clouds.ts';
 import { S3Client } from '../support/s3-client.ts';
+import { checkDatabase } from './database/check-database.ts';
 import { DatabaseFiles, DatabaseGuest } from './database/database-guest.ts';
-import { checkDatabase } from './database/whole-database.ts';
 
 const kills = Number(process.env.PILEUS_CONTROL_KILLS ?? 30);
 

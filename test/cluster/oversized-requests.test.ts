@@ -15,13 +15,13 @@ import {
 } from '../../cloud/orchestration/testing/random-templates.ts';
 import { seedsOf } from '../../common/testing/cases.ts';
 import { launcher, runOk, TestCloud } from '../support/cloud.ts';
+import { type Effects, Neighbour } from './oversized/neighbour.ts';
 import {
   type OversizedCall,
   openProjectUser,
   type ProjectUser,
   toMetering,
-} from './oversized/member.ts';
-import { type Effects, Neighbour } from './oversized/neighbour.ts';
+} from './oversized/project-user.ts';
 
 const limits = { seconds: 2, peakMib: 1_024, addedMs: 50, growth: 12 };
 

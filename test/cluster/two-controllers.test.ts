@@ -18,7 +18,7 @@ import {
 import { request } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
-import { type ControlCore, openControlCore } from '#server/control-plane/controller';
+import { type ControlCore, openControlCore } from '#server/control-plane/core';
 import { settingsSections } from '#server/settings';
 import { childWorkflow, sampleWorkflow } from '../../cloud/operations/testing/sample.ts';
 import { TestDatabase } from '../../cloud/state/testing/engines.ts';

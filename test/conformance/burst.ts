@@ -13,7 +13,7 @@ import {
   openClient,
   projectScope,
   SweepCloud,
-} from './guards/world.ts';
+} from './guards/sweep-cloud.ts';
 
 export interface BurstLatencies {
   readonly what: string;

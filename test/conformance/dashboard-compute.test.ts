@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { ProjectClient } from '../support/project-client.ts';
-import { DashboardUser } from './dashboard/person.ts';
+import { DashboardUser } from './dashboard/dashboard-user.ts';
 import { fill } from './dashboard/population.ts';
 
 const settings = `image: { guest: false }

@@ -3,7 +3,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { keepingNumbers } from '../../dashboard/api/written-number.ts';
-import { operands, option } from '../../dashboard/command-words.ts';
+import { operands, option } from '../../dashboard/command-arguments.ts';
 import { amountOf, currencyIn, groupsIn, monthsUntil } from '../../dashboard/pages/costs/sums.ts';
 import { draftOf, noDraft, textIn } from '../../dashboard/pages/stacks/draft.ts';
 import { layoutOf } from '../../dashboard/pages/stacks/layout.ts';

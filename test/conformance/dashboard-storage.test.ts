@@ -12,8 +12,8 @@ import { until } from '#common/testing/until';
 import { runOk, TestCloud } from '../support/cloud.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { shareLinkOf } from './dashboard/buckets.ts';
-import { checkPage } from './dashboard/looks.ts';
-import { DashboardUser } from './dashboard/person.ts';
+import { checkPage } from './dashboard/check-pages.ts';
+import { DashboardUser } from './dashboard/dashboard-user.ts';
 import { fillBuckets, publicPolicy, put } from './dashboard/showcase.ts';
 
 const webhook = createServer((_, response) => response.end()).unref();

@@ -9,7 +9,7 @@ import { until } from '#common/testing/until';
 import {
   startVolumesFixture,
   type VolumesFixture,
-} from '../../block-gateway/testing/service-world.ts';
+} from '../../block-gateway/testing/volumes-fixture.ts';
 import { Failure, systemClock, systemNet } from '../../common/index.ts';
 import { resumeAfterNoSpace } from '../../compute-hooks/drivers/qemu/full-disks.ts';
 import { Monitor } from '../../compute-hooks/drivers/qemu/monitor.ts';

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCloud } from '../support/cloud.ts';
 import { burst } from './burst.ts';
 import { settings, sweep } from './guards/run.ts';
-import { openClient } from './guards/world.ts';
+import { openClient } from './guards/sweep-cloud.ts';
 
 let cloud: TestCloud;
 beforeAll(async () => {

@@ -9,8 +9,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
 import { ComputeProcess } from '../support/compute-process.ts';
-import { SerialShell } from '../support/guest-line.ts';
 import { ProjectClient } from '../support/project-client.ts';
+import { SerialShell } from '../support/serial-shell.ts';
 
 let cloud: TestCloud;
 let host: ComputeProcess | undefined;

@@ -14,8 +14,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { systemClock } from '#common';
 import { until } from '#common/testing/until';
 import { TestCloud } from '../support/cloud.ts';
-import { SerialShell } from '../support/guest-line.ts';
 import { ProjectClient } from '../support/project-client.ts';
+import { SerialShell } from '../support/serial-shell.ts';
 import { stacksOf } from './stack-templates.ts';
 
 const settings = JSON.stringify({

@@ -3,7 +3,13 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseStat } from '../../bench/processes.ts';
 import type { CloudInfo } from '../support/cloud.ts';
-import { type Client, type Json, openClient, projectScope, SweepCloud } from './guards/world.ts';
+import {
+  type Client,
+  type Json,
+  openClient,
+  projectScope,
+  SweepCloud,
+} from './guards/sweep-cloud.ts';
 
 export interface StackTiming {
   readonly ms: number;

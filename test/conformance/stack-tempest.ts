@@ -15,7 +15,7 @@ import { parseArgs } from 'node:util';
 import { type CloudInfo, runOk, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { cloudImage } from '../support/cloud-image.ts';
 import { OpenStackClient } from '../support/openstack-client.ts';
-import { guestSettings } from './stack-lives.ts';
+import { guestSettings } from './stack-lifecycles.ts';
 import {
   type FinishedTest,
   runTempest,

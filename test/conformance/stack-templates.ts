@@ -165,7 +165,7 @@ if (import.meta.main) {
   const [first, count, ...others] = process.argv.slice(2);
   if (first === '--create') {
     // Not awaited: that module imports this one, which must finish loading first.
-    void import('./stack-lives.ts').then((lives) => lives.createSome(others, Number(count)));
+    void import('./stack-lifecycles.ts').then((lives) => lives.createSome(others, Number(count)));
   } else {
     const { TestCloud } = await import('../support/cloud.ts');
     const cloud = await TestCloud.start('stack-templates');

@@ -14,7 +14,7 @@ import { until } from '#common/testing/until';
 import {
   startVolumesFixture,
   type VolumesFixture,
-} from '../../block-gateway/testing/service-world.ts';
+} from '../../block-gateway/testing/volumes-fixture.ts';
 
 const mib = 1024 * 1024;
 

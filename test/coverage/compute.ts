@@ -2,7 +2,7 @@
 import type { Route } from '#cloud/api';
 import type { ComputeCaller } from '../../compute-hooks/caller.ts';
 import { serverActions } from '../../compute-hooks/resources/actions/index.ts';
-import { unimplementedApis } from '../../compute-hooks/resources/older/absent.ts';
+import { unimplementedApis } from '../../compute-hooks/resources/older/unimplemented.ts';
 
 const notes: Readonly<Record<string, string>> = {
   'os-resetState': '`active` recomputes the status; `error` persists until then',

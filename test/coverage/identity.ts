@@ -1,5 +1,5 @@
 /** All operations of Keystone's v3 API, from its route tables. Each GET includes HEAD. */
-import { refusedOperations } from '../../cloud/identity/resources/refused.ts';
+import { refusedOperations } from '../../cloud/identity/resources/not-implemented.ts';
 import { identityRoutes } from '../../cloud/identity/service.ts';
 
 export interface IdentityOperation {

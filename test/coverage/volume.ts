@@ -2,7 +2,7 @@
 
 import type { Route } from '../../cloud/api/index.ts';
 import type { VolumeCaller } from '../../cloud/volume/caller.ts';
-import { unimplementedVolumePaths } from '../../cloud/volume/resources/absent.ts';
+import { unimplementedVolumePaths } from '../../cloud/volume/resources/unimplemented.ts';
 
 /** Actions that share one route and are selected by the body. */
 const actions: Readonly<Record<string, readonly string[]>> = {

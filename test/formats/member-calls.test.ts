@@ -7,7 +7,7 @@ import { Failure } from '#common';
 import { until } from '#common/testing/until';
 import { alpn, memberServerName } from '#membership/cluster-port';
 import { FrameReader } from '#wire/rpc/frames';
-import { RpcChannel } from '#wire/rpc/link';
+import { RpcChannel } from '#wire/rpc/rpc-channel';
 import { converse } from './member-conversation.ts';
 import { offeredServices } from './member-services.ts';
 

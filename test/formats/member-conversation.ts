@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { duplexPair } from 'node:stream';
 import type { Failure } from '#common';
-import type { RpcChannel } from '#wire/rpc/link';
+import type { RpcChannel } from '#wire/rpc/rpc-channel';
 
 /** The classes of the release under test. */
 interface Implementation {

@@ -8,8 +8,8 @@ import type { NetworkFunction } from '#cloud/network';
 import { until } from '#common/testing/until';
 import type { FunctionKind, Sandbox } from '../../cloud/network/host/functions/kind.ts';
 import { type Guest, sh } from '../../cloud/network/testing/lab.ts';
+import { alice, bob } from '../../cloud/network/testing/test-network.ts';
 import { TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
-import { alice, bob } from '../../cloud/network/testing/world.ts';
 
 const Spec = Type.Object({ page: Type.String() });
 const sandboxes = new Map<string, Sandbox>();

@@ -5,12 +5,12 @@ import { hash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { Guest, sh } from '../../cloud/network/testing/lab.ts';
+import { admin, alice } from '../../cloud/network/testing/test-network.ts';
 import {
   addressOf,
   type PluggedGuest,
   type TwoHosts,
 } from '../../cloud/network/testing/two-hosts.ts';
-import { admin, alice } from '../../cloud/network/testing/world.ts';
 import { openHosts, populate, type RoutedSite } from './routed-site.ts';
 
 let site: TwoHosts;

@@ -1,7 +1,7 @@
 /** Two hosts and a router with two networks: `web` and `neighbor` on one, `client` on the other. */
 import { expect } from 'vitest';
+import { alice, type Json } from '../../cloud/network/testing/test-network.ts';
 import { TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
-import { alice, type Json } from '../../cloud/network/testing/world.ts';
 
 export type RoutedSite = Awaited<ReturnType<typeof populate>>;
 

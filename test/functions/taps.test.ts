@@ -6,12 +6,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { tapOf } from '../../cloud/network/host/names.ts';
 import { sh } from '../../cloud/network/testing/lab.ts';
+import { bob } from '../../cloud/network/testing/test-network.ts';
 import {
   addressOf,
   type PluggedGuest,
   type TwoHosts,
 } from '../../cloud/network/testing/two-hosts.ts';
-import { bob } from '../../cloud/network/testing/world.ts';
 import { openHosts, populate, type RoutedSite } from './routed-site.ts';
 
 let site: TwoHosts;

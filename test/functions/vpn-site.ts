@@ -2,12 +2,12 @@
 
 import * as fs from 'node:fs';
 import { expect } from 'vitest';
+import { admin, alice, type Json } from '../../cloud/network/testing/test-network.ts';
 import {
   addressOf,
   type PluggedGuest,
   type TwoHosts,
 } from '../../cloud/network/testing/two-hosts.ts';
-import { admin, alice, type Json } from '../../cloud/network/testing/world.ts';
 import { runOk } from '../support/cloud.ts';
 
 /** The office's address in its own network. */

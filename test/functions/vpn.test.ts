@@ -6,8 +6,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { until } from '#common/testing/until';
 import { algorithms } from '../../cloud/network/resources/vpn/crypto-policies.ts';
 import { type Guest, readOverTcp, sh } from '../../cloud/network/testing/lab.ts';
+import { admin, alice, type Json } from '../../cloud/network/testing/test-network.ts';
 import { addressOf, type PluggedGuest, TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
-import { admin, alice, type Json } from '../../cloud/network/testing/world.ts';
 import { type Office, swanctlOf, VpnPeer } from './vpn-peers.ts';
 import {
   type Connection,

@@ -4,8 +4,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { readOverTcp } from '../../cloud/network/testing/lab.ts';
+import { alice } from '../../cloud/network/testing/test-network.ts';
 import { addressOf, TwoHosts } from '../../cloud/network/testing/two-hosts.ts';
-import { alice } from '../../cloud/network/testing/world.ts';
 import { swanctlOf, VpnPeer } from '../functions/vpn-peers.ts';
 import { callOk, connectOffice, expectDownload, lan, populate } from '../functions/vpn-site.ts';
 

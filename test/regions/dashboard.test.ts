@@ -4,8 +4,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
-import { checkPage } from '../conformance/dashboard/looks.ts';
-import { DashboardUser } from '../conformance/dashboard/person.ts';
+import { checkPage } from '../conformance/dashboard/check-pages.ts';
+import { DashboardUser } from '../conformance/dashboard/dashboard-user.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { joinCloud, startCloud } from './joined-clouds.ts';
 

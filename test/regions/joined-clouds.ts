@@ -1,5 +1,5 @@
 /** Clouds of one test machine each, 100 ms apart, and their joining. */
-import type { JoinedRegionStatus } from '#replicator/regions/region-lines';
+import type { JoinedRegionStatus } from '#replicator/regions/region-status';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 
 export const lightSettings = {

@@ -1,7 +1,7 @@
 /** The volume API and NBD clients without an attachment, over the real gateway. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { volumeExports } from '../../block-gateway/volumes/nbd-exports.ts';
-import { VolumeFixture } from './volume-scene.ts';
+import { VolumeFixture } from './volume-fixture.ts';
 
 let scene: VolumeFixture;
 let path: string;

@@ -9,7 +9,7 @@ import { createObjectService, type ObjectService } from '#objects';
 import { proxySettings } from '#proxy';
 import { TestReplicas } from '../../cluster/testing/world.ts';
 import { seedsOf } from '../../common/testing/cases.ts';
-import { KeyModel } from './name-book.ts';
+import { KeyModel } from './key-model.ts';
 
 const mapLifeMs = 80;
 const settings = {

@@ -4,8 +4,8 @@ import { checkChain, deleteBackup } from '#block-gateway/backups';
 import { snapshotBytes } from '#block-gateway/volume-bytes';
 import type { VolumeEngine } from '#cloud/volume';
 import { createMetrics, MemoryDisk, silentLogger, systemClock, systemRandom } from '#common';
+import { compressSync, smallSettings } from '../../block-gateway/testing/engine-fixture.ts';
 import type { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
-import { compressSync, smallSettings } from '../../block-gateway/testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
 
 /** Returns the gateway and its adapter for the volume API. */

@@ -198,7 +198,7 @@ export const bugs: readonly Bug[] = [
   {
     name: 'an object is written by what its container was when the request began',
     only: 'objects',
-    file: 'objects/containers/present-container.ts',
+    file: 'objects/containers/current-container.ts',
     from: 'let found = remembered(context, target) ?? (await find(context, target));',
     to: 'let found = { container: target.container, isPresent: () => true, renew: async () => {} };',
   },
@@ -224,7 +224,7 @@ export const bugs: readonly Bug[] = [
     to: 'await reopen',
     also: [
       {
-        file: 'objects/blobs/blob-garbage.ts',
+        file: 'objects/blobs/deletion-queue.ts',
         from: 'const objects = isShared ? refs.filter(({ table }) => table === objectTable) : [];',
         to: 'const objects: RowRef[] = [];',
       },
@@ -282,7 +282,7 @@ export const bugs: readonly Bug[] = [
   {
     name: 'a lifecycle rule deletes what it listed, whatever that is by now',
     only: 'objects',
-    file: 'objects/versions/deletion-facts.ts',
+    file: 'objects/versions/deletion-rule.ts',
     from: 'if (onlyIf === undefined) return;',
     to: 'return;',
   },
@@ -357,12 +357,12 @@ export const bugs: readonly Bug[] = [
   {
     name: 'a volume that another gateway has open is opened here',
     only: 'volumes',
-    file: 'block-gateway/volumes/elsewhere.ts',
+    file: 'block-gateway/volumes/open-elsewhere.ts',
     from: "  if (head.durability === 'local') checkOurs(head, gateway);",
     to: '',
     also: [
       {
-        file: 'block-gateway/volumes/elsewhere.ts',
+        file: 'block-gateway/volumes/open-elsewhere.ts',
         from: 'async () => !isElsewhere(await head(), gateway);',
         to: 'async () => true;',
       },

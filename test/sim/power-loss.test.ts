@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
-import { ClusterFixture } from './world.ts';
+import { ClusterFixture } from './cluster-fixture.ts';
 
 const lives = 6;
 const names = 14;

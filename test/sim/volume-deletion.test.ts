@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { Failure, randomUuid, systemClock, systemRandom } from '#common';
 import { projects } from '../../cloud/volume/testing/cloud.ts';
-import { bytes, VolumeFixture } from './volume-scene.ts';
+import { bytes, VolumeFixture } from './volume-fixture.ts';
 
 it('a volume that is restored just as its restore period ends is not deleted', async () => {
   const scene = await VolumeFixture.start();

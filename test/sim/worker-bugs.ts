@@ -19,7 +19,7 @@ export const workerBugs: readonly Bug[] = [
   {
     name: "workers: a device's digests are those of its first store",
     workers: 4,
-    file: 'storage-node/slices/survey-stores.ts',
+    file: 'storage-node/slices/scan-stores.ts',
     from: '(await all()).reduce(addDigests)',
     to: '(await all()).reduce((first) => first)',
   },

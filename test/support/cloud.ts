@@ -12,7 +12,7 @@ import { fetch } from '#common/testing/http';
 import { withoutClientVariables } from '../../cli/client-variables.ts';
 import { preloadedClient } from '../../common/testing/python-programs.ts';
 import { activeContainers } from '../../compute-hooks/drivers/container/layout.ts';
-import { powerOffGuests } from '../../compute-hooks/drivers/left-guests.ts';
+import { powerOffGuests } from '../../compute-hooks/drivers/unmanaged-guests.ts';
 
 export const root = join(import.meta.dirname, '../..');
 export const launcher = join(root, 'pileus');

@@ -2,7 +2,7 @@ import { Duplex } from 'node:stream';
 import { expect, test } from 'vitest';
 import { silentLogger, VirtualClock } from '#common';
 import { until } from '#common/testing/until';
-import { RpcClient } from './ask.ts';
+import { RpcClient } from './rpc-client.ts';
 import { serveCalls } from './serve.ts';
 
 test('a peer that is silent for fifteen seconds is disconnected, and its calls fail', async () => {

@@ -4,13 +4,13 @@
  */
 import { type Clock, Failure, isFailure, type LentBuffers, type Timer } from '#common';
 import type { Decoder } from '../codec/decoder.ts';
+import { writeDeviceScan } from '../codec/device-scan-messages.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { type Frame, frameKind, protocolVersion, readFrames, writeEmpty } from '../codec/frames.ts';
 import { type Greeting, readFailed, readGreeting, writeHello } from '../codec/replies.ts';
-import { writeDeviceScan } from '../codec/survey-messages.ts';
-import type { NodeTransport } from '../link.ts';
 import { Outbox } from '../outbox.ts';
 import type { WireSettings } from '../settings.ts';
+import type { NodeTransport } from '../transport.ts';
 
 /** Handles one reply. Returns false if more parts follow. */
 export type TakeReply = (kind: number, content: Decoder, memory: ReplyMemory) => boolean;

@@ -20,11 +20,11 @@ import {
   unlessLate,
 } from '#common';
 import type { DeviceService } from '../device-service.ts';
-import { dialGrpc } from '../grpc/grpc-links.ts';
-import type { NodeTransport } from '../link.ts';
+import { dialGrpc } from '../grpc/grpc-transport.ts';
 import type { WireSettings } from '../settings.ts';
 import { dialSocket } from '../socket/dial.ts';
 import { isProtocolRefused, type SharedSecret, type Tls } from '../tls.ts';
+import type { NodeTransport } from '../transport.ts';
 import { Exchange, type ExchangeParts } from './exchange.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { type Channel, RemoteDevice } from './remote-device.ts';

@@ -2,6 +2,7 @@
 import type { Gate } from '#common';
 import type { Decoder } from '../codec/decoder.ts';
 import { badMessage } from '../codec/decoder.ts';
+import { readDeviceScanReply, writeDeviceScan } from '../codec/device-scan-messages.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { frameKind, writeEmpty } from '../codec/frames.ts';
 import {
@@ -19,7 +20,7 @@ import {
 } from '../codec/messages.ts';
 import { payloadBytesMin } from '../codec/payload.ts';
 import { acceptOutcome, prepareOutcome, readRowReply } from '../codec/replies.ts';
-import { readDeviceScanReply, writeDeviceScan } from '../codec/survey-messages.ts';
+import type { DeviceScanReply, DeviceScanRequest } from '../device-scan.ts';
 import type {
   AcceptOutcome,
   Aggregate,
@@ -42,7 +43,6 @@ import type {
 import { scanRowsMax } from '../device-service.ts';
 import { lentBytesMin, lentView } from '../lent-view.ts';
 import type { WireSettings } from '../settings.ts';
-import type { DeviceScanReply, DeviceScanRequest } from '../survey.ts';
 import type { Version } from '../versions.ts';
 import {
   batched,

@@ -1,9 +1,9 @@
 /** Frames with the fields that 88e80482 added to version 1 of the protocol, as it encodes them. */
 import { expect, test } from 'vitest';
+import { readDeviceScan, readDeviceScanReply } from '../codec/device-scan-messages.ts';
 import { type Frame, frameKind, readFrames } from '../codec/frames.ts';
 import { readRowWrite } from '../codec/messages.ts';
 import { readGreeting } from '../codec/replies.ts';
-import { readDeviceScan, readDeviceScanReply } from '../codec/survey-messages.ts';
 import golden from './frame-extensions-1.json' with { type: 'json' };
 
 const key = { table: 'object', partition: 'p', sort: 's', hash: 1 };

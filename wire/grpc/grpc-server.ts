@@ -3,9 +3,9 @@
 import type { Socket } from 'node:net';
 import type { Logger } from '#common';
 import { exchangePath, messageBytesMax } from '../codec/frames.ts';
-import type { NodeTransport } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
-import { grpcServerTransport, identityCodec } from './grpc-links.ts';
+import type { NodeTransport } from '../transport.ts';
+import { grpcServerTransport, identityCodec } from './grpc-transport.ts';
 import { widenWindow } from './http2-window.ts';
 import { type Grpc, grpc } from './library.ts';
 import { addStandardServices } from './standard-services.ts';

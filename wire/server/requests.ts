@@ -1,6 +1,7 @@
 /** Decodes a request frame, calls the device, and encodes the reply. */
 import { Failure, giveBack, isFailure } from '#common';
 import { badMessage, type Decoder } from '../codec/decoder.ts';
+import { readDeviceScan, writeDeviceScanReply } from '../codec/device-scan-messages.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { type Frame, frameKind, writeEmpty } from '../codec/frames.ts';
 import {
@@ -16,7 +17,6 @@ import {
   writeStatus,
 } from '../codec/messages.ts';
 import { readPrepare, readReadRow, writeRowReply } from '../codec/replies.ts';
-import { readDeviceScan, writeDeviceScanReply } from '../codec/survey-messages.ts';
 import type {
   BlobInfo,
   BlobKey,

@@ -1,10 +1,10 @@
 /** Serves devices to other nodes, with one session per framed connection or gRPC stream. */
 import { type Address, type Clock, type Logger, pollUntil, type Random } from '#common';
 import type { DeviceService } from '../device-service.ts';
-import type { NodeTransport } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { type Listener, listenSockets } from '../socket/listen.ts';
 import { type Tls, tlsMaterial } from '../tls.ts';
+import type { NodeTransport } from '../transport.ts';
 import { type RingEpochs, Session } from './session.ts';
 
 export interface ServeParts {

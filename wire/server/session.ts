@@ -20,9 +20,9 @@ import { type Frame, frameKind, protocolVersion, readFrames } from '../codec/fra
 import { payloadBytesMin } from '../codec/payload.ts';
 import { type Greeting, readGreeting, writeFailed, writeWelcome } from '../codec/replies.ts';
 import type { DeviceService } from '../device-service.ts';
-import type { NodeTransport } from '../link.ts';
 import { Outbox } from '../outbox.ts';
 import type { WireSettings } from '../settings.ts';
+import type { NodeTransport } from '../transport.ts';
 import { OpenWriters } from './open-writers.ts';
 import { answer, type Reply } from './requests.ts';
 

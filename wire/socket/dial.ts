@@ -2,10 +2,10 @@
 import * as nodeNet from 'node:net';
 import * as nodeTls from 'node:tls';
 import { type Address, type Clock, type Random, renderAddress } from '#common';
-import type { NodeTransport } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { alpnFramed, nodeServerName, secretOf, type Tls, tlsMaterial } from '../tls.ts';
-import { SocketTransport } from './socket-link.ts';
+import type { NodeTransport } from '../transport.ts';
+import { SocketTransport } from './socket-transport.ts';
 
 export interface SocketTarget {
   readonly address: Address;

@@ -13,10 +13,10 @@ import {
   systemNet,
 } from '#common';
 import { createGrpcServer, type GrpcServer } from '../grpc/grpc-server.ts';
-import type { NodeTransport } from '../link.ts';
 import type { WireSettings } from '../settings.ts';
 import { alpnFramed, alpnGrpc, grpcMaterial, secretOf, type Tls, tlsMaterial } from '../tls.ts';
-import { SocketTransport } from './socket-link.ts';
+import type { NodeTransport } from '../transport.ts';
+import { SocketTransport } from './socket-transport.ts';
 
 export interface ListenParts {
   readonly address: Address;

@@ -1,11 +1,11 @@
 /** One frame of every kind, for the golden bytes and the checks against the .proto file. */
 
 import { Failure } from '#common';
+import { writeDeviceScan, writeDeviceScanReply } from '../codec/device-scan-messages.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { frameKind, writeEmpty } from '../codec/frames.ts';
 import * as m from '../codec/messages.ts';
 import { writeFailed, writeHello, writeRowReply, writeWelcome } from '../codec/replies.ts';
-import { writeDeviceScan, writeDeviceScanReply } from '../codec/survey-messages.ts';
 
 const version = { timeUs: 1_700_000_000_123_456, coordinator: 0xfedcba98 };
 const key = { table: 'objects', partition: 'acc/büro', sort: 'a/\u{1f600}', hash: 0x89abcdef };

@@ -5,7 +5,7 @@ import { Failure, pollUntil, systemClock } from '#common';
 import { signalPid } from '#common/system/processes';
 import { tryTool } from '#common/system/tools';
 import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
-import type { CloudInfo } from '#server/operator/answers';
+import type { CloudInfo } from '#server/operator/call-results';
 import { readProcesses, withDescendants } from '../../processes.ts';
 import type { S3Session } from '../../session.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Failure } from '#common';
-import { EngineFixture, volumeId } from '../../testing/world.ts';
+import { EngineFixture, volumeId } from '../../testing/engine-fixture.ts';
 
 test.each([50, 1_000, 20_000])(
   'a write that waits for the lease resumes soon after an outage of %i ms',

@@ -8,7 +8,7 @@
  */
 import { type Failure, isFailure } from '#common';
 import type { EngineContext } from '../context.ts';
-import type { HeadWriter } from '../head/head-keeper.ts';
+import type { HeadWriter } from '../head/head-writer.ts';
 import type { SegmentListener, SegmentQueue } from '../segments/segment-queue.ts';
 import { StoredMark } from '../segments/stored-mark.ts';
 import type { UnfinishedRecovery } from './recovery.ts';

@@ -1,10 +1,10 @@
 /** The write-log format (docs/formats/volume-log.md): batches of a segment's new entries. */
 
-import type { SegmentCipher } from '../line-cipher.ts';
+import { corruptFormat, crc32c, headerCrc, readU64, volumeIdBytes, writeU64 } from '../encoding.ts';
 import { EntryList, entriesMax, entryBytes } from '../map/entries.ts';
+import type { SegmentCipher } from '../segment-cipher.ts';
 import type { SegmentExtent } from '../segments/segment-format.ts';
 import { bytesOf, pageBytes, roundUp, sectorBytes, segmentBytesMax } from '../units.ts';
-import { corruptFormat, crc32c, headerCrc, readU64, volumeIdBytes, writeU64 } from '../words.ts';
 
 const magic = 0x424c5650; // "PVLB"
 /** In a log file, header and data are padded to pages. */

@@ -19,6 +19,7 @@
 import { Failure, isFailure } from '#common';
 import { Ciphers } from '../ciphers.ts';
 import { type EngineContext, uploadWindow } from '../context.ts';
+import { corruptFormat, volumeIdBytes } from '../encoding.ts';
 import { withDefaultDurability } from '../head/durability.ts';
 import type { Manifest, Run, VolumeHead } from '../head/head.ts';
 import {
@@ -29,12 +30,12 @@ import {
 } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
 import { dropState, ManifestLoader, sequence } from '../map/manifest-loader.ts';
-import type { RecoveredSegment } from '../pending.ts';
+import type { RecoveredSegment } from '../pending-segment.ts';
 import { listPins } from '../points/pin-rows.ts';
 import { headNeeds, PinSet, sameCheckpoint } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import { checkpointBlobId, segmentBlobId } from '../segments/blob-names.ts';
-import { segmentBufferFrom } from '../segments/line-memory.ts';
+import { segmentBufferFrom } from '../segments/segment-buffer.ts';
 import {
   encodeBlocks,
   encodeSegmentHeader,
@@ -44,7 +45,6 @@ import {
 } from '../segments/segment-format.ts';
 import { findSegmentHeader, readSegmentData } from '../segments/segment-source.ts';
 import type { Segment } from '../segments/segments.ts';
-import { corruptFormat, volumeIdBytes } from '../words.ts';
 import type { LogFile } from './log-files.ts';
 import { decodeLog, type LoggedSegment } from './log-format.ts';
 import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { EngineFixture, volumeId } from '../../testing/engine-fixture.ts';
 import { MemoryStore } from '../../testing/memory-store.ts';
-import { EngineFixture, volumeId } from '../../testing/world.ts';
 import { findHead } from '../head/head-row.ts';
 import { tailBlobId } from '../segments/blob-names.ts';
 import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';

@@ -8,9 +8,9 @@
 import { assert } from '#common';
 import type { EngineContext } from '../context.ts';
 import type { ExtentLookup } from '../map/extent-map.ts';
-import type { PendingSegment } from '../pending.ts';
+import type { PendingSegment } from '../pending-segment.ts';
 import type { VolumeState } from '../reading/reader.ts';
-import { copyToBlocks } from '../segments/line-memory.ts';
+import { copyToBlocks } from '../segments/segment-buffer.ts';
 import type { Segment } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
 

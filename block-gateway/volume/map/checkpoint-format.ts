@@ -1,8 +1,5 @@
 /** The checkpoint format (docs/formats/volume-checkpoint.md): segment rows, then extents. */
 
-import type { SegmentCipher } from '../line-cipher.ts';
-import type { SegmentName, SegmentTable } from '../segments/segments.ts';
-import { sectorBytes } from '../units.ts';
 import {
   corruptFormat,
   crc32c,
@@ -11,7 +8,10 @@ import {
   volumeIdBytes,
   volumeIdText,
   writeU64,
-} from '../words.ts';
+} from '../encoding.ts';
+import type { SegmentCipher } from '../segment-cipher.ts';
+import type { SegmentName, SegmentTable } from '../segments/segments.ts';
+import { sectorBytes } from '../units.ts';
 import type { ExtentMap, MapSnapshot } from './extent-map.ts';
 import { regionSectors } from './extent-region.ts';
 import type { Leaf } from './leaf.ts';

@@ -11,8 +11,8 @@
 import { assert, Failure, isFailure, reportFailure, reportSuccess } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { CheckpointRef, VolumeHead } from '../head/head.ts';
-import type { HeadWriter } from '../head/head-keeper.ts';
-import { rebase, runsFrom } from '../points/past.ts';
+import type { HeadWriter } from '../head/head-writer.ts';
+import { rebase, runsFrom } from '../points/history.ts';
 import { headNeeds, type PinSet, sameCheckpoint } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import { checkpointBlobId } from '../segments/blob-names.ts';

@@ -5,7 +5,7 @@
  * Kinds: 0 is guest data, 1 zeros, 2 a timestamp (`start` is Unix time in milliseconds), and 4 ×
  * birth + 3 data moved by garbage collection, first written in segment `birth`.
  */
-import { corruptFormat, readU64, writeU64 } from '../words.ts';
+import { corruptFormat, readU64, writeU64 } from '../encoding.ts';
 
 export const entryBytes = 16;
 /** 16,384 single sectors fill a segment of 8 MiB. */

@@ -2,6 +2,7 @@
 import { assert } from '#common';
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
+import { corruptFormat } from '../encoding.ts';
 import type { CheckpointRef, Manifest, Run } from '../head/head.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import { checkpointBlobId, segmentBlobId } from '../segments/blob-names.ts';
@@ -9,7 +10,6 @@ import type { SegmentHeader } from '../segments/segment-format.ts';
 import { findSegmentHeader, readBlob } from '../segments/segment-source.ts';
 import { type Segment, SegmentTable } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
-import { corruptFormat } from '../words.ts';
 import { checkpointPartBytesMax, decodeCheckpointPart } from './checkpoint-format.ts';
 import { holdsData, zeroEntry } from './entries.ts';
 import { ExtentMap } from './extent-map.ts';

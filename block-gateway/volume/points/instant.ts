@@ -7,7 +7,7 @@ import { Failure } from '#common';
 import type { HistoryEntry, Manifest, Run, VolumeHead } from '../head/head.ts';
 import { timeEntry } from '../map/entries.ts';
 import type { ManifestLoader } from '../map/manifest-loader.ts';
-import { closeRuns } from './past.ts';
+import { closeRuns } from './history.ts';
 
 /** The oldest recoverable time, or undefined without retention. */
 export function oldestInstantMs(head: VolumeHead, nowMs: number): number | undefined {

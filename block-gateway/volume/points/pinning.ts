@@ -12,15 +12,15 @@ import { assert, Failure, isFailure } from '#common';
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
 import type { Manifest } from '../head/head.ts';
-import type { HeadWriter } from '../head/head-keeper.ts';
+import type { HeadWriter } from '../head/head-writer.ts';
 import type { Lease } from '../head/lease.ts';
 import type { Checkpointer } from '../map/checkpointer.ts';
 import { deleteCheckpoint } from '../map/checkpointer.ts';
 import { ManifestLoader } from '../map/manifest-loader.ts';
 import type { SegmentQueue } from '../segments/segment-queue.ts';
+import type { BarrierParticipant } from './group-barrier.ts';
+import { closeRuns, runsFrom } from './history.ts';
 import { findInstant } from './instant.ts';
-import type { BarrierParticipant } from './meeting.ts';
-import { closeRuns, runsFrom } from './past.ts';
 import {
   confirmPin,
   deletePinRow,

@@ -1,10 +1,10 @@
 /** Volume reads. Data in memory is copied synchronously; the rest is fetched by cache block. */
 import type { EngineContext } from '../context.ts';
 import type { ExtentLookup, ExtentMap } from '../map/extent-map.ts';
-import { copyFromBlocks } from '../segments/line-memory.ts';
+import { copyFromBlocks } from '../segments/segment-buffer.ts';
 import type { Segment, SegmentTable } from '../segments/segments.ts';
 import { cacheBlockBytes, sectorBytes } from '../units.ts';
-import { BlockCache } from './line-cache.ts';
+import { BlockCache } from './block-cache.ts';
 
 interface Miss {
   readonly segment: Segment;

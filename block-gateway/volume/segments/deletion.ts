@@ -9,6 +9,7 @@
 
 import { isFailure } from '#common';
 import type { EngineContext } from '../context.ts';
+import { volumeIdBytes } from '../encoding.ts';
 import type { CheckpointRef, Manifest, Run, VolumeHead } from '../head/head.ts';
 import { missingVolume } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
@@ -18,7 +19,6 @@ import { checkpointPartBytesMax, decodeCheckpointPart } from '../map/checkpoint-
 import { deleteCheckpoint } from '../map/checkpointer.ts';
 import { dropState, newState } from '../map/manifest-loader.ts';
 import { listPins } from '../points/pin-rows.ts';
-import { volumeIdBytes } from '../words.ts';
 import { checkpointBlobId, segmentBlobId } from './blob-names.ts';
 import { readBlob } from './segment-source.ts';
 

@@ -1,7 +1,16 @@
 /** The segment format (docs/formats/volume-segment.md): a header, then checksummed blocks. */
 
-import type { SegmentCipher } from '../line-cipher.ts';
+import {
+  corruptFormat,
+  crc32c,
+  headerCrc,
+  readU64,
+  volumeIdBytes,
+  volumeIdText,
+  writeU64,
+} from '../encoding.ts';
 import { EntryList, entriesMax, entryBytes } from '../map/entries.ts';
+import type { SegmentCipher } from '../segment-cipher.ts';
 import {
   blockTrailerBytes,
   cacheBlockBytes,
@@ -11,17 +20,8 @@ import {
   segmentBytesMax,
   storedBlockBytes,
 } from '../units.ts';
-import {
-  corruptFormat,
-  crc32c,
-  headerCrc,
-  readU64,
-  volumeIdBytes,
-  volumeIdText,
-  writeU64,
-} from '../words.ts';
-import { memoryBytesFor } from './line-memory.ts';
-import { decompressBlock } from './packing.ts';
+import { decompressBlock } from './compression.ts';
+import { memoryBytesFor } from './segment-buffer.ts';
 import type { SegmentName } from './segments.ts';
 
 const magic = 0x47535650; // "PVSG"

@@ -8,13 +8,13 @@
 import type { ChunkRelease } from '#cluster';
 import { assert, Failure, isFailure, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
-import type { SharedLabel } from '../head/kept-record.ts';
-import type { SegmentCipher } from '../line-cipher.ts';
+import { volumeIdBytes } from '../encoding.ts';
+import type { SharedLabel } from '../head/shared-record.ts';
 import { WriteGroup } from '../log/write-group.ts';
-import { PendingSegment, type RecoveredSegment } from '../pending.ts';
+import { PendingSegment, type RecoveredSegment } from '../pending-segment.ts';
 import type { VolumeState } from '../reading/reader.ts';
+import type { SegmentCipher } from '../segment-cipher.ts';
 import { sectorBytes } from '../units.ts';
-import { volumeIdBytes } from '../words.ts';
 import { segmentBlobId } from './blob-names.ts';
 import type { BufferOwner } from './buffers.ts';
 import type { SegmentExtent } from './segment-format.ts';

@@ -1,9 +1,9 @@
 /** Reads the header or the whole data of a stored segment. */
 import type { Blobs } from '#cluster';
 import { giveBack, isFailure } from '#common';
-import type { SegmentCipher } from '../line-cipher.ts';
+import { corruptFormat } from '../encoding.ts';
+import type { SegmentCipher } from '../segment-cipher.ts';
 import { cacheBlockBytes, storedBlockBytes } from '../units.ts';
-import { corruptFormat } from '../words.ts';
 import { segmentBlobId } from './blob-names.ts';
 import {
   decodeBlock,

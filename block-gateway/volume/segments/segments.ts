@@ -1,6 +1,6 @@
 /** The segment table. Extents refer to a segment by its slot, an index into this table. */
 import { assert } from '#common';
-import type { SegmentCipher } from '../line-cipher.ts';
+import type { SegmentCipher } from '../segment-cipher.ts';
 import { sectorBytes } from '../units.ts';
 
 /** A segment's identity. */

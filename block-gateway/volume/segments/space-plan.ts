@@ -1,5 +1,5 @@
 /** What a checkpoint would free and store, and which segments are worth rewriting for it. Pure. */
-import type { PendingSegment } from '../pending.ts';
+import type { PendingSegment } from '../pending-segment.ts';
 import type { PinSet } from '../points/pin-set.ts';
 import { sectorBytes } from '../units.ts';
 import type { Segment } from './segments.ts';

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { Failure, WorkHealth } from '#common';
-import { EngineFixture, volumeId } from '../../testing/world.ts';
+import { EngineFixture, volumeId } from '../../testing/engine-fixture.ts';
 
 test('failed uploads are no longer reported once the volume is taken over', async () => {
   const log = pino({ level: 'silent' });

@@ -5,11 +5,11 @@
 import type { ChunkRelease } from '#cluster';
 import { assert, backoffMs, isFailure, reportFailure, reportSuccess, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
-import type { PendingSegment } from '../pending.ts';
+import type { PendingSegment } from '../pending-segment.ts';
 import { bytesOf } from '../units.ts';
 import { busyPressure } from './buffers.ts';
-import { viewsOf } from './line-memory.ts';
-import { compressBlocks } from './packing.ts';
+import { compressBlocks } from './compression.ts';
+import { viewsOf } from './segment-buffer.ts';
 import {
   blockEndsOf,
   encodeBlocks,

@@ -1,15 +1,5 @@
 /** The backup format (docs/formats/volume-backup.md): objects of ranges, and a manifest. */
 
-import { Fields, headFailure, parseObject } from '../../volume/fields.ts';
-import { decodeEncryption, type HeadEncryption } from '../../volume/head/head.ts';
-import type { SegmentCipher } from '../../volume/line-cipher.ts';
-import { EntryList, entriesMax, entryBytes } from '../../volume/map/entries.ts';
-import {
-  decodeBlock,
-  encodeBlocks,
-  splitIntoBlocks,
-} from '../../volume/segments/segment-format.ts';
-import { blockTrailerBytes, cacheBlockBytes, sectorBytes } from '../../volume/units.ts';
 import {
   corruptFormat,
   headerCrc,
@@ -17,7 +7,17 @@ import {
   volumeIdBytes,
   volumeIdText,
   writeU64,
-} from '../../volume/words.ts';
+} from '../../volume/encoding.ts';
+import { Fields, headFailure, parseObject } from '../../volume/fields.ts';
+import { decodeEncryption, type HeadEncryption } from '../../volume/head/head.ts';
+import { EntryList, entriesMax, entryBytes } from '../../volume/map/entries.ts';
+import type { SegmentCipher } from '../../volume/segment-cipher.ts';
+import {
+  decodeBlock,
+  encodeBlocks,
+  splitIntoBlocks,
+} from '../../volume/segments/segment-format.ts';
+import { blockTrailerBytes, cacheBlockBytes, sectorBytes } from '../../volume/units.ts';
 import type { BackupRecord } from './backup-types.ts';
 
 const magic = 0x4b425650; // "PVBK"

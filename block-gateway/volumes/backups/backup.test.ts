@@ -9,9 +9,9 @@ import {
   VirtualClock,
 } from '#common';
 import { casesOf } from '#common/testing/cases';
+import { smallSettings } from '../../testing/engine-fixture.ts';
 import { MemoryBackups } from '../../testing/memory-backups.ts';
 import { MemoryStore } from '../../testing/memory-store.ts';
-import { smallSettings } from '../../testing/world.ts';
 import { createVolumes, type VolumesOfGateway } from '../volumes.ts';
 import type { BackupRecord } from './backup-types.ts';
 

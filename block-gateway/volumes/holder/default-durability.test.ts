@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { NbdOrigin } from '../../nbd/exports.ts';
 import type { BlockGatewaySettings } from '../../settings.ts';
+import { smallSettings } from '../../testing/engine-fixture.ts';
 import { Gateways } from '../../testing/gateways.ts';
-import { smallSettings } from '../../testing/world.ts';
 import { volumeExports } from '../nbd-exports.ts';
 import type { CreateVolume } from '../service.ts';
 

@@ -1,9 +1,9 @@
 /** The router of a gateway without peers. Everything runs locally (see `../elsewhere.ts`). */
 import type { EngineContext } from '../../volume/context.ts';
-import { LocalBarrier } from '../../volume/points/meeting.ts';
+import { LocalBarrier } from '../../volume/points/group-barrier.ts';
 import type { ContentHeads } from '../contents/content-heads.ts';
 import { currentContent } from '../contents/content-row.ts';
-import { waitForHolderClose } from '../elsewhere.ts';
+import { waitForHolderClose } from '../open-elsewhere.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import type { HolderCalls } from './holder-calls.ts';
 import type { NbdWriter, Router } from './router.ts';

@@ -30,7 +30,7 @@ export function backupCommand(): Command {
         import('#common'),
         import('#membership/folder/cluster-file'),
         import('../../backup/contents.ts'),
-        import('../../backup/places.ts'),
+        import('../../backup/backup-location.ts'),
         import('../../backup/encrypted-stream.ts'),
       ]);
       const cluster = findCluster(folder);
@@ -69,7 +69,7 @@ export function restoreCommand(): Command {
       const [{ unpackInto }, { openBackupLocation }, { decrypt }, { replaceDataFolder }] =
         await Promise.all([
           import('../../backup/contents.ts'),
-          import('../../backup/places.ts'),
+          import('../../backup/backup-location.ts'),
           import('../../backup/encrypted-stream.ts'),
           import('../../backup/replace.ts'),
         ]);

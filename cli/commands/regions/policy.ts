@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { printable } from '#common/documents/printable';
 import { commandName } from '#common/system/environment';
-import type { BucketRegionsStatus, ConflictPage } from '#replicator/regions/bucket-lines';
+import type { BucketRegionsStatus, ConflictPage } from '#replicator/regions/bucket-status';
 import { call } from '#server/operator/client';
 import {
   type DataOptions,

@@ -6,7 +6,7 @@ import type {
   JoinedRegionStatus,
   RegionJoined,
   RegionReplicationStatus,
-} from '#replicator/regions/region-lines';
+} from '#replicator/regions/region-status';
 import { renderTable } from '../table.ts';
 
 const noRegions = `This cloud has not joined any region. Begin with: ${commandName} region invite`;

@@ -1,7 +1,7 @@
 /** Prints a volume as text or JSON. */
 
 import { renderBytes } from '#common/amounts';
-import type { VolumeSummary } from '#server/operator/answers';
+import type { VolumeSummary } from '#server/operator/call-results';
 import { print } from '../options.ts';
 
 export function printVolume(volume: VolumeSummary, json: boolean | undefined): void {

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { BackupRecord } from '#block-gateway/backups';
 import { renderBytes } from '#common/amounts';
-import type { AttachmentSummary, SnapshotSummary } from '#server/operator/answers';
+import type { AttachmentSummary, SnapshotSummary } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {

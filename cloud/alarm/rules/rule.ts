@@ -3,7 +3,7 @@ import Type, { type Static, type TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import { closedObject } from '#cloud/api';
 import { invalid, notImplemented } from '../failures.ts';
-import type { MetricSelector } from './question.ts';
+import type { MetricSelector } from './measure-query.ts';
 
 const operators = ['lt', 'le', 'eq', 'ne', 'ge', 'gt'] as const;
 export type Operator = (typeof operators)[number];

@@ -2,7 +2,7 @@
 
 import { insertRows } from '#cloud/state';
 import type { AlarmCore, Tx } from '../core.ts';
-import type { AlarmState, StateTransition } from '../rules/judge.ts';
+import type { AlarmState, StateTransition } from '../rules/evaluate.ts';
 import type { AlarmRow } from '../tables.ts';
 import { actionWorkflowName } from './act.ts';
 

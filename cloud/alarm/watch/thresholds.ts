@@ -8,8 +8,8 @@ import {
   insufficientData,
   type ThresholdResult,
   thresholdTransition,
-} from '../rules/judge.ts';
-import { evaluationWindow, nextEvaluationUs } from '../rules/question.ts';
+} from '../rules/evaluate.ts';
+import { evaluationWindow, nextEvaluationUs } from '../rules/measure-query.ts';
 import {
   type CompositeRule,
   metricSelectorOf,

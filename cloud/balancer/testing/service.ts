@@ -10,7 +10,7 @@ import {
   parseTestToken,
   type ServiceResponse,
 } from '../../api/testing/service-cloud.ts';
-import { alice, type TestNetwork } from '../../network/testing/world.ts';
+import { alice, type TestNetwork } from '../../network/testing/test-network.ts';
 import { memoryCopies, memoryKeys } from '../../secret/testing/cloud.ts';
 import { balancerMigrations } from '../migrations.ts';
 import { createBalancers } from '../service.ts';

@@ -1,8 +1,8 @@
 /** Renders an invoice as PDF. Import it lazily: its dependencies are large. */
 import PdfDocument from 'pdfkit';
-import { boldFont, type FontFace, fallbackFontsFor, regularFont } from './faces.ts';
-import { textRunsOf } from './pieces.ts';
+import { boldFont, type FontFace, fallbackFontsFor, regularFont } from './fonts.ts';
 import { columns, type InvoiceSheet } from './sheet.ts';
+import { textRunsOf } from './text-runs.ts';
 
 type Document = InstanceType<typeof PdfDocument>;
 

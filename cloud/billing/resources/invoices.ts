@@ -13,7 +13,6 @@ import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
 import { settlementOf, type Terms, unitsOf } from '../invoices/content.ts';
 import { csvOf } from '../invoices/csv.ts';
-import { renderPdfInThread } from '../invoices/drawn.ts';
 import {
   type ComputedInvoice,
   computeInvoice,
@@ -24,6 +23,7 @@ import {
   verify,
 } from '../invoices/issue.ts';
 import { pageOf } from '../invoices/page.ts';
+import { renderPdfInThread } from '../invoices/render-in-thread.ts';
 import { sheetOf } from '../invoices/sheet.ts';
 import { decimalText } from '../money/exact.ts';
 import type { InvoiceRow } from '../tables.ts';

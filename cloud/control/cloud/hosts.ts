@@ -9,7 +9,7 @@ import {
   routesFor,
 } from '#cloud/api';
 import { Failure } from '#common';
-import { callAsUser, type Json } from '../neighbours.ts';
+import { callAsUser, type Json } from '../service-calls.ts';
 import { forwardOperatorCall, type OperatorCall, withOperatorErrors } from './operator-calls.ts';
 
 const route = routesFor<Caller>();

@@ -19,7 +19,7 @@ import { secretOf } from '../rules/s3-keys.ts';
 import { findUsableTrust } from '../rules/trusts.ts';
 import type { UserRow } from '../tables.ts';
 import type { FederatedClaims, TokenScope } from '../tokens/claims.ts';
-import { isActingForUser } from '../tokens/lent-tokens.ts';
+import { isActingForUser } from '../tokens/delegation-tokens.ts';
 import type { TokenInfo } from '../tokens/signed-tokens.ts';
 import type { Tokens } from '../tokens/tokens.ts';
 import { PasswordAuthenticator } from './passwords.ts';

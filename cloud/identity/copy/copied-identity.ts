@@ -1,10 +1,10 @@
 /** The identity copy in memory, and the authorization rules over it. */
 import type { KeyObject } from 'node:crypto';
 import type { Clock } from '#common';
+import type { AtRestCipher } from '../at-rest-cipher.ts';
 import { type Fact, type FactEntry, type FactKind, type Facts, findFact } from '../facts/facts.ts';
 import { type Resolver, resolveContext } from '../rules/context.ts';
 import { findS3Access, type S3Access } from '../rules/s3-keys.ts';
-import type { AtRestCipher } from '../sealing.ts';
 import { keyIdOf, publicKeyOf, verifyToken } from '../tokens/claims.ts';
 import { Revocations } from '../tokens/revocations.ts';
 import { SignedTokens } from '../tokens/signed-tokens.ts';

@@ -4,7 +4,7 @@
  * Invariant: `current` is defined only if memory matched the file within the last `leaseMs`.
  */
 import { type Clock, type Disk, type DiskFile, Failure, isFailure, type Random } from '#common';
-import { AtRestCipher, readEncryptionKey } from '../sealing.ts';
+import { AtRestCipher, readEncryptionKey } from '../at-rest-cipher.ts';
 import { CopiedIdentity } from './copied-identity.ts';
 import {
   type CopyHeader,

@@ -1,6 +1,6 @@
 /** Reads and writes the rows of all replicated tables alike, within one transaction. */
 import type { Kysely } from 'kysely';
-import type { AtRestCipher } from '../sealing.ts';
+import type { AtRestCipher } from '../at-rest-cipher.ts';
 import type { Db } from '../tables.ts';
 import type { RowAddress } from './journal.ts';
 import {

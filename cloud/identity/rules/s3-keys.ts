@@ -1,7 +1,7 @@
 /** Decrypts stored credentials, and resolves S3 access keys. */
 import { createHash } from 'node:crypto';
+import type { AtRestCipher } from '../at-rest-cipher.ts';
 import { type Fact, type Facts, findFact } from '../facts/facts.ts';
-import type { AtRestCipher } from '../sealing.ts';
 import type { Context, Resolver } from './context.ts';
 
 export interface KeyPair {

@@ -16,11 +16,11 @@ import {
 } from '#common';
 import { type EngineName, postgresServer } from '../../state/testing/engines.ts';
 import { ensureMigratedFile } from '../../state/testing/migrated-file.ts';
+import { ensureEncryptionKey } from '../at-rest-cipher.ts';
 import { type AdminCredentials, ensureAdminCredentials } from '../bootstrap.ts';
 import type { CoreOptions } from '../core.ts';
 import { createIdentity, type Identity } from '../identity.ts';
 import { identityMigrations } from '../migrations/index.ts';
-import { ensureEncryptionKey } from '../sealing.ts';
 import { type IdentitySettings, identitySettings } from '../settings.ts';
 
 export interface TestCloud {

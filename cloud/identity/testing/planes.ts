@@ -11,8 +11,8 @@ import {
   systemRandom,
 } from '#common';
 import { type EngineName, TestDatabase } from '../../state/testing/engines.ts';
+import { ensureEncryptionKey } from '../at-rest-cipher.ts';
 import { IdentityFollower, type IdentitySource } from '../follower.ts';
-import { ensureEncryptionKey } from '../sealing.ts';
 import { startTestCloud, type TestCloud } from './cloud.ts';
 import { shiftedClock } from './shifted-clock.ts';
 

@@ -1,7 +1,7 @@
 /** Random changes through the identity API, and the resulting tokens and keys. */
 import { type Clock, isoMicros, type Random, systemRandom } from '#common';
+import { AtRestCipher } from '../at-rest-cipher.ts';
 import { credentialIdOf } from '../rules/s3-keys.ts';
-import { AtRestCipher } from '../sealing.ts';
 import type { IdentityTables } from '../tables.ts';
 import { Keyring } from '../tokens/keyring.ts';
 import { type Answer, adminToken, call, textAt } from './client.ts';

@@ -1,11 +1,11 @@
 /** Identity services that are joined as regions in one process, over links that a test can cut. */
 import { Failure, systemRandom } from '#common';
 import type { EngineName } from '../../state/testing/engines.ts';
+import { AtRestCipher } from '../at-rest-cipher.ts';
 import type { IdentityPeer, RegionLink } from '../regions/region-link.ts';
 import { type Row, rowsByAddress } from '../regions/replicated-tables.ts';
 import type { IdentityReplication } from '../regions/replication.ts';
 import { RowStore } from '../regions/row-store.ts';
-import { AtRestCipher } from '../sealing.ts';
 import type { FormerName, IdentityTables } from '../tables.ts';
 import { Planes } from './planes.ts';
 

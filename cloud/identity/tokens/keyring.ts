@@ -5,7 +5,7 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import type { Kysely, Transaction } from 'kysely';
 import { type Clock, Failure, type Random } from '#common';
-import type { AtRestCipher } from '../sealing.ts';
+import type { AtRestCipher } from '../at-rest-cipher.ts';
 import type { IdentityTables, TokenKeyRow } from '../tables.ts';
 import { encodeToken, publicKeyOf, type TokenClaims, verifyToken } from './claims.ts';
 

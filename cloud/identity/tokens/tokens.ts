@@ -3,7 +3,7 @@
 import type { Contexts } from '../contexts.ts';
 import type { IdentityCore } from '../core.ts';
 import type { FederatedClaims, TokenClaims, TokenScope } from './claims.ts';
-import { DelegationTokens } from './lent-tokens.ts';
+import { DelegationTokens } from './delegation-tokens.ts';
 import { infoOf, SignedTokens, type TokenInfo } from './signed-tokens.ts';
 
 export interface IssueRequest {

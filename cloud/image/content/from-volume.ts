@@ -14,7 +14,7 @@ import { quotaLeft } from '../images/quotas.ts';
 import { findImage } from '../images/records.ts';
 import { storeOrDeduplicate } from './contents.ts';
 import type { ImageHashes } from './digests.ts';
-import { ingestImageData } from './intake.ts';
+import { ingestImageData } from './ingest.ts';
 import type { VolumeContent } from './interfaces.ts';
 import { type Converter, qemuFormats } from './qemu-img.ts';
 import {

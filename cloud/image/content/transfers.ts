@@ -17,7 +17,7 @@ import type { ImageRow, TransferRow } from '../tables.ts';
 import { requestImageVolume } from '../tasks/volume-operation.ts';
 import { recordImageUsage } from '../usage.ts';
 import { insertFilling, releaseContent, storeOrDeduplicate } from './contents.ts';
-import { type IngestedContent, ingestImageData } from './intake.ts';
+import { type IngestedContent, ingestImageData } from './ingest.ts';
 
 export interface Transfer {
   readonly imageId: string;

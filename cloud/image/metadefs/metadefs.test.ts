@@ -6,7 +6,7 @@ import {
   newImageTestStorage,
   removeImageTestStorage,
   startImageTestService,
-} from '../testing/world.ts';
+} from '../testing/test-service.ts';
 
 const admin = 'alpha/admin,member,reader/ann';
 const bob = 'beta/member,reader/bob';

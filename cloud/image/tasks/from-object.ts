@@ -7,7 +7,7 @@ import {
   type IngestOptions,
   ingestImageData,
   inspectStoredData,
-} from '../content/intake.ts';
+} from '../content/ingest.ts';
 import type { UserObjects } from '../content/interfaces.ts';
 import {
   activate,

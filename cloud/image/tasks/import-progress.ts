@@ -1,5 +1,5 @@
 /** The parts that all import methods share. */
-import type { DeclaredFormats } from '../content/intake.ts';
+import type { DeclaredFormats } from '../content/ingest.ts';
 import type { ImageCore, Tx } from '../core.ts';
 import type { ImageRecord } from '../images/records.ts';
 

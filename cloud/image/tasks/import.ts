@@ -12,7 +12,7 @@ import { Failure, isFailure } from '#common';
 import { isRegistryUri, pull } from '../containers/registry.ts';
 import { openContent, releaseContent } from '../content/contents.ts';
 import { decompressed, startsWithGzip } from '../content/decompress.ts';
-import { checkDeclared, ingestImageData } from '../content/intake.ts';
+import { checkDeclared, ingestImageData } from '../content/ingest.ts';
 import {
   activate,
   attachContent,

@@ -2,7 +2,7 @@
 
 import type { Readable } from 'node:stream';
 import { request } from '#common/testing/http';
-import type { ImageTestService } from './world.ts';
+import type { ImageTestService } from './test-service.ts';
 
 export interface ImageApiResponse {
   readonly status: number;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type Clock, systemClock } from '#common';
-import { purgeNextGroup } from '../forget.ts';
+import { purgeNextGroup } from '../purge.ts';
 import { type MeteringCloud, projects, startMeteringCloud } from '../testing/cloud.ts';
 import type { Monitor, Sample } from './monitor.ts';
 import { Recorder } from './recorder.ts';

@@ -2,7 +2,7 @@ import protobuf from 'protobufjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { packSnappy } from '#common';
 import { fetch } from '#common/testing/http';
-import { purgeNextGroup } from '../forget.ts';
+import { purgeNextGroup } from '../purge.ts';
 import { type MeteringCloud, startMeteringCloud } from '../testing/cloud.ts';
 
 const now = Math.floor(Date.now() / 1_000);

@@ -6,8 +6,8 @@ import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import type { Network, Port, Subnet } from '../model/documents.ts';
 import { mayUse } from '../model/sharing.ts';
-import { insertPort } from '../resources/ports/making.ts';
-import { removePort } from '../resources/ports/removing.ts';
+import { insertPort } from '../resources/ports/insert-port.ts';
+import { removePort } from '../resources/ports/remove-port.ts';
 import type { Tenant, Vip, VipRequest } from './interface.ts';
 import { containsIp, interfaceOwner, isProbePort, probeOwner } from './topology.ts';
 

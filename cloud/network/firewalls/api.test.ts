@@ -1,7 +1,14 @@
 /** The APIs of firewalls and taps without a backend. test/functions has the traffic. */
 import { sql } from 'kysely';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { admin, alice, bob, carol, openTestNetwork, type TestNetwork } from '../testing/world.ts';
+import {
+  admin,
+  alice,
+  bob,
+  carol,
+  openTestNetwork,
+  type TestNetwork,
+} from '../testing/test-network.ts';
 
 let world: TestNetwork;
 beforeAll(async () => {

@@ -6,7 +6,7 @@ import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import { mutable } from '../model/attributes.ts';
 import { insertCounted } from '../model/counted.ts';
-import { enforceChange } from '../model/policing.ts';
+import { enforceChange } from '../model/enforcement.ts';
 import { flag, listOf, uuid } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
 import { emitChange, getInPath } from '../model/routes.ts';

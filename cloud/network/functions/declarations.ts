@@ -3,8 +3,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { type AnyTransaction, tablesOf } from '#cloud/state';
 import type { NetworkCore, Tx } from '../core.ts';
 import type { NetworkTables } from '../migrations.ts';
-import { insertPort } from '../resources/ports/making.ts';
-import { removePort } from '../resources/ports/removing.ts';
+import { insertPort } from '../resources/ports/insert-port.ts';
+import { removePort } from '../resources/ports/remove-port.ts';
 import type {
   FunctionDeclaration,
   FunctionHooks,

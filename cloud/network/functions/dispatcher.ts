@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '#common';
 import type { NetworkCore } from '../core.ts';
-import type { ManagedHost } from '../host/host-end.ts';
+import type { ManagedHost } from '../host/managed-host.ts';
 import type { Model } from '../ovn/model.ts';
 import type { Chassis } from '../ovn/render.ts';
 import { type PlannedInstance, planInstance } from './assignments.ts';

@@ -21,7 +21,7 @@ import {
 import { probeColumns, VipWatch } from '../balancing/vip-watch.ts';
 import type { NetworkCore } from '../core.ts';
 import { Dispatcher } from '../functions/dispatcher.ts';
-import { identifyGuest, metadataNetworksOf } from '../metadata-askers.ts';
+import { identifyGuest, metadataNetworksOf } from '../metadata-guests.ts';
 import { hasPortOrRouter } from '../model/store.ts';
 import { agentsOf, removeChassis } from '../ovn/chassis.ts';
 import { monitoredColumns } from '../ovn/desired.ts';
@@ -31,24 +31,24 @@ import { OvsdbClient } from '../ovsdb/client.ts';
 import { mapOf } from '../ovsdb/values.ts';
 import { OvnCentral } from './central.ts';
 import { expectedDatapath } from './datapath.ts';
-import { externalAddressesOf, type TrafficCount } from './flows/outside.ts';
+import { externalAddressesOf, type TrafficCount } from './flows/external-traffic.ts';
 import { guardedMacs } from './flows/router-guard.ts';
 import { HostAddressWatch } from './host-address-watch.ts';
+import type { HostNetwork, HostNetworkStatus } from './host-network.ts';
 import {
   type HostProblem,
   LocalHost,
   type LocalHostParts,
   type ManagedHost,
   problemsOf,
-} from './host-end.ts';
-import type { HostNetwork, HostNetworkStatus } from './host-network.ts';
+} from './managed-host.ts';
 import { MemberCentral, type MemberCentralParts } from './members/member-central.ts';
 import type { MetadataHandler } from './metadata.ts';
 import { overlaysOf } from './overlays.ts';
+import type { PortStatusWatch } from './port-status-watch.ts';
 import { RemoteHost } from './remote-host.ts';
 import { Supervision } from './supervision.ts';
 import type { Uplink } from './switch.ts';
-import type { PortStatusWatch } from './up-watch.ts';
 
 export type HostPlan = Omit<LocalHostParts, 'central' | 'clock' | 'log' | 'handler' | 'whoIs'>;
 

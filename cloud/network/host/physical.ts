@@ -4,8 +4,8 @@
  * on the wire. Otherwise physical switches would see one MAC on several ports.
  */
 import { createHash } from 'node:crypto';
+import { type BridgeVeth, ensureBridgeVeth } from './bridge-veths.ts';
 import type { HostSwitch } from './switch.ts';
-import { type BridgeVeth, ensureBridgeVeth } from './wires.ts';
 
 export interface PhysicalNetwork {
   /** For example `physnet1`. */

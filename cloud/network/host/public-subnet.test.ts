@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Failure, systemNet } from '#common';
 import { until } from '#common/testing/until';
 import { Lab } from '../testing/lab.ts';
-import { admin, openTestNetwork, type TestNetwork } from '../testing/world.ts';
+import { admin, openTestNetwork, type TestNetwork } from '../testing/test-network.ts';
 import { deviceNames } from './names.ts';
 
 const lab = new Lab(`w${process.pid.toString(36)}`);

@@ -2,9 +2,8 @@
 
 import { messageOf } from '#common';
 import type { RpcClient } from '#wire';
-import type { TrafficCount } from './flows/outside.ts';
+import type { TrafficCount } from './flows/external-traffic.ts';
 import { type FunctionHost, Reports } from './functions/messages.ts';
-import type { DesiredHostState, ManagedHost } from './host-end.ts';
 import type { HostNetwork, PluggedDevice, PluggedPort } from './host-network.ts';
 import {
   PluggedPorts,
@@ -13,6 +12,7 @@ import {
   StartedDaemonsShape,
   TrafficCountsShape,
 } from './host-shapes.ts';
+import type { DesiredHostState, ManagedHost } from './managed-host.ts';
 
 export interface RemoteHostParts {
   readonly hostname: string;

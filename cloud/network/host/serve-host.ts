@@ -2,9 +2,8 @@
 
 import { type Clock, type Logger, messageOf } from '#common';
 import type { CallHandler } from '#wire';
-import { noExternalAddresses } from './flows/outside.ts';
+import { noExternalAddresses } from './flows/external-traffic.ts';
 import { InstanceRoster } from './functions/messages.ts';
-import { type DesiredHostState, LocalHost, type LocalHostParts } from './host-end.ts';
 import {
   DesiredHostStateShape,
   type MetadataRequest,
@@ -12,6 +11,7 @@ import {
   PortIdShape,
   readCall,
 } from './host-shapes.ts';
+import { type DesiredHostState, LocalHost, type LocalHostParts } from './managed-host.ts';
 import type { MetadataHandler } from './metadata.ts';
 import { Supervision } from './supervision.ts';
 

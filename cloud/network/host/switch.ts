@@ -2,6 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, Failure } from '#common';
+import { addNic, deleteBridgeVeths, ensureBridgeVeth } from './bridge-veths.ts';
 import { ensureAll } from './central.ts';
 import { ensureNamespace, hasDevice, run, succeeds } from './commands.ts';
 import { OvsDaemon } from './daemon.ts';
@@ -9,11 +10,10 @@ import { prepareDatabase } from './databases.ts';
 import { chooseDatapath, type Datapath, datapath } from './datapath.ts';
 import { allowBridged } from './firewall/forwarding.ts';
 import { type GuestPorts, InputFilter } from './firewall/input-filter.ts';
-import type { MemberMeshOptions } from './members/member-links.ts';
+import type { MemberMeshOptions } from './members/member-meshes.ts';
 import { type DeviceNames, deviceNames } from './names.ts';
 import { ensurePhysical, type PhysicalNetwork, physicalBridges, physicalMacs } from './physical.ts';
 import { removePortBridges } from './ports/port-bridges.ts';
-import { addNic, deleteBridgeVeths, ensureBridgeVeth } from './wires.ts';
 
 export interface SwitchOptions {
   readonly folder: string;

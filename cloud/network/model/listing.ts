@@ -10,7 +10,7 @@ import type { Actor, Request } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
 import { badRequest } from '../failures.ts';
 import type { Kind, Kinds } from './documents.ts';
-import { readable, targetsOf } from './policing.ts';
+import { readable, targetsOf } from './enforcement.ts';
 import type { Resource, View } from './resource.ts';
 import { sharedWith } from './sharing.ts';
 import { documentOf, select, type Where } from './store.ts';

@@ -7,9 +7,9 @@ import type { NetworkCore } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import { type Input, readBody } from './attributes.ts';
 import type { Kind, Kinds } from './documents.ts';
+import { enforce, enforceChange, getVisible, readable, targetsOf } from './enforcement.ts';
 import { listResources, withFields } from './listing.ts';
 import { notFound } from './not-found.ts';
-import { enforce, enforceChange, getVisible, readable, targetsOf } from './policing.ts';
 import type { Resource, View } from './resource.ts';
 import type { Db, Tx } from './store.ts';
 

@@ -9,7 +9,7 @@ import {
   wireOf,
 } from '../ovsdb/values.ts';
 import { type Desired, type DesiredRow, keyName, managedColumns } from './desired.ts';
-import { reachableRows } from './living-rows.ts';
+import { reachableRows } from './reachable-rows.ts';
 
 export interface Replica {
   rows(table: string): ReadonlyMap<string, Row>;

@@ -5,7 +5,7 @@ import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import { type Input, mutable, readOnly, required } from '../model/attributes.ts';
 import type { Flavor, ServiceProfile } from '../model/documents.ts';
-import { getVisible } from '../model/policing.ts';
+import { getVisible } from '../model/enforcement.ts';
 import { flag, name, oneOf, text } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
 import { AnyBody, param } from '../model/routes.ts';

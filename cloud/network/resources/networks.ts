@@ -29,7 +29,7 @@ import { sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { ensureDefaultGroup } from './default-group.ts';
 import { removeFloating } from './floating-ips.ts';
-import { removePort } from './ports/removing.ts';
+import { removePort } from './ports/remove-port.ts';
 import { checkQos, checkQosChange } from './qos-choice.ts';
 import { shareWith, unshare } from './rbac-grants.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { alice, bob, openTestNetwork, type TestNetwork } from '../testing/world.ts';
+import { alice, bob, openTestNetwork, type TestNetwork } from '../testing/test-network.ts';
 
 let world: TestNetwork;
 beforeAll(async () => {

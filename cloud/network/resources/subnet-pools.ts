@@ -13,8 +13,8 @@ import {
   standardFields,
 } from '../model/attributes.ts';
 import type { AddressScope, SubnetPool } from '../model/documents.ts';
+import { enforce } from '../model/enforcement.ts';
 import { notFound } from '../model/not-found.ts';
-import { enforce } from '../model/policing.ts';
 import {
   cidr,
   flag,

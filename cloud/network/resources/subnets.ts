@@ -36,7 +36,7 @@ import {
 import type { Resource, TargetOf, View, WriteContext } from '../model/resource.ts';
 import { mayUse, sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
-import { removePort } from './ports/removing.ts';
+import { removePort } from './ports/remove-port.ts';
 import { ensureServicePort } from './ports/service-port.ts';
 
 const modes = orNull(oneOf(['dhcpv6-stateful', 'dhcpv6-stateless', 'slaac']));

@@ -15,8 +15,8 @@ import {
   standardFields,
 } from '../model/attributes.ts';
 import type { Port, SubPort, Trunk } from '../model/documents.ts';
+import { enforce } from '../model/enforcement.ts';
 import { notFound } from '../model/not-found.ts';
-import { enforce } from '../model/policing.ts';
 import { flag, integerIn, listOf, name, oneOf, record, toNumber, uuid } from '../model/readers.ts';
 import type { Resource } from '../model/resource.ts';
 import { AnyBody, getInPath } from '../model/routes.ts';

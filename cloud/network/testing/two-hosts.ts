@@ -4,7 +4,7 @@ import { systemNet } from '#common';
 import type { ConnectOptions, HostPlan, ServerPort } from '../index.ts';
 import type { NetworkSettings } from '../settings.ts';
 import { type Guest, Lab, sh } from './lab.ts';
-import { type Json, openTestNetwork, type TestNetwork } from './world.ts';
+import { type Json, openTestNetwork, type TestNetwork } from './test-network.ts';
 
 export interface PluggedGuest {
   readonly port: ServerPort;

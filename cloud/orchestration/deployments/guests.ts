@@ -1,7 +1,7 @@
 /** A server's deployments at the metadata address, in the format of OpenStack's agents. */
 import type { StackCore } from '../core.ts';
-import { configView } from '../stack-resources/configs.ts';
-import { openResource, type ResourceRecord } from '../stack-resources/state.ts';
+import { configView } from '../resource-runtime/configs.ts';
+import { openResource, type ResourceRecord } from '../resource-runtime/state.ts';
 import { at, isMap, type ValueMap } from '../template/value.ts';
 import { collectConfig, metadataAddress } from './address.ts';
 import { withSignalUrl } from './inputs.ts';

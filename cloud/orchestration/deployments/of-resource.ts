@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { deleteRows, insertRows } from '#cloud/state';
 import type { StackCore } from '../core.ts';
-import { configRow } from '../stack-resources/configs.ts';
+import { configRow } from '../resource-runtime/configs.ts';
 import type { DeploymentRow } from '../tables.ts';
 import type { Deployments } from '../types/type.ts';
 import { deriveConfig, noSignal } from './inputs.ts';

@@ -1,6 +1,6 @@
 /** Records a guest's signal for a deployment: its outputs and its status. */
 import type { StackCore, Tx } from '../core.ts';
-import { findConfig, openConfig } from '../stack-resources/configs.ts';
+import { findConfig, openConfig } from '../resource-runtime/configs.ts';
 import type { DeploymentRow } from '../tables.ts';
 import { at, isMap, mapsIn, textOf, type Value } from '../template/value.ts';
 import { encryptDeployment, openDeployment } from './rows.ts';

@@ -6,9 +6,9 @@
  * another takes a further round.
  */
 import { isFailure } from '#common';
-import { lookupValues, namesIn } from '../stack-resources/lookups.ts';
-import { knownPropertiesOf, validateProperties } from '../stack-resources/properties.ts';
-import { typeOf } from '../stack-resources/types.ts';
+import { lookupValues, namesIn } from '../resource-runtime/lookups.ts';
+import { knownPropertiesOf, validateProperties } from '../resource-runtime/properties.ts';
+import { typeOf } from '../resource-runtime/types.ts';
 import {
   evaluateIn,
   type Inputs,

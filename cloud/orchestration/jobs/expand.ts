@@ -1,14 +1,14 @@
 /** Expands nested stacks as far as they are known, to count and preview resources. Pure. */
 import { isFailure } from '#common';
 import { dependentsOf } from '../plan/order.ts';
-import { type KnownProperties, knownPropertiesOf } from '../stack-resources/properties.ts';
-import { typeOf } from '../stack-resources/types.ts';
+import { type KnownProperties, knownPropertiesOf } from '../resource-runtime/properties.ts';
+import { typeOf } from '../resource-runtime/types.ts';
 import {
   type Content,
   definitionOf,
   nestedContent,
   type StackIdentity,
-} from '../stacks/content.ts';
+} from '../stack-model/content.ts';
 import {
   type ResourceDefinition,
   type ResourceScope,

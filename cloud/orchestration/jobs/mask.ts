@@ -1,5 +1,5 @@
 /** Jobs that find the values of hidden parameters, and mask secrets. */
-import type { Content } from '../stacks/content.ts';
+import type { Content } from '../stack-model/content.ts';
 import { type Masking, maskerOf, textsIn } from '../template/mask.ts';
 import { spendOn, spendScan } from '../template/meter.ts';
 import { converted, type Parameter } from '../template/parameters.ts';

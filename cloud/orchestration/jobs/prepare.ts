@@ -1,15 +1,15 @@
 /** The job that builds and validates a stack's content and definition from a request. */
-import { adoptedFrom, refuseUnadoptable } from '../stacks/adopt.ts';
-import { type Content, definitionOf, type StackIdentity } from '../stacks/content.ts';
-import type { StackRequest } from '../stacks/request.ts';
+import { adoptedFrom, refuseUnadoptable } from '../stack-model/adopt.ts';
+import { type Content, definitionOf, type StackIdentity } from '../stack-model/content.ts';
+import type { StackRequest } from '../stack-model/request.ts';
 import { parseJson } from '../template/json.ts';
 import { spendOn } from '../template/meter.ts';
 import { isMap, type Value } from '../template/value.ts';
 import { type ParsedStack, parsedStackOf } from './define.ts';
-import { type NamedProperty, validateDefinition } from './examine.ts';
 import { type Expansion, type ExpansionLimits, expand } from './expand.ts';
 import type { Job } from './job.ts';
 import { contentFrom, patchedContent, withStoredFiles } from './request-content.ts';
+import { type NamedProperty, validateDefinition } from './validate-definition.ts';
 
 /** `patch` keeps whatever the request omits. `plan` is a patch from local files. */
 export type Intent =

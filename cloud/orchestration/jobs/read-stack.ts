@@ -1,9 +1,9 @@
 /** Runs the jobs that read stacks from requests and from the database. */
 import type { StackCore } from '../core.ts';
-import { resourcesAllowed } from '../stack-resources/tree-size.ts';
-import { cacheInterfaces, uncachedTypes } from '../stack-resources/types.ts';
-import type { Content, StackIdentity } from '../stacks/content.ts';
-import type { StackRequest } from '../stacks/request.ts';
+import { resourcesAllowed } from '../resource-runtime/tree-size.ts';
+import { cacheInterfaces, uncachedTypes } from '../resource-runtime/types.ts';
+import type { Content, StackIdentity } from '../stack-model/content.ts';
+import type { StackRequest } from '../stack-model/request.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import { isLimit, pathWithoutLine, withErrorLine } from '../template/problem.ts';
 import { compute, type JobOwner } from './compute.ts';

@@ -1,10 +1,10 @@
 /** Builds a stack's template, files and environment from a request. */
 
 import { isFailure, suggest } from '#common';
-import { checkTemplates, isSameDocument, isTemplateText } from '../stacks/check-content.ts';
-import type { Content } from '../stacks/content.ts';
-import type { StackRequest } from '../stacks/request.ts';
-import { visitTemplates } from '../stacks/templates-within.ts';
+import { checkTemplates, isSameDocument, isTemplateText } from '../stack-model/check-content.ts';
+import type { Content } from '../stack-model/content.ts';
+import { visitTemplates } from '../stack-model/nested-templates.ts';
+import type { StackRequest } from '../stack-model/request.ts';
 import { checkEnvironment } from '../template/checks/check-environment.ts';
 import { misspelling } from '../template/checks/misspelling.ts';
 import { type Edition, editionOf, newestEdition } from '../template/edition.ts';

@@ -1,8 +1,8 @@
 /** The jobs of `template validate` and `resource type list`. */
 
-import { typeOf } from '../stack-resources/types.ts';
-import type { Content } from '../stacks/content.ts';
-import type { StackRequest } from '../stacks/request.ts';
+import { typeOf } from '../resource-runtime/types.ts';
+import type { Content } from '../stack-model/content.ts';
+import type { StackRequest } from '../stack-model/request.ts';
 import { type Environment, typeFor } from '../template/environment.ts';
 import { knownValuesOf } from '../template/known.ts';
 import { spend, spendOn } from '../template/meter.ts';

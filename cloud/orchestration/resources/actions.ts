@@ -5,10 +5,10 @@ import { updateRows } from '#cloud/state';
 import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { badRequest, stackFailure } from '../failures.ts';
-import { unchangedContent } from '../stacks/authors.ts';
-import { canRollBack, rollbackOf } from '../stacks/change.ts';
-import { liveStackOf } from '../stacks/find.ts';
-import { statusOf } from '../stacks/status.ts';
+import { unchangedContent } from '../stack-model/authors.ts';
+import { canRollBack, rollbackOf } from '../stack-model/change.ts';
+import { liveStackOf } from '../stack-model/find.ts';
+import { statusOf } from '../stack-model/status.ts';
 import type { StackRow } from '../tables.ts';
 import { reviseFor } from './stack.ts';
 

@@ -11,8 +11,8 @@ import {
   configSummary,
   configView,
   findConfig,
-} from '../stack-resources/configs.ts';
-import { projectOf } from '../stacks/find.ts';
+} from '../resource-runtime/configs.ts';
+import { projectOf } from '../stack-model/find.ts';
 import type { ConfigRow } from '../tables.ts';
 import type { Value } from '../template/value.ts';
 import { canSeeSecrets } from './screen.ts';

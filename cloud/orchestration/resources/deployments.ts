@@ -12,8 +12,8 @@ import {
   openDeployment,
 } from '../deployments/rows.ts';
 import { badRequest, notFound } from '../failures.ts';
-import { findConfig } from '../stack-resources/configs.ts';
-import { projectOf } from '../stacks/find.ts';
+import { findConfig } from '../resource-runtime/configs.ts';
+import { projectOf } from '../stack-model/find.ts';
 import type { DeploymentRow } from '../tables.ts';
 import type { ValueMap } from '../template/value.ts';
 import { timeOf } from '../views.ts';

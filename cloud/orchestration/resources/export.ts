@@ -6,12 +6,12 @@ import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import { chargeResponse } from '../jobs/compute.ts';
-import { LiveResource } from '../stack-resources/live-resource.ts';
-import { ofStack, writeEvents } from '../stacks/events.ts';
-import { liveStackOf, projectOf, viewFor } from '../stacks/find.ts';
-import { statusOf } from '../stacks/status.ts';
-import { findStack, normalizedStackRow, type StackView, viewOf } from '../stacks/view.ts';
-import { generateTemplate } from '../stacks/written.ts';
+import { LiveResource } from '../resource-runtime/live-resource.ts';
+import { ofStack, writeEvents } from '../stack-model/events.ts';
+import { liveStackOf, projectOf, viewFor } from '../stack-model/find.ts';
+import { generateTemplate } from '../stack-model/generate-template.ts';
+import { statusOf } from '../stack-model/status.ts';
+import { findStack, normalizedStackRow, type StackView, viewOf } from '../stack-model/view.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
 

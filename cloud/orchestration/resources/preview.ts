@@ -4,12 +4,17 @@ import { callerOf, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import type { PreparedStack } from '../jobs/prepare.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
-import { hiddenIn } from '../stack-resources/secrets.ts';
-import { withFetchedFiles } from '../stacks/fetched.ts';
-import { projectOf } from '../stacks/find.ts';
-import { masked, maskedFields } from '../stacks/masked.ts';
-import { nameFrom, StackBody, type StackRequest, stackOptionsFrom } from '../stacks/request.ts';
-import { validateStack } from '../stacks/validate.ts';
+import { hiddenIn } from '../resource-runtime/secrets.ts';
+import { withFetchedFiles } from '../stack-model/fetch-files.ts';
+import { projectOf } from '../stack-model/find.ts';
+import { masked, maskedFields } from '../stack-model/masked.ts';
+import {
+  nameFrom,
+  StackBody,
+  type StackRequest,
+  stackOptionsFrom,
+} from '../stack-model/request.ts';
+import { validateStack } from '../stack-model/validate.ts';
 import type { StackRow } from '../tables.ts';
 import { isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import { stackDetail } from '../views.ts';

@@ -5,10 +5,10 @@ import { isoSeconds } from '#common';
 import { parameter, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
-import { withFetchedFiles } from '../stacks/fetched.ts';
-import { viewFor } from '../stacks/find.ts';
-import { type Replay, replay } from '../stacks/replay.ts';
-import { StackBody } from '../stacks/request.ts';
+import { withFetchedFiles } from '../stack-model/fetch-files.ts';
+import { viewFor } from '../stack-model/find.ts';
+import { type Replay, replay } from '../stack-model/replay.ts';
+import { StackBody } from '../stack-model/request.ts';
 
 /** The retention of one-minute measures. */
 export const replayDaysDefault = 7;

@@ -6,14 +6,14 @@
  */
 import { callerOf, type Request } from '../caller.ts';
 import type { StackCore } from '../core.ts';
-import { ReaderValues } from '../stack-resources/reader-values.ts';
-import { type Secrets, secretsOf } from '../stack-resources/secrets.ts';
-import { StackValues } from '../stack-resources/values.ts';
-import { readingToken } from '../stacks/authors.ts';
-import type { Content } from '../stacks/content.ts';
-import { projectOf } from '../stacks/find.ts';
-import { masked, maskedFields } from '../stacks/masked.ts';
-import type { StackRevision, StackView } from '../stacks/view.ts';
+import { ReaderValues } from '../resource-runtime/reader-values.ts';
+import { type Secrets, secretsOf } from '../resource-runtime/secrets.ts';
+import { StackValues } from '../resource-runtime/values.ts';
+import { readingToken } from '../stack-model/authors.ts';
+import type { Content } from '../stack-model/content.ts';
+import { projectOf } from '../stack-model/find.ts';
+import { masked, maskedFields } from '../stack-model/masked.ts';
+import type { StackRevision, StackView } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import type { StackDefinition } from '../template/definition.ts';
 import type { Environment } from '../template/environment.ts';

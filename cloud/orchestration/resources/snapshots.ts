@@ -8,10 +8,10 @@ import type { StackCore } from '../core.ts';
 import { notFound, stackFailure } from '../failures.ts';
 import { chargeResponse } from '../jobs/compute.ts';
 import { readStoredDefinition } from '../jobs/read-stack.ts';
-import { authorOf } from '../stack-resources/rights.ts';
-import { jointAuthor, unchangedContent } from '../stacks/authors.ts';
-import { revise } from '../stacks/change.ts';
-import { liveStackOf, stackOf } from '../stacks/find.ts';
+import { authorOf } from '../resource-runtime/rights.ts';
+import { jointAuthor, unchangedContent } from '../stack-model/authors.ts';
+import { revise } from '../stack-model/change.ts';
+import { liveStackOf, stackOf } from '../stack-model/find.ts';
 import {
   beginSnapshot,
   discardSnapshot,
@@ -19,9 +19,9 @@ import {
   snapshotDataTree,
   snapshotIdOf,
   snapshotsOf,
-} from '../stacks/snapshots.ts';
-import { statusOf } from '../stacks/status.ts';
-import { normalizedStackRow } from '../stacks/view.ts';
+} from '../stack-model/snapshots.ts';
+import { statusOf } from '../stack-model/status.ts';
+import { normalizedStackRow } from '../stack-model/view.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { accepted, timeOf } from '../views.ts';
 import { SecretMasker } from './screen.ts';

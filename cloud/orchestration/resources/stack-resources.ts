@@ -16,21 +16,21 @@ import { configsFor, deploymentViews, usesSoftwareConfig } from '../deployments/
 import { badRequest, notFound, stackFailure } from '../failures.ts';
 import { chargeResponse } from '../jobs/compute.ts';
 import { currentOf, dependentsOf } from '../plan/order.ts';
-import { findSignalTarget, signalUrls } from '../signals/caller.ts';
-import { deliverSignal } from '../signals/deliver.ts';
-import { clearHook, hookToClear } from '../signals/hooks.ts';
-import { configForReader } from '../stack-resources/configs.ts';
+import { configForReader } from '../resource-runtime/configs.ts';
 import {
   encryptedRow,
   openResource,
   type ResourceRecord,
   withChange,
-} from '../stack-resources/state.ts';
-import { allAttributesOf, type StackValues } from '../stack-resources/values.ts';
-import { writeEvents } from '../stacks/events.ts';
-import { viewFor } from '../stacks/find.ts';
-import { statusOf } from '../stacks/status.ts';
-import { findStack, type StackView, viewOf } from '../stacks/view.ts';
+} from '../resource-runtime/state.ts';
+import { allAttributesOf, type StackValues } from '../resource-runtime/values.ts';
+import { findSignalTarget, signalUrls } from '../signals/caller.ts';
+import { deliverSignal } from '../signals/deliver.ts';
+import { clearHook, hookToClear } from '../signals/hooks.ts';
+import { writeEvents } from '../stack-model/events.ts';
+import { viewFor } from '../stack-model/find.ts';
+import { statusOf } from '../stack-model/status.ts';
+import { findStack, type StackView, viewOf } from '../stack-model/view.ts';
 import type { ResourceDefinition } from '../template/definition.ts';
 import { isMap, type Value, type ValueMap } from '../template/value.ts';
 import { pendingResourceView, resourceView } from '../views.ts';

@@ -12,18 +12,23 @@ import {
 import type { StackCore, Tx } from '../core.ts';
 import { badRequest, notFound } from '../failures.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
-import { authorOf, tokenFor } from '../stack-resources/rights.ts';
-import { jointAuthor, keepsContent } from '../stacks/authors.ts';
-import { revise } from '../stacks/change.ts';
-import { type Content, contentOf, emptyContent } from '../stacks/content.ts';
-import { withFetchedFiles } from '../stacks/fetched.ts';
-import { liveStackOf, stackOf, stackRevisionFor, viewFor } from '../stacks/find.ts';
-import { dataLossView } from '../stacks/losses.ts';
-import { maskedChanges } from '../stacks/masked.ts';
-import { type PlannedChange, planChanges } from '../stacks/plan.ts';
-import { StackBody, type StackRequest, stackOptionsFrom } from '../stacks/request.ts';
-import { refuseImmutable, validateStack } from '../stacks/validate.ts';
-import { normalizedStackRow, type StackRevision, type StackView, viewOf } from '../stacks/view.ts';
+import { authorOf, tokenFor } from '../resource-runtime/rights.ts';
+import { jointAuthor, keepsContent } from '../stack-model/authors.ts';
+import { revise } from '../stack-model/change.ts';
+import { type Content, contentOf, emptyContent } from '../stack-model/content.ts';
+import { withFetchedFiles } from '../stack-model/fetch-files.ts';
+import { liveStackOf, stackOf, stackRevisionFor, viewFor } from '../stack-model/find.ts';
+import { dataLossView } from '../stack-model/losses.ts';
+import { maskedChanges } from '../stack-model/masked.ts';
+import { type PlannedChange, planChanges } from '../stack-model/plan.ts';
+import { StackBody, type StackRequest, stackOptionsFrom } from '../stack-model/request.ts';
+import { refuseImmutable, validateStack } from '../stack-model/validate.ts';
+import {
+  normalizedStackRow,
+  type StackRevision,
+  type StackView,
+  viewOf,
+} from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import type { OutputDefinition } from '../template/definition.ts';
 import { accepted, outputOf } from '../views.ts';

@@ -25,13 +25,18 @@ import type { StackCore } from '../core.ts';
 import { notFound } from '../failures.ts';
 import { chargeResponse } from '../jobs/compute.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
-import { createStack } from '../stacks/change.ts';
-import { withFetchedFiles } from '../stacks/fetched.ts';
-import { expiredUs, lookUp, projectOf } from '../stacks/find.ts';
-import { nameFrom, StackBody, type StackRequest, stackOptionsFrom } from '../stacks/request.ts';
-import { reasonOf, statusOf } from '../stacks/status.ts';
-import { validateStack } from '../stacks/validate.ts';
-import { normalizedStackRow, stackRevisionOf } from '../stacks/view.ts';
+import { createStack } from '../stack-model/change.ts';
+import { withFetchedFiles } from '../stack-model/fetch-files.ts';
+import { expiredUs, lookUp, projectOf } from '../stack-model/find.ts';
+import {
+  nameFrom,
+  StackBody,
+  type StackRequest,
+  stackOptionsFrom,
+} from '../stack-model/request.ts';
+import { reasonOf, statusOf } from '../stack-model/status.ts';
+import { validateStack } from '../stack-model/validate.ts';
+import { normalizedStackRow, stackRevisionOf } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import { linkTo, stackPath, stackSummary } from '../views.ts';
 import { previewRoute } from './preview.ts';

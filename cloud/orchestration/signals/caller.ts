@@ -3,9 +3,9 @@ import { timingSafeEqual } from 'node:crypto';
 import { findRow } from '#cloud/state';
 import type { StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
-import { LiveResource, signalPrefix } from '../stack-resources/live-resource.ts';
-import type { ResourceRecord } from '../stack-resources/state.ts';
-import { findStack, type StackView, viewOf } from '../stacks/view.ts';
+import { LiveResource, signalPrefix } from '../resource-runtime/live-resource.ts';
+import type { ResourceRecord } from '../resource-runtime/state.ts';
+import { findStack, type StackView, viewOf } from '../stack-model/view.ts';
 
 export interface SignalTarget {
   readonly view: StackView;

@@ -10,13 +10,13 @@ import {
   openResource,
   type ResourceRecord,
   withChange,
-} from '../stack-resources/state.ts';
-import { typeOf } from '../stack-resources/types.ts';
+} from '../resource-runtime/state.ts';
+import { typeOf } from '../resource-runtime/types.ts';
 import { limitExceeded } from '../template/meter.ts';
 import type { Value } from '../template/value.ts';
 import type { SignalTarget } from './caller.ts';
+import { recordSignal } from './record-signal.ts';
 import { scaleBy } from './scale.ts';
-import { recordSignal } from './tell.ts';
 
 /** The total size of the signals that one resource stores. */
 const signalBytesMax = 4 * 2 ** 20;

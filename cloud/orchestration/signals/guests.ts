@@ -6,11 +6,11 @@ import { deploymentPrefix, type Guest } from '../deployments/guests.ts';
 import { findDeployment } from '../deployments/rows.ts';
 import { signalDeployment } from '../deployments/signal.ts';
 import { badRequest, notFound, stackFailure } from '../failures.ts';
-import { signalPrefix } from '../stack-resources/live-resource.ts';
+import { signalPrefix } from '../resource-runtime/live-resource.ts';
 import type { Value } from '../template/value.ts';
 import { findSignalTarget } from './caller.ts';
 import { deliverSignal } from './deliver.ts';
-import { recordSignal } from './tell.ts';
+import { recordSignal } from './record-signal.ts';
 
 export interface GuestSignal extends Guest {
   /** A resource's signal token, or the name of a deployment on the signaling server. */

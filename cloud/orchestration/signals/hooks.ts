@@ -8,12 +8,12 @@ import {
   openResource,
   type ResourceRecord,
   withChange,
-} from '../stack-resources/state.ts';
-import { writeEvents } from '../stacks/events.ts';
+} from '../resource-runtime/state.ts';
+import { writeEvents } from '../stack-model/events.ts';
 import { hookNames } from '../template/environment.ts';
 import { at, textOf, type Value } from '../template/value.ts';
 import { displayedStatus, hookKey, hookOf } from '../workflows/hooks.ts';
-import { wakeStack } from './tell.ts';
+import { wakeStack } from './record-signal.ts';
 
 export async function clearHook(
   core: StackCore,

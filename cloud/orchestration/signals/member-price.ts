@@ -1,7 +1,7 @@
 /** The average hourly price of a scaling group's current members. */
 import type { StackCore } from '../core.ts';
-import type { ResourceRecord } from '../stack-resources/state.ts';
-import type { StackView } from '../stacks/view.ts';
+import type { ResourceRecord } from '../resource-runtime/state.ts';
+import type { StackView } from '../stack-model/view.ts';
 import type { ResourceRow } from '../tables.ts';
 import { at } from '../template/value.ts';
 

@@ -3,19 +3,19 @@
 import { findRow, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
-import { authorOf, authorOfApplied, commonAuthor } from '../stack-resources/rights.ts';
+import { authorOf, authorOfApplied, commonAuthor } from '../resource-runtime/rights.ts';
 import {
   encryptedRow,
   openResource,
   type ResourceRecord,
   withChange,
-} from '../stack-resources/state.ts';
-import { rootOf, treeSizeOf } from '../stack-resources/tree-size.ts';
-import { rootAuthor } from '../stacks/authors.ts';
-import { revise } from '../stacks/change.ts';
-import { nestedContent } from '../stacks/content.ts';
-import { statusOf } from '../stacks/status.ts';
-import { findStack, normalizedStackRow, type StackView } from '../stacks/view.ts';
+} from '../resource-runtime/state.ts';
+import { rootOf, treeSizeOf } from '../resource-runtime/tree-size.ts';
+import { rootAuthor } from '../stack-model/authors.ts';
+import { revise } from '../stack-model/change.ts';
+import { nestedContent } from '../stack-model/content.ts';
+import { statusOf } from '../stack-model/status.ts';
+import { findStack, normalizedStackRow, type StackView } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import { at, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { resourceTypes } from '../types/all.ts';
@@ -34,7 +34,7 @@ import {
 } from '../types/heat/scaling.ts';
 import type { SignalTarget } from './caller.ts';
 import { memberPrice } from './member-price.ts';
-import { recordSignal } from './tell.ts';
+import { recordSignal } from './record-signal.ts';
 
 /** In a resource's data: the time of the last scaling. */
 const scaledKey = 'scaled_at_ms';

@@ -8,8 +8,8 @@ import { LRUCache } from 'lru-cache';
 import { findRow } from '#cloud/state';
 import { type BackgroundWork, isFailure, messageOf } from '#common';
 import type { StackCore } from '../core.ts';
-import { openResource } from '../stack-resources/state.ts';
-import { findStack, viewOf } from '../stacks/view.ts';
+import { openResource } from '../resource-runtime/state.ts';
+import { findStack, viewOf } from '../stack-model/view.ts';
 import {
   autoScalingGroup,
   drainingIn,

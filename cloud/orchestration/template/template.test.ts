@@ -4,7 +4,7 @@ import { Script } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { messageOf } from '#common';
-import { knownPropertiesOf } from '../stack-resources/properties.ts';
+import { knownPropertiesOf } from '../resource-runtime/properties.ts';
 import { value as valueType } from '../types/heat/values.ts';
 import { defineStack, evaluateIn, type ResourceScope } from './definition.ts';
 import { mergeEnvironments, readEnvironment, typeFor } from './environment.ts';

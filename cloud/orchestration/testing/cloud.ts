@@ -25,9 +25,9 @@ import type { StackCaller } from '../caller.ts';
 import { type CoreOptions, type ServiceCall, StackCore } from '../core.ts';
 import { orchestrationMigrations } from '../migrations/index.ts';
 import { createOrchestration } from '../orchestration.ts';
+import { nestedStacks } from '../resource-runtime/nested.ts';
 import { orchestrationSettings } from '../settings.ts';
-import { nestedStacks } from '../stack-resources/nested.ts';
-import { statusOf } from '../stacks/status.ts';
+import { statusOf } from '../stack-model/status.ts';
 import type { StackRow } from '../tables.ts';
 import { type MemoryServices, memoryServices } from './memory-services.ts';
 

@@ -1,8 +1,8 @@
 /** Starts a change of the only stack in a scratch database, as a request would. */
 import type { Operations } from '#cloud/operations';
 import { type State, tablesOf } from '#cloud/state';
-import { createStack, revise } from '../stacks/change.ts';
-import { normalizedStackRow } from '../stacks/view.ts';
+import { createStack, revise } from '../stack-model/change.ts';
+import { normalizedStackRow } from '../stack-model/view.ts';
 import type { StackTables } from '../tables.ts';
 import { readEnvironment } from '../template/environment.ts';
 import { coreFor } from './cloud.ts';

@@ -19,8 +19,9 @@ import { cfnStack } from './cfn/stack.ts';
 import { vpcTypes } from './cfn/vpc.ts';
 import { cfnCondition, cfnHandle, updateHandle } from './cfn/wait-conditions.ts';
 import { hostAggregate } from './compute/aggregate.ts';
-import { keyPair, serverGroup } from './compute/parts.ts';
+import { keyPair, serverGroup } from './compute/keys-and-groups.ts';
 import { server } from './compute/server.ts';
+import { encryptedVolumeType, flavor, subnetPool, volumeType } from './flavors-and-pools.ts';
 import { delay, resourceChain } from './heat/chains.ts';
 import {
   cloudConfig,
@@ -42,10 +43,9 @@ import { waitCondition, waitConditionHandle } from './heat/wait-conditions.ts';
 import { group, project, role, user } from './identity/accounts.ts';
 import { domain, endpoint, groupRoles, region, service, userRoles } from './identity/catalog.ts';
 import { glanceImage, webImage } from './image/images.ts';
-import { encryptedVolumeType, flavor, subnetPool, volumeType } from './kinds.ts';
+import { novaFloatingIp, novaFloatingIpAssociation, routerGateway } from './network/deprecated.ts';
 import { firewallTypes } from './network/firewalls.ts';
 import { net, router, routerInterface, subnet } from './network/networks.ts';
-import { novaFloatingIp, novaFloatingIpAssociation, routerGateway } from './network/older.ts';
 import { portForward } from './network/port-forward.ts';
 import {
   floatingIp,

@@ -5,9 +5,9 @@
  */
 import type { Tx } from '../core.ts';
 import { currentOf } from '../plan/order.ts';
-import { noState, type ResourceRecord, withChange } from '../stack-resources/state.ts';
-import { rootOf, treeBytesOf, treeSizeOf } from '../stack-resources/tree-size.ts';
-import type { StackView } from '../stacks/view.ts';
+import { noState, type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import { rootOf, treeBytesOf, treeSizeOf } from '../resource-runtime/tree-size.ts';
+import type { StackView } from '../stack-model/view.ts';
 import { tooManyResources } from '../template/definition.ts';
 import { limitExceeded } from '../template/meter.ts';
 import { isList, isMap, type Value } from '../template/value.ts';

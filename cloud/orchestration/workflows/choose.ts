@@ -9,10 +9,10 @@ import {
   decideUpdate,
   driftOf,
   type UpdateDecision,
-} from '../plan/judge.ts';
-import { configsOf } from '../stack-resources/configs.ts';
-import { isCommitted, type ResourceRecord, withChange } from '../stack-resources/state.ts';
-import type { StackView } from '../stacks/view.ts';
+} from '../plan/decide-update.ts';
+import { configsOf } from '../resource-runtime/configs.ts';
+import { isCommitted, type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import type { StackView } from '../stack-model/view.ts';
 import { at } from '../template/value.ts';
 import { inspectResource } from './inspect.ts';
 

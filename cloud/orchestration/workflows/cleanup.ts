@@ -10,10 +10,10 @@
  */
 
 import { obsoleteResources, removable, unused } from '../plan/order.ts';
-import { removalKey } from '../stack-resources/live-resource.ts';
-import { authorOfApplied } from '../stack-resources/rights.ts';
-import { type ResourceRecord, undoOf, withChange } from '../stack-resources/state.ts';
-import { normalizedStackRow, type StackView } from '../stacks/view.ts';
+import { removalKey } from '../resource-runtime/live-resource.ts';
+import { authorOfApplied } from '../resource-runtime/rights.ts';
+import { type ResourceRecord, undoOf, withChange } from '../resource-runtime/state.ts';
+import { normalizedStackRow, type StackView } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import { isEqual } from '../template/value.ts';
 import { resourceTypes } from '../types/all.ts';

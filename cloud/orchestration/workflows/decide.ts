@@ -2,7 +2,7 @@
 
 import { Failure, messageOf } from '#common';
 import { isTransientFailure } from '../failures.ts';
-import { checkedKey, inheritedHashKey, reapplyKey } from '../plan/judge.ts';
+import { checkedKey, inheritedHashKey, reapplyKey } from '../plan/decide-update.ts';
 import {
   currentOf,
   isAllReady,
@@ -11,9 +11,9 @@ import {
   startedDefinitions,
   withoutDependencies,
 } from '../plan/order.ts';
-import { nameKey, policyKey } from '../stack-resources/live-resource.ts';
-import { propertiesPath } from '../stack-resources/properties.ts';
-import { authorOf, authorOfApplied, hasMoreRoles } from '../stack-resources/rights.ts';
+import { nameKey, policyKey } from '../resource-runtime/live-resource.ts';
+import { propertiesPath } from '../resource-runtime/properties.ts';
+import { authorOf, authorOfApplied, hasMoreRoles } from '../resource-runtime/rights.ts';
 import {
   noState,
   type ResourceRecord,
@@ -21,12 +21,12 @@ import {
   recordOf,
   rowIdOf,
   withChange,
-} from '../stack-resources/state.ts';
-import { typeOf } from '../stack-resources/types.ts';
-import { StackValues } from '../stack-resources/values.ts';
-import { unadoptable } from '../stacks/adopt.ts';
-import { snapshotDataKey, snapshotKey } from '../stacks/snapshots.ts';
-import type { StackView } from '../stacks/view.ts';
+} from '../resource-runtime/state.ts';
+import { typeOf } from '../resource-runtime/types.ts';
+import { StackValues } from '../resource-runtime/values.ts';
+import { unadoptable } from '../stack-model/adopt.ts';
+import { snapshotDataKey, snapshotKey } from '../stack-model/snapshots.ts';
+import type { StackView } from '../stack-model/view.ts';
 import type { ResourceDefinition } from '../template/definition.ts';
 import { registryOptionsFor } from '../template/environment.ts';
 import { UnknownValue } from '../template/language.ts';

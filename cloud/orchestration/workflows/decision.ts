@@ -1,6 +1,6 @@
 /** The result of one convergence pass, which `record.ts` writes. */
 
-import type { ResourceRecord } from '../stack-resources/state.ts';
+import type { ResourceRecord } from '../resource-runtime/state.ts';
 import type { StackRow } from '../tables.ts';
 
 export interface Decision {

@@ -4,9 +4,9 @@ import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { isFailure } from '#common';
 import type { StackCore, Tx } from '../core.ts';
 import { isTransientFailure } from '../failures.ts';
-import { sendServiceRequest } from '../stack-resources/requests.ts';
-import { tokenFor } from '../stack-resources/rights.ts';
-import { findStack } from '../stacks/view.ts';
+import { sendServiceRequest } from '../resource-runtime/requests.ts';
+import { tokenFor } from '../resource-runtime/rights.ts';
+import { findStack } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import type { Expiry, Service } from '../types/type.ts';
 

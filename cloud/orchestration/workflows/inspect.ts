@@ -1,9 +1,9 @@
 /** Reads a resource's current state from its service, before an update decides to keep it. */
 
 import { isFailure } from '#common';
-import { authorOfApplied } from '../stack-resources/rights.ts';
-import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
-import type { StackView } from '../stacks/view.ts';
+import { authorOfApplied } from '../resource-runtime/rights.ts';
+import { type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import type { StackView } from '../stack-model/view.ts';
 import { applyProgress, failedRecord, liveOf, lookupsFor, runAction } from './act.ts';
 
 /** Returns the resource as CHECK_FAILED if it is missing, in error or drifted; else undefined. */

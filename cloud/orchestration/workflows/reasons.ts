@@ -1,9 +1,9 @@
 /** Masks secrets in failure reasons, which are stored unencrypted and outlive the revision. */
 
-import { secretsOf } from '../stack-resources/secrets.ts';
-import { type ResourceRecord, withChange } from '../stack-resources/state.ts';
-import { masked } from '../stacks/masked.ts';
-import type { StackView } from '../stacks/view.ts';
+import { secretsOf } from '../resource-runtime/secrets.ts';
+import { type ResourceRecord, withChange } from '../resource-runtime/state.ts';
+import { masked } from '../stack-model/masked.ts';
+import type { StackView } from '../stack-model/view.ts';
 import { isLimit } from '../template/problem.ts';
 import type { ResourceActionResult } from './act.ts';
 import type { Decision } from './decision.ts';

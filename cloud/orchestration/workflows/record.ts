@@ -2,13 +2,13 @@
 
 import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
-import { encryptedRow, type ResourceRecord } from '../stack-resources/state.ts';
-import { canRollBack, revise, rollbackOf } from '../stacks/change.ts';
-import { contentOf, persistentContent } from '../stacks/content.ts';
-import { type NewStackEvent, ofStack, writeEvents } from '../stacks/events.ts';
-import { endSnapshot, recordSnapshotData } from '../stacks/snapshots.ts';
-import { reasonOf, statusOf } from '../stacks/status.ts';
-import { findStack, normalizedStackRow, type StackView } from '../stacks/view.ts';
+import { encryptedRow, type ResourceRecord } from '../resource-runtime/state.ts';
+import { canRollBack, revise, rollbackOf } from '../stack-model/change.ts';
+import { contentOf, persistentContent } from '../stack-model/content.ts';
+import { type NewStackEvent, ofStack, writeEvents } from '../stack-model/events.ts';
+import { endSnapshot, recordSnapshotData } from '../stack-model/snapshots.ts';
+import { reasonOf, statusOf } from '../stack-model/status.ts';
+import { findStack, normalizedStackRow, type StackView } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import type { ResourceActionResult } from './act.ts';
 import { enforceStackLimits } from './admit.ts';

@@ -15,7 +15,7 @@ import {
 import { type Clock, Failure, type Timer } from '#common';
 import type { Executor } from './commit-log.ts';
 import type { ConnectionName, SqlValue, StatementResult } from './protocol.ts';
-import type { SqliteWriteLock } from './turns.ts';
+import type { SqliteWriteLock } from './write-lock.ts';
 
 export interface ThreadDriverOptions {
   readonly client: Executor;

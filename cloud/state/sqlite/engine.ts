@@ -3,12 +3,12 @@ import { dirname } from 'node:path';
 import { Kysely } from 'kysely';
 import { type Clock, type Disk, isFailure } from '#common';
 import type { Engine } from '../engine.ts';
+import { insertObserverPlugin } from '../insert-observer.ts';
 import type { StateSettings } from '../settings.ts';
-import { insertObserverPlugin } from '../witness.ts';
 import { SqliteClient } from './client.ts';
 import { type CommitLog, LoggingExecutor } from './commit-log.ts';
 import { sqliteThreadDialect } from './dialect.ts';
-import { SqliteWriteLock } from './turns.ts';
+import { SqliteWriteLock } from './write-lock.ts';
 
 // Enough for all fixed statements. Any beyond that are prepared again.
 const statementsMax = 500;

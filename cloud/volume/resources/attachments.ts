@@ -17,7 +17,7 @@ import { listRows } from '../listing.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import type { AttachmentRow } from '../tables.ts';
 import { pageReply, type View } from '../views.ts';
-import { volumeDetailsOf } from '../volume-facts.ts';
+import { volumeDetailsOf } from '../volume-details.ts';
 
 const versions = { from: '3.27' };
 /** A connector identifies the client and its host. Its other fields are stored unchanged. */

@@ -16,7 +16,7 @@ import { typeAllowsMultiattach } from '../specs.ts';
 import { beginRowOperation } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { TypeRow, VolumeRow } from '../tables.ts';
-import { volumeDetailsOf } from '../volume-facts.ts';
+import { volumeDetailsOf } from '../volume-details.ts';
 import type { CreateInput } from '../workflows/create-volume.ts';
 import { groupFor } from './groups/group-changes.ts';
 import { refuseDisabled } from './services.ts';

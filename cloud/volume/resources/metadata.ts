@@ -7,7 +7,7 @@ import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import { relabel } from '../status/usage.ts';
-import { volumeDetailsOf } from '../volume-facts.ts';
+import { volumeDetailsOf } from '../volume-details.ts';
 
 interface Kind {
   readonly table: 'volume' | 'volume_snapshot';

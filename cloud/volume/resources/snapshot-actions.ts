@@ -7,8 +7,8 @@ import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import { targetOf, visibleRow } from '../rows.ts';
-import { overrideStatus } from '../status/said-status.ts';
 import { snapshotStatus } from '../status/status.ts';
+import { overrideStatus } from '../status/status-override.ts';
 import type { SnapshotRow } from '../tables.ts';
 import { unmanageSnapshot } from './manage/manage-snapshots.ts';
 import { beginSnapshotDelete } from './snapshots.ts';

@@ -17,7 +17,7 @@ import { recordVolumeUsage } from '../status/usage.ts';
 import type { SnapshotRow, VolumeRow } from '../tables.ts';
 import { atLeast } from '../versions.ts';
 import { pageReply, type View } from '../views.ts';
-import { volumeDetailsOf } from '../volume-facts.ts';
+import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { refuseFrozen } from './frozen.ts';
 import { refuseWhileCloning } from './volumes.ts';

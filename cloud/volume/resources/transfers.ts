@@ -26,7 +26,7 @@ import { recordVolumeUsage } from '../status/usage.ts';
 import type { TransferRow, VolumeRow } from '../tables.ts';
 import { atLeast } from '../versions.ts';
 import { linksOf, type View } from '../views.ts';
-import { volumeDetailsOf } from '../volume-facts.ts';
+import { volumeDetailsOf } from '../volume-details.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
 import { refuseWhileCloning } from './volumes.ts';
 

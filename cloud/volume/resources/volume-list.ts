@@ -8,7 +8,7 @@ import * as fields from '../fields.ts';
 import { listRows, type Page } from '../listing.ts';
 import { withConnections } from '../status/connected.ts';
 import { atLeast } from '../versions.ts';
-import { readVolumeDetails, type VolumeDetails } from '../volume-facts.ts';
+import { readVolumeDetails, type VolumeDetails } from '../volume-details.ts';
 
 const attributes = ['name', 'display_name', 'size', 'availability_zone', 'user_id'];
 const filters = [...attributes, 'id', 'snapshot_id', 'source_volid'];

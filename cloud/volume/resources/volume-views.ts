@@ -6,7 +6,7 @@ import { isReplicated } from '../mirrors/mirror-rules.ts';
 import type { AttachmentRow } from '../tables.ts';
 import { atLeast } from '../versions.ts';
 import { linksOf, type View } from '../views.ts';
-import type { VolumeDetails } from '../volume-facts.ts';
+import type { VolumeDetails } from '../volume-details.ts';
 
 export function volumeSummary(request: Request, { row }: VolumeDetails): View {
   return { id: row.id, name: row.name, links: linksOf(request, 'volumes', row.id) };

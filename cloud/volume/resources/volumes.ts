@@ -11,7 +11,7 @@ import { beginRowOperation } from '../status/operations.ts';
 import { relabel } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
 import { pageReply } from '../views.ts';
-import { type VolumeDetails, volumeDetailsOf } from '../volume-facts.ts';
+import { type VolumeDetails, volumeDetailsOf } from '../volume-details.ts';
 import { cancelDeferredDeletion, releaseDiscarded } from './discarded.ts';
 import { refuseFrozen } from './frozen.ts';
 import { listVolumes } from './volume-list.ts';

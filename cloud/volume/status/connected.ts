@@ -1,7 +1,7 @@
 /** Clients that have no attachment in this service, such as those of `pileus volume export`. */
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
-import type { VolumeDetails } from '../volume-facts.ts';
+import type { VolumeDetails } from '../volume-details.ts';
 
 /** An otherwise available volume that has such a client is shown as `in-use`. */
 export async function withConnections(

@@ -1,7 +1,7 @@
 /** One bare-metal node as a hypervisor with capacity for one server. */
 import { Failure, pollUntil } from '#common';
 import type { ComputeCore } from '../../core.ts';
-import { existingPorts } from '../../guests/living-ports.ts';
+import { existingPorts } from '../../guests/existing-ports.ts';
 import { disksOf, findServer } from '../../rows.ts';
 import { getServer } from '../../workflows/parts.ts';
 import type {

@@ -1,6 +1,6 @@
 /** Finds the providers that can satisfy one request group, tree by tree. */
 import { hasCapacity } from '../../hosts/inventories.ts';
-import type { Provider, ProviderSnapshot } from '../world.ts';
+import type { Provider, ProviderSnapshot } from '../snapshot.ts';
 import { matches, type RequestGroup } from './request.ts';
 
 export interface ProviderShare {

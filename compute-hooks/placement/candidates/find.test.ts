@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Provider, ProviderSnapshot } from '../world.ts';
+import type { Provider, ProviderSnapshot } from '../snapshot.ts';
 import { findCandidates } from './find.ts';
 import { type CandidateRequest, emptyFilter, type RequestGroup } from './request.ts';
 

@@ -1,7 +1,7 @@
 /** Finds allocation candidates by combining one choice per request group, tree by tree. */
 import type { Allocations, Amounts } from '../../allocations.ts';
 import { capacityIn } from '../../hosts/inventories.ts';
-import type { Provider, ProviderSnapshot } from '../world.ts';
+import type { Provider, ProviderSnapshot } from '../snapshot.ts';
 import { type Choice, choicesOf, combinations } from './choices.ts';
 import { type CandidateRequest, matches } from './request.ts';
 

@@ -1,6 +1,6 @@
 /** Builds a candidate request from `resources:`, `trait:` and `group_policy` extra specs. */
 import type { Amounts } from '../../allocations.ts';
-import { type FlavorSpec, resourcesOf } from '../../guests/flavor-facts.ts';
+import { type FlavorSpec, resourcesOf } from '../../guests/flavor-spec.ts';
 import { type CandidateRequest, emptyFilter, type RequestGroup } from './request.ts';
 
 const pattern = /^(resources|trait)([a-zA-Z0-9_-]{0,64}):([A-Z0-9_]{1,255})$/;

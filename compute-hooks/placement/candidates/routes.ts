@@ -4,10 +4,10 @@ import { type ComputeCaller, placement, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { refused } from '../../failures.ts';
 import { capacityIn } from '../../hosts/inventories.ts';
-import { uncachedReply } from '../answers.ts';
 import { placementFailure } from '../failures.ts';
 import { groupIn, traitsOf } from '../query.ts';
-import { type Provider, type ProviderSnapshot, readProviders } from '../world.ts';
+import { uncachedReply } from '../replies.ts';
+import { type Provider, type ProviderSnapshot, readProviders } from '../snapshot.ts';
 import { type Candidate, findCandidates } from './find.ts';
 import { type CandidateRequest, emptyFilter, type RequestGroup } from './request.ts';
 

@@ -13,7 +13,7 @@ import {
   type FlavorSpec,
   parseFlavor,
   quotaAmounts,
-} from '../../guests/flavor-facts.ts';
+} from '../../guests/flavor-spec.ts';
 import { requireCapability } from '../../hosts/driver-choice.ts';
 import { isUp } from '../../hosts/host-views.ts';
 import { destinationCheck } from '../../hosts/live-compatibility.ts';

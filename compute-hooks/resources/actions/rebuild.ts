@@ -6,7 +6,7 @@ import { callerOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { parseFlavor } from '../../guests/flavor-facts.ts';
+import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { filesJson, personality } from '../../guests/injected-files.ts';
 import { refuseOtherDriver } from '../../hosts/driver-choice.ts';
 import type { BootImage, ServerVolumes } from '../../neighbours.ts';

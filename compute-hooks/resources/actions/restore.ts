@@ -2,7 +2,7 @@
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure } from '../../failures.ts';
-import { parseFlavor } from '../../guests/flavor-facts.ts';
+import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { begin } from '../../operations.ts';
 import { restoreQuota } from '../../quotas.ts';
 import { disksOf, findServer, serverMissing } from '../../rows.ts';

@@ -1,7 +1,7 @@
 /** Server actions for shelving, offloading and unshelving. */
 import Type from 'typebox';
 import * as fields from '../../fields.ts';
-import { parseFlavor } from '../../guests/flavor-facts.ts';
+import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { begin } from '../../operations.ts';
 import { findServer, serverMissing } from '../../rows.ts';
 import { type Action, accepted, beginChange, lazyValidator, refuseState } from './action.ts';

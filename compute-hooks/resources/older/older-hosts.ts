@@ -6,7 +6,7 @@ import { bumpGenerations } from '../../allocations.ts';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
-import { parseFlavor } from '../../guests/flavor-facts.ts';
+import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { type HostView, hostViews } from '../../hosts/host-views.ts';
 import { serversOn, summary } from '../hosts.ts';
 

@@ -6,7 +6,7 @@ import { computeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { callService } from '../../service-calls.ts';
 import { linksOf } from '../servers/server-views.ts';
-import { getProxied, type ProxyApi, proxyApiRoutes } from './elsewhere.ts';
+import { getProxied, type ProxyApi, proxyApiRoutes } from './proxy-api.ts';
 
 interface Image {
   readonly id: string;

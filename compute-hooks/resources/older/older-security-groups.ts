@@ -12,7 +12,7 @@ import {
   proxyApiRoutes,
   proxyVersions,
   writeProxied,
-} from './elsewhere.ts';
+} from './proxy-api.ts';
 
 interface Rule {
   readonly id: string;

@@ -14,7 +14,7 @@ import {
   proxyVersions,
   type Row,
   writeProxied,
-} from './elsewhere.ts';
+} from './proxy-api.ts';
 
 const text = (value: unknown) => (typeof value === 'string' ? value : null);
 const network = { service: 'network' } as const;

@@ -20,7 +20,7 @@ import {
   type FlavorSpec,
   quotaAmounts,
   resourcesOf,
-} from '../../guests/flavor-facts.ts';
+} from '../../guests/flavor-spec.ts';
 import { base64Pattern, filesJson, personality } from '../../guests/injected-files.ts';
 import { checkSchedulable } from '../../hosts/driver-choice.ts';
 import { type HostView, hostViews, withAllocation } from '../../hosts/host-views.ts';

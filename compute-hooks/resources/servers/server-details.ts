@@ -8,8 +8,8 @@ import { type ComputeCaller, compute, parameter, type Request } from '../../call
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { parseFlavor } from '../../guests/flavor-facts.ts';
-import { pluggedPorts } from '../../guests/living-ports.ts';
+import { pluggedPorts } from '../../guests/existing-ports.ts';
+import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { driverOfServer, requireCapability } from '../../hosts/driver-choice.ts';
 import { checkMetadataQuota } from '../../quotas.ts';
 import { serverInPath, serverTarget } from '../../rows.ts';

@@ -5,7 +5,7 @@ import { flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import type { FlavorSpec } from '../../guests/flavor-facts.ts';
+import type { FlavorSpec } from '../../guests/flavor-spec.ts';
 import type { BootImage } from '../../neighbours.ts';
 import { findImage } from './find-image.ts';
 

@@ -1,7 +1,7 @@
 /** The driver requirements of a new server. */
 import { flagOf } from '../../caller.ts';
 import { type Capability, containerDriver, qemuDriver } from '../../drivers/capabilities.ts';
-import type { FlavorSpec } from '../../guests/flavor-facts.ts';
+import type { FlavorSpec } from '../../guests/flavor-spec.ts';
 import { type DriverRequest, findDriver } from '../../hosts/driver-choice.ts';
 import type { HostView } from '../../hosts/host-views.ts';
 import type { BootImage } from '../../neighbours.ts';

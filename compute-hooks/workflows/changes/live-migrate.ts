@@ -16,7 +16,7 @@ import { findRow } from '#cloud/state';
 import { messageOf } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
 import type { GuestSpec, TransferOptions } from '../../drivers/driver.ts';
-import { parseFlavor } from '../../guests/flavor-facts.ts';
+import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { destinationSpec, unplugPortsAt } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf, portsOf } from '../../rows.ts';
 import { claim, release } from '../../scheduler.ts';

@@ -6,7 +6,7 @@
 import { findRow, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
-import { type FlavorSpec, quotaAmounts } from '../../guests/flavor-facts.ts';
+import { type FlavorSpec, quotaAmounts } from '../../guests/flavor-spec.ts';
 import { settleMigration } from '../../moves.ts';
 import { holdQuota } from '../../quotas.ts';
 import { disksOf } from '../../rows.ts';

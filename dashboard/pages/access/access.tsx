@@ -19,7 +19,7 @@ import {
   keyPairs,
 } from '../../api/compute.ts';
 import { currentSession, isStorageOnly } from '../../api/session.ts';
-import { operands, optional } from '../../command-words.ts';
+import { operands, optional } from '../../command-arguments.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';

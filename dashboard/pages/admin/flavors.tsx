@@ -1,7 +1,7 @@
 /** Flavors. */
 
 import { createFlavor, deleteFlavor, type Flavor, flavors } from '../../api/compute.ts';
-import { operands } from '../../command-words.ts';
+import { operands } from '../../command-arguments.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { Field, useFields } from '../../components/fields.tsx';

@@ -14,7 +14,7 @@ import {
 } from '../../api/identity.ts';
 import { type Quotas, quotaNames, quotasOf, setQuotas } from '../../api/quotas.ts';
 import { currentSession, isStorageOnly } from '../../api/session.ts';
-import { operands, option } from '../../command-words.ts';
+import { operands, option } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
 import { Copyable } from '../../components/copy.tsx';
 import { Dialog, showDialog } from '../../components/dialog.tsx';

@@ -2,7 +2,7 @@
 
 import { createBucket, isNameTaken, storagePolicies } from '../../api/buckets/buckets.ts';
 import { type Bucket, buckets } from '../../api/buckets/listing.ts';
-import { operands, option } from '../../command-words.ts';
+import { operands, option } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
 import { Checkbox, Field, FieldError, Select, useFields } from '../../components/fields.tsx';

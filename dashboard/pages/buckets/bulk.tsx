@@ -16,7 +16,7 @@ import { finishAll } from '../../components/toasts.tsx';
 import { integer, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { useDebouncedRequest } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
 import { go } from '../../routes.ts';
 import type { FolderProps } from './objects.tsx';
 

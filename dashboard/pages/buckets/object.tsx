@@ -28,7 +28,7 @@ import { LoadProblem } from '../../components/problem.tsx';
 import { KnownState } from '../../components/state.tsx';
 import { formatDateTime, moment, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useDebouncedRequest } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
 import { useLoaded } from '../../live/use-loaded.ts';
 import { ObjectPreview } from './preview.tsx';
 import { VersionTable } from './versions.tsx';

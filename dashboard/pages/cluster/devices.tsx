@@ -1,7 +1,7 @@
 /** The table of devices, and the form that adds one. */
 import { addDevice, type Device, type Health, health, isMoving } from '../../api/cloud.ts';
 import { lossOf } from '../../api/cluster/machines.ts';
-import { operands } from '../../command-words.ts';
+import { operands } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
 import { Field, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';

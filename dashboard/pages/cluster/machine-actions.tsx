@@ -7,14 +7,14 @@ import {
   startMaintenance,
 } from '../../api/cluster/machines.ts';
 import { isStorageOnly } from '../../api/session.ts';
-import { optional } from '../../command-words.ts';
+import { optional } from '../../command-arguments.ts';
 import type { ActionList } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
 import { Checkbox, Field, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { p } from '../../i18n/pages.ts';
-import { useDebouncedRequest } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
 import { weightsFor } from './devices.tsx';
 import { Consequences } from './loss.tsx';
 import { PlanAnswer, showPlan } from './plan.tsx';

@@ -9,7 +9,7 @@ import { Field, useFields } from '../../components/fields.tsx';
 import { Form } from '../../components/form.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useDebouncedRequest } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
 import { PlanAnswer } from './plan.tsx';
 
 const gib = 1024 ** 3;

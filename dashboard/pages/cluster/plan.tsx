@@ -7,7 +7,7 @@ import { nameColumn, numberColumn, Table, textColumn } from '../../components/ta
 import { textOf } from '../../components/toasts.tsx';
 import { duration, integer, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { type DebouncedResult, useDebouncedRequest } from '../../live/use-answer.ts';
+import { type DebouncedResult, useDebouncedRequest } from '../../live/use-debounced-request.ts';
 
 export const showPlan = (request: RingRequest): void => showDialog(<RingPlan request={request} />);
 

@@ -7,7 +7,7 @@ import { Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { useLocalCollection } from '../../live/use-own.ts';
+import { useLocalCollection } from '../../live/use-local-collection.ts';
 import { Groups } from './groups.tsx';
 
 interface ByLabelProps {

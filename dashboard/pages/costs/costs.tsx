@@ -12,7 +12,7 @@ import { numberColumn, Table } from '../../components/table.tsx';
 import { money, month, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { useLocalCollection } from '../../live/use-own.ts';
+import { useLocalCollection } from '../../live/use-local-collection.ts';
 import { currentLocation, replace } from '../../routes.ts';
 import { saveAs } from '../../transfers/save.ts';
 import { Budgets } from './budgets.tsx';

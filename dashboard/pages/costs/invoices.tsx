@@ -6,7 +6,7 @@ import { Table, textColumn, timeColumn } from '../../components/table.tsx';
 import { money, month } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
-import { useLocalCollection } from '../../live/use-own.ts';
+import { useLocalCollection } from '../../live/use-local-collection.ts';
 import { saveAs } from '../../transfers/save.ts';
 
 export function Invoices({ project }: { readonly project: string | undefined }) {

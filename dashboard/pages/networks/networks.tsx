@@ -18,7 +18,7 @@ import {
   type Subnet,
   subnets,
 } from '../../api/topology.ts';
-import { operands, option } from '../../command-words.ts';
+import { operands, option } from '../../command-arguments.ts';
 import { ActionButtons, type ActionList } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { Copyable } from '../../components/copy.tsx';

@@ -2,7 +2,7 @@
 import type { Signal } from '@preact/signals';
 import { type Connection, connect, disconnect, keyOf } from '../../api/connections.ts';
 import { subnets } from '../../api/topology.ts';
-import { operands, option } from '../../command-words.ts';
+import { operands, option } from '../../command-arguments.ts';
 import { Button } from '../../components/button.tsx';
 import { Commands, type Line } from '../../components/command.tsx';
 import { p } from '../../i18n/pages.ts';

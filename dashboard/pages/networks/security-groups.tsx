@@ -11,7 +11,7 @@ import {
   type SecurityGroup,
   securityGroups,
 } from '../../api/network.ts';
-import { operands, optional } from '../../command-words.ts';
+import { operands, optional } from '../../command-arguments.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';

@@ -11,7 +11,7 @@ import {
   storeSecret,
   typeOf,
 } from '../../api/secrets.ts';
-import { option, optional } from '../../command-words.ts';
+import { option, optional } from '../../command-arguments.ts';
 import { deleteAction } from '../../components/actions.tsx';
 import { Button } from '../../components/button.tsx';
 import { Commands } from '../../components/command.tsx';

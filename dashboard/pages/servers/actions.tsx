@@ -7,7 +7,7 @@ import {
   runServerAction,
   type Server,
 } from '../../api/compute.ts';
-import { operands, option } from '../../command-words.ts';
+import { operands, option } from '../../command-arguments.ts';
 import { type ActionList, deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';

@@ -11,7 +11,7 @@ import {
 import { images } from '../../api/images.ts';
 import { networks, securityGroups } from '../../api/network.ts';
 import type { Priced } from '../../api/usage/costs.ts';
-import { operands, option, optional } from '../../command-words.ts';
+import { operands, option, optional } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
 import { Choice, Field, optionsOf, Select, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';

@@ -7,7 +7,7 @@ import { Card } from '../../components/layout.tsx';
 import { textOf } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
-import { useDebouncedRequest } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
 
 const linesShown = 100;
 

@@ -2,7 +2,7 @@
 
 import { attach, attachmentsOf, detach, type Server } from '../../api/compute.ts';
 import { createVolume, defaultType, volumes } from '../../api/volumes.ts';
-import { operands } from '../../command-words.ts';
+import { operands } from '../../command-arguments.ts';
 import { RowActions } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { Field, Select, useFields } from '../../components/fields.tsx';

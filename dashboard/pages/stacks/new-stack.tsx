@@ -3,12 +3,12 @@
 import { useSignal } from '@preact/signals';
 import { pathOf } from '../../api/stacks.ts';
 import { createStack, parametersOf, previewStack } from '../../api/templates.ts';
-import { operands, option } from '../../command-words.ts';
+import { operands, option } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
 import { Field } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';
 import { w } from '../../i18n/index.ts';
-import { useDebouncedRequest } from '../../live/use-answer.ts';
+import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
 import { go } from '../../routes.ts';
 import { Changes } from './changes.tsx';
 import { inputOf, missingIn, noDraft } from './draft.ts';

@@ -11,7 +11,7 @@ import { numberColumn, Table, textColumn } from '../../components/table.tsx';
 import { integer, month, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { Collection, useCollection } from '../../live/collection.ts';
-import { useLocalCollection } from '../../live/use-own.ts';
+import { useLocalCollection } from '../../live/use-local-collection.ts';
 import { currentLocation, replace, withQuery } from '../../routes.ts';
 import { monthsUntil } from '../costs/sums.ts';
 import { type SpansProps, UsageByLabel, UsageGroups } from './groups.tsx';

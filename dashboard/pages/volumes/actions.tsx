@@ -13,7 +13,7 @@ import {
   type Volume,
   volumeTypes,
 } from '../../api/volumes.ts';
-import { operands, optional } from '../../command-words.ts';
+import { operands, optional } from '../../command-arguments.ts';
 import { type ActionList, deleteAction } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';

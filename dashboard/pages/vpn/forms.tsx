@@ -8,7 +8,7 @@ import {
   vpnServices,
 } from '../../api/functions/vpn.ts';
 import { routerInterfaces, routers } from '../../api/topology.ts';
-import { operands, option } from '../../command-words.ts';
+import { operands, option } from '../../command-arguments.ts';
 import { Commands } from '../../components/command.tsx';
 import { Field, Select, splitList, useFields } from '../../components/fields.tsx';
 import { FormDialog } from '../../components/form.tsx';

@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import { startWorker, type Undo } from '#common';
 import { type AdmissionParts, admit } from '../joining/admission.ts';
-import type { JoinRequest } from '../joining/application.ts';
+import type { JoinRequest } from '../joining/join-request.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { JoiningMember, SharedState } from '../member-interfaces.ts';
 import type { ControlPlaneProcess, RingParts } from '../member-parts.ts';

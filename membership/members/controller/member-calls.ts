@@ -10,9 +10,9 @@ import { findUnhealthy } from '../../ring/unhealthy-devices.ts';
 import { version } from '../../version.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { RingParts } from '../member-parts.ts';
-import { findSpaceShortage } from './lack-of-space.ts';
 import type { Reconciler } from './reconciler.ts';
 import { findRemovalRisk } from './removal-risk.ts';
+import { findSpaceShortage } from './space-shortage.ts';
 
 export interface MemberCallsParts {
   readonly core: MemberCore;

@@ -25,7 +25,7 @@ import type { MemberCore } from '../member-core.ts';
 import type { Member } from '../member-interfaces.ts';
 import type { RingParts } from '../member-parts.ts';
 import { memberOf } from '../mesh/mesh.ts';
-import { findSpaceShortage } from './lack-of-space.ts';
+import { findSpaceShortage } from './space-shortage.ts';
 
 /** A wave costs two maps whatever it moves, so small partitions move in larger waves. */
 const waveBytes = 256 * 1024 * 1024;

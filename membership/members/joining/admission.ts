@@ -9,7 +9,7 @@ import { acceptsVersion, version } from '../../version.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { JoiningMember } from '../member-interfaces.ts';
 import type { RingParts } from '../member-parts.ts';
-import { type JoinRequest, joinAddress, unusedName } from './application.ts';
+import { type JoinRequest, joinAddress, unusedName } from './join-request.ts';
 
 export interface AdmissionParts {
   readonly core: MemberCore;

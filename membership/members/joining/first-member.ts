@@ -15,7 +15,7 @@ import type { CheckSettings } from '../member-parts.ts';
 import { measureDevices } from '../member-storage.ts';
 import { saveCopyVersion } from '../member-store.ts';
 import { SharedFiles } from '../shared-files.ts';
-import { nameFromHost, unusedName } from './application.ts';
+import { nameFromHost, unusedName } from './join-request.ts';
 
 /** A member has one compute host, so the servers of a second would be left behind. */
 export function checkFirstMember(computeHosts: number): void {

@@ -8,7 +8,7 @@ import { type Clock, Failure, type Logger } from '#common';
 import { serveCalls } from '#wire';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { Invitations } from '../../nodes/invitations.ts';
-import { JoinRequest, type JoinResponse, joinAddress } from './application.ts';
+import { JoinRequest, type JoinResponse, joinAddress } from './join-request.ts';
 
 export interface JoinParts {
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 /** The connection to one other member, for calls and heartbeats. It reconnects until closed. */
 import type { Duplex } from 'node:stream';
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
-import { RpcChannel } from '#wire/rpc/link';
+import { RpcChannel } from '#wire/rpc/rpc-channel';
 import type { Electorate, Position } from '../../record/replicated-record.ts';
 import type { CopyVersion } from '../identity/identity-replica.ts';
 import type { Member } from '../member-interfaces.ts';

@@ -8,7 +8,7 @@ import { Buffer } from 'node:buffer';
 import type { RowRef, StoredRow } from '#cluster';
 import type { ObjectContext } from '../../context.ts';
 import { encodeJsonRow, JsonRow } from '../../rows/json-row.ts';
-import { retryUnknownOutcome } from '../../rows/until-known.ts';
+import { retryUnknownOutcome } from '../../rows/retry-unknown-outcome.ts';
 import type { LocalRegionState } from '../bucket-regions.ts';
 import { compareStamps, decodeStamp, encodeStamp, type Stamp } from './stamp.ts';
 

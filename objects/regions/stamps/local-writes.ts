@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { RowValue, StoredRow } from '#cluster';
 import { noVersion, type Version } from '#wire';
 import type { Container } from '../../containers/container-service.ts';
-import { containerChanged } from '../../containers/present-container.ts';
+import { containerChanged } from '../../containers/current-container.ts';
 import type { ObjectContext } from '../../context.ts';
 import { findLive } from '../../live-rows.ts';
 import type { ObjectInfo } from '../../object-service.ts';

@@ -1,7 +1,7 @@
 /** Compare-and-set of an unversioned object's row, with an asynchronous decision. */
 import type { RowChange, RowLookup, RowValue, StoredRow, WriteOptions } from '#cluster';
 import { sameVersion } from '#wire';
-import { type CurrentContainer, containerChanged } from '../../containers/present-container.ts';
+import { type CurrentContainer, containerChanged } from '../../containers/current-container.ts';
 import type { ObjectContext } from '../../context.ts';
 import type { ObjectRef } from '../../object-service.ts';
 import { decodeRowVersion } from '../../rows/object-row.ts';

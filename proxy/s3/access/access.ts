@@ -10,7 +10,7 @@
 import { isFailure } from '#common';
 import type { Container, ObjectInfo } from '#objects';
 import { isOwnAccount, isOwner } from '../../access/caller.ts';
-import { isAllowedByAcls } from '../../access/lists.ts';
+import { isAllowedByAcls } from '../../access/swift-acls.ts';
 import type { S3Services } from '../context.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { Caller, S3Request } from '../request/request.ts';

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
-import { blueReader, type S3TestServer, startS3TestServer } from '../testing/s3-world.ts';
+import { blueReader, type S3TestServer, startS3TestServer } from '../testing/s3-test-server.ts';
 import { type Call, send } from '../testing/signed-client.ts';
 
 let world: S3TestServer;

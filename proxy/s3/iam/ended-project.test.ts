@@ -1,6 +1,6 @@
 /** IAM users, roles and sessions are valid only while their project is. */
 import { expect, test } from 'vitest';
-import { startS3TestServer } from '../testing/s3-world.ts';
+import { startS3TestServer } from '../testing/s3-test-server.ts';
 import { send } from '../testing/signed-client.ts';
 
 test('IAM credentials become invalid as soon as their project is disabled or deleted', async () => {

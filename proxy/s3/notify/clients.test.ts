@@ -8,7 +8,7 @@ import * as path from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { type S3TestServer, startS3TestServer } from '../testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from '../testing/s3-test-server.ts';
 import { send } from '../testing/signed-client.ts';
 
 let folder: string;

@@ -1,6 +1,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { redKey, type S3TestServer, startS3TestServer, type TestKey } from '../testing/s3-world.ts';
+import {
+  redKey,
+  type S3TestServer,
+  startS3TestServer,
+  type TestKey,
+} from '../testing/s3-test-server.ts';
 import { type Call, send, texts } from '../testing/signed-client.ts';
 
 let world: S3TestServer;

@@ -5,7 +5,7 @@ import { isFailure, seededRandom, VirtualClock } from '#common';
 import { canonicalizePath, uriEncode } from '#common/http/uri-encode';
 import { parseQuery } from '../request/query.ts';
 import { type RequestHead, readHead } from '../request/request-head.ts';
-import { blueKey, testAuthenticator } from '../testing/s3-world.ts';
+import { blueKey, testAuthenticator } from '../testing/s3-test-server.ts';
 import { type AuthenticateOptions, authenticate } from './authenticate.ts';
 import { canonicalQuery, canonicalRequest } from './canonical-request.ts';
 import { parseAmzDate } from './request-time.ts';

@@ -5,7 +5,7 @@ import * as path from 'node:path';
 import { tryTool } from '#common/system/tools';
 import { installPythonPackages } from '#common/testing/program-cache';
 import { preloadedClient } from '../../../common/testing/python-programs.ts';
-import { blueKey, redKey, type S3TestServer } from './s3-world.ts';
+import { blueKey, redKey, type S3TestServer } from './s3-test-server.ts';
 
 export interface ClientResult {
   readonly code: number;

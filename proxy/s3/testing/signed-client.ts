@@ -1,7 +1,7 @@
 /** A small S3 client for tests, which signs with `aws4` and sends requests unaltered. */
 import * as http from 'node:http';
 import aws4 from 'aws4';
-import { blueKey, type S3TestServer, type TestKey } from './s3-world.ts';
+import { blueKey, type S3TestServer, type TestKey } from './s3-test-server.ts';
 
 export interface Call {
   readonly method?: string;

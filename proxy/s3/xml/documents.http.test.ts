@@ -3,7 +3,7 @@
  */
 import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type S3TestServer, startS3TestServer } from '../testing/s3-world.ts';
+import { type S3TestServer, startS3TestServer } from '../testing/s3-test-server.ts';
 import { send, texts } from '../testing/signed-client.ts';
 import { kinds, samples, tag } from '../testing/xml-samples.ts';
 import { xmlSchemas } from './documents.ts';

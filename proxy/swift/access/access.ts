@@ -1,8 +1,8 @@
-/** Swift authorization: a bucket policy's Deny, then roles and ACLs (`proxy/access/lists.ts`). */
+/** Swift authorization: a bucket policy's Deny, then roles and ACLs (`proxy/access/swift-acls.ts`). */
 
 import type { Container } from '#objects';
 import type { Caller } from '../../access/caller.ts';
-import { isAllowedByAcls, type RequiredAccess } from '../../access/lists.ts';
+import { isAllowedByAcls, type RequiredAccess } from '../../access/swift-acls.ts';
 import { rightsOf } from '../../s3/access/bucket-rights.ts';
 import { refusal, type SwiftRefusal } from '../refusal.ts';
 import { isDenied } from './bucket-policy.ts';

@@ -2,7 +2,7 @@
 
 import type { Container, Fields } from '#objects';
 import { isPublicEntry } from '../../access/entries.ts';
-import { readAclField, writeAclField } from '../../access/lists.ts';
+import { readAclField, writeAclField } from '../../access/swift-acls.ts';
 import type { Exchange } from '../../exchange.ts';
 import { publicAccessOf } from '../../s3/access/bucket-rights.ts';
 import { cleanAcl } from '../access/container-acl.ts';

@@ -3,7 +3,7 @@
  * per container, by its size. A request is delayed, or rejected if the delay would be too long.
  */
 import type { Reply } from '../../exchange.ts';
-import { VirtualClockLimiter } from '../accounts/rate-book.ts';
+import { VirtualClockLimiter } from '../accounts/virtual-clock-limiter.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { textReply } from '../refusal.ts';
 import {

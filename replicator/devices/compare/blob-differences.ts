@@ -1,7 +1,7 @@
 /** Finds the blobs of a partition that are missing from a primary or stored on a handoff. */
 import { isFragmentId } from '#cluster';
 import { type BlobInfo, type BlobKey, deviceScanEntriesMax } from '#wire';
-import type { DeviceClient } from '../peer.ts';
+import type { DeviceClient } from '../device-client.ts';
 import { merged, paged } from './merge.ts';
 import type { RowReplicas } from './row-differences.ts';
 

@@ -9,7 +9,7 @@ import type { Layout } from '../layout.ts';
 import type { DeviceScan, DeviceScanResult, FragmentDigest } from '../machines/protocol.ts';
 import { blobPages } from './blob-differences.ts';
 import { paged } from './merge.ts';
-import { scanDevices } from './survey-devices.ts';
+import { scanDevices } from './scan-devices.ts';
 
 /** The blobs of one code in one partition. */
 export interface StripeGroup {

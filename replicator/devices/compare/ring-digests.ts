@@ -6,7 +6,7 @@
 import { digestBytes } from '#wire';
 import type { Layout } from '../layout.ts';
 import type { DeviceScan, DeviceScanResult, ReplicaDigest } from '../machines/protocol.ts';
-import { scanDevices } from './survey-devices.ts';
+import { scanDevices } from './scan-devices.ts';
 
 export interface Difference {
   readonly partition: number;

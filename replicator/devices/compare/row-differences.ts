@@ -17,7 +17,7 @@ import {
   type ScannedVersion,
   type Version,
 } from '#wire';
-import type { DeviceClient } from '../peer.ts';
+import type { DeviceClient } from '../device-client.ts';
 import { merged, type Page, paged } from './merge.ts';
 
 export interface RowDifference {

@@ -1,8 +1,8 @@
 /** Finds erasure-coded blobs with a fragment missing from its primary or stored on a handoff. */
 import { type Code, codeOfId, fragmentOf, isFragmentId } from '#cluster';
 import type { BlobInfo } from '#wire';
+import type { DeviceClient } from '../device-client.ts';
 import type { Layout } from '../layout.ts';
-import type { DeviceClient } from '../peer.ts';
 import { blobPages, compareBlobs } from './blob-differences.ts';
 import { merged, paged } from './merge.ts';
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Failure, systemClock } from '#common';
 import { createMemoryDevice } from '#storage-node';
 import { blobReadBytesMax, type DeviceService } from '#wire';
-import { DeviceClient } from '../peer.ts';
+import { DeviceClient } from '../device-client.ts';
 import { blobReplicaState, copyBlob } from './blob-copy.ts';
 
 const blob = { id: 'b'.repeat(32), hash: 3, length: 100 };

@@ -1,7 +1,7 @@
 /** Copies a blob from the first device with an intact replica, in chunks of up to 1 MiB. */
 import { giveBack, isFailure } from '#common';
 import { type BlobInfo, type BlobKey, blobReadBytesMax } from '#wire';
-import { type DeviceClient, nearFirst } from '../peer.ts';
+import { type DeviceClient, nearFirst } from '../device-client.ts';
 import type { CopyOutcome } from './row-copy.ts';
 
 export async function copyBlob(

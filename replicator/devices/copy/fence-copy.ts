@@ -2,7 +2,7 @@
 import { isFailure } from '#common';
 import { deviceScanEntriesMax, type Fence } from '#wire';
 import { paged } from '../compare/merge.ts';
-import type { DeviceClient } from '../peer.ts';
+import type { DeviceClient } from '../device-client.ts';
 import { copySlots } from './copy-slots.ts';
 import { inWindow } from './window.ts';
 

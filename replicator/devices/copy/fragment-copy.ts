@@ -14,7 +14,7 @@ import {
 } from '#cluster';
 import { giveBack, isFailure } from '#common';
 import type { BlobKey } from '#wire';
-import type { DeviceClient } from '../peer.ts';
+import type { DeviceClient } from '../device-client.ts';
 import type { CopyOutcome } from './row-copy.ts';
 
 const stepBytes = 262_144;

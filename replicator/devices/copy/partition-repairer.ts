@@ -10,16 +10,16 @@ import {
   type RowReplicas,
   rowDifferences,
 } from '../compare/row-differences.ts';
+import { type DeviceClient, nearFirst } from '../device-client.ts';
 import { rowName } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
 import type { ReplicaTask, TaskResult } from '../machines/protocol.ts';
 import type { Throttle } from '../machines/throttle.ts';
-import { type DeviceClient, nearFirst } from '../peer.ts';
-import type { RepairCounters } from '../tally.ts';
+import type { RepairCounters } from '../repair-counters.ts';
 import { blobReplicaState, copyBlob } from './blob-copy.ts';
 import { slotsOf } from './copy-slots.ts';
-import { TaskResultBuilder } from './findings.ts';
 import { type CopyOutcome, copyRow, type RenewRow } from './row-copy.ts';
+import { TaskResultBuilder } from './task-result-builder.ts';
 import { inWindow, type TaskWindow } from './window.ts';
 
 export interface PartitionRepairerParts {

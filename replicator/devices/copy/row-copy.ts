@@ -8,7 +8,7 @@ import {
   type RowKey,
   type RowWrite,
 } from '#wire';
-import type { DeviceClient } from '../peer.ts';
+import type { DeviceClient } from '../device-client.ts';
 
 export type CopyOutcome =
   /** `written` counts the targets that accepted the row; the others have a newer version. */

@@ -13,16 +13,16 @@ import { type Clock, type Gate, isFailure } from '#common';
 import type { BlobKey } from '#wire';
 import type { ReplicatorSettings } from '../../settings.ts';
 import { type Stripe, stripeDefects, stripesOn } from '../compare/stripes.ts';
+import { type DeviceClient, nearFirst } from '../device-client.ts';
 import type { Layout } from '../layout.ts';
 import type { FragmentTask, TaskResult } from '../machines/protocol.ts';
 import type { Throttle } from '../machines/throttle.ts';
-import { type DeviceClient, nearFirst } from '../peer.ts';
-import type { RepairCounters } from '../tally.ts';
+import type { RepairCounters } from '../repair-counters.ts';
 import { blobReplicaState, copyBlob } from './blob-copy.ts';
 import { slotsOf } from './copy-slots.ts';
-import { TaskResultBuilder } from './findings.ts';
 import { reconstructFragment } from './fragment-copy.ts';
 import type { CopyOutcome } from './row-copy.ts';
+import { TaskResultBuilder } from './task-result-builder.ts';
 import { inWindow } from './window.ts';
 
 export interface StripeRepairerParts {

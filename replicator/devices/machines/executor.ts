@@ -6,7 +6,7 @@ import type { PartitionRepairer } from '../copy/partition-repairer.ts';
 import type { StripeRepairer } from '../copy/stripe-repairer.ts';
 import type { IrreparableList } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
-import type { RepairCounters } from '../tally.ts';
+import type { RepairCounters } from '../repair-counters.ts';
 import { devicesOf, type RepairService, type TaskRequest, type TaskResult } from './protocol.ts';
 import type { Throttle } from './throttle.ts';
 

@@ -5,7 +5,7 @@
 import { type Clock, Failure, isFailure, type Logger, type Timer } from '#common';
 import type { Irreparable } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
-import { RepairCounters } from '../tally.ts';
+import { RepairCounters } from '../repair-counters.ts';
 import type {
   CopyLimits,
   DeviceScan,

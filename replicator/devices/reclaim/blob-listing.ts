@@ -2,8 +2,8 @@
 import { codeOfId, fragmentId, fragmentOf, isFragmentId } from '#cluster';
 import type { BlobKey } from '#wire';
 import { compareBlobs } from '../compare/blob-differences.ts';
+import type { DeviceClient } from '../device-client.ts';
 import type { Layout } from '../layout.ts';
-import type { DeviceClient } from '../peer.ts';
 import { mergeBatches, pageEntriesFor, prefetched } from './merge-batches.ts';
 
 /** A replica or a fragment on a device. */

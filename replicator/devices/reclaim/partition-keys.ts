@@ -1,8 +1,8 @@
 /** Lists partition keys with the devices that hold rows of them. */
 import type { PartitionName, ScannedPartition } from '#wire';
 import { comparePartitions } from '../compare/row-differences.ts';
+import type { DeviceClient } from '../device-client.ts';
 import type { Layout } from '../layout.ts';
-import type { DeviceClient } from '../peer.ts';
 import { mergeBatches, pageEntriesFor, prefetched } from './merge-batches.ts';
 
 export interface HeldPartition {

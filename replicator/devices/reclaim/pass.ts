@@ -13,7 +13,7 @@ import type { Referrers, RowSweep } from '#cluster';
 import { type Clock, Failure, type Logger } from '#common';
 import type { ReplicatorSettings } from '../../settings.ts';
 import type { Layout } from '../layout.ts';
-import type { RepairCounters } from '../tally.ts';
+import type { RepairCounters } from '../repair-counters.ts';
 import { listBlobs, primaryCopies } from './blob-listing.ts';
 import { checkDevices, checkPrimaries, readEpoch, ringChanged, writeEpoch } from './devices.ts';
 import { LineSorter } from './line-sorter.ts';

@@ -16,7 +16,7 @@ import {
 import { type ReplicatorSettings, replicatorSettings } from '../../settings.ts';
 import { memoryCursors } from '../cursor.ts';
 import { Layout } from '../layout.ts';
-import { RepairCounters } from '../tally.ts';
+import { RepairCounters } from '../repair-counters.ts';
 import { ReplicatorFixture } from '../testing/world.ts';
 import { Reclaim } from '../workers/reclaim.ts';
 

@@ -19,9 +19,9 @@ import {
   type Row,
   sameVersion,
 } from '#wire';
+import type { DeviceClient } from '../device-client.ts';
 import type { Layout } from '../layout.ts';
-import type { DeviceClient } from '../peer.ts';
-import type { RepairCounters } from '../tally.ts';
+import type { RepairCounters } from '../repair-counters.ts';
 import { type HeldPartition, listPartitionKeys, nameKey } from './partition-keys.ts';
 import { compareReplicas, pageRows, type RootsPage } from './roots.ts';
 import type { Scratch } from './scratch.ts';

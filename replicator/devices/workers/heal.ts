@@ -5,11 +5,11 @@ import { type Clock, isFailure, type StepOutcome } from '#common';
 import type { BlobKey, Quarantined } from '#wire';
 import { blobReplicaState, copyBlob } from '../copy/blob-copy.ts';
 import { type CopyOutcome, copyRow } from '../copy/row-copy.ts';
+import type { DeviceClient } from '../device-client.ts';
 import { type Irreparable, type IrreparableList, rowName } from '../irreparable.ts';
 import type { Layout } from '../layout.ts';
 import type { Throttle } from '../machines/throttle.ts';
-import type { DeviceClient } from '../peer.ts';
-import type { RepairCounters } from '../tally.ts';
+import type { RepairCounters } from '../repair-counters.ts';
 
 export interface HealParts {
   readonly layout: Layout;

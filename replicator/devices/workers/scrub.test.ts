@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { VirtualClock } from '#common';
 import { type DeviceScanRequest, type DeviceService, emptyDeviceScan } from '#wire';
 import { memoryCursors } from '../cursor.ts';
-import { DeviceClient } from '../peer.ts';
-import { RepairCounters } from '../tally.ts';
+import { DeviceClient } from '../device-client.ts';
+import { RepairCounters } from '../repair-counters.ts';
 import { ScrubDevice } from './scrub.ts';
 
 const stepBytes = 2 ** 28;

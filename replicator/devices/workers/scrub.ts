@@ -5,9 +5,9 @@
 import { type Clock, isFailure, type RoundProgress, type StepOutcome } from '#common';
 import type { ReplicatorSettings } from '../../settings.ts';
 import type { CursorStore } from '../cursor.ts';
-import { needsOperator } from '../lasting-error.ts';
-import type { DeviceClient } from '../peer.ts';
-import type { RepairCounters } from '../tally.ts';
+import type { DeviceClient } from '../device-client.ts';
+import { needsOperator } from '../needs-operator.ts';
+import type { RepairCounters } from '../repair-counters.ts';
 
 export interface ScrubParts {
   readonly peer: DeviceClient;

@@ -1,6 +1,6 @@
 /** Runs one scrub for each device that this machine is responsible for. */
 import type { RunningWorker } from '#common';
-import type { DeviceClient } from '../peer.ts';
+import type { DeviceClient } from '../device-client.ts';
 import type { ScrubDevice } from './scrub.ts';
 
 export interface ScrubsParts {

@@ -19,7 +19,7 @@ import {
   reportSuccess,
   trackJob,
 } from '#common';
-import { BandwidthLimiter } from '#common/shares/pace';
+import { BandwidthLimiter } from '#common/shares/bandwidth-limiter';
 import {
   type Container,
   type ContainerName,

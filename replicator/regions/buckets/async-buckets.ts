@@ -12,7 +12,6 @@ import {
   type Page,
 } from '#objects';
 import { defaultPolicy, deleteRows, deletionsOf } from '#objects/for-replicator';
-import { type ServePeerParts, servePeer } from './answer-peer.ts';
 import type { BucketCalls, BucketSite, Region, RegionOptions } from './bucket-calls.ts';
 import { cleanupWorkKind, createBucket, deleteBucket, setRegions } from './bucket-copies.ts';
 import { type BucketLag, bucketLags, objectStatus } from './bucket-lag.ts';
@@ -20,6 +19,7 @@ import { changeSettings } from './bucket-settings.ts';
 import { HomeDecisions } from './home-decisions.ts';
 import { regionConsumer } from './region-consumer.ts';
 import { RegionPolicies } from './region-policies.ts';
+import { type ServePeerParts, servePeer } from './serve-peer.ts';
 import {
   type Conflict,
   expireHeldRows,

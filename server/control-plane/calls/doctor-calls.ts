@@ -6,7 +6,7 @@ import {
   type SuspectDocumentSource,
   unlessLate,
 } from '#common';
-import type { InvalidDocumentReport } from '../../operator/answers.ts';
+import type { InvalidDocumentReport } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
 /** Per source. */

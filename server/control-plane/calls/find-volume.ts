@@ -7,7 +7,7 @@ import { Failure } from '#common';
 import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { VolumeSummary } from '../../operator/answers.ts';
+import type { VolumeSummary } from '../../operator/call-results.ts';
 
 /** The command line accepts a name in place of an ID, so names must be unique. */
 export async function checkNameFree(parts: VolumeCallParts, name: string): Promise<void> {

@@ -16,7 +16,7 @@ import {
 import { ensureCa, fingerprintOf } from '#membership/tls/certificates';
 import { issueCertificate } from '#wire';
 import type { GatewayCalls } from '../../interfaces/storage-calls.ts';
-import type { ComputeHostSummary, HostAdded } from '../../operator/answers.ts';
+import type { ComputeHostSummary, HostAdded } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
 export interface HostCallsParts {

@@ -6,7 +6,7 @@ import { guestName } from '#cloud/image/guest-image';
 import type { Operations } from '#cloud/operations';
 import { Failure } from '#common';
 import type { Progress } from '#wire/operator/protocol';
-import type { ImageSummary } from '../../operator/answers.ts';
+import type { ImageSummary } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
 export interface ImageCallParts {

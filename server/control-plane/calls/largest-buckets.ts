@@ -6,7 +6,7 @@ import type { Identity } from '#cloud/identity';
 import type { Clock } from '#common';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
-import type { LargestBuckets } from '../../operator/answers.ts';
+import type { LargestBuckets } from '../../operator/call-results.ts';
 
 type Buckets = LargestBuckets['buckets'];
 

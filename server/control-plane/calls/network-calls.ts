@@ -3,7 +3,7 @@ import type { Networks } from '#cloud/network';
 import { findNetworkObstacle } from '#cloud/network/machine/requirements';
 import { Counter, Gauge, type Metrics } from '#common';
 import { installProgress } from '#common/system/packages';
-import type { NetworkStatus } from '../../operator/answers.ts';
+import type { NetworkStatus } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { Settings } from '../../settings.ts';
 

@@ -1,7 +1,7 @@
 import { auditView, eventView, operationView, timeOf } from '#cloud/control';
 import { Failure } from '#common';
 import type { Handlers } from '../../operator/call-table.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 
 const usual = 100;
 

@@ -1,7 +1,7 @@
 import type { Recovery } from '#cloud/recovery/recovery';
 import { Failure } from '#common';
 import type { Handlers } from '../../operator/call-table.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 
 export function recoveryCalls(
   recovery: Recovery,

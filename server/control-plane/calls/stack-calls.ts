@@ -1,5 +1,5 @@
 import { dataLossView, type StackOperators } from '#cloud/orchestration';
-import type { StackExplanation } from '../../operator/answers.ts';
+import type { StackExplanation } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
 export const stackCalls = (stacks: StackOperators): Handlers<'stack-'> => ({

@@ -1,6 +1,6 @@
 import type { Identity } from '#cloud/identity';
 import { Failure } from '#common';
-import type { CreatedUser } from '../../operator/answers.ts';
+import type { CreatedUser } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { AdminAccess } from '../admin-access.ts';
 

@@ -7,7 +7,7 @@ import { Failure, randomHex, systemRandom } from '#common';
 import { checkDiskFile, magicNumberBytes, refuseCompressed } from '#common/system/disk-files';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
-import type { VolumeSummary } from '../../operator/answers.ts';
+import type { VolumeSummary } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import { findOwnObject, openObject } from '../images/image-objects.ts';
 import { serviceProject } from '../service-project.ts';

@@ -11,7 +11,7 @@ import {
 import { Failure, isFailure, systemClock } from '#common';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
-import type { VolumeExportInfo, VolumeSummary } from '../../operator/answers.ts';
+import type { VolumeExportInfo, VolumeSummary } from '../../operator/call-results.ts';
 import type { CallArguments, Handlers } from '../../operator/call-table.ts';
 import { containerBackups } from '../volumes/container-backups.ts';
 import {

@@ -19,7 +19,7 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import { openHypervisor } from '../../host/hypervisor.ts';
 import type { GatewayCalls } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 import { usableSpace } from '../usable-space.ts';
 
 export interface ComputeParts

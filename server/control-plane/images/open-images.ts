@@ -12,7 +12,7 @@ import { accountOf } from '#proxy/authenticator';
 import { hostPackagesWorkflow } from '../../host/host-packages.ts';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 import { serviceProject } from '../service-project.ts';
 import { userObjects } from './image-objects.ts';
 import { imageContainer, imageStore } from './image-store.ts';

@@ -9,7 +9,7 @@ import { isTransientStatus } from '#common/http/retry-after';
 import type { SignalHandler } from '#compute-hooks';
 import type { Endpoints } from '#membership/endpoints';
 import type { ServerContext } from '../../process/context.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 
 export interface AlarmParts
   extends Pick<ControlCore, 'state' | 'operations' | 'quotas' | 'events' | 'identity' | 'ask'> {

@@ -17,7 +17,7 @@ import {
   type Undo,
 } from '#common';
 import type { ServerContext } from '../../process/context.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 
 const budgetCheckEveryMs = 900_000;
 

@@ -5,7 +5,7 @@ import { createMetering, type Metering, type Monitor, tokensByCredential } from 
 import type { Rows } from '#cluster';
 import { systemClock, threadPool, type Undo } from '#common';
 import type { ServerContext } from '../../process/context.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 import { cloudMonitors, type MonitorParts } from './monitors.ts';
 
 export interface MeteringParts

@@ -30,7 +30,7 @@ import type { BaseAddress } from '#membership/ports';
 import { guestPortsOf } from '../../host/guest-ports.ts';
 import type { ServerContext } from '../../process/context.ts';
 import { meterNetworks } from '../calls/network-calls.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 
 export interface NetworkParts extends Pick<ControlCore, 'state' | 'quotas' | 'events'> {
   readonly members: EnrolledHosts;

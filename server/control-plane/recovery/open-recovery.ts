@@ -9,7 +9,7 @@ import { type BackgroundWork, isFailure, startWorker, systemClock, type Undo } f
 import type { DataFolder } from '#membership/folder/data-folder';
 import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import type { ServerContext } from '../../process/context.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 import { type CompareSources, compareAll } from './compare.ts';
 
 export interface OpenRecoveryParts

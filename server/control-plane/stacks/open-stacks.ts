@@ -13,7 +13,7 @@ import { startWorker, systemClock, threadPool, type Undo } from '#common';
 import type { Endpoints } from '#membership/endpoints';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 import type { Billing } from '../metering/billing.ts';
 import { objectStoreCalls } from './object-store-calls.ts';
 import { templateStore } from './template-store.ts';

@@ -22,7 +22,7 @@ import type { Container } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
-import type { ControlCore } from '../controller.ts';
+import type { ControlCore } from '../core.ts';
 import { imageContainer } from '../images/image-store.ts';
 import { serviceProject } from '../service-project.ts';
 import { usableSpace } from '../usable-space.ts';

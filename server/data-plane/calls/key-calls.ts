@@ -1,5 +1,5 @@
 import type { MasterKey, ObjectService } from '#objects';
-import type { KeyVersion } from '../../operator/answers.ts';
+import type { KeyVersion } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 
 function shown({ name, version, createdUs }: MasterKey): KeyVersion {

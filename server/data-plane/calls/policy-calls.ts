@@ -1,7 +1,7 @@
 /** The operator's calls about asynchronous buckets. */
 import { Failure, isoSeconds } from '#common';
 import { type ObjectService, regionsOf } from '#objects';
-import type { BucketRegionsStatus } from '#replicator/regions/bucket-lines';
+import type { BucketRegionsStatus } from '#replicator/regions/bucket-status';
 import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import type { Handlers } from '../../operator/call-table.ts';
 

@@ -1,6 +1,6 @@
 /** The backlog of a bucket's S3 replication rules. */
 import type { ObjectService } from '#objects';
-import type { ReplicationBacklog } from '../../operator/answers.ts';
+import type { ReplicationBacklog } from '../../operator/call-results.ts';
 
 const consumer = 'bucket replication';
 

@@ -7,8 +7,8 @@ import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import { invoke } from '#replicator/regions/link/remote-calls';
 import { tlsTransport } from '#replicator/regions/link/tls-transport';
 import { openLinkEndpoint } from '#replicator/regions/link-endpoint';
-import type { JoinedRegionStatus } from '#replicator/regions/region-lines';
 import { meterRegions, regionProblems, regionStatuses } from '#replicator/regions/region-report';
+import type { JoinedRegionStatus } from '#replicator/regions/region-status';
 import {
   controlService,
   type IdentityControl,

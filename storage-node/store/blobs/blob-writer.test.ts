@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '#common';
-import { SimulatedDevice } from '../../testing/device-world.ts';
+import { SimulatedDevice } from '../../testing/simulated-device.ts';
 
 // A caller aborts the writer of a slow device, and may reuse the chunks once that returns.
 test.each([100, 13_398, 300_000])(

@@ -15,8 +15,8 @@
 import { Failure, type RoundProgress } from '#common';
 import { folderNumberOf, type Slots, slotsPerFolder } from '../../blobs/slots.ts';
 import type { IndexStore } from '../../index/index-store.ts';
+import { fileBytesOf } from '../blob-states.ts';
 import { decodeBlobState } from '../blobs/blob-state.ts';
-import { fileBytesOf } from '../holdings.ts';
 
 export interface StraySlotsParts {
   readonly index: IndexStore;

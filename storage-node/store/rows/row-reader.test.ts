@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { alignedPool, giveBack, seededRandom } from '#common';
-import { SimulatedDevice } from '../../testing/device-world.ts';
+import { SimulatedDevice } from '../../testing/simulated-device.ts';
 
 const key = { table: 't', partition: 'p', sort: 's', hash: 1 };
 

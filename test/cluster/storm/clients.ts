@@ -1,10 +1,10 @@
 /** All clients of a storm. Each verifies its own reads. */
 import { seededRandom } from '#common';
-import { WriteOnceObjects } from './kept-objects.ts';
 import { SharedCounter } from './shared-counter.ts';
 import type { StormClient } from './storm-client.ts';
 import { StormLoad } from './storm-load.ts';
 import { VersionedObjects } from './versioned-objects.ts';
+import { WriteOnceObjects } from './write-once-objects.ts';
 
 const lanes = 8;
 

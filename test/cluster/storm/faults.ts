@@ -7,8 +7,8 @@ import type { Random } from '#common';
 import { kernelNameOf, unmountDisk } from '../../../cli/test-cluster/disks.ts';
 import type { Machine } from '../../../cli/test-cluster/test-cluster.ts';
 import { flipWithin } from './flips.ts';
-import type { WriteOnceObjects } from './kept-objects.ts';
 import { runOn, type StormMachine, type StormMachines } from './storm-machines.ts';
+import type { WriteOnceObjects } from './write-once-objects.ts';
 
 export interface Fault {
   readonly where: string;

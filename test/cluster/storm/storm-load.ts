@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '#common';
 import type { S3ClientResponse } from '../../support/s3-client.ts';
 import { unanswered } from './figures.ts';
-import { absent, ObjectModel } from './known-name.ts';
 import { bodyOf, rangeBytesMin, writeOf } from './labelled-body.ts';
 import { listNames } from './listing.ts';
+import { absent, ObjectModel } from './object-model.ts';
 import type { Dialect, StormClient } from './storm-client.ts';
 import { putInParts } from './upload-in-parts.ts';
 

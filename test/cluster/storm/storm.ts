@@ -10,8 +10,8 @@ import { until } from '#common/testing/until';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { dataLosingFaults, faults } from './faults.ts';
 import type { Figures } from './figures.ts';
-import type { WriteOnceObjects } from './kept-objects.ts';
 import type { StormMachines } from './storm-machines.ts';
+import type { WriteOnceObjects } from './write-once-objects.ts';
 
 export interface StormOptions {
   readonly machines: StormMachines;

@@ -1,8 +1,8 @@
 /** S3 multipart uploads and Swift static large objects. */
 import type { Random } from '#common';
 import type { S3ClientResponse } from '../../support/s3-client.ts';
-import type { ObjectModel } from './known-name.ts';
 import { bodyOf } from './labelled-body.ts';
+import type { ObjectModel } from './object-model.ts';
 import type { Dialect, StormClient } from './storm-client.ts';
 
 /** S3's minimum size for every part but the last. */

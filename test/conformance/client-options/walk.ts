@@ -3,7 +3,6 @@ import { installedCommands, splitArguments, untried } from '../../support/openst
 import { steps as networkVerbs } from '../network-verbs.ts';
 import { common } from './common.ts';
 import { aggregates, flavors, hosts, keys, groups as serverGroups } from './compute-kinds.ts';
-import { setupSteps } from './ground.ts';
 import { identitySteps } from './identity-people.ts';
 import { credentials, federation, services } from './identity-services.ts';
 import { images } from './images.ts';
@@ -13,6 +12,7 @@ import { placement } from './placement.ts';
 import { floating, groups, ports, routers, rules } from './ports.ts';
 import { reasons } from './reasons.ts';
 import { servers } from './servers.ts';
+import { setupSteps } from './setup-steps.ts';
 import { stacks } from './stacks.ts';
 import type { Step } from './steps.ts';
 

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import type { Request } from 'playwright-core';
 import { expect } from 'vitest';
 import { fetch } from '#common/testing/http';
-import type { DashboardUser } from './person.ts';
+import type { DashboardUser } from './dashboard-user.ts';
 
 /** Opens an object of the current folder, and leaves its dialog open. */
 export async function shareLinkOf(person: DashboardUser, name: string): Promise<string> {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { root, TestCloud } from '../../support/cloud.ts';
 import { TestMachines } from '../../support/machines/test-machines.ts';
 import { loadCluster } from './cluster-load.ts';
-import { DashboardUser } from './person.ts';
+import { DashboardUser } from './dashboard-user.ts';
 import { takePictures } from './sheets.ts';
 import { fillBuckets } from './showcase.ts';
 

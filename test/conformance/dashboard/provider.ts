@@ -8,7 +8,7 @@ import { Provider } from 'oidc-provider';
 import { expect } from 'vitest';
 import type { TestCloud } from '../../support/cloud.ts';
 import type { ProjectClient } from '../../support/project-client.ts';
-import type { DashboardUser } from './person.ts';
+import type { DashboardUser } from './dashboard-user.ts';
 
 interface World {
   readonly person: DashboardUser;

@@ -1,6 +1,6 @@
 /** Dashboard steps that store, reveal and delete a secret, and check price estimates. */
 import { expect } from 'vitest';
-import type { DashboardUser } from './person.ts';
+import type { DashboardUser } from './dashboard-user.ts';
 
 export async function exerciseSecret(person: DashboardUser): Promise<void> {
   const { page } = person;

@@ -1,6 +1,6 @@
 /** Dashboard steps that create a stack, update it after a preview, and delete it. */
 import { expect } from 'vitest';
-import type { DashboardUser } from './person.ts';
+import type { DashboardUser } from './dashboard-user.ts';
 
 const template = `heat_template_version: 2021-04-16
 parameters: {called: {type: string}}

@@ -4,7 +4,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { expect } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import type { DashboardUser, Effort } from './person.ts';
+import type { DashboardUser, Effort } from './dashboard-user.ts';
 
 export interface Task {
   readonly name: string;

@@ -2,7 +2,7 @@
 import { volumeActions } from '../../../cloud/volume/resources/volume-actions.ts';
 import { serverActions } from '../../../compute-hooks/resources/actions/index.ts';
 import { universalStub } from '../../coverage/render.ts';
-import type { Ids } from './world.ts';
+import type { Ids } from './sweep-cloud.ts';
 
 export interface SampleRequest {
   readonly body?: unknown;

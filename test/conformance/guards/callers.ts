@@ -1,6 +1,6 @@
 /** The sweep's unauthorized callers, with their credentials and the IDs that they use. */
 import { type BucketFixture, keyOf, type Signer } from './objects.ts';
-import { projectScope, type SweepCloud, type Team } from './world.ts';
+import { projectScope, type SweepCloud, type Team } from './sweep-cloud.ts';
 
 export type CallerName =
   | 'nobody'

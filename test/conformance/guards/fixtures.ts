@@ -1,6 +1,6 @@
 /** The requests that create a team's resources, in order, with the path segment of each ID. */
 import { plantedSecret } from './stack.ts';
-import type { Ids, Json } from './world.ts';
+import type { Ids, Json } from './sweep-cloud.ts';
 
 export interface FixtureContext {
   readonly ids: Ids;

@@ -11,7 +11,7 @@ import {
   type SweepCloud,
   type SweepResponse,
   type Team,
-} from './world.ts';
+} from './sweep-cloud.ts';
 
 export interface S3Key {
   readonly access: string;

@@ -20,7 +20,7 @@ import { explicitRequestsAt, type SampleRequest } from './bodies.ts';
 import { examplesOf } from './examples.ts';
 import { fixtures, isCreatedBy } from './fixtures.ts';
 import { referenceTo, withPathIds } from './references.ts';
-import type { Call, Ids, Json } from './world.ts';
+import type { Call, Ids, Json } from './sweep-cloud.ts';
 
 export interface SweptRoute {
   /** `GET /network/v2.0/networks/:id` */

@@ -55,7 +55,7 @@ const holes: readonly Hole[] = [
   },
   {
     name: 'a lookup that does not ask whose it is: networks',
-    file: 'cloud/network/model/policing.ts',
+    file: 'cloud/network/model/enforcement.ts',
     in: ['network'],
     from: 'throw notFound(resource.kind, id);\n  return { document',
     to: 'resource.kind;\n  return { document',

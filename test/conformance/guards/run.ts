@@ -11,7 +11,7 @@ import {
 import { sweptRoutesOf } from './openstack.ts';
 import { leaks } from './secrets.ts';
 import { probesOf, readTeamState, sendProbes } from './sweep.ts';
-import { canaryWord, openClient, SweepCloud } from './world.ts';
+import { canaryWord, openClient, SweepCloud } from './sweep-cloud.ts';
 
 /** Settings for instant creation, no effect on the machine, and no background changes. */
 export const settings = [

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { WebSocket } from 'ws';
 import { callOf, type SweptRoute } from './openstack.ts';
 import { plantedSecret } from './stack.ts';
-import { type Json, openClient, type SweepCloud, type Team } from './world.ts';
+import { type Json, openClient, type SweepCloud, type Team } from './sweep-cloud.ts';
 
 export interface LeakSearch {
   readonly world: SweepCloud;

@@ -1,6 +1,6 @@
 /** A team's stack, with secrets in every field that stores values. */
 import { until } from '#common/testing/until';
-import type { Ids, Json, SweepCloud } from './world.ts';
+import type { Ids, Json, SweepCloud } from './sweep-cloud.ts';
 
 /** Sent only as a secret, so it must not appear in a reader's response, a log or a page. */
 export const plantedSecret = 'planted-91c4';

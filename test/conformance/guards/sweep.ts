@@ -12,7 +12,13 @@ import type { Caller } from './callers.ts';
 import { fixtures, isCreatedBy } from './fixtures.ts';
 import { callOf, type SweptRoute } from './openstack.ts';
 import { withPathIds } from './references.ts';
-import { type Call, type Client, canaryWord, type SweepResponse, type Team } from './world.ts';
+import {
+  type Call,
+  type Client,
+  canaryWord,
+  type SweepResponse,
+  type Team,
+} from './sweep-cloud.ts';
 
 export interface Finding {
   /** `other member: PUT /network/v2.0/subnets/:id` */

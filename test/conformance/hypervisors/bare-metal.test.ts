@@ -9,8 +9,8 @@ import { until } from '#common/testing/until';
 import { freePortBase, run, TestCloud } from '../../support/cloud.ts';
 import { column, OpenStackClient } from '../../support/openstack-client.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
-import { checkPage } from '../dashboard/looks.ts';
-import { DashboardUser } from '../dashboard/person.ts';
+import { checkPage } from '../dashboard/check-pages.ts';
+import { DashboardUser } from '../dashboard/dashboard-user.ts';
 import { Libvirtd } from './libvirtd.ts';
 import {
   enrollUncleaned,

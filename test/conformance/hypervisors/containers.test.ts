@@ -12,7 +12,7 @@ import { memoryBytes } from '../../../compute-hooks/drivers/container/cgroups.ts
 import { activeContainers } from '../../../compute-hooks/drivers/container/layout.ts';
 import { freePortBase, runOk } from '../../support/cloud.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
-import { DashboardUser } from '../dashboard/person.ts';
+import { DashboardUser } from '../dashboard/dashboard-user.ts';
 import { ContainerCloud, serversPath } from './container-cloud.ts';
 import { buildContainerImages, buildDebianImage } from './container-images.ts';
 

@@ -12,10 +12,10 @@ import {
   type DriverFixture,
   driverContract,
 } from '../../../compute-hooks/drivers/driver.contract.ts';
-import { powerOffGuests } from '../../../compute-hooks/drivers/left-guests.ts';
 import { openLibvirt } from '../../../compute-hooks/drivers/libvirt/open-libvirt.ts';
 import { runFolderOf } from '../../../compute-hooks/drivers/libvirt/run-folder.ts';
 import { runningGuests } from '../../../compute-hooks/drivers/qemu/processes.ts';
+import { powerOffGuests } from '../../../compute-hooks/drivers/unmanaged-guests.ts';
 import { type ComputeSettings, computeSettings } from '../../../compute-hooks/settings.ts';
 import { Disks, idOf, specOf } from '../../../compute-hooks/testing/nbd-disks.ts';
 import { runOk, scratchFolder } from '../../support/cloud.ts';

@@ -8,7 +8,7 @@ import { until } from '#common/testing/until';
 import { TestCloud } from '../../support/cloud.ts';
 import { OpenStackClient } from '../../support/openstack-client.ts';
 import { unpackDebianPackage } from '../../support/programs.ts';
-import { guestSettings } from '../stack-lives.ts';
+import { guestSettings } from '../stack-lifecycles.ts';
 import { balancerTests, changedTests, network, runHeatTests } from '../stack-tempest.ts';
 import type { TempestOptions } from './tempest.ts';
 

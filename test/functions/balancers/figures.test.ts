@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { DashboardUser } from '../../conformance/dashboard/person.ts';
+import { DashboardUser } from '../../conformance/dashboard/dashboard-user.ts';
 import { runOk, TestCloud } from '../../support/cloud.ts';
 import { addresses, Guests } from './guests.ts';
 

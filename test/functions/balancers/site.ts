@@ -7,8 +7,8 @@ import { until } from '#common/testing/until';
 import type { ServiceResponse } from '../../../cloud/api/testing/service-cloud.ts';
 import { startBalancers, type TestBalancers } from '../../../cloud/balancer/testing/service.ts';
 import { sh } from '../../../cloud/network/testing/lab.ts';
+import { alice } from '../../../cloud/network/testing/test-network.ts';
 import { TwoHosts } from '../../../cloud/network/testing/two-hosts.ts';
-import { alice } from '../../../cloud/network/testing/world.ts';
 import { run } from '../../support/cloud.ts';
 
 export const addresses = {

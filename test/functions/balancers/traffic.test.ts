@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { admin, alice, bob } from '../../../cloud/network/testing/world.ts';
+import { admin, alice, bob } from '../../../cloud/network/testing/test-network.ts';
 import { addresses, listener, member, monitor, pool, Site } from './site.ts';
 
 const soon = { timeoutMs: 20_000 };

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Random } from '#common';
 import { flipWithin } from '../../cluster/storm/flips.ts';
-import type { WriteOnceObjects } from '../../cluster/storm/kept-objects.ts';
+import type { WriteOnceObjects } from '../../cluster/storm/write-once-objects.ts';
 import { makeReadOnly, type TestMachine } from '../../support/machines/test-machine.ts';
 import type { MachineFault } from './machine-faults.ts';
 

@@ -10,7 +10,7 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { findPair, isRenewalDue } from '#membership/tls/certificates';
-import type { CloudInfo } from '#server/operator/answers';
+import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { renewCertificate } from '#wire';
 import { launcher } from '../../support/cloud.ts';

@@ -1,9 +1,9 @@
 /** An NBD client that reconnects like QEMU, seldom flushes, and verifies every read. */
 import type { Random, Timer, VirtualClock } from '#common';
 import type { Moments } from '../volumes/content.ts';
-import type { VolumeModel } from '../volumes/known-volume.ts';
 import { NbdDisk, type NbdDiskParts } from '../volumes/nbd-client.ts';
 import { sectorBytes, stamped, stampsIn } from '../volumes/stamps.ts';
+import type { VolumeModel } from '../volumes/volume-model.ts';
 
 export const clientSectors = 64;
 const thinkMs = 400;

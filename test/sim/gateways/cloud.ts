@@ -9,9 +9,9 @@ import { Network } from '../simulation/network.ts';
 import type { SimulationOptions } from '../simulation/simulation.ts';
 import { Content, Moments } from '../volumes/content.ts';
 import { Gateway } from '../volumes/gateway.ts';
-import { VolumeModel } from '../volumes/known-volume.ts';
 import { settingsOf } from '../volumes/settings.ts';
 import { sectorBytes } from '../volumes/stamps.ts';
+import { VolumeModel } from '../volumes/volume-model.ts';
 import { Mesh } from './mesh.ts';
 
 function ringOfFour() {

@@ -1,6 +1,7 @@
 /** Two volumes that are the halves of one model, to check group snapshots and multi-attach. */
-import type { VolumeModel } from '../volumes/known-volume.ts';
+
 import { sectorBytes, stampsIn } from '../volumes/stamps.ts';
+import type { VolumeModel } from '../volumes/volume-model.ts';
 import { Client, clientSectors } from './client.ts';
 import type { Cloud } from './cloud.ts';
 import { nbdSockets } from './mesh.ts';

@@ -1,6 +1,6 @@
 /** A server with one disk, which is live-migrated, or evacuated if its machine seems dead. */
 import type { Gateway } from '../volumes/gateway.ts';
-import type { VolumeModel } from '../volumes/known-volume.ts';
+import type { VolumeModel } from '../volumes/volume-model.ts';
 import { Client, clientSectors } from './client.ts';
 import type { Cloud } from './cloud.ts';
 import { nbdSockets } from './mesh.ts';

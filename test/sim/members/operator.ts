@@ -1,6 +1,6 @@
 /** What operators, elections and control planes ask of the members. Any request may fail. */
 import { unlessLate } from '#common';
-import type { JoinRequest } from '#membership/members/joining/application';
+import type { JoinRequest } from '#membership/members/joining/join-request';
 import { decodeRecord } from '#membership/record/cluster-record';
 import { version } from '#membership/version';
 import { markerOf } from './checks.ts';

@@ -5,7 +5,7 @@ import type { MirrorLink, VolumeEngine } from '#cloud/volume';
 import { Failure } from '#common';
 import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
 import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
-import { testKeys } from '../../../block-gateway/testing/service-world.ts';
+import { testKeys } from '../../../block-gateway/testing/volumes-fixture.ts';
 import {
   newVolumeTestStorage,
   type ServiceResponse,

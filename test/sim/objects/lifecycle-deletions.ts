@@ -7,9 +7,9 @@ import {
   ruleNoLongerApplies,
 } from '#objects';
 import { record } from '../simulation/record.ts';
-import { lifecycleDayMs } from './box.ts';
 import type { Contents } from './contents.ts';
-import type { KeyHistory } from './object-name.ts';
+import type { KeyHistory } from './key-history.ts';
+import { lifecycleDayMs } from './model-container.ts';
 import { expires, expiresVersion } from './versions-model.ts';
 
 export interface LifecycleDeletionsParts {

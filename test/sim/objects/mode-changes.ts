@@ -1,9 +1,9 @@
 /** Enables, suspends and resumes versioning while clients are running. */
 import { isFailure, type Random, type VirtualClock } from '#common';
 import { withVersioning } from '#objects';
+import type { KeyHistory } from './key-history.ts';
 import type { ObjectApiNode } from './object-api-node.ts';
 import { account } from './object-clients.ts';
-import type { KeyHistory } from './object-name.ts';
 import type { Mode } from './versions-model.ts';
 
 export interface ModeChangesParts {

@@ -15,11 +15,11 @@ import { createObjectService } from '../../../objects/create-service.ts';
 import { lifecycleWork } from '../../../proxy/s3/lifecycle/worker.ts';
 import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
 import { ApiNode, type ApiNodeParts, type ApiWorker } from '../simulation/api-node.ts';
-import { defaultIntervals } from '../simulation/tempo.ts';
+import { defaultIntervals } from '../simulation/timing-profiles.ts';
 import { anyOf } from '../simulation/workers.ts';
-import { lifecycleDayMs } from './box.ts';
 import type { ClusterProfile } from './cluster-profile.ts';
 import type { LifecycleDeletions } from './lifecycle-deletions.ts';
+import { lifecycleDayMs } from './model-container.ts';
 
 const secret = Buffer.alloc(32, 9);
 const restMs = 60_000;

@@ -2,12 +2,12 @@
 import { isFailure, type VirtualClock } from '#common';
 import { type Container, type ObjectService, type VersionSummary, versioningOf } from '#objects';
 import { Verdicts } from '../simulation/verdicts.ts';
-import type { ModelContainer } from './box.ts';
 import type { Contents } from './contents.ts';
+import type { KeyHistory } from './key-history.ts';
 import { listAll, versionsIn } from './listings.ts';
+import type { ModelContainer } from './model-container.ts';
 import type { ObjectApiNode } from './object-api-node.ts';
 import { account } from './object-clients.ts';
-import type { KeyHistory } from './object-name.ts';
 import { readObject } from './read-object.ts';
 import { currentOf, type Entry, type Mode } from './versions-model.ts';
 

@@ -16,12 +16,12 @@ import {
 import { withVersioning } from '../../../objects/versions/versioning.ts';
 import { drive } from '../simulation/drive.ts';
 import { record } from '../simulation/record.ts';
-import { ModelContainer } from './box.ts';
 import { Contents } from './contents.ts';
+import { KeyHistory } from './key-history.ts';
+import { ModelContainer } from './model-container.ts';
 import { settings } from './object-api-node.ts';
 import { ObjectChecks } from './object-checks.ts';
 import { account, ObjectClient } from './object-clients.ts';
-import { KeyHistory } from './object-name.ts';
 import { completeUpload } from './upload-client.ts';
 import { deletes, deletesVersion, puts } from './versions-model.ts';
 

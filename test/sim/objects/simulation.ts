@@ -3,7 +3,6 @@ import { createHash } from 'node:crypto';
 import { isFailure, type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { ObjectService } from '#objects';
-import { UnknownOutcomes } from '../simulation/doubts.ts';
 import { drive } from '../simulation/drive.ts';
 import { Faults } from '../simulation/faults.ts';
 import { Machine } from '../simulation/machine.ts';
@@ -14,21 +13,22 @@ import {
   smallRing,
   withUniqueDeviceNames,
 } from '../simulation/simulation.ts';
+import { UnknownOutcomes } from '../simulation/unknown-outcomes.ts';
 import { hasSeveral, workerCountsOf } from '../simulation/workers.ts';
-import { type InterleavingParts, overtakeWriter, strandWrite, writeLate } from './bad-moments.ts';
 import { Borrowers, borrowersContainer } from './borrowers.ts';
-import { type ContainerPlan, containerPlans, ModelContainer } from './box.ts';
-import { ShortLivedContainers } from './brief-boxes.ts';
 import { type ClusterProfile, profileOf, smallSkewMs } from './cluster-profile.ts';
 import { Contents } from './contents.ts';
-import { emptyWhileFull } from './empty-boxes.ts';
+import { emptyWhileFull } from './empty-containers.ts';
+import { type InterleavingParts, overtakeWriter, strandWrite, writeLate } from './interleavings.ts';
+import { KeyHistory } from './key-history.ts';
 import { LifecycleDeletions } from './lifecycle-deletions.ts';
 import { changeMode, type ModeChangesParts } from './mode-changes.ts';
+import { type ContainerPlan, containerPlans, ModelContainer } from './model-container.ts';
 import { ObjectApiNode } from './object-api-node.ts';
 import { ObjectChecks } from './object-checks.ts';
 import { account, ObjectClient } from './object-clients.ts';
-import { KeyHistory } from './object-name.ts';
-import { reshardContainer } from './reshard-box.ts';
+import { reshardContainer } from './reshard-container.ts';
+import { ShortLivedContainers } from './short-lived-containers.ts';
 
 const minuteMs = 60_000;
 const dayMs = 1440 * minuteMs;

@@ -1,6 +1,7 @@
 /** A multipart upload by a client that retries or aborts after an unknown outcome. */
+
+import type { KeyHistory } from './key-history.ts';
 import type { ObjectClient } from './object-clients.ts';
-import type { KeyHistory } from './object-name.ts';
 import { ignoringFailures, refusedBy } from './refused-by.ts';
 import { completes } from './versions-model.ts';
 

@@ -1,7 +1,7 @@
 /** Asynchronous buckets in three regions with clock skew, long cuts and a lost region. */
 // These modules load lazily otherwise, which would take real time.
 import '../../../cluster/feed/quorum-feed.ts';
-import '../../../replicator/feed/candidate.ts';
+import '../../../replicator/feed/follower-election.ts';
 import { isFailure } from '#common';
 import { drive } from '../simulation/drive.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';

@@ -25,7 +25,7 @@ import { HostClock } from './host-clock.ts';
 import type { Machine } from './machine.ts';
 import type { Caller, Network } from './network.ts';
 import { Bodies } from './registers.ts';
-import { defaultIntervals, type SimIntervals } from './tempo.ts';
+import { defaultIntervals, type SimIntervals } from './timing-profiles.ts';
 import { anyOf, oneWorker, startThreads, type WorkerCounts } from './workers.ts';
 
 export const salt = Buffer.alloc(16, 7);

@@ -7,7 +7,7 @@ import { type ApiNode, salt } from './api-node.ts';
 import { FragmentChecks, type StoredFragment } from './fragment-checks.ts';
 import type { Machine } from './machine.ts';
 import { Bodies, type Body, bytesOfBody, type Register } from './registers.ts';
-import type { SimIntervals } from './tempo.ts';
+import type { SimIntervals } from './timing-profiles.ts';
 import { Verdicts } from './verdicts.ts';
 
 export interface CheckParts {

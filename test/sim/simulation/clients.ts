@@ -7,7 +7,7 @@ import type { Value } from '../../support/linearizability.ts';
 import type { ApiNode } from './api-node.ts';
 import { outcomeOf, type RecordedSteps, record } from './record.ts';
 import { Bodies, bytesOfBody, type Register } from './registers.ts';
-import type { SimIntervals } from './tempo.ts';
+import type { SimIntervals } from './timing-profiles.ts';
 
 export interface ClientParts {
   readonly time: VirtualClock;

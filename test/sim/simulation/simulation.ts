@@ -18,7 +18,7 @@ import { Network } from './network.ts';
 import { RefillCheck } from './refill-check.ts';
 import { Bodies, Register } from './registers.ts';
 import { RingChanges } from './ring-changes.ts';
-import { type TimingProfile, timingProfileOf } from './tempo.ts';
+import { type TimingProfile, timingProfileOf } from './timing-profiles.ts';
 import type { Verdicts } from './verdicts.ts';
 import { hasSeveral, workerCountsOf } from './workers.ts';
 

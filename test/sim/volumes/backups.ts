@@ -4,8 +4,8 @@ import type { Random, VirtualClock } from '#common';
 import { MemoryBackups } from '../../../block-gateway/testing/memory-backups.ts';
 import { noKeyStore } from '../../../block-gateway/volume/ciphers.ts';
 import { restoreInto } from '../../../block-gateway/volumes/backups/restore.ts';
-import type { Point } from './known-volume.ts';
 import { stampsIn } from './stamps.ts';
+import type { Point } from './volume-model.ts';
 
 export class SlowBackups implements BackupStore {
   private readonly inner = new MemoryBackups();

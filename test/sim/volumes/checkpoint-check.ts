@@ -1,9 +1,9 @@
 /** Decodes every checkpoint as it is stored, since most are replaced before any open reads them. */
 import type { Blobs } from '#cluster';
+import { readU64, volumeIdText } from '../../../block-gateway/volume/encoding.ts';
 import { decodeCheckpointPart } from '../../../block-gateway/volume/map/checkpoint-format.ts';
 import { ExtentMap } from '../../../block-gateway/volume/map/extent-map.ts';
 import { CacheIds, SegmentTable } from '../../../block-gateway/volume/segments/segments.ts';
-import { readU64, volumeIdText } from '../../../block-gateway/volume/words.ts';
 
 /** Simulated volumes are small: their checkpoints have one part. */
 function load(source: Buffer): void {

@@ -4,12 +4,12 @@ import { segmentBlobId } from '../../../block-gateway/volume/segments/blob-names
 import { blobsOn, whileFull } from '../simulation/full-disks.ts';
 import type { Controllers } from './controllers.ts';
 import type { Gateway } from './gateway.ts';
-import type { VolumeModel } from './known-volume.ts';
 import { NbdDisk } from './nbd-client.ts';
 import type { Operations } from './operations.ts';
+import type { SnapshotReaders } from './snapshot-readers.ts';
 import { sectorBytes, stamped, stampsIn } from './stamps.ts';
 import type { TenantParts } from './tenants.ts';
-import type { SnapshotReaders } from './visits.ts';
+import type { VolumeModel } from './volume-model.ts';
 
 export interface FullCheckParts extends TenantParts {
   readonly controllers: Controllers;

@@ -3,9 +3,9 @@ import type { Random, VirtualClock } from '#common';
 import { commandFlag } from '../../../block-gateway/nbd/protocol.ts';
 import type { Moments } from './content.ts';
 import type { Gateway } from './gateway.ts';
-import type { Range, VolumeModel } from './known-volume.ts';
 import { NbdDisk } from './nbd-client.ts';
 import { sectorBytes, stamped, stampsIn } from './stamps.ts';
+import type { Range, VolumeModel } from './volume-model.ts';
 
 export interface GuestParts {
   readonly time: VirtualClock;

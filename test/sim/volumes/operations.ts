@@ -4,10 +4,10 @@ import { randomUuid } from '#common';
 import { SlowBackups } from './backups.ts';
 import { Content, type Moment } from './content.ts';
 import type { Controllers } from './controllers.ts';
-import { type Point, retainedMs, VolumeModel } from './known-volume.ts';
+import type { SnapshotReaders } from './snapshot-readers.ts';
 import { sectorBytes, stamped } from './stamps.ts';
 import type { TenantParts } from './tenants.ts';
-import type { SnapshotReaders } from './visits.ts';
+import { type Point, retainedMs, VolumeModel } from './volume-model.ts';
 
 export interface OperationParts extends TenantParts {
   readonly controllers: Controllers;

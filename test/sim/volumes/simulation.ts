@@ -15,7 +15,7 @@ import { Moments } from './content.ts';
 import { Gateway } from './gateway.ts';
 import { settingsOf } from './settings.ts';
 import { Tenants } from './tenants.ts';
-import { VolumeFaults } from './troubles.ts';
+import { VolumeFaults } from './volume-faults.ts';
 
 const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;

@@ -6,9 +6,9 @@ import { Controllers } from './controllers.ts';
 import { FullChecks } from './full-checks.ts';
 import type { Gateway } from './gateway.ts';
 import { Guest } from './guest.ts';
-import type { VolumeModel } from './known-volume.ts';
 import { Operations } from './operations.ts';
-import { SnapshotReaders } from './visits.ts';
+import { SnapshotReaders } from './snapshot-readers.ts';
+import type { VolumeModel } from './volume-model.ts';
 
 export interface TenantParts {
   readonly time: VirtualClock;

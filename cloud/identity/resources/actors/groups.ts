@@ -12,7 +12,7 @@ import * as fields from '../fields.ts';
 import { namedDomain } from '../projects/domain-rows.ts';
 import { domainForNew } from '../projects/projects.ts';
 import { removeActor } from '../removal.ts';
-import { groupTarget } from '../roles/above-managers.ts';
+import { groupTarget } from '../roles/protected-roles.ts';
 import { rowsOf, users } from '../rows.ts';
 import { listReply, requireRow, type View } from '../views.ts';
 import { showUsers } from './users.ts';

@@ -25,7 +25,7 @@ import { namedDomain } from '../projects/domain-rows.ts';
 import { projectView } from '../projects/project-rows.ts';
 import { domainForNew } from '../projects/projects.ts';
 import { removeActor } from '../removal.ts';
-import { userTarget } from '../roles/above-managers.ts';
+import { userTarget } from '../roles/protected-roles.ts';
 import { users } from '../rows.ts';
 import { linked, listReply, type View } from '../views.ts';
 import { federatedOf, linkFederated } from './federated-users.ts';

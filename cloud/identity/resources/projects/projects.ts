@@ -11,7 +11,7 @@ import type { ProjectRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
 import { mergeOptions, refuseImmutable, refuseImmutableRemoval } from '../options.ts';
-import { revokesProtectedRoles } from '../roles/above-managers.ts';
+import { revokesProtectedRoles } from '../roles/protected-roles.ts';
 import { domainRow, emptyDomain } from './domain-rows.ts';
 import { hierarchyOf } from './project-hierarchy.ts';
 import { clearProject, matchesTags, projectRow, projects, projectView } from './project-rows.ts';

@@ -1,7 +1,7 @@
 /** Operations that delegated and restricted tokens may not perform. */
 import { callerOf, type Request } from '../../caller.ts';
 import { identityFailure } from '../../failures.ts';
-import { isActingForUser } from '../../tokens/lent-tokens.ts';
+import { isActingForUser } from '../../tokens/delegation-tokens.ts';
 
 /** Whether the token comes from a trust, an EC2 signature or a service's delegation. */
 export function isDelegated(request: Request): boolean {

@@ -10,7 +10,7 @@ import { factsIn } from '../../facts/stored-facts.ts';
 import { identityFailure, notFound } from '../../failures.ts';
 import { heldRoleIds, redelegationChainOf, roleIdsOf } from '../../rules/trusts.ts';
 import type { TrustRow } from '../../tables.ts';
-import { isActingForUser } from '../../tokens/lent-tokens.ts';
+import { isActingForUser } from '../../tokens/delegation-tokens.ts';
 import * as fields from '../fields.ts';
 import { projects } from '../projects/project-rows.ts';
 import { users } from '../rows.ts';

@@ -2,8 +2,8 @@
 import * as fs from 'node:fs';
 import { ifThere } from '#common/if-there';
 import { findProgram } from '#common/system/distribution';
+import { listBridgeVeths } from '../bridge-veths.ts';
 import { run } from '../commands.ts';
-import { listBridgeVeths } from '../wires.ts';
 import { type Chain, filtersBridges, forwardChains } from './forwarding.ts';
 
 export interface FirewallProblem {

@@ -13,10 +13,10 @@
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
+import { ensureBridgeVeth } from '../bridge-veths.ts';
 import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
 import { announcement } from '../tunnel-address.ts';
-import { ensureBridgeVeth } from '../wires.ts';
 
 const virtualMac = '02:70:69:6c:00:01';
 /** OVN allocates its zones upwards from 1. */

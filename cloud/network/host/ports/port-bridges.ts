@@ -7,10 +7,10 @@ import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { basename } from 'node:path';
 import { Failure, ifThere } from '#common';
+import { ensureBridgeVeth } from '../bridge-veths.ts';
 import { run, succeeds } from '../commands.ts';
 import { revokeBridged } from '../firewall/forwarding.ts';
 import { tapOf } from '../names.ts';
-import { ensureBridgeVeth } from '../wires.ts';
 
 export interface BridgedPort {
   readonly id: string;

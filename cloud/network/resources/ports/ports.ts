@@ -17,8 +17,8 @@ import { networkTargets, visibleNetwork } from '../subnets.ts';
 import { refuseUsedByVpn } from '../vpn/gateways.ts';
 import { changeAddresses } from './addressing.ts';
 import { portAttributes } from './attributes.ts';
-import { allocateMac, insertPort } from './making.ts';
-import { removePort } from './removing.ts';
+import { allocateMac, insertPort } from './insert-port.ts';
+import { removePort } from './remove-port.ts';
 import { portViews } from './views.ts';
 
 export function ports(core: NetworkCore): Resource<'port'> {

@@ -2,7 +2,7 @@
 import { allocateFreeIp } from '../../addresses/allocation.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import type { Network, Port, Subnet } from '../../model/documents.ts';
-import { insertPort } from './making.ts';
+import { insertPort } from './insert-port.ts';
 
 export const serviceOwner = 'network:distributed';
 

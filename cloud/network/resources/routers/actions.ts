@@ -6,7 +6,7 @@ import { badRequest } from '../../failures.ts';
 import type { Input } from '../../model/attributes.ts';
 import { InvalidValue } from '../../model/attributes.ts';
 import type { HostRoute, Router } from '../../model/documents.ts';
-import { enforce } from '../../model/policing.ts';
+import { enforce } from '../../model/enforcement.ts';
 import { AnyBody, emitChange, getInPath, param } from '../../model/routes.ts';
 import { addInterface, type InterfaceAnswer, removeInterface } from './interfaces.ts';
 import { checkRoutes, routeReader, routers, routerView } from './routers.ts';

@@ -9,7 +9,7 @@ import {
   type Json,
   openTestNetwork,
   type TestNetwork,
-} from '../../testing/world.ts';
+} from '../../testing/test-network.ts';
 
 let world: TestNetwork;
 let own: Awaited<ReturnType<typeof fill>>;

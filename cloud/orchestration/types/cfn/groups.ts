@@ -1,8 +1,8 @@
 /** CloudFormation's scaling groups and policies, on top of the `OS::Heat` types. */
 import { problem } from '../../template/problem.ts';
 import { isList, isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { nestedStackActions } from '../heat/nested-actions.ts';
 import { autoScalingGroup, scalingPolicy } from '../heat/scaling.ts';
-import { nestedStackActions } from '../heat/within.ts';
 import {
   atLeast,
   inPlace,

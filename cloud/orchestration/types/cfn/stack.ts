@@ -1,7 +1,7 @@
 /** CloudFormation's nested stack, whose template is at a URL. */
 import { problem } from '../../template/problem.ts';
 import { at, isMap, textOf } from '../../template/value.ts';
-import { convergeNested, nestedProgress, nestedStackActions } from '../heat/within.ts';
+import { convergeNested, nestedProgress, nestedStackActions } from '../heat/nested-actions.ts';
 import { inPlace, integer, mandatory, map, text } from '../schema.ts';
 import type { NestedStack, Resource, ResourceType } from '../type.ts';
 

@@ -15,7 +15,7 @@ import {
 } from '../../template/value.ts';
 import { atLeast, integer, map, number, type Schema } from '../schema.ts';
 import { done, type NestedStack, type Progress, type Resource, waiting } from '../type.ts';
-import { convergeNested, nestedProgress } from './within.ts';
+import { convergeNested, nestedProgress } from './nested-actions.ts';
 
 export interface BatchPolicy {
   /** Heat's `max_batch_size`. */

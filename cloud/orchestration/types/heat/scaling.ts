@@ -19,7 +19,7 @@ import {
   parseBatchPolicy,
   rolling,
 } from './batches.ts';
-import { convergeNested, nestedStackActions } from './within.ts';
+import { convergeNested, nestedStackActions } from './nested-actions.ts';
 
 const membersMax = 1_000;
 

@@ -33,7 +33,7 @@ import {
   groupPolicies,
   orderByIndex,
 } from './batches.ts';
-import { convergeNested, nestedStackActions, spendOnMembers } from './within.ts';
+import { convergeNested, nestedStackActions, spendOnMembers } from './nested-actions.ts';
 
 export const stack: ResourceType = {
   name: 'OS::Heat::Stack',

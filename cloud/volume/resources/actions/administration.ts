@@ -5,7 +5,7 @@ import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { setOperationColumns, visibleRow } from '../../rows.ts';
-import { overrideStatus, parseStatusOverride } from '../../status/said-status.ts';
+import { overrideStatus, parseStatusOverride } from '../../status/status-override.ts';
 import { unmanage } from '../manage/manage-volumes.ts';
 import { poolOf } from '../volume-views.ts';
 import { beginDelete } from '../volumes.ts';

@@ -13,7 +13,7 @@ import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import type { AttachmentRow, VolumeRow } from '../../tables.ts';
-import { volumeDetailsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-details.ts';
 import { connector, connectorOf } from '../attachments.ts';
 import { type Action, accepted, action } from './action.ts';
 

@@ -9,7 +9,7 @@ import { visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import { snapshotStatus } from '../../status/status.ts';
 import type { VolumeRow } from '../../tables.ts';
-import { volumeDetailsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-details.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
 import { restoreVolume } from '../discarded.ts';
 import { refuseWhileCloning } from '../volumes.ts';

@@ -11,7 +11,7 @@ import { refuseReimage, reimageInput } from '../../reimage.ts';
 import { visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import type { VolumeRow } from '../../tables.ts';
-import { volumeDetailsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-details.ts';
 import { findImage } from '../create-volume.ts';
 import { type Action, accepted, action } from './action.ts';
 

@@ -11,7 +11,7 @@ import { visibleRow } from '../../rows.ts';
 import { typeAllowsMultiattach } from '../../specs.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import type { VolumeRow } from '../../tables.ts';
-import { volumeDetailsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-details.ts';
 import { encryptionOf } from '../types/type-encryption.ts';
 import { visibleType } from '../types/types.ts';
 import { refuseWhileCloning } from '../volumes.ts';

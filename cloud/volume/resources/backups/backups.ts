@@ -24,7 +24,7 @@ import { listRows, type Page } from '../../listing.ts';
 import { backupAmounts, reserveVolumeQuota } from '../../quotas.ts';
 import { setOperationColumns, targetOf, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
-import { overrideStatus } from '../../status/said-status.ts';
+import { overrideStatus } from '../../status/status-override.ts';
 import { recordVolumeUsage, relabel } from '../../status/usage.ts';
 import type { BackupRow } from '../../tables.ts';
 import { atLeast } from '../../versions.ts';

@@ -14,7 +14,7 @@ import { snapshotStatus } from '../../status/status.ts';
 import { recordVolumeUsage } from '../../status/usage.ts';
 import type { BackupRow } from '../../tables.ts';
 import { atLeast } from '../../versions.ts';
-import { volumeDetailsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-details.ts';
 
 export const createBackupBody = closedObject({
   backup: closedObject({

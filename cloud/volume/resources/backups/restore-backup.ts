@@ -10,7 +10,7 @@ import { visibleRow } from '../../rows.ts';
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import { recordVolumeUsage } from '../../status/usage.ts';
 import type { BackupRow, VolumeRow } from '../../tables.ts';
-import { volumeDetailsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-details.ts';
 import { defaultType } from '../types/types.ts';
 import { refuseWhileCloning } from '../volumes.ts';
 

@@ -14,7 +14,7 @@ import { visibleRow } from '../../rows.ts';
 import { groupStatus } from '../../status/status.ts';
 import type { GroupRow } from '../../tables.ts';
 import { pageReply, type View } from '../../views.ts';
-import { consistentType } from '../../volume-facts.ts';
+import { consistentType } from '../../volume-details.ts';
 import { copyVolumes } from './copy-group.ts';
 import {
   beginGroupDelete,

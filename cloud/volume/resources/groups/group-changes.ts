@@ -12,7 +12,7 @@ import { findUnmetSpec } from '../../specs.ts';
 import { refuseConnected } from '../../status/connected.ts';
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import type { GroupRow, VolumeRow } from '../../tables.ts';
-import { volumeDetailsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-details.ts';
 import { visibleType } from '../types/types.ts';
 import { visibleGroupType } from './group-types.ts';
 

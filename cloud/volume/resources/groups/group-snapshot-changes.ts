@@ -10,7 +10,7 @@ import { visibleRow } from '../../rows.ts';
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import { groupSnapshotStatus } from '../../status/status.ts';
 import type { GroupSnapshotRow } from '../../tables.ts';
-import { volumeDetailsOf } from '../../volume-facts.ts';
+import { volumeDetailsOf } from '../../volume-details.ts';
 import { writeSnapshot } from '../snapshots.ts';
 import { volumesOf } from './group-changes.ts';
 

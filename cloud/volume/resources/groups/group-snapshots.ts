@@ -5,7 +5,7 @@ import { parameter, type Request, scoped, type VolumeCaller } from '../../caller
 import type { Tx, VolumeCore } from '../../core.ts';
 import * as fields from '../../fields.ts';
 import { targetOf, visibleRow } from '../../rows.ts';
-import { overrideStatus } from '../../status/said-status.ts';
+import { overrideStatus } from '../../status/status-override.ts';
 import type { GroupSnapshotRow } from '../../tables.ts';
 import { atLeast } from '../../versions.ts';
 import { pageReply, type View } from '../../views.ts';

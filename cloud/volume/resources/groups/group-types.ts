@@ -16,8 +16,8 @@ import * as fields from '../../fields.ts';
 import { listRows } from '../../listing.ts';
 import type { GroupTypeRow } from '../../tables.ts';
 import { pageLinks, type View } from '../../views.ts';
-import { consistentType } from '../../volume-facts.ts';
-import { onDuplicate, onForeignKey } from '../removal.ts';
+import { consistentType } from '../../volume-details.ts';
+import { onDuplicate, onForeignKey } from '../constraint-errors.ts';
 
 const versions = { from: '3.11' };
 const path = '/group_types';

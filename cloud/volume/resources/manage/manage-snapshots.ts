@@ -11,7 +11,7 @@ import { snapshotStatus } from '../../status/status.ts';
 import { recordVolumeUsage } from '../../status/usage.ts';
 import type { SnapshotRow } from '../../tables.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
-import { onDuplicate } from '../removal.ts';
+import { onDuplicate } from '../constraint-errors.ts';
 import { snapshotView } from '../snapshots.ts';
 import { refuseWhileCloning } from '../volumes.ts';
 import { byReference, manageableSnapshots, snapshotsOf } from './manageable.ts';

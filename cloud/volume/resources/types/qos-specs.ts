@@ -9,7 +9,7 @@ import * as fields from '../../fields.ts';
 import { listRows } from '../../listing.ts';
 import type { QosRow } from '../../tables.ts';
 import { linksOf, pageReply, type View } from '../../views.ts';
-import { onDuplicate } from '../removal.ts';
+import { onDuplicate } from '../constraint-errors.ts';
 
 const path = '/qos-specs';
 const policy = 'volume_extension:qos_specs_manage';

@@ -6,7 +6,7 @@ import { parameter, type Request, scoped, type VolumeCaller } from '../../caller
 import type { VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { onDuplicate } from '../removal.ts';
+import { onDuplicate } from '../constraint-errors.ts';
 import { visibleType } from './types.ts';
 
 const projectBody = Type.Object({ project: Type.String({ minLength: 1, maxLength: 255 }) });

@@ -19,7 +19,7 @@ import { listRows } from '../../listing.ts';
 import { refuseBadSpecs, visibleSpecs } from '../../specs.ts';
 import type { TypeRow } from '../../tables.ts';
 import { pageLinks, type View } from '../../views.ts';
-import { onDuplicate } from '../removal.ts';
+import { onDuplicate } from '../constraint-errors.ts';
 
 const accessKey = 'os-volume-type-access:is_public';
 

@@ -2,9 +2,9 @@
 import { type ObjectFields, type PutObject, tagsField, withoutEncryption } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
+import { computeChecksum } from '../../body/compute-checksum.ts';
 import { namedAlgorithm } from '../../body/declared-checksum.ts';
 import { bodyBytesMax } from '../../body/open-body.ts';
-import { computeChecksum } from '../../body/sum-up.ts';
 import type { Operation } from '../../context.ts';
 import { expirationHeaders } from '../../lifecycle/expiration-header.ts';
 import { parseFields } from '../../object-fields.ts';

@@ -2,9 +2,9 @@
 import type { ByteRange } from '#common';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
+import { computeChecksum } from '../../body/compute-checksum.ts';
 import { checksumPlanOf } from '../../body/multipart-checksum.ts';
 import { bodyBytesMax } from '../../body/open-body.ts';
-import { computeChecksum } from '../../body/sum-up.ts';
 import type { Operation } from '../../context.ts';
 import { checksumElements } from '../../reply/checksum-headers.ts';
 import { xmlReply } from '../../reply/reply.ts';

@@ -2,13 +2,13 @@
 import type { PutPart } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
+import { computeChecksumLazily } from '../../body/compute-checksum.ts';
 import {
   type ChecksumPlan,
   checkPartChecksum,
   checksumPlanOf,
 } from '../../body/multipart-checksum.ts';
 import { openBody } from '../../body/open-body.ts';
-import { computeChecksumLazily } from '../../body/sum-up.ts';
 import type { Operation } from '../../context.ts';
 import { checksumHeaders } from '../../reply/checksum-headers.ts';
 import { emptyReply } from '../../reply/reply.ts';

@@ -2,7 +2,7 @@
 // @needs python3-venv
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { pythonWithBoto3, run } from '../clients.ts';
-import { type S3TestServer, startS3TestServer } from '../s3-world.ts';
+import { type S3TestServer, startS3TestServer } from '../s3-test-server.ts';
 
 let world: S3TestServer;
 beforeAll(async () => {

@@ -1,0 +1,71 @@
+/** Applies changes of size, QoS, retention and durability to an open volume. */
+import { type Clock, Gate } from '#common';
+import type { Backlog } from '../log/backlog.ts';
+import { QosLimits } from '../qos.ts';
+import type { SegmentQueue } from '../segments/segment-queue.ts';
+import type { Durability, VolumeHead } from './head.ts';
+import type { HeadWriter } from './head-writer.ts';
+
+export interface LiveSettingsOptions {
+  readonly clock: Clock;
+  readonly keeper: HeadWriter;
+  readonly queue: SegmentQueue;
+  readonly backlog: Backlog;
+  /** Throws when the volume is closed or lost. */
+  readonly check: () => void;
+}
+
+export class LiveSettings {
+  limits: QosLimits;
+  private readonly options: LiveSettingsOptions;
+  /** Serialized: a finishing change applies its head, which would undo the start of the next. */
+  private readonly changes = new Gate({ name: 'volume-changes', inFlightMax: 1, waitingMax: 1024 });
+  /** The head whose limits and size were last applied. A failed change may be in `keeper`. */
+  private inForce: VolumeHead;
+
+  constructor(options: LiveSettingsOptions) {
+    this.options = options;
+    this.limits = this.limitsNow();
+    this.inForce = options.keeper.now;
+  }
+
+  change(change: (head: VolumeHead) => VolumeHead, durability?: Durability): Promise<VolumeHead> {
+    const { check, backlog } = this.options;
+    return this.changes.within(async () => {
+      check();
+      // The write may succeed and its reply be lost, so replication starts before the update.
+      if (durability === 'replicated') await backlog.stored().then(() => this.replicate());
+      return await this.changeNow(change);
+    });
+  }
+
+  private async changeNow(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
+    const { keeper, queue } = this.options;
+    const head = await keeper.change((present) => {
+      const changed = change(present);
+      // Timestamps start here, because the update may succeed without a reply.
+      if ((changed.retentionS ?? 0) > 0) queue.timed = true;
+      return changed;
+    });
+    if (head.durability === 'local') queue.replicated = false;
+    else await this.replicate();
+    queue.timed = (head.retentionS ?? 0) > 0;
+    const before = this.inForce;
+    this.inForce = head;
+    const limited = ({ qos, sizeBytes }: VolumeHead) => JSON.stringify([qos, sizeBytes]);
+    if (limited(head) !== limited(before)) this.limits = this.limitsNow();
+    return head;
+  }
+
+  /** A segment's log cannot be split, so segments that started with a local log are uploaded. */
+  private async replicate(): Promise<void> {
+    const { queue } = this.options;
+    queue.replicated = true;
+    if (queue.unstored.some(({ replicated }) => !replicated)) await queue.drain();
+  }
+
+  private limitsNow(): QosLimits {
+    const { qos = {}, sizeBytes } = this.options.keeper.now;
+    return new QosLimits(this.options.clock, qos, sizeBytes);
+  }
+}

@@ -1,0 +1,136 @@
+/** A segment that is not stored yet: open, or sealed and awaiting upload. */
+
+import { assert } from '#common';
+import type { SharedRecord } from './head/shared-record.ts';
+import type { LogFile } from './log/log-files.ts';
+import { batchBytes } from './log/log-format.ts';
+import { EntryList, entriesMax } from './map/entries.ts';
+import { findColdBlocks } from './segments/compression.ts';
+import { capacityOf } from './segments/segment-buffer.ts';
+import { type SegmentExtent, segmentHeaderBytes } from './segments/segment-format.ts';
+import type { Segment } from './segments/segments.ts';
+
+/** A write may add a timestamp entry as well as its own. */
+const spareEntries = 2;
+
+/** A segment of the previous run that a full cluster rejected under the new epoch. */
+export interface RecoveredSegment {
+  readonly segment: Segment;
+  readonly previous: SegmentExtent;
+  readonly entries: EntryList;
+  /** A segment buffer that is exactly full. */
+  readonly memory: Buffer;
+  readonly replacesBlob: boolean;
+}
+
+export class PendingSegment {
+  readonly segment: Segment;
+  readonly buffer: Buffer;
+  /** The buffer's capacity for data, without trailers. */
+  readonly capacityBytes: number;
+  readonly previous: SegmentExtent;
+  readonly entries: EntryList;
+  readonly isPooled: boolean;
+  /** Recovered, but rejected by a full cluster (`log/backlog.ts`). */
+  readonly isRecovered: boolean;
+  /** A copy is stored under an earlier epoch, and is deleted when recovery completes. */
+  readonly replacesBlob: boolean;
+  /** The copy of the entries in shared memory, for the next process. */
+  private readonly record: SharedRecord | undefined;
+  /** Its batches go to the storage nodes instead of this host's log. */
+  readonly replicated: boolean;
+  /** The value of the last timestamp entry. */
+  notedMs = 0;
+  usedBytes: number;
+  /** The cache blocks that hold only moved data and may be compressed. Empty if there is none. */
+  coldBlocks: readonly boolean[] = [];
+  /** The number of later segments in the same write group. */
+  together = 0;
+  logFile: LogFile | undefined;
+  logPosition = 0;
+  logBatches = 0;
+  loggedEntries = 0;
+  loggedBytes = 0;
+  /** A batch failed. Later ones would follow a gap, so only the upload makes it durable. */
+  isLogBroken = false;
+  /** A batch is being written, so the log file must not be released. */
+  logging = false;
+  /** Uploads whose replicas may still read the buffer. */
+  uploads = 0;
+  /** A replica became unreachable mid-upload and may still read the buffer: never reuse it. */
+  mayBeRead = false;
+  /** The volume is closed. The last upload to finish returns the buffer to the pool. */
+  abandoned = false;
+  /** A checkpoint has replaced it before it was stored. */
+  isDropped = false;
+  /** A full cluster has rejected it. */
+  isRefused = false;
+  /** Set while a write is being received into the memory after `usedBytes`. */
+  onRevoked: (() => void) | undefined;
+
+  constructor(
+    segment: Segment,
+    buffer: Buffer,
+    options: {
+      readonly previous: SegmentExtent;
+      readonly replicated: boolean;
+      readonly record: SharedRecord | undefined;
+      readonly isPooled: boolean;
+      readonly recovered?: RecoveredSegment;
+    },
+  ) {
+    const { previous, replicated, record, isPooled, recovered } = options;
+    this.entries = recovered?.entries ?? new EntryList();
+    this.capacityBytes = capacityOf(buffer);
+    this.usedBytes = recovered === undefined ? 0 : this.capacityBytes;
+    this.isPooled = isPooled;
+    this.isRecovered = recovered !== undefined;
+    this.replacesBlob = recovered?.replacesBlob === true;
+    this.record = record;
+    this.replicated = replicated;
+    this.segment = segment;
+    this.buffer = buffer;
+    this.previous = previous;
+  }
+
+  /** Revokes the reservation of the memory after `usedBytes`, if there is one. */
+  revoke(): void {
+    const { onRevoked } = this;
+    this.onRevoked = undefined;
+    onRevoked?.();
+  }
+
+  /** Records a write whose data is in the buffer. It then survives a process crash. */
+  add(start: number, sectors: number, kind: number): void {
+    assert(this.segment.headerBytes === 0, 'nothing is added to a sealed segment');
+    this.entries.add(start, sectors, kind);
+    this.record?.add(start, sectors, kind);
+  }
+
+  /** Decides on compression now, because a checkpoint may list the segment before its upload. */
+  seal(mayPack: boolean): void {
+    const { segment, entries, usedBytes } = this;
+    assert(usedBytes <= this.capacityBytes, 'the data of a segment fits its buffer');
+    const cold = mayPack ? findColdBlocks(entries, usedBytes) : [];
+    segment.packed = cold.includes(true);
+    if (segment.packed) this.coldBlocks = cold;
+    segment.headerBytes = segmentHeaderBytes(entries.count, segment.packed ? usedBytes : 0);
+    segment.dataBytes = usedBytes;
+  }
+
+  get extent(): SegmentExtent {
+    return { entries: this.entries.count, dataBytes: this.usedBytes };
+  }
+
+  /** Whether another write of `bytes` fits both the buffer and the log file. */
+  fits(bytes: number, logFileBytes: number): boolean {
+    if (
+      this.usedBytes + bytes > this.capacityBytes ||
+      this.entries.count + spareEntries > entriesMax
+    )
+      return false;
+    const entries = this.entries.count + spareEntries - this.loggedEntries;
+    const data = this.usedBytes + bytes - this.loggedBytes;
+    return this.logPosition + batchBytes(entries, data) <= logFileBytes;
+  }
+}

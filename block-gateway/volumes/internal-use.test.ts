@@ -1,0 +1,48 @@
+/** The gateway's own work, such as releasing a snapshot, does not count as use of a volume. */
+import { expect, test } from 'vitest';
+import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
+import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
+import { MemoryStore } from '../testing/memory-store.ts';
+import { sectorBytes } from '../volume/units.ts';
+import { createVolumes } from './volumes.ts';
+
+test('a revert succeeds while the gateway releases a snapshot, but not while a client is attached', async () => {
+  const { tables, blobs } = new MemoryStore();
+  const volumes = await createVolumes({
+    tables,
+    blobs,
+    gateway: 'one',
+    log: silentLogger,
+    compress: compressSync,
+    disk: new MemoryDisk(),
+    folder: '/log',
+    settings: smallSettings,
+    clock: new VirtualClock(),
+    random: seededRandom(1),
+    metrics: createMetrics(),
+  });
+  const { id } = await volumes.create({ name: 'v', project: 'p', sizeBytes: 1024 * 1024 });
+  const { volume, release } = await volumes.open(id);
+  for (const snapshot of ['s', 't', 'u']) {
+    await volume.write(0, Buffer.alloc(sectorBytes, snapshot), 0, sectorBytes);
+    await volumes.snapshot(id, { id: snapshot });
+  }
+  await expect(volumes.revert(id, { snapshot: 's' })).rejects.toMatchObject({
+    code: 'volume-in-use',
+  });
+  release();
+  const [reverted] = await Promise.all([
+    volumes.revert(id, { snapshot: 's' }),
+    volumes.deleteSnapshot(id, 't'),
+    volumes.usage(id),
+    volumes.deleteSnapshot(id, 'u'),
+  ]);
+  expect(reverted).toMatchObject({ id });
+  expect(await volumes.listSnapshots(id)).toMatchObject([{ id: 's' }]);
+  const again = await volumes.open(id);
+  const first = Buffer.alloc(sectorBytes);
+  await again.volume.read(0, sectorBytes, first, 0);
+  expect(first).toEqual(Buffer.alloc(sectorBytes, 's'));
+  again.release();
+  await volumes.close();
+});

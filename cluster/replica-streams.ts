@@ -1,0 +1,165 @@
+/**
+ * Streams one blob to several devices in parallel. The writer waits until a quorum has accepted
+ * each chunk.
+ *
+ * A device that lags too far (`StreamLag`) also blocks the writer, but only for its grace period
+ * plus a third of the stream's time. It is then dropped like a failed one, and repaired later.
+ */
+import { assert, Failure } from '#common';
+import type { Core } from './core.ts';
+import { quorumFailure } from './quorum.ts';
+import type { Replica } from './replica.ts';
+import { ReplicaStream, type ReplicaStreamParts } from './replica-stream.ts';
+import type { Deadline } from './timer-wheel.ts';
+
+/** The memory that a process's streams buffer for their slowest devices. */
+export interface StreamLag {
+  readonly streamBytesMax: number;
+  /** Above this total, a stream waits until all its devices have caught up or are dropped. */
+  readonly totalBytesMax: number;
+  totalBytes: number;
+}
+
+/** The grace time that a stream regains per millisecond in which no straggler blocks it. */
+const forgivenShare = 0.5;
+/** A node with at least this fraction of another's throughput is busy, not slow. */
+const paceShareMin = 0.25;
+
+export class ReplicaStreams {
+  readonly all: readonly ReplicaStream[];
+  readonly stragglers: Replica[] = [];
+  private readonly core: Core;
+  private readonly needed: number;
+  /** This stream's part of the total. */
+  private lagBytes = 0;
+  private recheck: (() => void) | undefined;
+  private isCommitted = false;
+  /** Runs while only stragglers block the writer. */
+  private grace: Deadline | undefined;
+  private heldMs = 0;
+  private accountedMs = 0;
+
+  constructor(core: Core, lanes: readonly Omit<ReplicaStreamParts, 'progress'>[], needed: number) {
+    this.core = core;
+    this.needed = needed;
+    const progress = () => this.update();
+    this.all = lanes.map((parts) => new ReplicaStream({ ...parts, progress }));
+  }
+
+  get holders(): Replica[] {
+    return this.all.filter((lane) => lane.committed).map(({ replica }) => replica);
+  }
+
+  /** Resolves when a quorum has processed all chunks, and there is memory for more. */
+  caughtUp(): Promise<void> {
+    const lag = this.core.streamLag;
+    return this.reached(
+      () =>
+        this.lagBytes === 0 ||
+        (this.lagBytes <= lag.streamBytesMax && lag.totalBytes <= lag.totalBytesMax),
+    );
+  }
+
+  /** Beyond the quorum, stragglers get their grace period until `isEnough`. */
+  async commit(isEnough: () => boolean = () => true): Promise<void> {
+    for (const lane of this.all) lane.commit();
+    this.heldMs = 0;
+    await this.reached(isEnough);
+    // Invariant: a blob is acknowledged only when a quorum has it on disk.
+    assert(this.holders.length >= this.needed, 'a quorum has committed the blob');
+    this.isCommitted = true;
+  }
+
+  abort(): void {
+    if (this.isCommitted) return;
+    const aborted = new Failure('closed', 'blob-aborted', 'The blob write was aborted');
+    for (const lane of this.all) lane.drop(aborted);
+    this.update();
+  }
+
+  private reached(mayProceed: () => boolean): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.recheck = () => {
+        const failures = this.all.flatMap(({ failure }) => failure ?? []);
+        const isLost = this.all.length - failures.length < this.needed;
+        if (!isLost && this.all.filter((lane) => lane.isCaughtUp).length < this.needed) return;
+        const slowest = isLost || mayProceed() ? undefined : this.slowest();
+        if (slowest !== undefined) {
+          this.beginGrace(slowest);
+          return;
+        }
+        this.endGrace();
+        this.recheck = undefined;
+        if (isLost) reject(quorumFailure('blob', failures));
+        else resolve();
+      };
+      this.update();
+    });
+  }
+
+  private slowest(): ReplicaStream | undefined {
+    return this.all
+      .filter((lane) => lane.failure === undefined && !lane.isCaughtUp)
+      .sort((one, other) => other.lagBytes - one.lagBytes)[0];
+  }
+
+  private beginGrace(lane: ReplicaStream): void {
+    if (this.grace !== undefined) return;
+    this.account(-forgivenShare);
+    this.grace = this.core.wheel.add(lane.replica.graceMs - this.heldMs, () => {
+      this.endGrace();
+      if (this.isOverloaded(lane)) this.heldMs = 0;
+      else if (lane.failure === undefined && !lane.isCaughtUp) {
+        this.stragglers.push(lane.replica);
+        lane.drop(lane.replica.leaveBehind());
+      }
+      this.update();
+    });
+  }
+
+  /** With many streams each device is late in turn. Dropping them would degrade all blobs. */
+  private isOverloaded({ replica, lagBytes }: ReplicaStream): boolean {
+    const isWithinLimit = lagBytes > 0 && lagBytes <= this.core.streamLag.streamBytesMax;
+    return isWithinLimit && replica.isMakingProgress && this.keepsPace(replica);
+  }
+
+  /** Compares throughput, not latency: queues form at the slowest node, however small the gap. */
+  private keepsPace(replica: Replica): boolean {
+    if (!replica.isRemote) return true;
+    const others = this.all
+      .filter((lane) => lane.isCaughtUp && lane.replica.isRemote)
+      .map((lane) => lane.replica.uploadBytesPerMs);
+    if (others.length > 0) return replica.uploadBytesPerMs > paceShareMin * Math.min(...others);
+    const { streamLag, settings } = this.core;
+    return replica.uploadBytesPerMs * settings.stragglerWaitMs > streamLag.streamBytesMax;
+  }
+
+  private endGrace(): void {
+    if (this.grace === undefined) return;
+    this.grace.cancel();
+    this.grace = undefined;
+    this.account(1);
+  }
+
+  private account(share: number): void {
+    const nowMs = this.core.clock.monotonicMs();
+    this.heldMs = Math.max(0, this.heldMs + share * (nowMs - this.accountedMs));
+    this.accountedMs = nowMs;
+  }
+
+  private update(): void {
+    const lagBytes = this.all.reduce((most, lane) => Math.max(most, lane.lagBytes), 0);
+    this.core.streamLag.totalBytes += lagBytes - this.lagBytes;
+    this.lagBytes = lagBytes;
+    this.recheck?.();
+  }
+}
+
+/** Returns a function that calls `run` at its `count`-th call. */
+export function afterCalls(count: number, run: () => void): () => void {
+  let missing = count;
+  return () => {
+    missing -= 1;
+    if (missing === 0) run();
+  };
+}

@@ -1,0 +1,75 @@
+/** Corrupt files of the data folder are restored, and edited files are left alone. */
+import * as fs from 'node:fs';
+import * as os from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { seededRandom } from '#common';
+import { dataFolder } from './data-folder.ts';
+import { restoredFiles, scrubDeviceFiles, scrubFiles } from './file-copies.ts';
+
+const files = {
+  'pileus.json': '{"formatVersion": 1}\n',
+  'ring/map.json': '{"epoch": 12}\n',
+  'ring/devices-in-use': 'd1 abcdef\n',
+  'secrets/salt': '0123456789abcdef\n',
+  'replicator/repair': '17',
+  'devices/d1/device.json': '{"device": "00ff"}\n',
+};
+
+/** Like bit rot, this leaves the modification time unchanged. */
+function flip(path: string, at: number, bit: number): void {
+  const { atime, mtime } = fs.statSync(path);
+  const bytes = fs.readFileSync(path);
+  bytes[at] = (bytes[at] ?? 0) ^ (1 << bit);
+  fs.writeFileSync(path, bytes);
+  fs.utimesSync(path, atime, mtime);
+}
+
+test('a flipped byte in any small file is repaired and reported', async () => {
+  const root = fs.mkdtempSync(join(os.tmpdir(), 'pileus-kept-'));
+  try {
+    const folder = dataFolder(root);
+    const keepAll = async () => [...scrubFiles(folder), ...(await scrubDeviceFiles(folder))];
+    for (const [name, text] of Object.entries(files)) {
+      fs.mkdirSync(join(root, name, '..'), { recursive: true });
+      fs.writeFileSync(join(root, name), text);
+      // Whole seconds, so that the test can restore the time exactly.
+      fs.utimesSync(join(root, name), 1_700_000_000, 1_700_000_000);
+    }
+    expect(await keepAll()).toEqual([]);
+    const random = seededRandom(3);
+    for (const [name, text] of Object.entries(files)) {
+      flip(join(root, name), random.below(text.length), random.below(8));
+      expect(await keepAll()).toEqual([name]);
+      expect(fs.readFileSync(join(root, name), 'utf8')).toBe(text);
+      expect(restoredFiles(folder).at(-1)).toMatch(new RegExp(`^\\S+ ${name}$`));
+      fs.utimesSync(join(root, name), 1_700_000_000, 1_700_000_000);
+      expect(await keepAll()).toEqual([]);
+    }
+    const copy = join(root, 'kept', 'files', 'ring/map.json');
+    flip(copy, 40, 2);
+    expect(await keepAll()).toEqual([]);
+    fs.writeFileSync(join(root, 'ring/map.json'), '{"epoch": 13}\n');
+    expect(await keepAll()).toEqual([]);
+    expect(fs.readFileSync(join(root, 'ring/map.json'), 'utf8')).toBe('{"epoch": 13}\n');
+  } finally {
+    fs.rmSync(root, { recursive: true });
+  }
+});
+
+test('a file that is written twice within one timestamp tick keeps its last content', () => {
+  const root = fs.mkdtempSync(join(os.tmpdir(), 'pileus-kept-'));
+  try {
+    fs.mkdirSync(join(root, 'ring'));
+    const path = join(root, 'ring/map.json');
+    const now = new Date();
+    for (const epoch of [12, 13]) {
+      fs.writeFileSync(path, `{"epoch": ${epoch}}\n`);
+      fs.utimesSync(path, now, now);
+      expect(scrubFiles(dataFolder(root))).toEqual([]);
+    }
+    expect(fs.readFileSync(path, 'utf8')).toBe('{"epoch": 13}\n');
+  } finally {
+    fs.rmSync(root, { recursive: true });
+  }
+});

@@ -1,0 +1,264 @@
+/**
+ * The deletion queue. It deletes the blobs of replaced and deleted objects, after a delay for
+ * running reads and a quorum check that no row refers to them. A journal stores the entries across
+ * restarts, and takes those that overflow memory or fail.
+ */
+import assert from 'node:assert/strict';
+import type { Blobs, RowRef, StoredRow, Tables } from '#cluster';
+import {
+  type Clock,
+  isFailure,
+  type JobTracker,
+  type Logger,
+  messageOf,
+  type Random,
+  randomHex,
+  trackJob,
+} from '#common';
+import type { WorkFolder } from '#common/work/line-file';
+import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
+import { listAll } from '../rows/list-all.ts';
+import { type BodyBlob, blobsOf } from '../rows/object-row.ts';
+import { rewriteRow } from '../rows/rewrite-row.ts';
+import { claimLifeUs, objectTable, partTable, uploadOf, versionTable } from '../rows/tables.ts';
+import type { ObjectSettings } from '../settings.ts';
+import { partBlobs } from '../uploads/upload-rows.ts';
+import { type BlobHolds, localHolds } from './blob-holds.ts';
+import { BlobShares } from './blob-shares.ts';
+import { DelayQueue } from './delay-queue.ts';
+import { type DeletionEntry, parseEntry, storedRef } from './deletion-entry.ts';
+import { DeletionJournal } from './deletion-journal.ts';
+
+interface Origin {
+  readonly own?: boolean;
+  readonly borrower?: RowRef;
+  readonly uploadId?: string | undefined;
+}
+
+export interface DeletionQueueOptions {
+  readonly tables: Tables;
+  readonly blobs: Blobs;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly settings: Pick<ObjectSettings, 'blobDeleteDelayMs' | 'blobDeletesMax'>;
+  readonly sole: Pick<SoleCoordinator, 'isActive'>;
+  /** Active if no other process uses these rows, so `holds` is complete. Defaults to `sole`. */
+  readonly soleProcess?: Pick<SoleCoordinator, 'isActive'>;
+  readonly holds?: BlobHolds | undefined;
+  /** The journal's folder; needs `random`. Without it, lost entries are garbage collected. */
+  readonly deletions?: WorkFolder | undefined;
+  readonly random?: Random;
+  readonly workers?:
+    | { readonly threads: { readonly self: number; readonly count: number } }
+    | undefined;
+}
+
+interface Waiting {
+  readonly entry: DeletionEntry;
+  /** Marks the entry as done in the journal. */
+  readonly done: () => void;
+}
+
+/** Covers a local request that has read the row but does not hold its blobs yet. */
+const soonMsMax = 2_000;
+/** With the default delay, an outage of an hour loses no entry. */
+const failuresMax = 60;
+
+export class DeletionQueue {
+  private readonly options: DeletionQueueOptions;
+  private readonly shares: BlobShares;
+  private readonly soon: DelayQueue<Waiting>;
+  private readonly late: DelayQueue<Waiting>;
+  /** Entries of ended uploads, which another process may still be completing. */
+  private readonly ended: DelayQueue<Waiting>;
+  private readonly journal: DeletionJournal | undefined;
+  private readonly job: JobTracker;
+  private readonly held: BlobHolds;
+  private closed = false;
+  /** Entries handled since the queue was last empty. */
+  private handled = 0;
+  /** Entries that did not fit and were left to garbage collection. */
+  overflowed = 0;
+
+  constructor(options: DeletionQueueOptions) {
+    this.options = options;
+    this.held = options.holds ?? localHolds();
+    this.shares = new BlobShares(options.tables);
+    this.job = trackJob(options.log, { name: 'deletion queue' });
+    const delayMs = options.settings.blobDeleteDelayMs;
+    this.late = this.openQueue(delayMs);
+    this.soon = this.openQueue(Math.min(delayMs, soonMsMax));
+    this.ended = this.openQueue(Math.max(delayMs, claimLifeUs / 1000));
+    this.journal = this.openJournal();
+  }
+
+  /** Entries in memory. */
+  get length(): number {
+    return this.soon.length + this.late.length + this.ended.length;
+  }
+
+  /**
+   * - `refs`: the rows that may refer to the blobs; empty if none ever did.
+   * - `own`: only one row and its put used them, so a sole coordinator needs only a short delay.
+   * - `borrower`: the row that shared them with another object.
+   * - `uploadId`: they were parts, and stay while that upload can be completed.
+   */
+  add(
+    refs: RowRef | readonly RowRef[] | undefined,
+    blobs: readonly BodyBlob[],
+    { own, borrower, uploadId }: Origin = {},
+  ): void {
+    if (blobs.length === 0) return;
+    // Invariant: several rows refer to an upload's blobs, so they never get the short delay.
+    assert(own !== true || uploadId === undefined, 'no single row owns the blobs of an upload');
+    const rows = (refs === undefined ? [] : 'table' in refs ? [refs] : refs).map(storedRef);
+    const [object] = rows;
+    const entry: DeletionEntry = { blobs: blobs.map(idOf), refs: rows, isShared: own !== true };
+    if (borrower !== undefined) entry.borrower = storedRef(borrower);
+    if (object !== undefined && uploadId !== undefined)
+      entry.upload = { row: storedRef(uploadOf(object, uploadId)), object, hasEnded: false };
+    this.queue(own === true && this.isSoleProcess ? this.soon : this.late, entry);
+    this.reportProgress();
+  }
+
+  /** Keeps this process from deleting the blobs until the returned function is called. */
+  hold(blobs: readonly BodyBlob[]): () => void {
+    const id = blobs[0]?.id;
+    if (id === undefined) return nothing;
+    this.held.add(id, 1);
+    return () => this.held.add(id, -1);
+  }
+
+  async close(): Promise<void> {
+    this.closed = true;
+    const queues = [this.soon, this.late, this.ended];
+    await Promise.all([...queues.map((queue) => queue.close()), this.journal?.stop()]);
+    await this.journal?.close();
+    this.job.close();
+  }
+
+  private get isSoleProcess(): boolean {
+    return (this.options.soleProcess ?? this.options.sole).isActive;
+  }
+
+  private openQueue(delayMs: number): DelayQueue<Waiting> {
+    const queue = new DelayQueue<Waiting>(this.options.clock, delayMs, async ({ entry, done }) => {
+      await this.handle(queue, entry);
+      done();
+    });
+    return queue;
+  }
+
+  private openJournal(): DeletionJournal | undefined {
+    const { deletions: folder, random, clock, log, workers } = this.options;
+    if (folder === undefined || random === undefined) return undefined;
+    return new DeletionJournal({
+      folder,
+      clock,
+      log,
+      worker: workers?.threads ?? { self: 0, count: 1 },
+      startId: randomHex(random, 8),
+      // No download of a sole process survives its restart.
+      recoveryDelayMs: () => (this.isSoleProcess ? this.soon : this.late).delayMs,
+      handle: async (line, isRecovered) => {
+        const entry = parseEntry(line, isRecovered);
+        if (entry !== undefined) await this.handle(this.late, entry);
+        else log.warn('an unknown entry of the deletion queue is left to garbage collection');
+      },
+      onBacklog: () => this.reportProgress(),
+    });
+  }
+
+  private queue(queue: DelayQueue<Waiting>, entry: DeletionEntry): void {
+    if (this.closed || this.length >= this.options.settings.blobDeletesMax)
+      this.defer(entry, queue.delayMs);
+    else queue.add({ entry, done: this.journal?.record(JSON.stringify(entry)) ?? nothing });
+  }
+
+  private defer(entry: DeletionEntry, delayMs: number): void {
+    if (this.journal?.defer(JSON.stringify(entry), delayMs) !== true) this.overflowed += 1;
+  }
+
+  private async handle(queue: DelayQueue<Waiting>, entry: DeletionEntry): Promise<void> {
+    try {
+      if (this.held.has(entry.blobs[0] ?? '')) this.queue(queue, entry);
+      // The upload is checked first, because a completion writes the object's row before it ends.
+      else if (await this.endCompletions(entry)) await this.deleteBlobs(entry);
+    } catch (error) {
+      const failures = (entry.failures ?? 0) + 1;
+      const mayPass = isFailure(error, 'unreachable') || isFailure(error, 'busy') || this.closed;
+      if (mayPass && failures < failuresMax && this.journal !== undefined)
+        this.defer({ ...entry, failures }, this.ended.delayMs);
+      else this.options.log.info({ reason: messageOf(error) }, 'blobs left to garbage collection');
+    }
+    this.handled += 1;
+    this.reportProgress();
+  }
+
+  private async deleteBlobs(entry: DeletionEntry): Promise<void> {
+    const live = await this.referredTo(entry);
+    for (const [at, id] of entry.blobs.entries()) {
+      // An object may have 10,000 parts, and a stop does not wait for them.
+      if (this.closed && this.journal !== undefined)
+        return this.defer({ ...entry, blobs: entry.blobs.slice(at) }, 0);
+      if (!live.has(id) && (await this.shares.release(id, entry.borrower)))
+        await this.options.blobs.delete(id);
+    }
+  }
+
+  /**
+   * True when no completion of the upload can refer to the blobs any more. Another process may be
+   * completing it just as its row is deleted, so the entry waits once more. A completion that
+   * reached only one replica is then superseded.
+   */
+  private async endCompletions(entry: DeletionEntry): Promise<boolean> {
+    const { tables, sole } = this.options;
+    const { upload } = entry;
+    if (upload === undefined) return true;
+    if (!upload.hasEnded) {
+      if ((await tables.get(upload.row)) !== undefined) return false;
+      if (!sole.isActive) {
+        this.queue(this.ended, { ...entry, upload: { ...upload, hasEnded: true } });
+        return false;
+      }
+    }
+    await rewriteRow(tables, upload.object);
+    return true;
+  }
+
+  /**
+   * Noncurrent versions are read last, so a version that becomes noncurrent meanwhile is seen twice
+   * rather than missed. A recovered entry may name a live version that becomes current meanwhile,
+   * so its rows are read again.
+   */
+  private async referredTo(entry: DeletionEntry): Promise<ReadonlySet<string>> {
+    const { tables } = this.options;
+    const { refs, isShared } = entry;
+    const live = new Set<string>();
+    const note = (table: string, row: StoredRow | undefined) => {
+      if (row === undefined) return;
+      for (const { id } of table === partTable ? partBlobs(row.meta) : blobsOf(row)) live.add(id);
+    };
+    const readRefs = () =>
+      Promise.all(refs.map(async (ref) => note(ref.table, await tables.get(ref))));
+    await readRefs();
+    const objects = isShared ? refs.filter(({ table }) => table === objectTable) : [];
+    for (const { partition, sort } of objects) {
+      const versions = { table: versionTable, partition, prefix: `${sort}\0` };
+      for await (const row of listAll(tables, versions)) note(versionTable, row);
+    }
+    if (entry.isRecovered === true) await readRefs();
+    return live;
+  }
+
+  private reportProgress(): void {
+    const left = this.length + (this.journal?.backlogLength ?? 0);
+    if (left === 0) this.handled = 0;
+    const { handled: done } = this;
+    this.job.report(left === 0 ? undefined : { done, total: done + left, unit: 'objects' });
+  }
+}
+
+const idOf = ({ id }: BodyBlob): string => id;
+
+const nothing = (): void => undefined;

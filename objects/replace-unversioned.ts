@@ -1,0 +1,86 @@
+/** Replaces or deletes the row of an unversioned object. */
+
+import type { RowRef, RowValue, StoredRow, WriteMode, WriteOptions } from '#cluster';
+import { isFailure, messageOf } from '#common';
+import { sameVersion, type Version } from '#wire';
+import { type CurrentContainer, containerChanged } from './containers/current-container.ts';
+import type { ObjectContext } from './context.ts';
+import { findLive } from './live-rows.ts';
+import type { ObjectRef } from './object-service.ts';
+import { regionsOf } from './regions/bucket-regions.ts';
+import { replaceStamped } from './regions/stamps/local-writes.ts';
+import { decodeContainer, encodeContainer, isDeleting } from './rows/container-row.ts';
+import { decodeRowVersion, type ObjectRow } from './rows/object-row.ts';
+import { containerRef } from './rows/tables.ts';
+import { isStarting } from './versions/versioning.ts';
+
+export interface ReplaceUnversioned extends ObjectRef, WriteOptions, CurrentContainer {
+  /** The decision depends on the existing object. */
+  readonly isConditional?: boolean;
+}
+
+/** `decide` receives the existing object if the write is conditional, and throws to refuse. */
+export async function replaceUnversioned(
+  context: ObjectContext,
+  request: ReplaceUnversioned,
+  ref: RowRef,
+  decide: (live: ObjectRow | undefined) => RowValue | 'delete',
+): Promise<{ readonly previous: StoredRow | undefined }> {
+  const { container, isPresent, allow, frees = false } = request;
+  if (regionsOf(container) !== undefined) return await replaceStamped(context, request, decide);
+  const check = (version?: Version): void => {
+    allow?.();
+    if (!isPresent(version)) throw containerChanged();
+  };
+  // An unconditional write takes one round trip.
+  if (request.isConditional !== true && !isStarting(container)) {
+    const requestedMode = request.mode ?? 'strict';
+    const isFirst = requestedMode === 'available' && container.strictOnly === true;
+    const options = {
+      allow: check,
+      frees,
+      mode: isFirst ? await allowHandoffs(context, request) : requestedMode,
+    };
+    const value = decide(undefined);
+    return value === 'delete'
+      ? await context.tables.delete(ref, options)
+      : await context.tables.put(ref, value, options);
+  }
+  // A tombstone may hide the delete marker of a process that has already seen versioning enabled.
+  const seen = isStarting(container) ? await context.tables.lookUp(ref) : undefined;
+  if (seen?.deletedAs !== undefined) await request.renew();
+  const change = (present: StoredRow | undefined, deletedAs?: Version, ballot?: Version) => {
+    check(ballot ?? present?.version ?? deletedAs);
+    if (present !== undefined && decodeRowVersion(present) !== undefined) throw containerChanged();
+    if (seen !== undefined && present === undefined && !sameVersion(seen.deletedAs, deletedAs))
+      throw containerChanged();
+    const next = decide(findLive(context, present));
+    return present === undefined && next === 'delete' ? 'keep' : next;
+  };
+  return await context.tables.update(ref, change, { frees });
+}
+
+/**
+ * Records in the container's row that handoff devices may acknowledge its writes. Until then,
+ * writes are `strict`.
+ */
+async function allowHandoffs(
+  { tables, cache, log }: ObjectContext,
+  { container: { account, name, id } }: ObjectRef,
+): Promise<WriteMode> {
+  try {
+    await tables.update(containerRef(account, name), (row) => {
+      if (row === undefined) return 'keep';
+      const { strictOnly, ...rest } = decodeContainer(account, row);
+      return strictOnly === true && rest.id === id
+        ? encodeContainer(rest, isDeleting(row))
+        : 'keep';
+    });
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    log.info({ container: name, reason: messageOf(error) }, 'writing without handoff devices');
+    return 'strict';
+  }
+  cache.forget(account, name);
+  throw containerChanged();
+}

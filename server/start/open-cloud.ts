@@ -1,0 +1,207 @@
+/**
+ * Opens the cloud of `pileus up`, alone or as a member: the folder, the devices, then the planes.
+ */
+import * as fs from 'node:fs';
+import {
+  createLogger,
+  createMetrics,
+  messageOf,
+  type Random,
+  systemClock,
+  systemNet,
+  Undo,
+  WorkHealth,
+} from '#common';
+import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
+import { closeDevices } from '#membership/disks/close-devices';
+import { OwnDevices } from '#membership/disks/own-devices';
+import type { ServiceSet } from '#membership/endpoints';
+import {
+  type ClusterFile,
+  dataFormatVersion,
+  findCluster,
+  newCluster,
+} from '#membership/folder/cluster-file';
+import {
+  type DataFolder,
+  ensureSecret,
+  randomSecret,
+  writePrivate,
+} from '#membership/folder/data-folder';
+import { deviceName } from '#membership/folder/device-name';
+import { scrubFiles, startFileScrubber } from '#membership/folder/file-copies';
+import { linkDevices } from '#membership/folder/link-device';
+import { findMemberId } from '#membership/folder/member-id';
+import { copyMap, restoreNewerMap } from '#membership/map-copies';
+import { Membership, noSuchDevice } from '#membership/membership';
+import { connectNodes, openControllerCertificate } from '#membership/nodes/node-connections';
+import type { BaseAddress } from '#membership/ports';
+import { ensureMap } from '#membership/ring/first-map';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { readFirstStart } from '../control-plane/first-start.ts';
+import { openDevices } from '../data-plane/devices.ts';
+import type { CloudInfo } from '../operator/call-results.ts';
+import { localControlPlane } from '../planes/local-control-plane.ts';
+import { firstProcessName, type ServerContext } from '../process/context.ts';
+import type { Supervisor } from '../process/supervisor.ts';
+import { readSettings } from '../settings.ts';
+import { followCluster } from '../workers/create-stores.ts';
+import { startWorkers } from '../workers/worker-threads.ts';
+import { prepareChecksums } from './prepare-checksums.ts';
+import { type CloudStartOptions, chooseListenAddress, chooseServiceSet } from './start-check.ts';
+import { startPlanes } from './start-planes.ts';
+
+export interface RunningCloud {
+  info(): Promise<CloudInfo>;
+  status(): Promise<CloudStatus>;
+  /** Closes everything in reverse order of opening. */
+  close(): Promise<void>;
+}
+
+export interface CloudComponents {
+  readonly random: Random;
+  readonly supervisor: Supervisor;
+  /** Receives a description of each start step. */
+  readonly onStep: (what: string) => void;
+}
+
+export async function openCloud(
+  folder: DataFolder,
+  choice: CloudStartOptions,
+  components: CloudComponents,
+): Promise<RunningCloud> {
+  const { onStep, supervisor } = components;
+  scrubFiles(folder);
+  const settings = readSettings(folder);
+  const log = createLogger({
+    level: settings.cloud.logLevel,
+    file: folder.path('log', 'pileus.log'),
+  });
+  void prepareChecksums(settings.cloud, log);
+  const opened = new Undo();
+  try {
+    const existing = findCluster(folder);
+    const place = chooseListenAddress(existing, choice);
+    const only = chooseServiceSet(existing, choice);
+    const cluster = existing ?? firstCluster(components.random, place);
+    // Written first, so that the next start can resume an interrupted first start.
+    remember(folder, cluster, existing ?? place, only);
+    const isMember = findMemberId(folder) !== undefined;
+    const self = isMember
+      ? (await import('#membership/members/member-core')).prepareMember(folder, log, readSettings)
+      : undefined;
+    const main: ServerContext = {
+      clusterId: cluster.clusterId,
+      name: self?.processName ?? firstProcessName,
+      settings,
+      clock: systemClock,
+      random: components.random,
+      net: systemNet,
+      log,
+      metrics: createMetrics({ process: true }),
+      work: new WorkHealth(log, systemClock),
+    };
+    const { processes } = settings.cloud;
+    const isSeparate = processes === 'two' || (processes === 'auto' && only === 'all');
+    const retriesFirstStart = isMember || supervisor.restarts > 0;
+    const controlPlane = localControlPlane({ folder, isSeparate, retriesFirstStart }, main, opened);
+    // A member starts it only as the controller.
+    if (!isMember) controlPlane.process.start();
+    const salt = Buffer.from(
+      ensureSecret(folder, 'salt', () => randomSecret(components.random)),
+      'hex',
+    );
+    await restoreNewerMap(folder, cluster.clusterId, log);
+    const { devices: paths = [] } = choice;
+    if (loadMap(folder) === undefined && paths.length > 0)
+      linkDevices(folder, paths, [...paths.keys()]);
+    const cloud = { ...settings.cloud, devices: paths.length || settings.cloud.devices };
+    const map = await ensureMap(folder, cluster.clusterId, { ...settings, cloud }, choice);
+    const own = self?.devices.map(({ id }) => id) ?? ownDevices(map);
+    const machine = { folder, devices: own.length, shrinksCaches: only === 'storage' };
+    const context = await startWorkers(main, machine, opened);
+    onStep(`opening ${own.length} storage devices`);
+    const devices = await openDevices(folder, own, context);
+    opened.add(() => closeDevices(devices, systemClock));
+    const nodeTls = await openControllerCertificate(folder, context, opened);
+    const membership = new Membership({
+      map,
+      log,
+      clock: systemClock,
+      local: new Map(devices),
+      member: self?.name,
+      saveMap: async (next) => {
+        await saveNextMap(folder, next);
+        void copyMap(folder, next, log);
+      },
+      connect: connectNodes({ tls: nodeTls, salt }, context),
+    });
+    opened.add(() => membership.close());
+    followCluster(context, membership);
+    const openDevice = async (id: number) => {
+      const [device] = (await openDevices(folder, [id], context)).values();
+      if (device === undefined) throw noSuchDevice(deviceName(id));
+      devices.set(id, device);
+      return device;
+    };
+    onStep('opening the services');
+    const stoppable = new OwnDevices({ devices, membership, log, open: openDevice });
+    const parts = { folder, place, only, membership, openDevice, salt, soleCoordinator: !isMember };
+    const planes = await startPlanes(
+      {
+        ...parts,
+        ownDevices: stoppable,
+        nodeTls,
+        supervisor,
+        controlPlane,
+        isMember,
+        // The same on every member, so that a new controller takes over the operations at once.
+        controlPlaneName: firstProcessName,
+      },
+      context,
+      opened,
+    );
+    const keeping = startFileScrubber(folder, systemClock, log);
+    opened.add(() => keeping.stop());
+    remember(folder, { ...cluster, firstBuckets: [] }, place, only);
+    log.info({ cluster: cluster.clusterId, place, restarts: supervisor.restarts }, 'up');
+    return {
+      ...planes,
+      close: async () => {
+        log.info('closing');
+        await opened.run();
+        log.info('closed');
+      },
+    };
+  } catch (error) {
+    log.error({ err: error }, `start failed: ${messageOf(error)}`);
+    await opened.run();
+    throw error;
+  }
+}
+
+const firstCluster = (random: Random, place: BaseAddress): ClusterFile => ({
+  ...newCluster(random, place),
+  firstBuckets: [...readFirstStart().buckets],
+});
+
+function remember(
+  folder: DataFolder,
+  cluster: ClusterFile,
+  place: BaseAddress,
+  only: ServiceSet,
+): void {
+  const formatVersion = dataFormatVersion;
+  const { firstBuckets = [] } = cluster;
+  const file: ClusterFile = {
+    formatVersion,
+    clusterId: cluster.clusterId,
+    portBase: place.portBase,
+    host: place.host,
+    ...(only === 'all' ? {} : { only }),
+    ...(firstBuckets.length === 0 ? {} : { firstBuckets }),
+  };
+  const path = folder.path('pileus.json');
+  const text = `${JSON.stringify(file, null, 2)}\n`;
+  if (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== text) writePrivate(path, text);
+}

@@ -1,0 +1,281 @@
+/** `pileus run storage` and `pileus run api`: storage nodes and API nodes as separate processes. */
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import {
+  createLogger,
+  createMetrics,
+  Failure,
+  messageOf,
+  systemClock,
+  systemNet,
+  systemRandom,
+  Undo,
+  WorkHealth,
+} from '#common';
+import { watchIdleMemory } from '#common/system/idle-memory';
+import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
+import type { ClusterPort } from '#membership/cluster-port';
+import { closeDevices } from '#membership/disks/close-devices';
+import { claimWhenFree, dataFolder, releaseDataFolder } from '#membership/folder/data-folder';
+import { Membership } from '#membership/membership';
+import { ApiNodeStartup } from '#membership/nodes/api-node-startup';
+import { stayConnected } from '#membership/nodes/controller-connection';
+import { connectNodes } from '#membership/nodes/node-connections';
+import { NodeRepair } from '#membership/nodes/node-repair';
+import { fitsSocket, localSocketAt, nodeSocketName } from '#membership/nodes/node-socket';
+import { addressOf, portOf } from '#membership/ports';
+import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
+import { decodeRingFile } from '#ring';
+import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
+import type { ServerContext } from '../process/context.ts';
+import { serveFromWorkers } from '../workers/device-workers.ts';
+import { processJobs, startWorkers } from '../workers/worker-threads.ts';
+import { firstSignal } from './first-signal.ts';
+import type { NodeConfig } from './node-config.ts';
+import { prepareChecksums } from './prepare-checksums.ts';
+import { notifySystemdReady } from './start-steps.ts';
+import { openStorageNode } from './storage-node.ts';
+
+type Print = (line: string) => void;
+
+function read(path: string): Buffer {
+  try {
+    return fs.readFileSync(path);
+  } catch (error) {
+    throw new Failure('missing', 'file-unreadable', `${path} cannot be read: ${messageOf(error)}`, {
+      cause: error,
+    });
+  }
+}
+
+/** An API node with a copy of the first node's certificate follows the address in it. */
+function controllerOf(config: NodeConfig): ClusterPort | undefined {
+  if (config.controller !== undefined || config.name === 'front') return config.controller;
+  const { subject, subjectAltName = '' } = new X509Certificate(
+    readNodeCertificate(config).certificate,
+  );
+  const host = subjectAltName.split(', ')[1]?.replace(/^(DNS|IP Address):/, '');
+  const [first] = config.nodes;
+  if (!subject.endsWith('CN=front') || host === undefined || first === undefined) return undefined;
+  return addressOf({ host, portBase: first.port - portOf(0, 'storage') }, 'hosts');
+}
+
+function saltOf(config: NodeConfig): Buffer {
+  return Buffer.from(read(join(config.secrets, 'salt')).toString('utf8').trim(), 'hex');
+}
+
+function hasSalt(config: NodeConfig): boolean {
+  return fs.existsSync(join(config.secrets, 'salt'));
+}
+
+function contextOf(config: NodeConfig): ServerContext {
+  const { clusterId, name, settings } = config;
+  const file = join(config.data, 'log', 'pileus.log');
+  const log = createLogger({ level: settings.cloud.logLevel, file }).child({ node: config.name });
+  void prepareChecksums(settings.cloud, log);
+  return {
+    clusterId,
+    name,
+    settings,
+    clock: systemClock,
+    random: systemRandom,
+    net: systemNet,
+    log,
+    metrics: createMetrics({ process: true }),
+    work: new WorkHealth(log, systemClock),
+  };
+}
+
+/** Runs a role until a signal arrives, or until `refusal` is aborted, which fails the process. */
+async function live(
+  config: NodeConfig,
+  print: Print,
+  open: (opened: Undo, refusal: AbortController) => Promise<void>,
+): Promise<void> {
+  const folder = dataFolder(config.data);
+  await claimWhenFree(folder);
+  const stopped = firstSignal();
+  const opened = new Undo();
+  const refusal = new AbortController();
+  const refused = once(refusal.signal, 'abort');
+  try {
+    await open(opened, refusal);
+    print(`${config.name} is ready`);
+    notifySystemdReady();
+    const idleMemory = watchIdleMemory(systemClock);
+    opened.add(() => idleMemory.close());
+    await Promise.race([stopped, refused]);
+    refusal.signal.throwIfAborted();
+  } finally {
+    await opened.run();
+    releaseDataFolder(folder);
+  }
+  process.exit(0);
+}
+
+const workOf = (context: ServerContext) => ({
+  work: context.work,
+  jobs: () => processJobs(context, context.name),
+});
+
+export function runStorage(config: NodeConfig, print: Print): Promise<void> {
+  return live(config, print, async (opened, refusal) => {
+    const folder = dataFolder(config.data);
+    const machine = { folder, devices: Math.max(1, config.devices.length) };
+    const context = await startWorkers(contextOf(config), machine, opened);
+    const node = await openStorageNode(folder, config, context);
+    opened.add(() => closeDevices(node.devices, context.clock));
+    const { devices, epochs } = node;
+    const { settings, log } = context;
+    let nearby: DeviceServer | undefined;
+    const shared = {
+      devices,
+      ringEpochs: epochs,
+      cluster: config.clusterId,
+      settings: settings.wire,
+      clock: systemClock,
+      random: context.random,
+      log,
+    };
+    const path = join(config.data, 'run', nodeSocketName);
+    // Listens before the port, so that a local client never falls back to TLS.
+    if (settings.wire.transport !== 'grpc' && fitsSocket(path) && hasSalt(config)) {
+      nearby = await serveDevices({ ...shared, ...localSocketAt(path, saltOf(config)) });
+      opened.add(() => nearby?.close());
+    }
+    const address = { host: config.host, port: config.port };
+    const { controller, name, secrets } = config;
+    const controllers = () => [...(controller ? [controller] : []), ...(node.map()?.members ?? [])];
+    const tls = openNodeCertificate({ ...context, secrets, controllers }, opened);
+    const served = { devices, address, tls, ringEpochs: epochs };
+    const endStale = await serveFromWorkers(served, context, opened);
+    if (controller === undefined) return;
+    const connect = connectNodes(
+      { tls, salt: hasSalt(config) ? saltOf(config) : undefined },
+      context,
+    );
+    const repair = new NodeRepair({ folder, devices, connect, context });
+    opened.add(() => repair.close());
+    await repair.follow(node.map());
+    const adopt = async (map: ClusterMap) => {
+      await node.takeUp(map);
+      nearby?.endStale();
+      await endStale();
+      await repair.follow(node.map());
+      return epochs.current;
+    };
+    stayConnected(
+      {
+        name,
+        role: 'storage',
+        controllers,
+        tls,
+        log,
+        clock: context.clock,
+        adopt,
+        refused: (mismatch) => refusal.abort(mismatch),
+        calls: repair.calls,
+        ...workOf(context),
+      },
+      opened,
+    );
+  });
+}
+
+export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
+  return live(config, print, async (opened, refusal) => {
+    // A storage process should neither load these nor keep them in memory.
+    const { startPlanes } = await import('./start-planes.ts');
+    const { localControlPlane } = await import('../planes/local-control-plane.ts');
+    const folder = dataFolder(config.data);
+    const context = await startWorkers(contextOf(config), { folder, devices: 0 }, opened);
+    const salt = saltOf(config);
+    const place = { host: config.host, portBase: config.port };
+    const controller = controllerOf(config);
+    const controllers = () => [controller ?? addressOf(place, 'hosts')];
+    const tls = openNodeCertificate({ ...context, secrets: config.secrets, controllers }, opened);
+    const membership = membershipOf(config, context, { tls, isFollower: controller !== undefined });
+    opened.add(() => membership.close());
+    const link = new Undo();
+    opened.add(() => link.run());
+    const opening = new ApiNodeStartup(async (map) => {
+      await membership.adopt(map);
+      return membership.map.epoch;
+    });
+    const { name } = config;
+    if (controller !== undefined) {
+      const refused = (mismatch: Failure) => {
+        refusal.abort(mismatch);
+        opening.onUnreachable();
+      };
+      const takeUp = (map: ClusterMap) => opening.receive(map);
+      const unheard = () => opening.onUnreachable();
+      const parts = {
+        name,
+        role: 'front',
+        controllers,
+        adopt: takeUp,
+        onUnreachable: unheard,
+        refused,
+      } as const;
+      stayConnected(
+        { ...parts, tls, log: context.log, clock: context.clock, ...workOf(context) },
+        link,
+      );
+      await opening.begin(systemClock);
+      refusal.signal.throwIfAborted();
+    }
+    const options = { folder, isSeparate: false, retriesFirstStart: false };
+    const controlPlane = localControlPlane(options, context, opened);
+    controlPlane.process.start();
+    await startPlanes(
+      {
+        folder,
+        nodeTls: tls,
+        place,
+        membership,
+        salt,
+        soleCoordinator: false,
+        controlPlane,
+        controlPlaneName: name,
+        isMember: false,
+        only: 'all',
+        tls,
+      },
+      context,
+      opened,
+    );
+    // Disconnect first, so that no new map arrives during the close.
+    opened.add(() => link.run());
+    opening.opened();
+  });
+}
+
+function membershipOf(
+  config: NodeConfig,
+  context: ServerContext,
+  { tls, isFollower }: { readonly tls: TlsIdentity; readonly isFollower: boolean },
+): Membership {
+  const folder = dataFolder(config.data);
+  const { clusterId } = config;
+  const known = loadMap(folder);
+  const map = known ?? {
+    clusterId,
+    epoch: 1,
+    nodes: config.nodes,
+    ring: decodeRingFile(read(config.ring ?? join(config.data, 'ring', 'storage.ring.gz'))),
+  };
+  if (known === undefined) saveMap(folder, map);
+  const salt = saltOf(config);
+  return new Membership({
+    map,
+    local: new Map(),
+    clock: systemClock,
+    log: context.log,
+    isFollower,
+    saveMap: (next) => saveMap(folder, next),
+    connect: connectNodes({ tls, salt }, context),
+  });
+}

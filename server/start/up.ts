@@ -1,0 +1,64 @@
+/**
+ * The main function of `pileus up` under its supervisor. The caller has claimed the data folder.
+ */
+import { dieWithParent, systemClock, systemRandom } from '#common';
+import { watchIdleMemory } from '#common/system/idle-memory';
+import { type DataFolder, releaseDataFolder } from '#membership/folder/data-folder';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import type { CloudInfo } from '../operator/call-results.ts';
+import { writePidFile } from '../process/pid-files.ts';
+import type { Supervisor } from '../process/supervisor.ts';
+import { openCloud } from './open-cloud.ts';
+import type { CloudStartOptions } from './start-check.ts';
+import { notifySystemdReady, reportStartStep } from './start-steps.ts';
+
+/** The process exits if the orderly close takes longer than this. */
+const closeMsMax = 30_000;
+
+interface RunOptions extends CloudStartOptions {
+  readonly supervisor: Supervisor;
+  /** Set by `--only` or recorded in the data folder. */
+  readonly isStorageOnly: boolean;
+}
+
+export async function runCloud(
+  folder: DataFolder,
+  { supervisor, isStorageOnly, ...choice }: RunOptions,
+  ready: (info: CloudInfo, status: CloudStatus) => Promise<void>,
+): Promise<void> {
+  dieWithParent(supervisor.pid);
+  writePidFile(folder, 'data-plane', process.pid);
+  const isFirst = supervisor.restarts === 0;
+  // Whether the supervisor starts no successor. Otherwise the folder stays claimed.
+  let isLast = isFirst;
+  const stopped = Promise.withResolvers<void>();
+  let isCloudStopping = false;
+  for (const name of ['SIGTERM', 'SIGINT', 'SIGUSR2'] as const)
+    process.on(name, () => {
+      isCloudStopping ||= name === 'SIGUSR2';
+      stopped.resolve();
+    });
+  try {
+    const components = { random: systemRandom, onStep: reportStartStep, supervisor };
+    const cloud = await openCloud(folder, choice, components);
+    isLast = false;
+    if (isFirst) await ready(await cloud.info(), await cloud.status());
+    notifySystemdReady();
+    const idleMemory = watchIdleMemory(systemClock, {
+      shrinksCaches: isStorageOnly,
+    });
+    await stopped.promise;
+    idleMemory.close();
+    const limit = setTimeout(() => {
+      // The exit itself waits for a hung disk, and `down` must not.
+      if (isCloudStopping) releaseDataFolder(folder, supervisor.pid);
+      process.exit(process.exitCode ?? 1);
+    }, closeMsMax);
+    await cloud.close();
+    clearTimeout(limit);
+  } finally {
+    if (isLast || isCloudStopping) releaseDataFolder(folder, supervisor.pid);
+  }
+  // Libraries may leave handles open. All of our own data is closed and synced.
+  process.exit(isCloudStopping ? 0 : process.exitCode);
+}
