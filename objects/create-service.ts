@@ -62,7 +62,7 @@ export interface ObjectServiceOptions {
   readonly replication?: OpenReplication;
   /** Called when a container is first imported. */
   readonly importHost?: () => Promise<ImportHost>;
-  /** This process alone writes and reads these tables; see `blob-garbage.ts`. */
+  /** This process alone writes and reads these tables; see `deletion-queue.ts`. */
   readonly soleCoordinator?: boolean;
   /** The cluster secret, which wraps encryption keys. Defaults to a random one. */
   readonly secret?: Buffer;

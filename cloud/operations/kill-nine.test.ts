@@ -23,7 +23,7 @@ afterAll(() => fs.rmSync(joined, { recursive: true }));
 
 /**
  * By default only the step with a child, which has every kind of crash point; `--thorough` covers
- * all steps. `exam.test.ts` simulates a crash at every point.
+ * all steps. `simulated-crashes.test.ts` simulates a crash at every point.
  */
 const steps = ['second', 'first', 'third', 'fourth'].slice(0, casesOf({ usual: 1, all: 4 }));
 const forward = steps.flatMap((step) =>

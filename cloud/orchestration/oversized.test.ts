@@ -36,7 +36,6 @@ test('work that cannot be counted is refused by the limit on processor time', as
 test.each(Object.entries(counted))(
   'handles the oversized request %s',
   async (name, { before, request, refusal }) => {
-    // A few are enough: the listing is tested in `limits.test.ts`.
     for (const { method, path, body } of before?.().slice(0, 3) ?? [])
       await cloud.call('member', method, path, body);
     const { method, path, body } = request();

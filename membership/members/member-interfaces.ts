@@ -127,7 +127,7 @@ export interface SharedAddress {
 /** A machine that requests to join. */
 export interface JoiningMember extends Member {
   readonly version: string;
-  /** From `join-facts.ts` on that machine. */
+  /** From `server/start/join-details.ts` on that machine. */
   readonly facts: Readonly<Record<string, string>>;
 }
 

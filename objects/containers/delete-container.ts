@@ -2,7 +2,7 @@
  * Deletes an empty container despite concurrent writers:
  *
  * 1. Mark the row. Marked containers are not cached, and a writer that finds the mark clears it
- *    (`present-container.ts`).
+ *    (`current-container.ts`).
  * 2. Raise the fence. Then count the rows, which include every acknowledged write.
  * 3. Delete the row if it is unchanged; otherwise start again.
  * 4. Only now abort its multipart uploads, which a failed deletion must leave intact.

@@ -11,7 +11,7 @@
  * and leaves the blobs to garbage collection.
  *
  * The blobs stay while the upload's row exists, even if the object is deleted. After that only a
- * completion in progress can still write, and `blob-garbage.ts` waits for it.
+ * completion in progress can still write, and `deletion-queue.ts` waits for it.
  */
 import { Buffer } from 'node:buffer';
 import { messageOf } from '#common';

@@ -358,12 +358,12 @@ export const bugs: readonly Bug[] = [
     name: 'a volume that another gateway has open is opened here',
     only: 'volumes',
     file: 'block-gateway/volumes/open-elsewhere.ts',
-    from: "  if (head.durability === 'local') checkOurs(head, gateway);",
+    from: "  if (head.durability === 'local') checkNotOpenElsewhere(head, gateway);",
     to: '',
     also: [
       {
         file: 'block-gateway/volumes/open-elsewhere.ts',
-        from: 'async () => !isElsewhere(await head(), gateway);',
+        from: 'async () => !isOpenElsewhere(await head(), gateway);',
         to: 'async () => true;',
       },
     ],
@@ -372,8 +372,8 @@ export const bugs: readonly Bug[] = [
     name: 'a clone whose creation failed lets its source go, though its row may be there',
     only: 'volumes',
     file: 'block-gateway/volumes/cloning.ts',
-    from: 'if (await attempts.undo(head)) await',
-    to: 'await',
+    from: 'if (await attempts.undo(head))',
+    to: '',
   },
   {
     name: 'who fails to make a volume deletes what another controller made',

@@ -1,4 +1,4 @@
-/** The decision records have one shape, and their index lists each of them once. */
+/** Decision records have one shape and are in the index; design pages stay short. */
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -42,4 +42,11 @@ test('the index has one line for each decision record', () => {
   const lines = read(join(folder, 'README.md')).matchAll(/^\| \[(\d+)\]\((.+?)\) \|/gm);
   const listed = [...lines].map(([, number, name]) => `${name} as ${number}`);
   expect(listed.sort()).toEqual(records.map((name) => `${name} as ${numberOf(name)}`));
+});
+
+test('no DESIGN.md has more than 1,500 words, which take ten minutes to read', () => {
+  const tooLong = files
+    .filter((path) => basename(path) === 'DESIGN.md')
+    .filter((path) => read(path).trim().split(/\s+/).length > 1_500);
+  expect(tooLong).toEqual([]);
 });

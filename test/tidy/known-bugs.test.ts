@@ -1,14 +1,19 @@
-/** Each bug that the simulation is tried with can still be planted: whoever changes the code that it is in plants it anew. */
+/** Every planted bug still matches the source, and its replacement names nothing that is gone. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { systemClock } from '#common';
 import { bugs } from '../sim/known-bugs.ts';
 
 const root = join(import.meta.dirname, '../..');
 
+const isBuiltIn = (name: string) => [[], '', systemClock].some((one) => name in Object(one));
+
 test.each(bugs)('$name', ({ also = [], ...bug }) => {
-  for (const { file, from } of [bug, ...also]) {
-    const places = fs.readFileSync(join(root, file), 'utf8').split(from).length - 1;
-    expect(places, `places in ${file}`).toBe(1);
+  for (const { file, from, to } of [bug, ...also]) {
+    const text = fs.readFileSync(join(root, file), 'utf8');
+    expect(text.split(from).length - 1, `matches in ${file}`).toBe(1);
+    const names = to.match(/\b[a-z]+[A-Z]\w*/g) ?? [];
+    expect(names.filter((name) => !text.includes(name) && !isBuiltIn(name))).toEqual([]);
   }
 });

@@ -31,7 +31,7 @@ export interface Segment extends SegmentName {
   durable: boolean;
   /** Its data is only in memory and not being sent, so it may be overwritten in place. */
   isOverwritable: boolean;
-  /** The data (`line-memory.ts`): present until it is durable and the buffer is reused. */
+  /** The data (`segment-buffer.ts`): present until it is durable and the buffer is reused. */
   buffer: Buffer | undefined;
   /** The number of reads in flight, which prevent the blob's deletion. */
   readers: number;

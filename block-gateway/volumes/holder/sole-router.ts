@@ -1,4 +1,4 @@
-/** The router of a gateway without peers. Everything runs locally (see `../elsewhere.ts`). */
+/** The router of a gateway without peers. Everything runs locally (see `../open-elsewhere.ts`). */
 import type { EngineContext } from '../../volume/context.ts';
 import { LocalBarrier } from '../../volume/points/group-barrier.ts';
 import type { ContentHeads } from '../contents/content-heads.ts';

@@ -47,7 +47,7 @@ const planted: readonly Bug[] = [
   {
     name: 'a shared volume is used before the old lease has ended',
     file: 'block-gateway/routing/takeovers.ts',
-    from: 'if (before.gateway !== nobody) return;',
+    from: 'if (before.gateway !== noHolder) return;',
     to: 'return;',
   },
   {

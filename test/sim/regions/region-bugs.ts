@@ -35,8 +35,8 @@ const bugs: readonly Bug[] = [
   {
     name: 'each region decides conditions itself',
     file: 'replicator/regions/buckets/home-decisions.ts',
-    from: 'if (isAtHome(container)) return await writeRowHere',
-    to: 'return await writeRowHere',
+    from: 'if (isAtHome(container)) return await writeRowLocally',
+    to: 'return await writeRowLocally',
   },
   {
     name: 'lag leaves out the backlog',
