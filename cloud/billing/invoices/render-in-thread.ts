@@ -10,7 +10,7 @@ let threads: Piscina<InvoiceSheet, Uint8Array> | undefined;
 export async function renderPdfInThread(sheet: InvoiceSheet): Promise<Uint8Array> {
   threads ??= new Piscina({
     filename: fileURLToPath(new URL('./pdf-thread.ts', import.meta.url)),
-    name: 'draw',
+    name: 'renderPdf',
     minThreads: 0,
     maxThreads: 1,
     execArgv: [],
