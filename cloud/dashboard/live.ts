@@ -1,5 +1,5 @@
 /**
- * Notifies open pages of changes over a websocket: journal events from all controllers, and the
+ * Notifies open pages of changes over a websocket: journal events from all control planes, and the
  * writes without an event that this process has served.
  */
 import type { IncomingMessage } from 'node:http';

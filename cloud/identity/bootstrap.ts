@@ -124,7 +124,7 @@ export async function bootstrap(core: IdentityCore, admin: AdminCredentials): Pr
     await core.change((transaction) => fill(core, transaction, admin, passwordHash));
     return true;
   } catch (error) {
-    // Another controller bootstrapped first.
+    // Another control plane bootstrapped first.
     if (isFailure(error, 'conflict')) return false;
     throw error;
   }

@@ -305,7 +305,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect(ended).toEqual(['succeeded']);
   });
 
-  it("pass to another controller when the lease expires, and fence the old owner's writes", async () => {
+  it("pass to another control plane when the lease expires, and fence the old owner's writes", async () => {
     let release: () => void = () => {};
     const held = new Promise<void>((resolve) => {
       release = resolve;
@@ -382,7 +382,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect([ended.state, ended.error?.code, undone]).toEqual(['failed', 'step-crashes', 1]);
   });
 
-  it('can be cancelled through a controller that does not run them', async () => {
+  it('can be cancelled through a control plane that does not run them', async () => {
     const begun = Promise.withResolvers<void>();
     const run: Step<object>['run'] = ({ signal }) => {
       begun.resolve();
@@ -399,7 +399,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect((await outcome(asks, started)).state).toBe('cancelled');
   });
 
-  it('are released when a controller closes, and resumed by the next one', async () => {
+  it('are released when a control plane closes, and resumed by the next one', async () => {
     let stops = 0;
     const long = (stays: boolean) =>
       workflow('long', [
@@ -423,7 +423,7 @@ describe.each(engines)('operations on %s', (engine) => {
     expect((await outcome(second, started)).state).toBe('succeeded');
   });
 
-  it('are shared by two controllers, and each step runs once', async () => {
+  it('are shared by two control planes, and each step runs once', async () => {
     const done: string[] = [];
     const counted = (owner: string) =>
       workflow('counted', [

@@ -1,4 +1,4 @@
-/** Wake-ups between controllers through a real Redis. */
+/** Wake-ups between control planes through a real Redis. */
 // @needs redis-tools
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -46,7 +46,7 @@ function connect(cluster: string): Waker {
   return waker;
 }
 
-describe('controllers with Redis', () => {
+describe('control planes with Redis', () => {
   it("wake each other, but not another cloud's, also after Redis restarts", async () => {
     start();
     const [one, two, other] = [connect('a'), connect('a'), connect('b')];

@@ -1,6 +1,4 @@
-/**
- * Optional wake-ups between controllers through Redis. Without them, work starts `pollMs` later.
- */
+/** Optional wake-ups between processes through Redis. Without them, work waits up to `pollMs`. */
 import { Redis } from 'ioredis';
 import { type Logger, systemClock, systemTrust } from '#common';
 

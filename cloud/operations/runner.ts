@@ -107,7 +107,7 @@ export class Runner {
     return { name: `operation ${workflow}`, subject: id, remedy };
   }
 
-  /** After an error outside a step, releases the lease so that any controller can retry. */
+  /** After an error outside a step, releases the lease so that any control plane can retry. */
   giveBack(): Promise<number> {
     return this.release({ waitMs: this.parts.settings.retryMsMax });
   }
@@ -136,7 +136,7 @@ export class Runner {
         new Failure(
           'bug',
           'step-crashes',
-          'The controller repeatedly exited during this step. Check its log, then repeat the request',
+          'The control plane repeatedly exited during this step. Check its log, then repeat the request',
           { facts },
         ),
       );
@@ -257,7 +257,7 @@ export class Runner {
     throw new Failure(
       'corrupt',
       'operation-input',
-      'The operation was started by another version of Pileus. Finish the upgrade on all controllers',
+      'The operation was started by another version of Pileus. Finish the upgrade on all control planes',
       {
         facts: { operation: this.row.id },
       },

@@ -46,14 +46,14 @@ export const operationSettings = declareSettings({
     min: 200,
     max: 600_000,
     about:
-      "Length of a controller's lease on an operation. Another controller takes over when it expires.",
+      "Length of a control plane's lease on an operation. Another control plane takes over when it expires.",
   },
   pollMs: {
     type: 'integer',
     default: 1_000,
     min: 10,
     max: 60_000,
-    about: 'Interval at which a controller polls for due operations.',
+    about: 'Interval at which a control plane polls for due operations.',
   },
   retryMs: {
     type: 'integer',
@@ -80,7 +80,7 @@ export const operationSettings = declareSettings({
     type: 'text',
     default: '',
     about:
-      'A redis:// URL through which controllers notify each other of new operations. If empty, each polls every `pollMs`.',
+      'A redis:// URL through which control planes notify each other of new operations. If empty, each polls every `pollMs`.',
   },
 });
 

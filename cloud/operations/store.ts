@@ -2,7 +2,7 @@
  * The SQL statements of operations.
  *
  * Invariant: every write of a running operation is conditional on the epoch of its lease, so a
- * controller that has lost the lease changes nothing.
+ * control plane that has lost the lease changes nothing.
  */
 import type { Expression, ExpressionBuilder, Kysely, Transaction, Updateable } from 'kysely';
 import { findRow, type State, sortedRows } from '#cloud/state';
@@ -96,7 +96,7 @@ export class OperationStore {
       .execute();
     const claimed: OperationRow[] = [];
     for (const { id, lease_epoch, undoing } of due) {
-      // If another controller claimed it first, the epoch has changed.
+      // If another control plane claimed it first, the epoch has changed.
       const row = await this.db
         .updateTable('operation')
         .set({
@@ -159,7 +159,7 @@ export class OperationStore {
       throw new Failure(
         'closed',
         'lease-lost',
-        'Another controller has taken over this operation. If this happens often, raise operations.leaseMs',
+        'Another control plane has taken over this operation. If this happens often, raise operations.leaseMs',
         {
           facts: { operation: lease.id },
         },

@@ -13,7 +13,7 @@ const schema = Type.Object({ generation: Type.Integer({ minimum: 0 }) });
 export interface GenerationParts {
   readonly tables: Rows;
   readonly restore: RestoreState;
-  /** The same for all controllers that share the database. */
+  /** The same for all control planes that share the database. */
   readonly database: string;
   readonly markerPath: string;
 }
@@ -30,7 +30,7 @@ export class Generation {
   /** Opens a recovery, and returns true, when the database was restored. */
   async check(): Promise<boolean> {
     const { restore, database, markerPath } = this.parts;
-    // Read the store first: another controller may raise both in between.
+    // Read the store first: another control plane may raise both in between.
     const stored = (await this.records.find(database))?.generation ?? 0;
     const isMarked = fs.existsSync(markerPath);
     const isRestored = isMarked || stored > (await restore.generation());

@@ -102,7 +102,7 @@ async function applyOnce(
 ): Promise<void> {
   await db.transaction().execute(async (transaction) => {
     const tables = transaction.$extendTables<MigrationTables>();
-    // Checked inside the transaction, because another controller may be starting too.
+    // Checked inside the transaction, because another control plane may be starting too.
     const done = await tables
       .selectFrom('state_migration')
       .select('number')

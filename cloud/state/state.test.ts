@@ -156,7 +156,7 @@ describe.each(engines)('state on %s', (engine) => {
     expect(told).toEqual(['good']);
   });
 
-  it('is migrated once when several controllers start concurrently', async () => {
+  it('is migrated once when several control planes start concurrently', async () => {
     const slow: ModuleMigrations = {
       room: 'slow',
       steps: [1, 2, 3].map((number) => ({
@@ -178,7 +178,7 @@ describe.each(engines)('state on %s', (engine) => {
     ]);
   });
 
-  it('lets two controllers change the same row at once, with a lock and without', async () => {
+  it('lets two control planes change the same row at once, with a lock and without', async () => {
     const [one, two] = [await start(), await start()];
     const db = one.db.$extendTables<Tables>();
     await db.insertInto('fruit').values(rowOf('a', 0)).execute();

@@ -53,7 +53,7 @@ async function once(
   if ((await known.executeTakeFirst()) !== undefined) return;
   for (let after: string | undefined = ''; after !== undefined; )
     after = await state.transaction(async (tx) => {
-      // Read in the writing transaction, since another controller may already be running.
+      // Read in the writing transaction, since another control plane may already be running.
       const resources = await page(tx, after ?? '');
       for (const resource of resources) await write(tx, resource);
       return resources.at(-1)?.id;

@@ -46,7 +46,7 @@ export class Revocations {
         audit_chain_id: 'auditChainId' in revocation ? revocation.auditChainId : null,
         user_id: 'userId' in revocation ? revocation.userId : null,
         issued_before_us: 'userId' in revocation ? revocation.issuedBeforeUs : null,
-        // An extra minute allows for clock skew between controllers.
+        // An extra minute allows for clock skew between control planes.
         forget_at_us: when.nowUs + (when.tokenLifetimeS + 60) * 1e6,
       })
       .execute();

@@ -7,7 +7,7 @@ const marginMs = 5_000;
 export const silenceLimitMs = (timeoutMs: number): number => timeoutMs + marginMs;
 
 /**
- * Makes the server end the sessions of a dead controller, which releases their locks. This is a
+ * Makes the server end the sessions of a dead control plane, which releases their locks. This is a
  * statement because PgBouncer rejects these as startup parameters. It skips parameters that an
  * older server does not have, and those that `state.url` sets.
  */

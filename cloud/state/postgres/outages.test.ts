@@ -62,7 +62,7 @@ describe.concurrent('a silent PostgreSQL connection', () => {
       .toEqual(new Set(['state-away', 'state-overloaded']));
   });
 
-  it('releases its lock to another controller', async (context) => {
+  it('releases its lock to another control plane', async (context) => {
     const { relay, open, direct } = await setUp(context);
     const state = await open(short);
     const lost = state.transaction(
@@ -77,7 +77,7 @@ describe.concurrent('a silent PostgreSQL connection', () => {
   });
 });
 
-it('continues to read after another controller has added a column', async (context) => {
+it('continues to read after another control plane has added a column', async (context) => {
   const { open, admin } = await setUp(context);
   const state = await open();
   await insert(state.db);
