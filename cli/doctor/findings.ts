@@ -165,26 +165,13 @@ async function scanDocuments(folder: DataFolder): Promise<readonly InvalidDocume
 
 /** Separates a problem from its remedy, if it has one. */
 const remedyMark = '. Remedy: ';
-
-/** Remedies by the text of a problem in `status`. See docs/operator/troubleshooting.md. */
-const advices: readonly (readonly [RegExp, string])[] = [
-  [/ is full\b/, 'delete data, or add a disk: docs/operator/disks.md'],
-  [
-    / is (read-only|failed)|keeps failing/,
-    'dmesg | tail; then replace the disk: docs/operator/disks.md',
-  ],
-  [/^networks/, `${commandName} network status`],
-];
+const generalRemedy = `${commandName} status; docs/operator/troubleshooting.md`;
 
 function findingOf(problem: string): Finding {
   const at = problem.lastIndexOf(remedyMark);
-  if (at < 0) return { what: problem, do: adviceOn(problem) };
+  if (at < 0) return { what: problem, do: generalRemedy };
   return { what: problem.slice(0, at), do: problem.slice(at + remedyMark.length) };
 }
-
-const adviceOn = (problem: string): string =>
-  advices.find(([words]) => words.test(problem))?.[1] ??
-  `${commandName} status; docs/operator/troubleshooting.md`;
 
 function sentenceOf(error: unknown): string {
   if (!isFailure(error)) throw error;
