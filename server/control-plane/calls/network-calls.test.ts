@@ -30,7 +30,9 @@ test('repairs are reported with their time', () => {
 
 test('changes that could not be applied are reported as problems', () => {
   const lines = networkProblems(having({ lastError: 'OVN is silent' }));
-  expect(lines).toEqual(['networks could not be updated: OVN is silent']);
+  expect(lines).toEqual([
+    'networks could not be updated: OVN is silent. Remedy: see `pileus network status`',
+  ]);
 });
 
 test('unreachable hosts are reported as problems', () => {

@@ -70,7 +70,10 @@ export function networkProblems(networks: Pick<Networks, 'status'>): string[] {
   const failed = functions.filter(({ phase }) => phase === 'error').length;
   if (failed > 0)
     problems.push(`${failed} network functions have failed. Remedy: see \`pileus network status\``);
-  if (lastError !== undefined) problems.push(`networks could not be updated: ${lastError}`);
+  if (lastError !== undefined)
+    problems.push(
+      `networks could not be updated: ${lastError}. Remedy: see \`pileus network status\``,
+    );
   return problems;
 }
 
