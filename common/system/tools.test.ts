@@ -45,3 +45,17 @@ test('runToolBinary returns bytes that are not UTF-8 unchanged', async () => {
   const input = Buffer.from([0xff, 0, 0xfe]);
   expect(await runToolBinary(['cat'], { input })).toEqual(input);
 });
+
+test('a background tool does not keep the process alive', async () => {
+  const script = `
+    import { tryTool } from '${new URL('./tools.ts', import.meta.url)}';
+    const untilParentExits = 'while kill -0 $PPID; do sleep 0.1; done';
+    void tryTool(['sh', '-c', untilParentExits], { isBackground: true }).then(() => process.exit(1));`;
+  const { status } = await tryTool([process.execPath, '--input-type=module', '-e', script]);
+  expect(status).toBe(0);
+});
+
+test('a background tool is killed at its time limit', async () => {
+  const { failure } = await tryTool(['sleep', '60'], { isBackground: true, timeoutMs: 1 });
+  expect(failure?.facts.reason).toBe('SIGKILL');
+});

@@ -1,5 +1,8 @@
 /** Runs a system program to its end and collects its output. Daemons are in `daemon.ts`. */
-import { execFile, spawnSync } from 'node:child_process';
+
+import { type ChildProcess, execFile, spawnSync } from 'node:child_process';
+import { Socket } from 'node:net';
+import { systemClock } from '../clock.ts';
 import { Failure } from '../failure.ts';
 import { systemPath } from './distribution.ts';
 import { operatorEnvironment } from './environment.ts';
@@ -20,6 +23,8 @@ export interface ToolOptions {
   /** Sent at a limit. The default is SIGKILL. */
   readonly killSignal?: NodeJS.Signals;
   readonly signal?: AbortSignal | undefined;
+  /** This process may exit while the tool runs. Not for the blocking functions. */
+  readonly isBackground?: boolean;
 }
 
 export interface ToolResult<Output = string> {
@@ -84,13 +89,26 @@ function execute(
 ): Promise<ToolResult<Buffer>> {
   const all = { ...spawnOptions(options), signal: options.signal, encoding: 'buffer' as const };
   return new Promise((resolve) => {
-    const child = execFile(program, args, all, (error, stdout, stderr) => {
+    const timeout = options.isBackground ? 0 : all.timeout;
+    const child = execFile(program, args, { ...all, timeout }, (error, stdout, stderr) => {
       const end = error === null ? 0 : (error.signal ?? error.code ?? null);
       resolve(resultOf(program, stdout, stderr.toString(), end));
     });
+    if (options.isBackground) unref(child, all);
     // The pipe breaks if the tool exits without reading. Its exit status decides the result.
     child.stdin?.on('error', () => undefined).end(options.input);
   });
+}
+
+/** The pipes and the timer of `execFile` would keep this process alive too. */
+function unref(
+  child: ChildProcess,
+  { timeout, killSignal }: ReturnType<typeof spawnOptions>,
+): void {
+  child.unref();
+  for (const pipe of child.stdio) if (pipe instanceof Socket) pipe.unref();
+  if (timeout > 0)
+    child.once('close', systemClock.after(timeout, () => child.kill(killSignal)).cancel);
 }
 
 function spawnOptions(options: ToolOptions) {

@@ -25,7 +25,7 @@ export async function findSmartctl(): Promise<string | undefined> {
 export async function runSmartctl(program: string, { path }: Drive): Promise<string> {
   const flags = ['--json', '--nocheck=standby', '--info', '--health', '--attributes'];
   // The exit status is a mask of findings, which the output has too.
-  return (await tryTool([program, ...flags, path], { timeoutMs })).stdout;
+  return (await tryTool([program, ...flags, path], { timeoutMs, isBackground: true })).stdout;
 }
 
 /** A report without a verdict, as from a drive in standby, leaves the last one in place. */
