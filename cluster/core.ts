@@ -1,5 +1,4 @@
 /** Shared state of the cluster client: replicas, clocks, deadlines, settings and counters. */
-
 import {
   backoffMs,
   type Clock,
@@ -141,7 +140,7 @@ export class Core {
     const known = this.replicas.get(device);
     if (known !== undefined) return known;
     // The ring may name a device without a known address. Its replica always fails.
-    return this.addReplica(device, absentDevice(noWay(device)));
+    return this.addReplica(device, absentDevice(unknownDevice(device)));
   }
 
   private addReplica(device: number, service: DeviceService): Replica {
@@ -169,7 +168,7 @@ function movingOf(newcomers: number | undefined): { readonly newcomers?: number 
   return newcomers === undefined ? {} : { newcomers };
 }
 
-function noWay(device: number): Failure {
+function unknownDevice(device: number): Failure {
   const message = 'The device has no known address. Check that its node has joined';
   return new Failure('unreachable', 'device-unknown', message, { facts: { device } });
 }

@@ -9,7 +9,6 @@ export {
   codeOfId,
   fragmentId,
   fragmentOf,
-  fragmentsMax,
   fragmentsToWrite,
   isFragmentId,
 } from './erasure/code.ts';
@@ -26,7 +25,7 @@ export type * from './feed/change-feed.ts';
 export { KeyHasher } from './key-hash.ts';
 export * from './placement.ts';
 export * from './referrers.ts';
-export { type RingLike, ringPlacement, stayingPrimaries } from './ring-placement.ts';
+export { ringPlacement, stayingPrimaries } from './ring-placement.ts';
 export { InterruptedWrite, isRowFenced } from './rows/row-fences.ts';
 export * from './settings.ts';
 export * from './tables.ts';

@@ -15,7 +15,7 @@ export interface Placement {
   readonly domains?: FailureDomains;
 }
 
-/** Places every key on the same devices. For tests and clouds of a few devices. */
+/** Places every key on the same devices. For tests and benchmarks. */
 export function fixedPlacement(
   primaries: readonly number[],
   handoffs: readonly number[] = [],

@@ -6,8 +6,7 @@
  * retried only if certainly no replica accepted it.
  */
 import { Failure, messageOf } from '#common';
-import type { Version } from '#wire';
-import { compareVersions } from '#wire';
+import { compareVersions, type Version } from '#wire';
 
 export interface Thresholds {
   readonly majority: number;
@@ -65,20 +64,10 @@ export class Quorum<T> {
   private lost = 0;
   private uncertain = 0;
 
-  /**
-   * `patient`: after a rejection, wait for all replies, since only they can prove that no replica
-   * accepted. `needed`: the number of acceptances, if not a majority.
-   */
-  constructor(
-    total: number,
-    options: { readonly patient: boolean; readonly needed?: number } = { patient: false },
-  ) {
-    const { needed } = options;
+  /** `patient`: after a rejection, wait for all replies, which alone prove that none accepted. */
+  constructor(total: number, options: { readonly patient: boolean } = { patient: false }) {
     this.total = total;
-    this.thresholds =
-      needed === undefined
-        ? thresholdsOf(total)
-        : { majority: needed, blocking: total - needed + 1 };
+    this.thresholds = thresholdsOf(total);
     this.patient = options.patient;
   }
 

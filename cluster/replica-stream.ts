@@ -103,7 +103,7 @@ export class ReplicaStream {
   private onWriter(bytes: number, run: (writer: BlobWriter) => Promise<void>): Promise<void> {
     const { writer } = this;
     if (writer === undefined) return Promise.reject(deviceSuspended(this.replica.device));
-    // Backpressure bounds a healthy device's chunks, but a straggler's outlive their lanes.
+    // Backpressure bounds a healthy device's chunks, but a straggler's outlive their streams.
     const countedBytes = this.replica.isStraggler ? bytes : 0;
     return this.replica.call('blob', countedBytes, () => run(writer));
   }

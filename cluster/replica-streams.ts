@@ -39,15 +39,19 @@ export class ReplicaStreams {
   private heldMs = 0;
   private accountedMs = 0;
 
-  constructor(core: Core, lanes: readonly Omit<ReplicaStreamParts, 'progress'>[], needed: number) {
+  constructor(
+    core: Core,
+    streams: readonly Omit<ReplicaStreamParts, 'progress'>[],
+    needed: number,
+  ) {
     this.core = core;
     this.needed = needed;
     const progress = () => this.update();
-    this.all = lanes.map((parts) => new ReplicaStream({ ...parts, progress }));
+    this.all = streams.map((parts) => new ReplicaStream({ ...parts, progress }));
   }
 
   get holders(): Replica[] {
-    return this.all.filter((lane) => lane.committed).map(({ replica }) => replica);
+    return this.all.filter((stream) => stream.committed).map(({ replica }) => replica);
   }
 
   /** Resolves when a quorum has processed all chunks, and there is memory for more. */
@@ -62,7 +66,7 @@ export class ReplicaStreams {
 
   /** Beyond the quorum, stragglers get their grace period until `isEnough`. */
   async commit(isEnough: () => boolean = () => true): Promise<void> {
-    for (const lane of this.all) lane.commit();
+    for (const stream of this.all) stream.commit();
     this.heldMs = 0;
     await this.reached(isEnough);
     // Invariant: a blob is acknowledged only when a quorum has it on disk.
@@ -73,7 +77,7 @@ export class ReplicaStreams {
   abort(): void {
     if (this.isCommitted) return;
     const aborted = new Failure('closed', 'blob-aborted', 'The blob write was aborted');
-    for (const lane of this.all) lane.drop(aborted);
+    for (const stream of this.all) stream.drop(aborted);
     this.update();
   }
 
@@ -82,7 +86,7 @@ export class ReplicaStreams {
       this.recheck = () => {
         const failures = this.all.flatMap(({ failure }) => failure ?? []);
         const isLost = this.all.length - failures.length < this.needed;
-        if (!isLost && this.all.filter((lane) => lane.isCaughtUp).length < this.needed) return;
+        if (!isLost && this.all.filter((stream) => stream.isCaughtUp).length < this.needed) return;
         const slowest = isLost || mayProceed() ? undefined : this.slowest();
         if (slowest !== undefined) {
           this.beginGrace(slowest);
@@ -99,19 +103,19 @@ export class ReplicaStreams {
 
   private slowest(): ReplicaStream | undefined {
     return this.all
-      .filter((lane) => lane.failure === undefined && !lane.isCaughtUp)
+      .filter((stream) => stream.failure === undefined && !stream.isCaughtUp)
       .sort((one, other) => other.lagBytes - one.lagBytes)[0];
   }
 
-  private beginGrace(lane: ReplicaStream): void {
+  private beginGrace(stream: ReplicaStream): void {
     if (this.grace !== undefined) return;
     this.account(-forgivenShare);
-    this.grace = this.core.wheel.add(lane.replica.graceMs - this.heldMs, () => {
+    this.grace = this.core.wheel.add(stream.replica.graceMs - this.heldMs, () => {
       this.endGrace();
-      if (this.isOverloaded(lane)) this.heldMs = 0;
-      else if (lane.failure === undefined && !lane.isCaughtUp) {
-        this.stragglers.push(lane.replica);
-        lane.drop(lane.replica.leaveBehind());
+      if (this.isOverloaded(stream)) this.heldMs = 0;
+      else if (stream.failure === undefined && !stream.isCaughtUp) {
+        this.stragglers.push(stream.replica);
+        stream.drop(stream.replica.leaveBehind());
       }
       this.update();
     });
@@ -127,8 +131,8 @@ export class ReplicaStreams {
   private keepsPace(replica: Replica): boolean {
     if (!replica.isRemote) return true;
     const others = this.all
-      .filter((lane) => lane.isCaughtUp && lane.replica.isRemote)
-      .map((lane) => lane.replica.uploadBytesPerMs);
+      .filter((stream) => stream.isCaughtUp && stream.replica.isRemote)
+      .map((stream) => stream.replica.uploadBytesPerMs);
     if (others.length > 0) return replica.uploadBytesPerMs > paceShareMin * Math.min(...others);
     const { streamLag, settings } = this.core;
     return replica.uploadBytesPerMs * settings.stragglerWaitMs > streamLag.streamBytesMax;
@@ -148,7 +152,7 @@ export class ReplicaStreams {
   }
 
   private update(): void {
-    const lagBytes = this.all.reduce((most, lane) => Math.max(most, lane.lagBytes), 0);
+    const lagBytes = this.all.reduce((most, stream) => Math.max(most, stream.lagBytes), 0);
     this.core.streamLag.totalBytes += lagBytes - this.lagBytes;
     this.lagBytes = lagBytes;
     this.recheck?.();

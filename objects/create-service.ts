@@ -1,17 +1,6 @@
 /** Assembles the object service. */
-
-import { type Blobs, ownerLagMs, type Tables } from '#cluster';
-import {
-  type Clock,
-  KeyedLocks,
-  type Logger,
-  type Random,
-  randomHex,
-  Shares,
-  soleThread,
-  type ThreadCalls,
-  ThreadLocks,
-} from '#common';
+import { ownerLagMs } from '#cluster';
+import { KeyedLocks, randomHex, Shares, soleThread, type ThreadCalls, ThreadLocks } from '#common';
 import type { WorkFolder } from '#common/work/line-file';
 import { onceSuccessful } from '#common/work/once-successful';
 import { createAccounts } from './accounts/accounts.ts';
@@ -42,7 +31,6 @@ import {
 import type { OpenReplication } from './replication/replication-service.ts';
 import { VersionCopies } from './replication/version-copies.ts';
 import { withoutReplication } from './replication/without-replication.ts';
-import type { ObjectSettings } from './settings.ts';
 import { createContainerShards } from './shards/container-shards.ts';
 import { mapLifeMs, ShardMaps } from './shards/shard-maps.ts';
 import { ShardedTables } from './shards/sharded-tables.ts';
@@ -51,13 +39,8 @@ import { finishChanges } from './versions/change-versions.ts';
 import { UnfinishedChanges } from './versions/unfinished-changes.ts';
 import { createWorkIndex } from './work-index.ts';
 
-export interface ObjectServiceOptions {
-  readonly tables: Tables;
-  readonly blobs: Blobs;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
-  readonly settings: ObjectSettings;
+export interface ObjectServiceOptions
+  extends Pick<ObjectContext, 'tables' | 'blobs' | 'clock' | 'random' | 'log' | 'settings'> {
   /** Without it, this process replicates nothing. */
   readonly replication?: OpenReplication;
   /** Called when a container is first imported. */

@@ -16,12 +16,15 @@ export function discardReplaced(
   const old = decodeObjectRow(previous);
   // A repeated completion, or a metadata update, refers to the same blobs.
   const shared = next !== undefined && next.blobs[0]?.id === old.blobs[0]?.id;
-  const isBorrower = old.info.system[borrowedField] !== undefined;
-  if (!shared)
-    context.garbage.add(ref, old.blobs, {
-      own: old.uploadId === undefined,
-      uploadId: old.uploadId,
-      ...(isBorrower ? { borrower: ref } : {}),
-    });
+  if (!shared) discardBlobs(context, ref, old);
   return !isExpired(context, old.info);
+}
+
+export function discardBlobs(context: ObjectContext, ref: RowRef, old: ObjectRow): void {
+  const isBorrower = old.info.system[borrowedField] !== undefined;
+  context.garbage.add(ref, old.blobs, {
+    own: old.uploadId === undefined,
+    uploadId: old.uploadId,
+    ...(isBorrower ? { borrower: ref } : {}),
+  });
 }

@@ -2,7 +2,7 @@
  * The failure codes of the object service, so that the S3 and Swift error tables can cover them
  * all. Codes of the cluster pass through unchanged; see `ClusterFailureCode`.
  */
-import { type Facts, Failure, type FailureKind, isFailure } from '#common';
+import { Failure, type FailureKind, type FailureOptions, isFailure } from '#common';
 
 const kinds = {
   'container-missing': 'missing',
@@ -78,15 +78,10 @@ const refusals: readonly ObjectFailureCode[] = [
   'encryption-key-missing',
 ];
 
-export interface ObjectFailureOptions {
-  readonly facts?: Facts;
-  readonly cause?: unknown;
-}
-
 export function objectFailure(
   code: ObjectFailureCode,
   message: string,
-  options: ObjectFailureOptions = {},
+  options: Omit<FailureOptions, 'worded'> = {},
 ): Failure {
   return new Failure(kinds[code], code, message, options);
 }

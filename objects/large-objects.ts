@@ -65,7 +65,10 @@ export async function assemble(
     const etag = publicEtag(info);
     return { size, etag, read: (at, length) => readManifest(options, stored, at, length, 1) };
   }
-  if (isDynamic(info)) return await assembleDynamic(options, stored);
+  if (isDynamic(info)) {
+    const { segments, size, etag } = await dynamicSegments(options, stored);
+    return { size, etag, read: (at, length) => readList(options, segments, at, length, 1) };
+  }
   return { size: info.size, etag: info.etag, read: stored.read };
 }
 
@@ -115,9 +118,19 @@ async function* readManifest(
     const message = 'Large object manifests are nested too deeply. Flatten them';
     throw objectFailure('segment-changed', message, { facts: { object: stored.info.name } });
   }
+  yield* readList(options, await readSegments(stored), offset, length, depth);
+}
+
+async function* readList(
+  options: AssembleOptions,
+  segments: readonly ManifestSegment[],
+  offset: number,
+  length: number,
+  depth: number,
+): AsyncIterable<Buffer> {
   let skip = offset;
   let left = length;
-  for (const segment of await readSegments(stored)) {
+  for (const segment of segments) {
     if (left <= 0) return;
     const bounds = segmentBounds(segment);
     if (skip >= bounds.length) {
@@ -199,14 +212,6 @@ function decodeManifest(manifest: string): string {
   }
 }
 
-async function assembleDynamic(
-  options: AssembleOptions,
-  stored: StoredObject,
-): Promise<AssembledObject> {
-  const { segments, size, etag } = await dynamicSegments(options, stored);
-  return { size, etag, read: (at, length) => readList(options, segments, at, length) };
-}
-
 interface DynamicSegments {
   readonly segments: readonly ManifestSegment[];
   readonly size: number;
@@ -268,26 +273,4 @@ export async function wholeSegments(
     refs.push({ container, name: location.object });
   }
   return refs;
-}
-
-async function* readList(
-  options: AssembleOptions,
-  segments: readonly ManifestSegment[],
-  offset: number,
-  length: number,
-): AsyncIterable<Buffer> {
-  let skip = offset;
-  let left = length;
-  for (const segment of segments) {
-    if (left <= 0) return;
-    const bytes = segment.bytes ?? 0;
-    if (skip >= bytes) {
-      skip -= bytes;
-      continue;
-    }
-    const take = Math.min(bytes - skip, left);
-    yield* readSegment(options, segment, skip, take, 1);
-    left -= take;
-    skip = 0;
-  }
 }

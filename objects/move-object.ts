@@ -4,17 +4,18 @@
  * failure changes nothing.
  */
 import { codeOfId } from '#cluster';
-import { borrowedField } from './blobs/blob-shares.ts';
 import { stopwatch, uploadTimedOut } from './blobs/body-writer.ts';
 import { codeForLength } from './blobs/coding-policies.ts';
 import type { ObjectContext } from './context.ts';
+import { discardBlobs } from './discard-replaced.ts';
 import { isRefusal, objectFailure } from './failures.ts';
 import { checkName, liveRow } from './live-rows.ts';
 import type { ObjectFields, ObjectInfo, ObjectRef, UpdateOptions } from './object-service.ts';
 import type { BodyBlob, ObjectRow } from './rows/object-row.ts';
 import { objectRef, uploadRef } from './rows/tables.ts';
 import { updateObject } from './update-object.ts';
-import { discard as discardVersion } from './versions/change-versions.ts';
+import { completing } from './uploads/upload-rows.ts';
+import { discardVersion } from './versions/change-versions.ts';
 import { findVersion } from './versions/find-version.ts';
 import type { VersionRow } from './versions/version-rows.ts';
 import { versioningOf } from './versions/versioning.ts';
@@ -39,7 +40,8 @@ export async function moveObject(
     const info = await rewriteBlobs(context, row.blobs, code, (blobs) =>
       updateObject(context, ref, change, { ...options, blobs: { from: row.blobs, to: blobs } }),
     );
-    await drop(context, ref, row);
+    if ('stored' in row) discardVersion(context, ref, row);
+    else discardBlobs(context, objectRef(ref.container, ref.name), row);
     return info;
   } finally {
     release();
@@ -67,9 +69,7 @@ async function checkUpload(context: ObjectContext, ref: ObjectRef, row: ObjectRo
   if (uploadId === undefined) return;
   if ((await context.tables.get(uploadRef(ref.container, ref.name, uploadId))) === undefined)
     return;
-  throw objectFailure('upload-completing', 'The multipart upload is being completed. Retry later', {
-    facts: { upload: uploadId },
-  });
+  throw completing({ ...ref, uploadId });
 }
 
 /** Rewrites every blob, so that the old and the new row share none. */
@@ -120,19 +120,4 @@ async function rewriteOne(
     await writer.abort();
     throw error;
   }
-}
-
-async function drop(
-  context: ObjectContext,
-  ref: ObjectRef,
-  row: ObjectRow | VersionRow,
-): Promise<void> {
-  if ('stored' in row) return discardVersion(context, ref, row);
-  const here = objectRef(ref.container, ref.name);
-  const isBorrower = row.info.system[borrowedField] !== undefined;
-  context.garbage.add(here, row.blobs, {
-    own: row.uploadId === undefined,
-    uploadId: row.uploadId,
-    ...(isBorrower ? { borrower: here } : {}),
-  });
 }

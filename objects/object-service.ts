@@ -1,6 +1,5 @@
 /** The interface of the object service, which the S3 and Swift APIs call. */
-
-import type { WriteMode } from '#cluster';
+import type { BlobRef, WriteMode } from '#cluster';
 import type { AccountService } from './accounts/account-service.ts';
 import type { CodingPolicy } from './blobs/coding-policies.ts';
 import type { Container, ContainerService } from './containers/container-service.ts';
@@ -159,12 +158,6 @@ export interface CopyObject {
   readonly encryption?: WriteKey;
 }
 
-/** A blob of an object, as stored in the cluster. */
-export interface HeldBlob {
-  readonly id: string;
-  readonly length: number;
-}
-
 export interface ShareBlobs {
   /** Objects with their own blobs, in order. The caller must be authorized to read them. */
   readonly sources: readonly ObjectRef[];
@@ -281,9 +274,9 @@ export interface ObjectOperations {
   lend(request: ShareBlobs): Promise<ObjectInfo | undefined>;
   /**
    * Like `lend`, but returns the blobs for direct reading. They stay until the target is deleted.
-   * Also undefined for encrypted sources.
+   * Also undefined for encrypted or erasure-coded sources.
    */
-  hold(request: ShareBlobs): Promise<readonly HeldBlob[] | undefined>;
+  hold(request: ShareBlobs): Promise<readonly BlobRef[] | undefined>;
 }
 
 /** The operations that following symlinks and reading large objects need. */

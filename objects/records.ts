@@ -1,9 +1,7 @@
-/** Small documents of the S3 and Swift APIs, such as users and roles, by kind, owner and name. */
-import { Buffer } from 'node:buffer';
-import type { RowChange, RowRef, UpdateOptions } from '#cluster';
+import type { RowChange, RowRef, StoredRow, UpdateOptions } from '#cluster';
 import type { ObjectContext } from './context.ts';
 import type { Page } from './fields.ts';
-import { encodeJsonRow, JsonRow } from './rows/json-row.ts';
+import { JsonRow, jsonRowValue } from './rows/json-row.ts';
 
 const table = 'dialect-record';
 
@@ -36,19 +34,18 @@ function refOf(key: RecordKey): RowRef {
   return { table, partition: partitionOf(key), sort: key.name };
 }
 
+const textOf = ({ meta }: StoredRow): string => new JsonRow('r', meta).text('text');
+
 export function createRecords({ tables }: Pick<ObjectContext, 'tables'>): Records {
   return {
     find: async (key) => {
       const row = await tables.get(refOf(key));
-      return row === undefined ? undefined : new JsonRow('r', row.meta).text('text');
+      return row && textOf(row);
     },
     update: async (key, change, options) => {
       const decide: RowChange = (present) => {
-        const before =
-          present === undefined ? undefined : new JsonRow('r', present.meta).text('text');
-        const text = change(before);
-        if (text !== undefined)
-          return { meta: encodeJsonRow('r', { text }), bytes: 0, body: Buffer.alloc(0) };
+        const text = change(present && textOf(present));
+        if (text !== undefined) return jsonRowValue('r', { text });
         return present === undefined ? 'keep' : 'delete';
       };
       await tables.update(refOf(key), decide, options);
@@ -62,9 +59,7 @@ export function createRecords({ tables }: Pick<ObjectContext, 'tables'>): Record
         ...(after === undefined ? {} : { marker: after }),
       });
       const entries = page.entries.flatMap(({ row }) =>
-        row === undefined
-          ? []
-          : [{ name: row.sort, text: new JsonRow('r', row.meta).text('text') }],
+        row === undefined ? [] : [{ name: row.sort, text: textOf(row) }],
       );
       return { entries, more: page.more };
     },

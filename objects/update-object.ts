@@ -1,5 +1,4 @@
 /** Changes an object's fields or blob references, but never its content. */
-
 import type { RowChange } from '#cluster';
 import { borrowedField } from './blobs/blob-shares.ts';
 import {
@@ -19,6 +18,7 @@ import {
   decodeRowVersion,
   encodeObjectRow,
   type ObjectRow,
+  sameBlobs,
 } from './rows/object-row.ts';
 import { objectRef } from './rows/tables.ts';
 import { changeVersion, versionMissing } from './versions/find-version.ts';
@@ -101,10 +101,6 @@ export async function updateObject(
   );
   if (info === undefined) throw missing(ref);
   return info;
-}
-
-function sameBlobs(some: readonly BodyBlob[], others: readonly BodyBlob[]): boolean {
-  return some.length === others.length && some.every(({ id }, at) => id === others[at]?.id);
 }
 
 function changedMeanwhile({ name }: ObjectRef): Error {

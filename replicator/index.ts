@@ -1,6 +1,5 @@
 /** Replica repair, handoff cleanup, refill, scrubbing and garbage collection. */
 export { type CursorStore, memoryCursors } from './devices/cursor.ts';
-export type { Irreparable } from './devices/irreparable.ts';
 export {
   type RepairMachine,
   type RepairService,
@@ -9,7 +8,6 @@ export {
 export {
   createReplicator,
   type Replicator,
-  type ReplicatorParts,
   type ReplicatorStatus,
 } from './devices/replicator.ts';
 export { expectedBytesPerSecond, type ReplicatorSettings, replicatorSettings } from './settings.ts';

@@ -1,4 +1,4 @@
-/** Blob IDs, their placement keys and the size limit. */
+/** Blob IDs, their placement keys, the size limit and the failure for a missing blob. */
 import { Failure, randomHex } from '#common';
 import { type BlobKey, blobBytesMax, blobIdInSlice } from '#wire';
 import type { Core } from '../core.ts';
@@ -16,6 +16,11 @@ export function blobKeyOf(hasher: KeyHasher, id: string): BlobKey {
     throw new Failure('invalid', 'bad-blob-id', message);
   }
   return { id, hash: hasher.ofBlob(id) };
+}
+
+export function blobMissing({ id }: Pick<BlobKey, 'id'>): Failure {
+  const message = 'Blob not found. Check whether its object or volume was deleted';
+  return new Failure('missing', 'blob-missing', message, { facts: { id } });
 }
 
 export function bytesOf(chunks: readonly Buffer[]): number {

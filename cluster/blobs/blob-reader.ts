@@ -12,6 +12,7 @@ import {
 import { searchedHandoffs } from '../handoff.ts';
 import { quorumFailure, type ReplicaFailure, thresholdsOf } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
+import { blobMissing } from './blob-key.ts';
 import type { BlobRepair } from './blob-repair.ts';
 
 export class BlobReader {
@@ -33,7 +34,7 @@ export class BlobReader {
     try {
       return await this.first(key, async (device) => {
         const info = await device.statBlob(key);
-        if (info === undefined) throw missing(key);
+        if (info === undefined) throw blobMissing(key);
         return info;
       });
     } catch (error) {
@@ -121,13 +122,8 @@ function verdictOf(
   }
   const lacking = near.filter(({ error }) => isFailure(error, 'missing')).length;
   const isMissingOnHandoffs = far.every(({ error }) => isFailure(error, 'missing'));
-  if (lacking >= lackingMin && isMissingOnHandoffs) return missing(key);
+  if (lacking >= lackingMin && isMissingOnHandoffs) return blobMissing(key);
   return quorumFailure('blob', all);
-}
-
-function missing(key: BlobKey): Failure {
-  const message = 'Blob not found. Check whether its object or volume was deleted';
-  return new Failure('missing', 'blob-missing', message, { facts: { id: key.id } });
 }
 
 function checkRange(offset: number, length: number): void {

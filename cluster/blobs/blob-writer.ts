@@ -16,7 +16,7 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
   private readonly repair: BlobRepair;
   private readonly key: BlobKey;
   private readonly placement: Placement;
-  private readonly lanes: ReplicaStreams;
+  private readonly streams: ReplicaStreams;
   private length = 0;
   private over = false;
 
@@ -33,12 +33,12 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
     // A fenced blob goes only to primaries, since fences are counted over sets of primaries.
     const spare =
       options.fence === undefined ? replaceWithHandoffs(core, key.hash, 'blob') : () => undefined;
-    const lanes = primaries.map((replica) => ({ replica, key, options, spare }));
-    this.lanes = new ReplicaStreams(core, lanes, thresholdsOf(primaries.length).majority);
+    const streams = primaries.map((replica) => ({ replica, key, options, spare }));
+    this.streams = new ReplicaStreams(core, streams, thresholdsOf(primaries.length).majority);
   }
 
   opened(): Promise<void> {
-    return this.lanes.caughtUp();
+    return this.streams.caughtUp();
   }
 
   async append(chunks: readonly Buffer[], onReleased?: () => void): Promise<void> {
@@ -46,28 +46,28 @@ export class ReplicatedBlobWriter implements ClusterBlobWriter {
     const bytes = bytesOf(chunks);
     this.length += bytes;
     checkBlobBytes(this.length);
-    const { all } = this.lanes;
+    const { all } = this.streams;
     const released = onReleased && afterCalls(all.length, onReleased);
-    for (const lane of all) lane.append(chunks, bytes, released);
-    await this.lanes.caughtUp();
+    for (const stream of all) stream.append(chunks, bytes, released);
+    await this.streams.caughtUp();
   }
 
   async commit(): Promise<BlobRef> {
     this.ensureOpen();
     this.over = true;
     await this.core.epochs.within(async () => {
-      await this.lanes.commit();
+      await this.streams.commit();
       if (this.core.placement !== this.placement)
-        await this.repair.settle(this.key, this.length, this.lanes.holders);
+        await this.repair.settle(this.key, this.length, this.streams.holders);
     });
-    for (const { device, isDown } of this.lanes.stragglers)
+    for (const { device, isDown } of this.streams.stragglers)
       if (!isDown) this.repair.later(this.key, device);
     return { id: this.id, length: this.length };
   }
 
   async abort(): Promise<void> {
     this.over = true;
-    this.lanes.abort();
+    this.streams.abort();
   }
 
   private ensureOpen(): void {

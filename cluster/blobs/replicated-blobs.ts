@@ -1,7 +1,6 @@
 /** Implements `Blobs` with full replicas. */
 import { assert } from '#common';
-import type { BlobKey, BlobWriteOptions, Fence } from '#wire';
-import { blobReadBytesMax } from '#wire';
+import { type BlobKey, type BlobWriteOptions, blobReadBytesMax, type Fence } from '#wire';
 import type { BlobOptions, BlobRef, Blobs, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
 import { Fences } from '../fences.ts';

@@ -6,7 +6,7 @@
 import { LRUCache } from 'lru-cache';
 import { crc32c, Failure, isFailure } from '#common';
 import { blobReadBytesMax } from '#wire';
-import { bytesOf, checkBlobBytes, newBlobId } from '../blobs/blob-key.ts';
+import { blobMissing, bytesOf, checkBlobBytes, newBlobId } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
 import type { BlobOptions, BlobRef, Blobs, ChunkRelease, ClusterBlobWriter } from '../blobs.ts';
 import type { Core } from '../core.ts';
@@ -268,7 +268,7 @@ async function lengthAt(
   replica: Replica,
   indexes: readonly number[],
 ): Promise<number> {
-  let failure: unknown = missing(key);
+  let failure: unknown = blobMissing(key);
   for (const index of indexes) {
     const fragment = fragmentKey(key, index);
     try {
@@ -288,13 +288,5 @@ async function lengthAt(
 
 function verdictOf(key: CodedKey, failures: readonly ReplicaFailure[]): Failure {
   const others = failures.filter(({ error }) => !isFailure(error, 'missing'));
-  return others.length > 0 ? quorumFailure('blob', others) : missing(key);
+  return others.length > 0 ? quorumFailure('blob', others) : blobMissing(key);
 }
-
-const missing = ({ id }: CodedKey): Failure =>
-  new Failure(
-    'missing',
-    'blob-missing',
-    'Blob not found. Check whether its object or volume was deleted',
-    { facts: { id } },
-  );

@@ -26,9 +26,9 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
   readonly id: string;
   private readonly parts: ErasureWriterParts;
   private readonly key: CodedKey;
-  /** The ring generation for which the lanes were opened. */
+  /** The ring generation for which the streams were opened. */
   private readonly generation: number;
-  private readonly lanes: ReplicaStreams;
+  private readonly streams: ReplicaStreams;
   private pending: Buffer[] = [];
   private pendingBytes = 0;
   private releases: (() => void)[] = [];
@@ -47,17 +47,17 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
       ...(lengthHint === undefined ? {} : { lengthHint: fragmentBytes(key.code, lengthHint) }),
       ...(frees === true ? { frees } : {}),
     };
-    const lanes = owners.map((replica, index) => ({
+    const streams = owners.map((replica, index) => ({
       replica,
       key: fragmentKey(key, index),
       options,
       spare,
     }));
-    this.lanes = new ReplicaStreams(core, lanes, needed);
+    this.streams = new ReplicaStreams(core, streams, needed);
   }
 
   opened(): Promise<void> {
-    return this.lanes.caughtUp();
+    return this.streams.caughtUp();
   }
 
   async append(chunks: readonly Buffer[], onReleased?: () => void): Promise<void> {
@@ -81,7 +81,7 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
     }
     if (released !== undefined && (this.pendingBytes > 0 || segments === 0))
       this.releases.push(released);
-    await this.lanes.caughtUp();
+    await this.streams.caughtUp();
   }
 
   async commit(): Promise<BlobRef> {
@@ -89,15 +89,15 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
     this.over = true;
     if (this.pendingBytes > 0) this.send();
     const { key, length, sum } = this;
-    for (const [index, lane] of this.lanes.all.entries()) {
+    for (const [index, stream] of this.streams.all.entries()) {
       const { id: blobId, code } = key;
       const trailer = encodeTrailer({ blobId, code, index, blobLength: length, blobSum: sum });
-      lane.append([trailer], trailer.length, undefined);
+      stream.append([trailer], trailer.length, undefined);
     }
     const { core, places, targets, replicate } = this.parts;
     const holders = await core.epochs.within(async () => {
-      await this.lanes.commit(() => targets.isQuorum(this.lanes.holders));
-      return places.generation === this.generation ? this.lanes.holders : this.copyToOwners();
+      await this.streams.commit(() => targets.isQuorum(this.streams.holders));
+      return places.generation === this.generation ? this.streams.holders : this.copyToOwners();
     });
     const coded = { id: this.id, length };
     return targets.isQuorum(holders) ? coded : replicate(coded);
@@ -105,7 +105,7 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
 
   async abort(): Promise<void> {
     this.over = true;
-    this.lanes.abort();
+    this.streams.abort();
   }
 
   /** After a ring change, copies fragments from drained or removed devices to their new owners. */
@@ -116,7 +116,7 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
     const bytes = fragmentBytes(key.code, length);
     const failures: ReplicaFailure[] = [];
     const holders: Replica[] = [];
-    for (const [index, { committed, replica }] of this.lanes.all.entries()) {
+    for (const [index, { committed, replica }] of this.streams.all.entries()) {
       const owner = owners[index];
       if (!committed || owner === undefined) continue;
       try {
@@ -140,12 +140,12 @@ export class ErasureBlobWriter implements ClusterBlobWriter {
   private send(): void {
     const runs = encodeSegment(this.key.code, this.pending);
     const { releases } = this;
-    const released = afterCalls(this.lanes.all.length, () => {
+    const released = afterCalls(this.streams.all.length, () => {
       for (const release of releases) release();
     });
-    for (const [index, lane] of this.lanes.all.entries()) {
+    for (const [index, stream] of this.streams.all.entries()) {
       const run = runs[index] ?? [];
-      lane.append(run, bytesOf(run), released);
+      stream.append(run, bytesOf(run), released);
     }
     this.pending = [];
     this.pendingBytes = 0;

@@ -8,6 +8,7 @@
  * 3. If the primaries have too few fragments, query every other device that may have one.
  */
 import { Failure, giveBack, isFailure } from '#common';
+import { blobMissing } from '../blobs/blob-key.ts';
 import { shortestLimitMs } from '../gather.ts';
 import { quorumFailure, type ReplicaFailure } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
@@ -229,11 +230,8 @@ const isAbsent = (owner: Replica | undefined): boolean =>
 
 /** The blob is missing only if every device reports that. */
 function verdictOf(key: CodedKey, failures: readonly ReplicaFailure[]): Failure {
+  if (failures.every(({ error }) => isFailure(error, 'missing'))) return blobMissing(key);
   const facts = { id: key.id };
-  if (failures.every(({ error }) => isFailure(error, 'missing'))) {
-    const message = 'Blob not found. Check whether its object or volume was deleted';
-    return new Failure('missing', 'blob-missing', message, { facts });
-  }
   const bad = failures.find(({ error }) => isFailure(error, 'corrupt'));
   const others = failures.filter(
     ({ error }) => !isFailure(error, 'corrupt') && !isFailure(error, 'missing'),

@@ -22,6 +22,7 @@ import type { Core } from '../core.ts';
 import { readOrder, sendHedged, shortestLimitMs } from '../gather.ts';
 import { quorumFailure, type ReplicaAnswer, thresholdsOf } from '../quorum.ts';
 import type { Replica } from '../replica.ts';
+import { noBytes } from './row-key.ts';
 import type { RowReader } from './row-reader.ts';
 import type { RowRepair } from './row-repair.ts';
 
@@ -176,10 +177,8 @@ export class QuorumScan {
 
 /** A majority has no such row: the others rejected the write that one replica returned. */
 function absent({ sort, version }: Row): Row {
-  return { sort, version, deleted: true, meta: noMeta, bytes: 0, bodyLength: 0 };
+  return { sort, version, deleted: true, meta: noBytes, bytes: 0, bodyLength: 0 };
 }
-
-const noMeta = Buffer.alloc(0);
 
 function nameOf({ table, partition }: ScanRequest): string {
   return `${table}\0${partition}`;

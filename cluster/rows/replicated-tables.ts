@@ -45,7 +45,7 @@ export class ReplicatedTables implements Tables {
   private readonly scan: QuorumScan;
   private readonly counts: Totals;
   private readonly locks: KeyedLocks;
-  private readonly passages: RowMover;
+  private readonly mover: RowMover;
 
   constructor(core: Core) {
     this.core = core;
@@ -57,7 +57,7 @@ export class ReplicatedTables implements Tables {
     this.counts = new Totals(core, (request) => this.scan.page(request));
     this.locks = new KeyedLocks(core.settings.updatesWaitingMax);
     const { register, reader, writer, locks } = this;
-    this.passages = new RowMover({
+    this.mover = new RowMover({
       core,
       register,
       reader,
@@ -80,7 +80,7 @@ export class ReplicatedTables implements Tables {
   private newest(ref: RowRef, body: boolean): Promise<Row | undefined> {
     if (ref.passage === undefined) return this.read(keyOf(this.core.hasher, ref), body);
     const way = this.wayOf(ref, ref.passage);
-    return this.core.epochs.within(() => this.passages.read(way, body));
+    return this.core.epochs.within(() => this.mover.read(way, body));
   }
 
   put(ref: RowRef, value: RowValue, options?: WriteOptions): Promise<WriteOutcome> {
@@ -107,7 +107,7 @@ export class ReplicatedTables implements Tables {
       return this.core.epochs.within(() => this.writer.write(key, value, options));
     }
     const way = this.wayOf(ref, ref.passage);
-    return this.core.epochs.within(() => this.passages.write(way, value, options));
+    return this.core.epochs.within(() => this.mover.write(way, value, options));
   }
 
   async update(
@@ -117,7 +117,7 @@ export class ReplicatedTables implements Tables {
   ): Promise<UpdateOutcome> {
     if (ref.passage !== undefined) {
       const way = this.wayOf(ref, ref.passage);
-      return this.core.epochs.within(() => this.passages.update(way, change, options));
+      return this.core.epochs.within(() => this.mover.update(way, change, options));
     }
     const key = keyOf(this.core.hasher, ref);
     return this.locks.within(nameOf(key), () => this.change(key, change, options));
@@ -173,7 +173,7 @@ export class ReplicatedTables implements Tables {
     const scan = (one: ScanRequest) => this.scan.page(one);
     const spread = { partitions: request.leaving };
     return epochs.within(() =>
-      moveRows((one) => scanShards(scan, hasher, spread, one), this.core, this.passages, request),
+      moveRows((one) => scanShards(scan, hasher, spread, one), this.core, this.mover, request),
     );
   }
 

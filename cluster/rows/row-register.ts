@@ -21,7 +21,6 @@
  *   the change has decided again, the update also fails as update-contended.
  */
 import { assert, Failure, isFailure } from '#common';
-import type { RowWrite } from '#wire';
 import {
   type AcceptOutcome,
   compareVersions,
@@ -30,6 +29,7 @@ import {
   type PrepareOutcome,
   type Row,
   type RowKey,
+  type RowWrite,
   sameVersion,
   type Version,
 } from '#wire';

@@ -14,7 +14,7 @@ const atOnceMax = 128;
 export async function moveRows(
   scan: (request: ScanRequest) => Promise<QuorumPage>,
   core: Core,
-  passages: RowMover,
+  mover: RowMover,
   request: MoveRowsRequest,
 ): Promise<MovedRowsPage> {
   const { hasher } = core;
@@ -36,7 +36,7 @@ export async function moveRows(
   let rows = 0;
   const carry = async (row: Row) => {
     const { from, to } = place(row.sort);
-    if (await passages.carry(keyAt(from, row), keyAt(to, row), row)) rows += 1;
+    if (await mover.carry(keyAt(from, row), keyAt(to, row), row)) rows += 1;
   };
   const targets = new Set(due.filter((row) => !row.deleted).map(({ sort }) => place(sort).to));
   await checkHeadroom(

@@ -6,9 +6,14 @@ import { countContainer } from '../containers/count-container.ts';
 import type { ObjectContext } from '../context.ts';
 import { noFields } from '../fields.ts';
 import { decodeContainer } from '../rows/container-row.ts';
-import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
+import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { accountRef, containerTable } from '../rows/tables.ts';
-import type { Account, AccountService, ContainerListEntry } from './account-service.ts';
+import type {
+  Account,
+  AccountService,
+  ContainerListEntry,
+  ListContainers,
+} from './account-service.ts';
 import { countAccount } from './count-account.ts';
 import { RecentAccounts } from './recent-accounts.ts';
 import type { RecentUsage } from './recent-usage.ts';
@@ -30,11 +35,7 @@ export function createAccounts(context: ObjectContext, recentUsage: RecentUsage)
         const old = decodeAccount(account, present);
         next = { ...old, createdUs: old.createdUs ?? context.clock.nowUs(), ...change(old) };
         const { createdUs, metadata, system } = next;
-        return {
-          meta: encodeJsonRow('a', { createdUs, metadata, system }),
-          bytes: 0,
-          body: noBytes,
-        };
+        return jsonRowValue('a', { createdUs, metadata, system });
       };
       await context.tables.update(accountRef(account), decide, options);
       recent.forget(account);
@@ -74,8 +75,6 @@ export function createAccounts(context: ObjectContext, recentUsage: RecentUsage)
   };
 }
 
-const noBytes = Buffer.alloc(0);
-
 function decodeAccount(name: string, row: StoredRow | undefined): Account {
   if (row === undefined)
     return { name, createdUs: undefined, metadata: noFields, system: noFields };
@@ -110,12 +109,7 @@ async function mapBounded<T, R>(
   return results;
 }
 
-interface Range {
-  readonly prefix?: string;
-  readonly delimiter?: string;
-  readonly marker?: string;
-  readonly reverse?: boolean;
-}
+type Range = Pick<ListContainers, 'prefix' | 'delimiter' | 'marker' | 'reverse'>;
 
 /** Skips all names under a marker such as `photos/`, or that prefix would be listed again. */
 export function skipCollapsed<R extends Range>(

@@ -4,7 +4,7 @@
  * recounted in the background.
  */
 import type { PartitionTotals } from '#cluster';
-import { inParallel, messageOf } from '#common';
+import { inParallel, messageOf, unlessLate } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { objectTable } from '../rows/tables.ts';
 import type { AccountUsage } from './account-service.ts';
@@ -98,13 +98,7 @@ export class UsageLedger {
       log.warn({ account, reason: messageOf(error) }, 'failed to count the usage of an account');
     });
     if (ageMs < 2 * counted.reuseMs) return;
-    await new Promise<void>((resolve) => {
-      const timer = clock.after(waitMsMax, resolve);
-      void ended.then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await unlessLate(clock, waitMsMax, ended);
   }
 
   private async countAll(): Promise<void> {

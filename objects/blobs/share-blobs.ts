@@ -10,7 +10,7 @@ import type { Fields } from '../fields.ts';
 import { findLive, infoOf, missing } from '../live-rows.ts';
 import type { ObjectInfo, ObjectRef, ShareBlobs } from '../object-service.ts';
 import { replaceUnversioned } from '../replace-unversioned.ts';
-import { type BodyBlob, encodeObjectRow, type ObjectRow } from '../rows/object-row.ts';
+import { type BodyBlob, encodeObjectRow, type ObjectRow, sameBlobs } from '../rows/object-row.ts';
 import { objectRef } from '../rows/tables.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import { BlobShares, borrowedField } from './blob-shares.ts';
@@ -94,8 +94,7 @@ export async function checkSourceUnchanged(
   source: ObjectRef,
   blobs: readonly BodyBlob[],
 ): Promise<void> {
-  const now = (await currentRow(context, source)).blobs;
-  if (now.length === blobs.length && now.every(({ id }, at) => id === blobs[at]?.id)) return;
+  if (sameBlobs((await currentRow(context, source)).blobs, blobs)) return;
   const message = 'The source object was replaced while it was being linked. Retry the request';
   throw objectFailure('segment-changed', message, {
     facts: { container: source.container.name, object: source.name },

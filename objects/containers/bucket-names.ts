@@ -4,7 +4,7 @@
  */
 import type { StoredRow } from '#cluster';
 import type { ObjectContext } from '../context.ts';
-import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
+import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
 import { nameRef } from '../rows/tables.ts';
 import type { Container } from './container-service.ts';
@@ -43,8 +43,7 @@ export function createNames(context: ObjectContext, findContainer: FindContainer
       const nowUs = context.clock.nowUs();
       if (holder !== undefined && (holder !== stale || !isSettled(present, nowUs))) return 'keep';
       owner = account;
-      const meta = encodeJsonRow('b', { account, atUs: nowUs });
-      return { meta, bytes: 0, body: Buffer.alloc(0) };
+      return jsonRowValue('b', { account, atUs: nowUs });
     });
     return owner;
   };

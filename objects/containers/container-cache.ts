@@ -16,7 +16,7 @@ export interface CacheReadStart {
 
 export interface CachedContainer {
   readonly container: Container;
-  readonly asked: CacheReadStart;
+  readonly readStart: CacheReadStart;
 }
 
 export interface CacheEntry extends CachedContainer {
@@ -73,15 +73,16 @@ export class ContainerCache {
   /** The entry, if its read began at most `lifeMs` ago. */
   entryOf(account: string, name: string, lifeMs: number = this.lifeMs): CacheEntry | undefined {
     const entry = this.entries.get(`${account}/${name}`);
-    const isOld = entry === undefined || this.ageMs(entry.asked) > Math.min(lifeMs, this.lifeMs);
-    return isOld || this.fences.hasRisen(entry.container.id, entry.asked.fenceTick)
+    const isOld =
+      entry === undefined || this.ageMs(entry.readStart) > Math.min(lifeMs, this.lifeMs);
+    return isOld || this.fences.hasRisen(entry.container.id, entry.readStart.fenceTick)
       ? undefined
       : entry;
   }
 
   /** Counts a use. True once for an entry that is busy in the second half of its lease. */
   isDueForRenewal(entry: CacheEntry): boolean {
-    const isLate = this.ageMs(entry.asked) > Math.min(containerLeaseMs, this.lifeMs) / 2;
+    const isLate = this.ageMs(entry.readStart) > Math.min(containerLeaseMs, this.lifeMs) / 2;
     return isLate && ++entry.lateUses === busyUses;
   }
 
@@ -113,7 +114,7 @@ export class ContainerCache {
       const [oldest] = this.entries.keys();
       if (oldest !== undefined) this.entries.delete(oldest);
     }
-    this.entries.set(key, { container, asked: readStart, lateUses: 0 });
+    this.entries.set(key, { container, readStart, lateUses: 0 });
   }
 
   /** Marks the container as deleted, so that requests in flight cannot write to it. */

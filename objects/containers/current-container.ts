@@ -6,7 +6,6 @@
  * for a row of a later epoch, and `containerLeaseMs` after the container was read. The write is then
  * decided again or, if it has finished, rereads the container before it is acknowledged.
  */
-
 import type { Version } from '#wire';
 import type { ObjectContext } from '../context.ts';
 import { isOutdatedBy } from '../epochs/row-epoch.ts';
@@ -82,7 +81,7 @@ function remembered(context: ObjectContext, target: Target): CurrentContainer | 
   if (known?.container.id !== id || isStarting(known.container)) return undefined;
   if (target.needsVersions && !context.sole.isActive && versioningOf(known.container) === 'off')
     return undefined;
-  return present(context, known.container, known.asked);
+  return present(context, known.container, known.readStart);
 }
 
 async function find(
@@ -93,7 +92,7 @@ async function find(
   if (fetched === undefined || (!followsName && fetched.container.id !== container.id))
     throw containerDeletedError(container);
   if (fetched.deleting) await setDeletionMark(context, fetched.container, false);
-  return present(context, fetched.container, fetched.asked);
+  return present(context, fetched.container, fetched.readStart);
 }
 
 /** Sets or clears the deletion mark in the container's row. */

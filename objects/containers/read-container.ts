@@ -25,7 +25,7 @@ export async function fetchContainer(
   // A crashed deletion's mark must not hide the container, so it is returned but not cached. The
   // next write or deletion resolves the mark.
   if (!deleting) cache.remember(container, readStart);
-  return { container, asked: readStart, deleting };
+  return { container, readStart, deleting };
 }
 
 /** Renews a busy container's lease early, or all requests would read the row at its expiry. */
@@ -71,13 +71,13 @@ async function readBesideOthers<T>(
     !(needsVersions && versioningOf(known.container) === 'off');
   let current = isUsable ? known : await fetchSuccessor(context, opened);
   for (let tries = 0; tries < containerTriesMax; tries++) {
-    const { container, asked } = current;
+    const { container, readStart } = current;
     const reading = read(container);
     try {
       const result = await reading;
-      if (!cache.hasChanged(container, asked)) return result;
+      if (!cache.hasChanged(container, readStart)) return result;
     } catch (error) {
-      if (!isFailure(error) || !cache.hasChanged(container, asked)) throw error;
+      if (!isFailure(error) || !cache.hasChanged(container, readStart)) throw error;
     }
     current = await fetchSuccessor(context, opened);
     if (isSameState(current.container, container)) return await reading;

@@ -2,10 +2,9 @@
  * Encryption of user metadata at rest, with a key derived from the body's key. Names and values are
  * stored as one system field. Every `ObjectInfo` outside this module has decrypted metadata.
  */
-
 import { Buffer } from 'node:buffer';
 import { hkdfSync } from 'node:crypto';
-import { decryptGcm, encryptGcm, gcmNonceBytes } from '#common';
+import { decryptGcm, encryptGcm } from '#common';
 import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
 
@@ -65,5 +64,3 @@ function textsOf(parsed: unknown): Fields {
   }
   return Object.freeze(Object.fromEntries(entries));
 }
-
-export { gcmNonceBytes as metadataNonceBytes };

@@ -5,10 +5,10 @@
  */
 import { Buffer } from 'node:buffer';
 import { hkdfSync } from 'node:crypto';
-import type { RowRef, RowValue, StoredRow, Tables } from '#cluster';
+import type { RowRef, StoredRow, Tables } from '#cluster';
 import { type Clock, decryptGcm, encryptGcm, gcmNonceBytes, type Random } from '#common';
 import { objectFailure } from '../failures.ts';
-import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
+import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
 
 const table = 'object-key';
@@ -70,8 +70,8 @@ export class KeyStore {
     const versions = await this.list(name);
     const version = (versions.at(-1)?.version ?? 0) + 1;
     this.newest.delete(name);
-    const { key: _, ...isCreated } = await this.ensure(name, version);
-    return isCreated;
+    const { key: _, ...master } = await this.ensure(name, version);
+    return master;
   }
 
   /** A data key for one body, in plaintext and (`sealed`) wrapped with the newest master key. */
@@ -125,8 +125,7 @@ export class KeyStore {
   private async ensure(name: string, version: number): Promise<OpenKey> {
     const fresh = this.options.random.bytes(32);
     const wrapped = wrap(this.root, fresh, this.options.random);
-    const meta = encodeJsonRow('k', { createdUs: this.options.clock.nowUs(), sealed: wrapped });
-    const value: RowValue = { meta, bytes: 0, body: Buffer.alloc(0) };
+    const value = jsonRowValue('k', { createdUs: this.options.clock.nowUs(), sealed: wrapped });
     await retryUnknownOutcome(() =>
       this.options.tables.update(refOf(name, version), (present) =>
         present === undefined ? value : 'keep',

@@ -1,17 +1,12 @@
 /** The encryption fields of an object, and the keys that they refer to. */
 import { Buffer } from 'node:buffer';
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
-import type { Random } from '#common';
+import { gcmNonceBytes, type Random } from '#common';
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
 import type { ObjectInfo } from '../object-service.ts';
 import { type BodyKey, cipherBuffer, cipherStream } from './body-cipher.ts';
-import {
-  decryptMetadata,
-  encryptedMetadataField,
-  encryptMetadata,
-  metadataNonceBytes,
-} from './encrypted-metadata.ts';
+import { decryptMetadata, encryptedMetadataField, encryptMetadata } from './encrypted-metadata.ts';
 import { defaultKeyName, type KeyStore } from './key-store.ts';
 
 /** A system field: `AES256` or `aws:kms` for a master key, `SSE-C` for a customer's key. */
@@ -102,7 +97,7 @@ export class ObjectEncryption {
 
   /** Returns the fields with the metadata encrypted. */
   encryptFields<T extends Pick<ObjectInfo, 'metadata' | 'system'>>(fields: T, key: Buffer): T {
-    return encryptMetadata(fields, key, this.random.bytes(metadataNonceBytes));
+    return encryptMetadata(fields, key, this.random.bytes(gcmNonceBytes));
   }
 
   /** Returns the object with its metadata decrypted. */
@@ -122,16 +117,12 @@ export class ObjectEncryption {
   /** The key of an object's bytes; undefined when they are not encrypted. */
   async keyOf(system: Fields, customerKey: Buffer | undefined): Promise<Buffer | undefined> {
     const kind = system[encryptionField];
-    if (kind === undefined) {
-      if (customerKey === undefined) return undefined;
-      const message = 'The object is not encrypted with a customer key. Omit the SSE-C headers';
-      throw objectFailure('encryption-key-unwanted', message);
-    }
     if (kind !== 'SSE-C') {
       if (customerKey !== undefined) {
         const message = 'The object is not encrypted with a customer key. Omit the SSE-C headers';
         throw objectFailure('encryption-key-unwanted', message);
       }
+      if (kind === undefined) return undefined;
       return await this.keys.openKey(
         system[keyNameField] ?? defaultKeyName,
         system[wrappedKeyField] ?? '',

@@ -1,7 +1,5 @@
 /** Invalidates caches in other workers and API nodes before a change is acknowledged. */
-
-import type { Clock, ThreadCalls } from '#common';
-import { unlessLate } from '#common';
+import { type Clock, type ThreadCalls, unlessLate } from '#common';
 
 export interface Invalidation {
   readonly account: string;

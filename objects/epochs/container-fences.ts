@@ -1,20 +1,6 @@
-/**
- * Fences that stop processes from using a cached container row or shard map
- * (docs/decisions/0067-container-epochs.md). Containers share 256 fences by the first byte of their
- * ID, so a device never stores more. Each fence has a counter row.
- *
- * 1. A process changes a container's row or shard map.
- * 2. It increments the counter, and raises the fence to that epoch on the container's devices.
- * 3. Requests with a lower epoch are refused. Their process reads the counter, and discards what it
- *    had cached under that fence.
- *
- * Invariant: a cached row is used only with an epoch that was known before the row was requested.
- * So the epoch of step 2 implies the change of step 1.
- */
-import { Buffer } from 'node:buffer';
 import type { RaisedFence, RowRef, RowValue, StoredRow, Tables } from '#cluster';
 import type { Fence } from '#wire';
-import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
+import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
 import { fenceTable, objectTable, uploadTable, versionTable } from '../rows/tables.ts';
 import { decodeShardRow, partitionsOf, shardMapRef, unshardedMap } from '../shards/shard-map.ts';
@@ -108,7 +94,7 @@ function counterRef({ scope }: Fence): RowRef {
 }
 
 export function encodeCounter(epoch: number): RowValue {
-  return { meta: encodeJsonRow('f', { epoch }), bytes: 0, body: Buffer.alloc(0) };
+  return jsonRowValue('f', { epoch });
 }
 
 export function decodeCounter(row: StoredRow | undefined): number {

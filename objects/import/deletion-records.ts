@@ -10,7 +10,7 @@ import { afterPrefix } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import { deleteRows } from '../rows/delete-rows.ts';
-import { encodeJsonRow } from '../rows/json-row.ts';
+import { jsonRowValue } from '../rows/json-row.ts';
 import { listAll } from '../rows/list-all.ts';
 import { objectRef } from '../rows/tables.ts';
 import { importTable, progressRef } from './import-rows.ts';
@@ -37,8 +37,7 @@ export async function recordImportDeletion(
   name: string,
   versionId: string,
 ): Promise<void> {
-  const value = { meta: encodeJsonRow('i', {}), bytes: 0, body: noBody };
-  await tables.put(refOf(container, name, versionId), value, { frees: true });
+  await tables.put(refOf(container, name, versionId), jsonRowValue('i', {}), { frees: true });
   if (versionId === possibleDeleteMarker) return;
   await tables.update(
     objectRef(container, name),

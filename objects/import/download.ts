@@ -1,8 +1,9 @@
 /** Stores the body of a source's object and checks it against its ETag. Nothing is visible yet. */
-import { createHash, hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { storeBody } from '../blobs/body-writer.ts';
 import { encryptBody } from '../encryption/body-cipher.ts';
 import type { ObjectPart } from '../object-service.ts';
+import { combinedEtag } from '../uploads/upload-parts.ts';
 import type { Entry } from '../versions/version-rows.ts';
 import type { ActiveImport } from './active-import.ts';
 import { type SourceObject, sourceFailure } from './import-service.ts';
@@ -48,7 +49,7 @@ export async function download(
     discard,
   );
   const isMultipart = kind === 'multipart';
-  const computed = isMultipart ? sizes && multipartEtag(parts) : md5;
+  const computed = isMultipart ? sizes && combinedEtag(parts) : md5;
   const isStorable = storableEtag.test(etag);
   if (object.hasMd5Etag && isStorable && computed !== undefined && computed !== etag) {
     discard(blobs);
@@ -68,6 +69,3 @@ export async function download(
     body: inline,
   };
 }
-
-const multipartEtag = (parts: readonly ObjectPart[]): string =>
-  `${hash('md5', Buffer.from(parts.map(({ etag }) => etag).join(''), 'hex'))}-${parts.length}`;

@@ -2,9 +2,9 @@
 import { Failure, type FailureOptions, isFailure } from '#common';
 import type {
   Container,
-  ObjectSummary,
   PrefixEntry,
   Versioning,
+  VersionSummary,
 } from '../containers/container-service.ts';
 import type { EncryptionRequest } from '../encryption/object-encryption.ts';
 import type { Fields } from '../fields.ts';
@@ -31,12 +31,8 @@ export const sourceFailure = (message: string, options?: FailureOptions): Failur
 export const isChangedAtSource = (error: unknown): boolean =>
   isFailure(error) && error.facts.hasChanged === true;
 
-export interface SourceVersion extends ObjectSummary {
-  /** `null` in a listing of current objects. */
-  readonly versionId: string;
-  readonly isLatest: boolean;
-  readonly isDeleteMarker: boolean;
-}
+/** Its `versionId` is `null` in a listing of current objects. */
+export type SourceVersion = Omit<VersionSummary, 'position'>;
 
 export type SourceEntry = SourceVersion | PrefixEntry;
 

@@ -1,8 +1,8 @@
 /** Reads in a container that is being imported. */
 import { isFailure, messageOf } from '#common';
-import { objectFailure } from '../failures.ts';
 import { missing } from '../live-rows.ts';
 import type { ObjectInfo, ObjectRef, StoredObject } from '../object-service.ts';
+import { deleteMarkerRequested } from '../versions/find-version.ts';
 import { tooManyChanges } from '../versions/version-table.ts';
 import { versioningOf } from '../versions/versioning.ts';
 import type { ActiveImport } from './active-import.ts';
@@ -98,9 +98,5 @@ function markerFailure(
     modifiedUs: version.modifiedUs,
   };
   if (requestedId === undefined) return missing(ref, facts);
-  return objectFailure(
-    'delete-marker',
-    'The object version is a delete marker. Request another version',
-    { facts },
-  );
+  return deleteMarkerRequested(facts);
 }

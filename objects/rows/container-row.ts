@@ -1,8 +1,6 @@
-/** A container's own row (docs/formats/object-row.md). */
-import { Buffer } from 'node:buffer';
 import type { RowValue, StoredRow } from '#cluster';
 import type { Container } from '../containers/container-service.ts';
-import { encodeJsonRow, JsonRow } from './json-row.ts';
+import { JsonRow, jsonRowValue } from './json-row.ts';
 
 /** Stored among the system fields, which earlier releases preserve when they rewrite the row. */
 const epochField = 'row-epoch';
@@ -36,6 +34,5 @@ export function isDeleting(row: StoredRow): boolean {
 export function encodeContainer(container: Container, deleting: boolean): RowValue {
   const { account: _, name: __, epoch, ...kept } = container;
   const system = epoch === undefined ? kept.system : { ...kept.system, [epochField]: `${epoch}` };
-  const meta = encodeJsonRow('c', { ...kept, system, deleting: deleting ? 1 : 0 });
-  return { meta, bytes: 0, body: Buffer.alloc(0) };
+  return jsonRowValue('c', { ...kept, system, deleting: deleting ? 1 : 0 });
 }

@@ -1,5 +1,6 @@
 /** The format of containers, accounts, uploads and other small rows: magic, version and JSON. */
 import { Buffer } from 'node:buffer';
+import type { RowValue } from '#cluster';
 import { objectFailure } from '../failures.ts';
 import { type Fields, noFields } from '../fields.ts';
 
@@ -28,6 +29,10 @@ export function encodeJsonRow(letter: RowLetter, value: unknown, version = 1): B
   meta[1] = version;
   meta.write(text, 2);
   return meta;
+}
+
+export function jsonRowValue(letter: RowLetter, value: unknown, bytes = 0): RowValue {
+  return { meta: encodeJsonRow(letter, value), bytes, body: Buffer.alloc(0) };
 }
 
 /** Typed access to a row's values. A wrong type fails with `row-malformed`. */

@@ -199,9 +199,9 @@ function blobBytesOf(meta: Buffer): number {
   return (meta[atVersion] ?? 0) >= 3 ? codedBlobBytes : blobBytes;
 }
 
-function malformed(row: StoredRow, why: string): Error {
+function malformed(row: StoredRow, why: string, cause?: unknown): Error {
   const message = 'An object row cannot be decoded. Check that all nodes run compatible releases';
-  return objectFailure('row-malformed', message, { facts: { name: row.sort, why } });
+  return objectFailure('row-malformed', message, { facts: { name: row.sort, why }, cause });
 }
 
 function check(row: StoredRow): Buffer {
@@ -348,6 +348,10 @@ export function blobsOf(row: StoredRow): readonly BodyBlob[] {
   return [...blobs, ...decodeObjectRow({ ...row, meta: pending.replaced }).blobs];
 }
 
+export function sameBlobs(some: readonly BodyBlob[], others: readonly BodyBlob[]): boolean {
+  return some.length === others.length && some.every(({ id }, at) => id === others[at]?.id);
+}
+
 export function decodeObjectRow(row: StoredRow): ObjectRow {
   const meta = check(row);
   const kind = kinds[meta[atKind] ?? 255];
@@ -416,11 +420,7 @@ function parseTail(row: StoredRow, text: string): Tail {
   try {
     tail = JSON.parse(text);
   } catch (cause) {
-    const message = 'An object row cannot be decoded. Check that all nodes run compatible releases';
-    throw objectFailure('row-malformed', message, {
-      facts: { name: row.sort, why: 'tail' },
-      cause,
-    });
+    throw malformed(row, 'tail', cause);
   }
   if (typeof tail !== 'object' || tail === null) throw malformed(row, 'tail');
   const { m, h, s, c, u, d, r, i, v }: { readonly [Name in keyof Tail]?: unknown } = tail;

@@ -1,10 +1,10 @@
 /** JSON rows whose content is nested, and is checked against a schema. */
-import { Buffer } from 'node:buffer';
+import type { Buffer } from 'node:buffer';
 import type { Static, TSchema } from 'typebox';
 import { Value } from 'typebox/value';
 import type { RowValue } from '#cluster';
 import { objectFailure } from '../failures.ts';
-import { encodeJsonRow, JsonRow, type RowLetter } from './json-row.ts';
+import { JsonRow, jsonRowValue, type RowLetter } from './json-row.ts';
 
 export interface TypedRow<T> {
   encode(value: T, bytes?: number): RowValue;
@@ -13,11 +13,7 @@ export interface TypedRow<T> {
 
 export function typedRow<S extends TSchema>(letter: RowLetter, schema: S): TypedRow<Static<S>> {
   return {
-    encode: (value, bytes = 0) => ({
-      meta: encodeJsonRow(letter, value),
-      bytes,
-      body: Buffer.alloc(0),
-    }),
+    encode: (value, bytes) => jsonRowValue(letter, value, bytes),
     decode: ({ meta }) => checked(schema, new JsonRow(letter, meta).values),
   };
 }

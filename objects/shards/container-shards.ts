@@ -59,45 +59,43 @@ export function createContainerShards(
   });
   const slices = threads.count;
   const mover = new ShardMover({ ...parts, mark: (row) => markSpread(tables, row) });
-  const keeper = new ShardPlanner({ ...parts, mover, slices });
-  const stateOf = (row: ShardRow) => shardState(row, keeper.moves.isPaused(row.id));
+  const planner = new ShardPlanner({ ...parts, mover, slices });
+  const stateOf = (row: ShardRow) => shardState(row, planner.moves.isPaused(row.id));
   return {
-    show: async (container) => stateOf(await keeper.find(container)),
+    show: async (container) => stateOf(await planner.find(container)),
     spread: async (container, shards) =>
-      stateOf(await keeper.want(container, layoutOf(shards, shards > 1 ? slices : 1))),
+      stateOf(await planner.want(container, layoutOf(shards, shards > 1 ? slices : 1))),
     moving: async () => {
       const states: ShardState[] = [];
-      for await (const row of keeper.all()) {
+      for await (const row of planner.all()) {
         const state = stateOf(row);
         if (state.moving !== undefined) states.push(state);
       }
       return states;
     },
-    progress: () => ({ containersMoving: keeper.moves.count, rowsMoved: mover.rowsMoved }),
+    progress: () => ({ containersMoving: planner.moves.count, rowsMoved: mover.rowsMoved }),
     hadRequests: async () => (await threads.callAll<boolean>('had requests', [])).includes(true),
     work: {
       name: 'container-shards',
       job: 'resharding',
-      progress: () => keeper.moves.progress(),
-      step: async (signal) => {
-        return await keeper.step(signal, (id) => maps.containerOf(id));
-      },
+      progress: () => planner.moves.progress(),
+      step: (signal) => planner.step(signal, (id) => maps.containerOf(id)),
       get lastError() {
-        return keeper.lastError;
+        return planner.lastError;
       },
     },
     watch: {
       name: 'container-load',
       step: async () => {
-        await keeper.watch((id) => maps.containerOf(id));
+        await planner.watch((id) => maps.containerOf(id));
         return 'idle';
       },
     },
     noteRequest: (id, map) => {
       hadRequests = true;
-      keeper.noteRequest(id, map);
+      planner.noteRequest(id, map);
     },
-    noteWrite: (id) => keeper.noteWrite(id),
+    noteWrite: (id) => planner.noteWrite(id),
   };
 }
 

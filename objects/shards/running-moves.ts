@@ -1,14 +1,9 @@
-/** Schedules the containers that are being resharded, and pauses those on full devices. */
-import type { Tables } from '#cluster';
-import { type Clock, Failure, isFailure, type Logger, type RoundProgress } from '#common';
+import { Failure, isFailure, type RoundProgress } from '#common';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import { decodeShardRow, partitionsOf, type ShardRow, shardMapRef } from './shard-map.ts';
-import type { ShardMover } from './shard-mover.ts';
+import type { MoverParts, ShardMover } from './shard-mover.ts';
 
-interface Parts {
-  readonly tables: Tables;
-  readonly clock: Clock;
-  readonly log: Logger;
+interface Parts extends Pick<MoverParts, 'tables' | 'clock' | 'log'> {
   readonly mover: ShardMover;
 }
 

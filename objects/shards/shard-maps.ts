@@ -1,6 +1,6 @@
 /**
- * The cache of shard maps. An entry is valid until its fence rises, and for at most `lifeMs`. A
- * mover that cannot fence waits longer than that between steps.
+ * The cache of shard maps. An entry is valid until its fence rises, and for at most `lifeMs`. An
+ * earlier release's mover may wait longer than that between steps instead of fencing.
  */
 import type { Tables } from '#cluster';
 import type { Clock } from '#common';

@@ -2,16 +2,8 @@
  * Decides when to reshard, by size and by load. Busy containers are counted on a sample of writes,
  * and sharded ones periodically. Any process may run the move.
  */
-import type { StoredRow, Tables } from '#cluster';
-import {
-  type Clock,
-  Failure,
-  isFailure,
-  type Logger,
-  messageOf,
-  type Random,
-  type StepOutcome,
-} from '#common';
+import type { StoredRow } from '#cluster';
+import { Failure, isFailure, messageOf, type Random, type StepOutcome } from '#common';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import { createWorkIndex } from '../work-index.ts';
 import { RunningMoves } from './running-moves.ts';
@@ -29,14 +21,11 @@ import {
   unshardedMap,
 } from './shard-map.ts';
 import type { ShardedContainer } from './shard-maps.ts';
-import type { ShardMover } from './shard-mover.ts';
+import type { MoverParts, ShardMover } from './shard-mover.ts';
 import { sumOf } from './sharded-tables.ts';
 
-export interface ShardPlannerParts {
-  readonly tables: Tables;
-  readonly clock: Clock;
+export interface ShardPlannerParts extends Pick<MoverParts, 'tables' | 'clock' | 'log'> {
   readonly random: Random;
-  readonly log: Logger;
   readonly mover: ShardMover;
   /** The most rows per shard. 0 disables automatic resharding. */
   readonly rowsMax: number;

@@ -3,30 +3,31 @@
  * request is repeated with the current map; a write that some device had accepted is resumed, so
  * that it takes effect once.
  *
- * Where the mover waited instead of fencing, an operation that outlasts its map checks the map
- * again. If that has advanced by more than one step, a read is repeated and a write reports an
- * unknown outcome.
+ * An earlier release's mover may wait instead of fencing, so an operation that outlasts its map
+ * checks the map again. If that has advanced by more than one step, a read is repeated and a write
+ * reports an unknown outcome.
  */
-import type {
-  ListPage,
-  ListRequest,
-  MovedRowsPage,
-  MoveRowsRequest,
-  PartitionTotals,
-  PutAtOptions,
-  RowChange,
-  RowLookup,
-  RowRef,
-  RowValue,
-  StoredRow,
-  Tables,
-  UpdateOptions,
-  UpdateOutcome,
-  WriteAttempts,
-  WriteOptions,
-  WriteOutcome,
+import {
+  InterruptedWrite,
+  isRowFenced,
+  type ListPage,
+  type ListRequest,
+  type MovedRowsPage,
+  type MoveRowsRequest,
+  type PartitionTotals,
+  type PutAtOptions,
+  type RowChange,
+  type RowLookup,
+  type RowRef,
+  type RowValue,
+  type StoredRow,
+  type Tables,
+  type UpdateOptions,
+  type UpdateOutcome,
+  type WriteAttempts,
+  type WriteOptions,
+  type WriteOutcome,
 } from '#cluster';
-import { InterruptedWrite, isRowFenced } from '#cluster';
 import { Failure, isFailure } from '#common';
 import type { Fence } from '#wire';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';

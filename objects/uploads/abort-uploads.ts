@@ -1,5 +1,5 @@
 /** Aborts the multipart uploads of a container that has just been deleted. */
-import { isFailure, messageOf } from '#common';
+import { inParallel, isFailure, messageOf } from '#common';
 import type { Container } from '../containers/container-service.ts';
 import type { ObjectContext } from '../context.ts';
 import { uploadTable } from '../rows/tables.ts';
@@ -26,13 +26,10 @@ export async function abortUploadsOf(context: ObjectContext, container: Containe
       limit: uploadsMax,
     });
     const uploads = page.entries.flatMap(({ row }) => (row ? [decodeUpload(row).upload] : []));
-    const abortRest = async () => {
-      for (let next = uploads.pop(); next !== undefined; next = uploads.pop()) {
-        const ref = { container, name: next.name, uploadId: next.uploadId };
-        await locks.within(`upload ${ref.uploadId}`, () => abortUpload(context, ref)).catch(report);
-      }
-    };
-    await Promise.all(Array.from({ length: settings.usageInFlightMax }, abortRest));
+    await inParallel(uploads.reverse(), settings.usageInFlightMax, ({ name, uploadId }) => {
+      const abort = () => abortUpload(context, { container, name, uploadId });
+      return locks.within(`upload ${uploadId}`, abort).catch(report);
+    });
   } catch (error) {
     report(error);
   }

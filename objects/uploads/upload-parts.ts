@@ -15,9 +15,7 @@ export function chooseParts(
   partBytesMin: number,
 ): readonly PartRow[] {
   if (listed.length === 0)
-    throw objectFailure('part-missing', 'A multipart upload needs at least one part', {
-      facts: {},
-    });
+    throw objectFailure('part-missing', 'A multipart upload needs at least one part');
   if (listed.length > 10_000) {
     const message = 'An object can have at most 10000 parts. Use larger parts';
     throw objectFailure('too-many-parts', message, { facts: { parts: listed.length } });

@@ -1,10 +1,10 @@
 /** The rows of multipart uploads and their parts (docs/formats/object-row.md). */
-import { Buffer } from 'node:buffer';
+import type { Buffer } from 'node:buffer';
 import type { RowValue, StoredRow } from '#cluster';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
-import { encodeJsonRow, JsonRow } from '../rows/json-row.ts';
+import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import type { BodyBlob } from '../rows/object-row.ts';
 import { partTable, uploadRef } from '../rows/tables.ts';
 import type { Upload, UploadedPart, UploadRef } from './upload-service.ts';
@@ -31,8 +31,6 @@ export interface PartRow {
   /** The IV of an encrypted part, in base64. */
   readonly iv?: string;
 }
-
-const noBytes = Buffer.alloc(0);
 
 export function uploadMissing(ref: UploadRef): Error {
   const message = 'Multipart upload not found. Check its ID, or start a new upload';
@@ -71,13 +69,12 @@ function claimOf({ by, atUs }: Fields): { readonly claim?: Claim } {
 }
 
 export function encodeUpload({ upload, state, claim }: UploadRow): RowValue {
-  const meta = encodeJsonRow('u', {
+  return jsonRowValue('u', {
     startedUs: upload.startedUs,
     ...upload.fields,
     state,
     ...(claim === undefined ? {} : { claim: { by: claim.by, atUs: String(claim.atUs) } }),
   });
-  return { meta, bytes: 0, body: noBytes };
 }
 
 export function decodePart(row: StoredRow): PartRow {
@@ -102,15 +99,9 @@ export function partBlobs(meta: Buffer): readonly BodyBlob[] {
 export function encodePart({ part, blobs, iv }: PartRow): RowValue {
   const { size, etag, modifiedUs, checksums } = part;
   const pairs = blobs.map((blob) => [blob.id, blob.length]);
-  const meta = encodeJsonRow('p', {
-    size,
-    etag,
-    modifiedUs,
-    checksums,
-    blobs: pairs,
-    ...(iv === undefined ? {} : { encryption: { iv } }),
-  });
-  return { meta, bytes: size, body: noBytes };
+  const encryption = iv === undefined ? {} : { encryption: { iv } };
+  const fields = { size, etag, modifiedUs, checksums, blobs: pairs, ...encryption };
+  return jsonRowValue('p', fields, size);
 }
 
 const uploadIdForm = /^[0-9a-f]{32}$/;

@@ -1,5 +1,4 @@
 /** The interface for multipart uploads, with up to 10,000 parts that arrive in any order. */
-
 import type { Container } from '../containers/container-service.ts';
 import type { Fields, Page } from '../fields.ts';
 import type {
@@ -51,9 +50,7 @@ export interface CompleteUpload extends UploadRef {
   /** In ascending order; an `etag` (hex, without quotes) must match the part's. */
   readonly parts: readonly { readonly number: number; readonly etag: string }[];
   readonly conditions?: WriteConditions;
-  /**
-   * Receives the chosen parts before the object is visible. Throws to refuse, or adds checksums.
-   */
+  /** Called with the chosen parts before the object is visible. May throw, or add checksums. */
   readonly onParts?: (
     parts: readonly UploadedPart[],
   ) => { readonly checksums?: Fields } | undefined;

@@ -11,7 +11,6 @@
  * Invariant: the table holds only what a head decided, and a head is replaced only when the table
  * holds all that it records.
  */
-
 import assert from 'node:assert/strict';
 import type { RowValue, UpdateOutcome } from '#cluster';
 import { isFailure, messageOf } from '#common';
@@ -55,9 +54,7 @@ export interface VersionChange {
   readonly isMerge?: true;
   /** Lets full devices accept the change, because it is part of a deletion. */
   readonly frees?: boolean;
-  /**
-   * For a new version: the container whose versioning state applies, and a last check that throws.
-   */
+  /** For a new version: the container whose versioning applies, and a last check that throws. */
   readonly under?: CurrentContainer & { readonly allow?: () => void };
 }
 
@@ -179,7 +176,7 @@ async function commit(
     );
     context.unfinished.add(ref);
   });
-  for (const removed of deleted) discard(context, ref, removed);
+  for (const removed of deleted) discardVersion(context, ref, removed);
   return true;
 }
 
@@ -223,7 +220,7 @@ function swapHead(
 }
 
 /** Queues a version's blobs, which are deleted once no row of the name refers to them. */
-export function discard(context: ObjectContext, ref: ObjectRef, removed: Entry): void {
+export function discardVersion(context: ObjectContext, ref: ObjectRef, removed: Entry): void {
   const rows = [
     objectRef(ref.container, ref.name),
     versionRef(ref.container, ref.name, removed.version.order),

@@ -1,4 +1,5 @@
 /** Finds a version of an object, and changes its fields. */
+import type { Facts } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { objectFailure } from '../failures.ts';
 import { missing } from '../live-rows.ts';
@@ -32,9 +33,7 @@ export async function readVersions(
   return await NameVersions.read(context, ref, body);
 }
 
-/**
- * Defaults to the current version. Fails `object-missing`, `version-missing` or `delete-marker`.
- */
+/** The current version by default. Fails `object-missing`, `version-missing`, `delete-marker`. */
 export async function findVersion(
   context: ObjectContext,
   ref: ChosenRef,
@@ -66,16 +65,13 @@ async function objectOf(
   }
   if (row === undefined) throw versionMissing({ ...ref, versionId });
   if (row.version.kind === 'object') return row;
-  const { info } = row;
+  const { versionId: id, modifiedUs } = row.info;
+  throw deleteMarkerRequested({ object: name, versionId: id, deleteMarker: true, modifiedUs });
+}
+
+export function deleteMarkerRequested(facts: Facts): Error {
   const message = 'The object version is a delete marker. Request another version';
-  throw objectFailure('delete-marker', message, {
-    facts: {
-      object: name,
-      versionId: info.versionId,
-      deleteMarker: true,
-      modifiedUs: info.modifiedUs,
-    },
-  });
+  return objectFailure('delete-marker', message, { facts });
 }
 
 export function versionMissing(ref: VersionedRef): Error {

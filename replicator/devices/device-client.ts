@@ -24,7 +24,7 @@ export class DeviceClient {
     this.parts = parts;
   }
 
-  isWayTo(service: DeviceService): boolean {
+  usesService(service: DeviceService): boolean {
     return this.parts.service === service;
   }
 

@@ -1,5 +1,4 @@
 /** The devices and their partitions under the current ring. */
-
 import {
   type Code,
   FailureDomains,
@@ -92,7 +91,7 @@ export class Layout {
     }
     this.peers = [...devices].map(([device, service]) => {
       const known = this.byDevice.get(device);
-      if (known?.isWayTo(service) === true) return known;
+      if (known?.usesService(service) === true) return known;
       return new DeviceClient({ device, service, clock, timeoutMs });
     });
     this.byDevice = new Map(this.peers.map((peer) => [peer.device, peer]));

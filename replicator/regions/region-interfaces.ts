@@ -13,9 +13,7 @@ export interface RemovedRegion extends Region {
 }
 
 export interface CallOptions {
-  /**
-   * For small calls that a client waits for. They have their own connection and no bandwidth limit.
-   */
+  /** For small calls that a client waits for: a separate connection, with no bandwidth limit. */
   readonly urgent?: boolean;
 }
 

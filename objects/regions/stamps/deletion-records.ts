@@ -1,13 +1,6 @@
-/**
- * The stamps of deletions, kept until every region has confirmed them.
- *
- * A record is written before the compare-and-set that deletes, and counts only while its version is
- * absent. So no deletion is without a record, and one that fails leaves a record that is ignored.
- */
-import { Buffer } from 'node:buffer';
 import type { RowRef, StoredRow } from '#cluster';
 import type { ObjectContext } from '../../context.ts';
-import { encodeJsonRow, JsonRow } from '../../rows/json-row.ts';
+import { JsonRow, jsonRowValue } from '../../rows/json-row.ts';
 import { retryUnknownOutcome } from '../../rows/retry-unknown-outcome.ts';
 import type { LocalRegionState } from '../bucket-regions.ts';
 import { compareStamps, decodeStamp, encodeStamp, type Stamp } from './stamp.ts';
@@ -55,11 +48,7 @@ export async function recordDeletion(
   const higher = (row: StoredRow | undefined) => {
     const present = row === undefined ? deletion : decodeDeletion(row);
     const { stamp } = compareStamps(present.stamp, deletion.stamp) > 0 ? present : deletion;
-    return {
-      meta: encodeJsonRow('x', { stamp: encodeStamp(stamp) }),
-      bytes: 0,
-      body: Buffer.alloc(0),
-    };
+    return jsonRowValue('x', { stamp: encodeStamp(stamp) });
   };
   await retryUnknownOutcome(() =>
     tables.update(refOf(regions, deletion), higher, { frees: true, wasRead: true }),

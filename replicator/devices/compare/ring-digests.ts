@@ -45,7 +45,7 @@ export function differencesIn(
   surveyed: DeviceScanResult<ReplicaDigest>,
 ): Difference[] {
   const answered = new Set(surveyed.answered);
-  const entries: Difference[] = [];
+  const differences: Difference[] = [];
   for (const [partition, held] of Map.groupBy(surveyed.entries, (one) => one.partition)) {
     const primaries = layout.primariesOf(partition);
     const digestOf = (device: number) => held.find((one) => one.device === device)?.digest;
@@ -59,7 +59,7 @@ export function differencesIn(
       new Set([...owners.values()].map((digest) => digest.slice(from, from + step))).size > 1;
     const [rows, blobs] = [differ(0), differ(step)];
     if (rows || blobs || strangers.length > 0)
-      entries.push({ partition, rows, blobs, owners, strangers });
+      differences.push({ partition, rows, blobs, owners, strangers });
   }
-  return entries;
+  return differences;
 }

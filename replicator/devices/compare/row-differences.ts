@@ -27,14 +27,14 @@ export interface RowDifference {
   /** The primaries that are missing the newest version. */
   readonly behind: readonly DeviceClient[];
   /** The versions on handoffs, which are to be deleted. */
-  readonly kept: readonly HandoffRow[];
+  readonly handoffRows: readonly HandoffRow[];
   /** The newest version and the time of the request, if the listing included row contents. */
   readonly sent?: PrefetchedRow;
 }
 
 export interface PrefetchedRow {
   readonly row: Row;
-  readonly askedMs: number;
+  readonly requestedMs: number;
 }
 
 export interface HandoffRow {
@@ -69,7 +69,7 @@ export async function* rowDifferences(
   for await (const entries of merged(lists, comparePartitions)) {
     const name = entries.find((entry) => entry !== undefined);
     if (name === undefined || isAgreed(entries, owners.length)) continue;
-    yield* differencesOf(sides, nameOf(name), countsOf(entries, all, owners.length));
+    yield* differencesOf(sides, partitionNameOf(name), countsOf(entries, all, owners.length));
   }
 }
 
@@ -102,14 +102,14 @@ function isAgreed(entries: readonly (ScannedPartition | undefined)[], owners: nu
 
 export function partitionPages(peer: DeviceClient, [from, until]: readonly [number, number]) {
   return async (last: ScannedPartition | undefined) => {
-    const after = last === undefined ? {} : { after: nameOf(last) };
+    const after = last === undefined ? {} : { after: partitionNameOf(last) };
     const limit = deviceScanEntriesMax;
     const reply = await peer.survey({ what: 'partitions', from, until, limit, ...after });
     return { items: reply.partitions, more: reply.next !== undefined };
   };
 }
 
-function nameOf({ table, partition, hash }: PartitionName): PartitionName {
+export function partitionNameOf({ table, partition, hash }: PartitionName): PartitionName {
   return { table, partition, hash };
 }
 
@@ -165,7 +165,7 @@ async function differingBuckets(
 }
 
 interface ListedVersion extends ScannedVersion {
-  readonly askedMs?: number;
+  readonly requestedMs?: number;
 }
 
 interface VersionsRequest {
@@ -188,7 +188,7 @@ function versionPages(peer: DeviceClient, { of, buckets, contentBytesMax }: Vers
     const more = reply.next !== undefined;
     if (contentBytesMax === undefined) return { items: reply.versions, more };
     peer.readBytes += reply.bytes;
-    return { items: reply.versions.map((version) => ({ ...version, askedMs: requestedMs })), more };
+    return { items: reply.versions.map((version) => ({ ...version, requestedMs })), more };
   };
 }
 
@@ -218,16 +218,16 @@ function judge(
     return one === undefined ? [] : [{ peer, version: one.version }];
   });
   if (behind.length + handoffRows.length === 0) return undefined;
-  const entries = {
+  const difference = {
     key: { ...name, sort },
     holders: all.filter((_, at) => has(at)),
     behind,
-    kept: handoffRows,
+    handoffRows,
   };
-  const { row, askedMs } = versions.find((one, at) => one?.row !== undefined && has(at)) ?? {};
-  return row === undefined || askedMs === undefined
-    ? entries
-    : { ...entries, sent: { row, askedMs } };
+  const { row, requestedMs } = versions.find((one, at) => one?.row !== undefined && has(at)) ?? {};
+  return row === undefined || requestedMs === undefined
+    ? difference
+    : { ...difference, sent: { row, requestedMs } };
 }
 
 function isNewer(a: ScannedVersion, b: ScannedVersion): boolean {

@@ -9,7 +9,7 @@ import { inWindow } from './window.ts';
 export interface FencesRead {
   /** The highest epoch of each scope: one entry for each volume. */
   readonly fences: ReadonlyMap<string, number>;
-  readonly heard: ReadonlySet<number>;
+  readonly responded: ReadonlySet<number>;
   /** The error of a source that could not be read. */
   readonly failure: unknown;
 }
@@ -19,8 +19,8 @@ const raisesMax = 128;
 
 /** Fails unless every device of `from` responds. */
 export async function copyFences(from: readonly DeviceClient[], to: DeviceClient): Promise<void> {
-  const { fences, heard, failure } = await readFences(from);
-  if (heard.size < from.length) throw failure;
+  const { fences, responded, failure } = await readFences(from);
+  if (responded.size < from.length) throw failure;
   await raiseFences(fences, [to]);
 }
 
@@ -41,7 +41,7 @@ export async function readFences(from: readonly DeviceClient[]): Promise<FencesR
   await inWindow(copySlots(readsMax), async (window) => {
     for (const peer of from) await window.run(() => read(peer));
   });
-  return { fences, heard: responded, failure };
+  return { fences, responded, failure };
 }
 
 export function raiseFences(

@@ -89,7 +89,7 @@ export class PartitionRepairer {
     const leaveRenewal = async () => {
       findings.needsCoordinator = true;
     };
-    for await (const { key, holders, behind, kept, sent } of differences) {
+    for await (const { key, holders, behind, handoffRows, sent } of differences) {
       signal.throwIfAborted();
       await window.run(async () => {
         const targets = behind.filter(({ device }) => !findings.isGivenUp(device));
@@ -103,7 +103,7 @@ export class PartitionRepairer {
           this.settle('row', rowName(key), key.hash, { targets, outcome, findings });
           if (outcome.outcome !== 'copied') return;
         }
-        if (kept.length > 0) await this.handBackRow(key, kept, signal);
+        if (handoffRows.length > 0) await this.handBackRow(key, handoffRows, signal);
       });
     }
   }
@@ -214,7 +214,7 @@ function stillFresh(
   [target]: readonly DeviceClient[],
 ): Row | undefined {
   if (sent === undefined || target === undefined) return undefined;
-  return target.nowMs() - sent.askedMs < sentMsMax ? sent.row : undefined;
+  return target.nowMs() - sent.requestedMs < sentMsMax ? sent.row : undefined;
 }
 
 async function withoutGood(

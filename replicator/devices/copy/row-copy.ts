@@ -72,9 +72,7 @@ export async function copyRow(
   return { outcome: 'copied', bytes: size * written, written };
 }
 
-/**
- * A majority may accept a ballot whose epoch is too low for the one device that holds a promise.
- */
+/** A majority may accept a ballot whose epoch is too low for the one device with a promise. */
 function refusingEpoch(answer: PromiseSettledResult<AcceptOutcome>): number {
   return answer.status === 'fulfilled' && answer.value.outcome === 'superseded'
     ? epochOf(answer.value.by)

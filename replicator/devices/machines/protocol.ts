@@ -138,9 +138,7 @@ export interface RepairMachine {
   readonly name: string;
   readonly devices: readonly number[];
   readonly service: RepairService;
-  /**
-   * Devices that it cannot connect to. If there are any, the coordinator scrubs and heals for it.
-   */
+  /** Devices that it cannot connect to. With any, the coordinator scrubs and heals for it. */
   readonly cannotReach?: readonly number[];
 }
 

@@ -1,6 +1,6 @@
 /** Lists partition keys with the devices that hold rows of them. */
 import type { PartitionName, ScannedPartition } from '#wire';
-import { comparePartitions } from '../compare/row-differences.ts';
+import { comparePartitions, partitionNameOf } from '../compare/row-differences.ts';
 import type { DeviceClient } from '../device-client.ts';
 import type { Layout } from '../layout.ts';
 import { mergeBatches, pageEntriesFor, prefetched } from './merge-batches.ts';
@@ -28,7 +28,7 @@ export async function* listPartitionKeys(
   const limit = pageEntriesFor(peers.length);
   const lists = peers.map((peer) =>
     prefetched<ScannedPartition>(async (last) => {
-      const after = last && { after: nameOf(last) };
+      const after = last && { after: partitionNameOf(last) };
       const reply = await peer.survey({ what: 'partitions', ...range, limit, ...after });
       return { items: reply.partitions, more: reply.next !== undefined };
     }),
@@ -41,8 +41,6 @@ export async function* listPartitionKeys(
       .sort((a, b) => comparePartitions(a.name, b.name));
   }
 }
-
-const nameOf = ({ table, partition, hash }: PartitionName) => ({ table, partition, hash });
 
 function heldOf(
   layout: Layout,
@@ -60,5 +58,7 @@ function heldOf(
       ({ peer, one }) =>
         primaries.includes(peer.device) && one.aggregate.digest === first.aggregate.digest,
     );
-  return [{ name: nameOf(first), primaries, holders, agreed, digest: first.aggregate.digest }];
+  return [
+    { name: partitionNameOf(first), primaries, holders, agreed, digest: first.aggregate.digest },
+  ];
 }

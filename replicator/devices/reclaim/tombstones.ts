@@ -108,9 +108,7 @@ export class Tombstones {
     }
   }
 
-  /**
-   * Handoffs are fenced too. Otherwise one could accept a late write and copy it to the primaries.
-   */
+  /** Handoffs are fenced too, or one could accept a late write and copy it to the primaries. */
   private async fenceAll(groups: readonly Group[]): Promise<void> {
     const times = groups.flatMap(({ rows }) => rows.map(({ version }) => version.timeUs));
     const fence = { scope: purgeFenceScope, epoch: Math.max(...times) };

@@ -72,9 +72,9 @@ export class Moves {
       return added.length > 0;
     });
     const sources = new Set(moves.flatMap(({ before }) => before));
-    const { fences, heard, failure } = await readFences(layout.peersOf([...sources]));
+    const { fences, responded, failure } = await readFences(layout.peersOf([...sources]));
     const hasOldQuorum = ({ before }: Move) =>
-      before.filter((one) => heard.has(one)).length >= majorityOf(before);
+      before.filter((one) => responded.has(one)).length >= majorityOf(before);
     const targets = layout.peersOf([...arriving]);
     if (targets.length < arriving.size) throw unknownDevice();
     if (!moves.every(hasOldQuorum)) throw failure ?? unknownDevice();

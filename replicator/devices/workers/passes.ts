@@ -51,9 +51,7 @@ export interface Pass {
   /** Devices that were refilling at the start of the pass. */
   readonly refilling: ReadonlySet<number>;
   readonly returns: ReconnectCounts;
-  /**
-   * A device is missing more than the writes in flight, so the usual waits and pauses are skipped.
-   */
+  /** A device lacks more than the writes in flight, so the usual waits and pauses are skipped. */
   readonly isFilling: boolean;
   /** Devices that have responded to every scan so far. The others are skipped. */
   readonly reachable: Set<number>;
@@ -101,7 +99,7 @@ export class Passes {
   refused: readonly number[] = [];
   irreparable: readonly Irreparable[] = [];
   private readonly parts: PassesParts;
-  private readonly duty: PassStrategy;
+  private readonly strategy: PassStrategy;
   private nextPassMs = 0;
   private steppedMs = 0;
   private statesPolledMs = 0;
@@ -109,9 +107,9 @@ export class Passes {
   private isOutdated = false;
   private running: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: PassesParts, duty: PassStrategy) {
+  constructor(parts: PassesParts, strategy: PassStrategy) {
     this.parts = parts;
-    this.duty = duty;
+    this.strategy = strategy;
     this.catchUp = new CatchUp(parts.layout);
   }
 
@@ -202,15 +200,15 @@ export class Passes {
   private watch(interrupted: AbortController): Timer {
     const { clock, isPaused, onProgress } = this.parts;
     const wasPaused = isPaused?.() === true;
-    const comparison = () => {
+    const check = () => {
       const isOver = this.current !== undefined && (this.isOvertaken || this.isOutdated);
       if (isOver || (!wasPaused && isPaused?.() === true))
         interrupted.abort(new Failure('closed', 'pass-interrupted', 'The pass starts again'));
       this.checkDeviceStates();
       onProgress();
-      timer = clock.after(watchMs, comparison);
+      timer = clock.after(watchMs, check);
     };
-    let timer = clock.after(watchMs, comparison);
+    let timer = clock.after(watchMs, check);
     this.checkDeviceStates();
     return { cancel: () => timer.cancel() };
   }
@@ -243,8 +241,8 @@ export class Passes {
     const those = (test: (status: DeviceStatus) => boolean) =>
       new Set([...statuses].flatMap(([device, status]) => (test(status) ? [device] : [])));
     const refilling = those((status) => status.refilling === true);
-    const isFilling = refilling.size > 0 || isUrgent || this.duty.isBehind();
-    const cursor = isFilling ? 0 : Number((await cursors.load(this.duty.name)) ?? 0);
+    const isFilling = refilling.size > 0 || isUrgent || this.strategy.isBehind();
+    const cursor = isFilling ? 0 : Number((await cursors.load(this.strategy.name)) ?? 0);
     const next = Number.isSafeInteger(cursor) ? Math.max(0, cursor) % layout.partitionCount : 0;
     signal.throwIfAborted();
     const pass: Pass = {
@@ -271,8 +269,8 @@ export class Passes {
     this.current = pass;
     this.isOutdated = false;
     this.statesPolledMs = startedMs;
-    this.duty.begin(pass);
-    await this.parts.scheduler.runAll((await this.duty.first?.(pass, signal)) ?? [], signal);
+    this.strategy.begin(pass);
+    await this.parts.scheduler.runAll((await this.strategy.first?.(pass, signal)) ?? [], signal);
     return pass;
   }
 
@@ -280,13 +278,13 @@ export class Passes {
     const { clock, layout, cursors, scheduler, settings } = this.parts;
     const from = pass.next;
     // A restart compares this range again, which is cheap once it has been repaired.
-    if (from > 0) await cursors.save(this.duty.name, from);
+    if (from > 0) await cursors.save(this.strategy.name, from);
     const startedMs = clock.monotonicMs() - pass.waitedMs;
     const jobs: Job[] = [];
     let until = from;
     do {
       const count = Math.min(pass.chunkCount, layout.partitionCount - until);
-      for (const job of await this.duty.survey(pass, { first: until, count }, signal))
+      for (const job of await this.strategy.survey(pass, { first: until, count }, signal))
         jobs.push(job);
       until += count;
     } while (pass.isFilling && until < layout.partitionCount && jobs.length < jobsMax);
@@ -310,7 +308,7 @@ export class Passes {
 
   private async end(pass: Pass, signal: AbortSignal): Promise<void> {
     const { clock, settings, cursors, machines } = this.parts;
-    await cursors.save(this.duty.name, undefined);
+    await cursors.save(this.strategy.name, undefined);
     if (pass.isFilling) await unlessAborted(machines.pollAfresh(), [signal]);
     signal.throwIfAborted();
     this.current = undefined;
@@ -322,7 +320,11 @@ export class Passes {
     const lastScanMs = (pass.surveyMs * pass.chunkCount) / this.parts.layout.partitionCount;
     const restMs = Math.min(lastScanMs * settings.restRatio, restMsMax);
     this.nextPassMs = clock.monotonicMs() + Math.max(settings.passEveryMs, restMs);
-    const isUnfinished = await this.duty.end(pass, signal);
+    this.catchUp.end(
+      pass.returns,
+      (device) => pass.whole && !pass.away.has(device) && !pass.behind.has(device),
+    );
+    const isUnfinished = await this.strategy.end(pass, signal);
     // While only full devices are behind, the next pass would change nothing.
     const isPaused =
       pass.refused.size > 0 && [...pass.behind].every((one) => pass.refused.has(one));

@@ -113,10 +113,6 @@ export class Rebuild implements PassStrategy {
     if (pass.whole) this.last = now;
     if (pass.whole && now.unsettled === 0) this.settledGeneration = pass.generation;
     if (pass.whole && pass.away.size === 0) this.wholeSinceMs = pass.startedMs;
-    this.passes.catchUp.end(
-      pass.returns,
-      (device) => pass.whole && !pass.away.has(device) && !pass.behind.has(device),
-    );
     return now.lacking > 0 || !this.isSettled;
   }
 

@@ -206,9 +206,7 @@ export class Reclaim {
     this.workingSinceMs = clock.monotonicMs();
   }
 
-  /**
-   * The schedule reserves a tenth of the target for a slow start, and a tenth for the last phases.
-   */
+  /** A tenth of the target is reserved for a slow start, and a tenth for the last phases. */
   private isBehind(): boolean {
     const { pass } = this.scratch.state;
     if (pass === undefined) return false;

@@ -40,7 +40,7 @@ interface Refill {
   total: number;
   /** The other primaries that took part in its partitions; all devices where it is the only one. */
   readonly partners: Set<number>;
-  /** `Peer.returns` when the pass began: a machine that restarted may have another empty disk. */
+  /** The device's `returns` at the pass's start: a restarted machine may have a new empty disk. */
   readonly returns: number;
 }
 
@@ -108,9 +108,7 @@ export class Repair implements PassStrategy {
     }
   }
 
-  /**
-   * In a large ring, a wave starts with its own partitions and the last wave's former primaries.
-   */
+  /** In a large ring, a wave starts with its partitions and the last wave's former primaries. */
   async first(pass: Pass, signal: AbortSignal): Promise<Job[]> {
     const { layout, clock } = this.parts;
     const isSmall = pass.chunkCount >= layout.partitionCount;
@@ -158,10 +156,6 @@ export class Repair implements PassStrategy {
     const { layout } = this.parts;
     const isWhole = pass.whole && pass.away.size === 0 && pass.behind.size === 0;
     if (isWhole) this.wholeSinceMs = pass.startedMs;
-    this.passes.catchUp.end(
-      pass.returns,
-      (device) => pass.whole && !pass.away.has(device) && !pass.behind.has(device),
-    );
     for (const peer of layout.peersOf([...pass.refilling])) {
       if (!pass.whole || pass.behind.has(peer.device)) continue;
       const { partners = new Set(), returns } = this.refills.get(peer.device) ?? {};

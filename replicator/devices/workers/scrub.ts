@@ -24,8 +24,6 @@ const passRestMsMax = 7 * 86_400_000;
 const savedEveryBytes = 256 * 1024 * 1024;
 
 export class ScrubDevice {
-  /** When the last pass ended, by the monotonic clock. */
-  endedMs: number | undefined;
   private readonly parts: ScrubParts;
   private after: string | undefined;
   private begun = false;
@@ -119,9 +117,8 @@ export class ScrubDevice {
   private async end(): Promise<void> {
     const { clock, settings } = this.parts;
     const restMs = this.workedMs * settings.scrubPassRestRatio;
-    this.endedMs = clock.monotonicMs();
     this.nextPassMs =
-      this.endedMs + Math.min(Math.max(restMs, settings.scrubEveryMs), passRestMsMax);
+      clock.monotonicMs() + Math.min(Math.max(restMs, settings.scrubEveryMs), passRestMsMax);
     this.workedMs = 0;
     this.doneBytes = 0;
     this.totalBytes = undefined;

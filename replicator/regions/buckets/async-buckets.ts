@@ -1,5 +1,4 @@
 /** Assembles asynchronous buckets in each member of a joined region. See DESIGN.md. */
-
 import { Gate, KeyedLocks, type RunningWorker, type StepOutcome, startWorker } from '#common';
 import {
   type Container,
@@ -12,7 +11,8 @@ import {
   type Page,
 } from '#objects';
 import { defaultPolicy, deleteRows, deletionsOf } from '#objects/for-replicator';
-import type { BucketCalls, BucketSite, Region, RegionOptions } from './bucket-calls.ts';
+import type { Region } from '../region-interfaces.ts';
+import type { BucketCalls, BucketSite, RegionOptions } from './bucket-calls.ts';
 import { cleanupWorkKind, createBucket, deleteBucket, setRegions } from './bucket-copies.ts';
 import { type BucketLag, bucketLags, objectStatus } from './bucket-lag.ts';
 import { changeSettings } from './bucket-settings.ts';

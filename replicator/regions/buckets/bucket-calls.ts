@@ -10,17 +10,12 @@ import type {
   WriteConditions,
 } from '#objects';
 import type { VersionSlot } from '#objects/for-replicator';
-
-export interface Region {
-  readonly name: string;
-  /** New each time the region joins. */
-  readonly id: string;
-}
+import type { Region, RemovedRegion } from '../region-interfaces.ts';
 
 export interface RegionLink {
   self(): Region;
   peers(): readonly Region[];
-  removed(): readonly (Region & { readonly successor: string })[];
+  removed(): readonly RemovedRegion[];
   isReachable(region: string): boolean;
   /** Urgent calls are small, and a client waits for them. */
   call(region: string, urgent: boolean): BucketCalls;

@@ -1,5 +1,4 @@
 /** Creates and deletes asynchronous buckets, and changes their regions. All must be reachable. */
-
 import { Failure, isFailure, pollUntil, randomHex } from '#common';
 import {
   type Container,
@@ -26,7 +25,8 @@ import {
   readContainer,
   withRegions,
 } from '#objects/for-replicator';
-import type { BucketSite, Region, RegionPolicy } from './bucket-calls.ts';
+import type { Region } from '../region-interfaces.ts';
+import type { BucketSite, RegionPolicy } from './bucket-calls.ts';
 import {
   announce,
   bucketRef,

@@ -9,16 +9,14 @@ import {
   replicationWorkKind,
 } from '#objects';
 import { getRegions, peersOf, type RegionCopy, stampOf } from '#objects/for-replicator';
+import type { Lag } from '../region-interfaces.ts';
 import type { BucketSite } from './bucket-calls.ts';
 
-export interface BucketLag {
-  readonly region: string;
+export interface BucketLag extends Omit<Lag, 'kind'> {
   /** `ACCOUNT/CONTAINER`, or `*` for buckets that the follower has not read yet. */
   readonly name: string;
-  readonly syncedUntilUs: number;
   readonly pendingObjects: number;
   readonly pendingBytes: number;
-  readonly error?: string;
 }
 
 export const consumerName = 'region replication';

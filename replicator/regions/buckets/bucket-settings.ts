@@ -33,7 +33,8 @@ import {
   sharedOf,
   withRegions,
 } from '#objects/for-replicator';
-import type { BucketCalls, BucketRef, BucketSettings, BucketSite, Region } from './bucket-calls.ts';
+import type { Region } from '../region-interfaces.ts';
+import type { BucketCalls, BucketRef, BucketSettings, BucketSite } from './bucket-calls.ts';
 
 /** These workers find buckets in the work index, and drop those without rules. */
 const ruleWorkKinds = ['lifecycle', 'inventory'];

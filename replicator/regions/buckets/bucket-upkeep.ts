@@ -1,4 +1,4 @@
-/** Completes changes of a bucket's copies when its row changes. `notYet` causes a retry. */
+/** Completes changes of a bucket's copies when its row changes. `deferredFailure` retries. */
 import { inParallel, pollUntil } from '#common';
 import { type Container, isAtHome, regionsOf } from '#objects';
 import {

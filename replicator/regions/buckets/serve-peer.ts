@@ -12,6 +12,7 @@ import {
   type RegionCopy,
   readContainer,
 } from '#objects/for-replicator';
+import type { Region } from '../region-interfaces.ts';
 import type {
   BucketCalls,
   BucketRef,
@@ -19,7 +20,6 @@ import type {
   MergeMode,
   Offer,
   OfferVerdict,
-  Region,
 } from './bucket-calls.ts';
 import { deleteAtHome, isEmptyHere, setRegions } from './bucket-copies.ts';
 import {

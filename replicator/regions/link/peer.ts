@@ -11,18 +11,13 @@ import {
   type RunningWorker,
   startWorker,
 } from '#common';
-import type { CertificateAndKey } from '#wire';
 import { Bandwidth } from './bandwidth.ts';
-import { type Connection, dialAny, regionUnreachable } from './connection.ts';
+import { type Connection, type DialOptions, dialAny, regionUnreachable } from './connection.ts';
 import { urgentHeader } from './messages.ts';
 import type { Invocation } from './remote-calls.ts';
-import type { Transport } from './transport.ts';
 
-export interface PeerParts {
-  readonly transport: Transport;
-  readonly region: string;
-  readonly fingerprint: string;
-  readonly own: CertificateAndKey;
+export interface PeerParts
+  extends Pick<DialOptions, 'transport' | 'region' | 'fingerprint' | 'own'> {
   readonly clock: Clock;
   readonly log: Logger;
   addresses(): readonly string[];
