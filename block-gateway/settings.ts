@@ -83,7 +83,7 @@ export const blockGatewaySettings = declareSettings({
     default: 256 * mib,
     min: 64 * kib,
     max: 2 ** 40,
-    about: 'Read cache shared by all volumes, in lines of 64 KiB; memory is taken as it fills.',
+    about: 'Read cache shared by all volumes, in blocks of 64 KiB; memory is taken as it fills.',
   },
   bootSetBytes: {
     type: 'integer',

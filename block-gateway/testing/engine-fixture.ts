@@ -39,7 +39,7 @@ export const smallSettings: BlockGatewaySettings = {
 export const volumeId = '6f1c2a52-7d0e-4a57-9a3b-0c5d1e2f3a4b';
 
 /** Synchronous, because the thread pool's timing is not deterministic. */
-export const compressSync: Compress = async (line) => zstdCompressSync(line);
+export const compressSync: Compress = async (block) => zstdCompressSync(block);
 
 /** Advances the clock until `work` settles, by at most 100 seconds. */
 export async function advanceUntilSettled<T>(clock: VirtualClock, work: Promise<T>): Promise<T> {
@@ -111,9 +111,9 @@ export class EngineFixture {
     const { disk, store, memory, clock, settings, log } = this;
     const { tables, blobs } = store;
     const folder = '/log';
-    const compress = (line: Buffer) => {
+    const compress = (block: Buffer) => {
       this.compressed++;
-      return compressSync(line);
+      return compressSync(block);
     };
     return createEngine({
       tables,

@@ -92,7 +92,7 @@ export class BlockFetcher {
   private async load(segment: Segment, block: number, count: number): Promise<void> {
     segment.readers++;
     try {
-      if (segment.packed) segment.blockEnds ??= await this.lineEndsOf(segment);
+      if (segment.packed) segment.blockEnds ??= await this.readBlockEnds(segment);
       const first = locateBlock(segment, block);
       const last = locateBlock(segment, block + count - 1);
       const length = last.offset + last.storedBytes - first.offset;
@@ -113,7 +113,7 @@ export class BlockFetcher {
   }
 
   /** The checkpoint records only that blocks are compressed. The header has their offsets. */
-  private async lineEndsOf(segment: Segment): Promise<Uint32Array> {
+  private async readBlockEnds(segment: Segment): Promise<Uint32Array> {
     const header = await this.gate.within(() =>
       this.blobs.read(segment.blobId, 0, segment.headerBytes),
     );

@@ -88,8 +88,8 @@ export class BootSet {
     this.known = decodeBootSet(row.meta, this.blocksMax);
     const scratch = Buffer.allocUnsafeSlow(pieceBlocks * cacheBlockBytes);
     await turn(async () => {
-      for (const { line, count } of runsOf(this.known)) {
-        const offset = line * cacheBlockBytes;
+      for (const { first, count } of runsOf(this.known)) {
+        const offset = first * cacheBlockBytes;
         const length = Math.min(count * cacheBlockBytes, sizeBytes - offset);
         if (this.closed) return;
         if (length > 0) await read(offset, length, scratch);
@@ -133,17 +133,17 @@ function refOf(owner: string): RowRef {
 }
 
 /** Merges consecutive blocks into one read. */
-function* runsOf(blocks: readonly number[]): Iterable<{ line: number; count: number }> {
+function* runsOf(blocks: readonly number[]): Iterable<{ first: number; count: number }> {
   for (let at = 0; at < blocks.length; ) {
     const block = blocks[at] ?? 0;
     let count = 1;
     while (count < pieceBlocks && blocks[at + count] === block + count) count++;
-    yield { line: block, count };
+    yield { first: block, count };
     at += count;
   }
 }
 
-/** The format is in docs/formats/volume-boot.md. */
+/** The format is in docs/formats/volume-pin.md. */
 export function encodeBootSet(blocks: readonly number[]): Buffer {
   const text = { format: 'pileus-volume-boot', version: 1, lines: blocks.join(' ') };
   return Buffer.from(JSON.stringify(text));

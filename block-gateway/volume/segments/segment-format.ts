@@ -173,7 +173,7 @@ export function encodeBlocks(
   for (const [block, plain] of blocks.entries()) {
     const bytes = cipher === undefined ? plain : cipher.encrypt(plain, { number, epoch, block });
     const trailer = trailers.subarray(block * blockTrailerBytes, (block + 1) * blockTrailerBytes);
-    writeTrailer(trailer, bytes, { number, line: block });
+    writeTrailer(trailer, bytes, number, block);
     chunks.push(bytes, trailer);
   }
   return chunks;
@@ -185,17 +185,13 @@ export function encodeBlocksInPlace(memory: Buffer, dataBytes: number, number: n
   for (let block = 0, at = 0; at < stored.length; block++, at += storedBlockBytes) {
     const end = Math.min(at + storedBlockBytes, stored.length) - blockTrailerBytes;
     const trailer = stored.subarray(end, end + blockTrailerBytes);
-    writeTrailer(trailer, stored.subarray(at, end), { number, line: block });
+    writeTrailer(trailer, stored.subarray(at, end), number, block);
   }
   return stored;
 }
 
-function writeTrailer(
-  trailer: Buffer,
-  bytes: Buffer,
-  { number, line }: { readonly number: number; readonly line: number },
-): void {
-  trailer.writeUInt32LE(line, 4);
+function writeTrailer(trailer: Buffer, bytes: Buffer, number: number, block: number): void {
+  trailer.writeUInt32LE(block, 4);
   writeU64(trailer, number, 8);
   trailer.writeUInt32LE(crc32c(trailer.subarray(4), crc32c(bytes)), 0);
 }
