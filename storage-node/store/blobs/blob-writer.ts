@@ -10,7 +10,7 @@ import type { BlobContent } from './blobs.ts';
 
 export interface BlobSink {
   takeSlot(length: number): Promise<FreeSlot>;
-  returnSlot(slot: FreeSlot): Promise<void>;
+  discardSlot(slot: FreeSlot): Promise<void>;
   writeSlot(slot: number, work: (file: DiskFile) => Promise<void>): Promise<void>;
   name(key: BlobKey, content: BlobContent, options: BlobWriteOptions): Promise<void>;
 }
@@ -160,8 +160,7 @@ export class StreamedBlob implements BlobWriter {
   private async dropSlot(): Promise<void> {
     const { slot } = this;
     this.slot = undefined;
-    // A slot that could not be removed only wastes space, until the next stray scan.
-    if (slot !== undefined) await this.sink.returnSlot(slot).catch(() => {});
+    if (slot !== undefined) await this.sink.discardSlot(slot);
   }
 
   private checkOpen(): void {

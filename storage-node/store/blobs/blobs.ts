@@ -198,8 +198,7 @@ export class Blobs implements BlobSink {
       if (slot !== undefined && change === undefined) await this.returnSlot(slot);
       // Until the log is truncated, recovery could find the record and would need the file.
       else if (slot !== undefined && change?.isDiscarded === true)
-        // A slot that could not be removed only wastes space, until the next stray scan.
-        log.afterTruncation(() => void this.returnSlot(slot).catch(() => {}));
+        log.afterTruncation(() => void this.discardSlot(slot));
     }
   }
 
@@ -235,7 +234,14 @@ export class Blobs implements BlobSink {
     return this.options.slots.take(blobHeaderBytes + length);
   }
 
-  async returnSlot(slot: FreeSlot): Promise<void> {
+  /** Never fails: a slot that could not be removed only wastes space, until the next stray scan. */
+  discardSlot(slot: FreeSlot): Promise<void> {
+    return this.returnSlot(slot).catch((error: unknown) => {
+      this.options.logger.warn({ err: error, slot: slot.slot }, 'a blob file could not be removed');
+    });
+  }
+
+  private async returnSlot(slot: FreeSlot): Promise<void> {
     // Its size is unknown, so it is not kept for reuse.
     await this.options.slots.release(slot, false);
   }
