@@ -2,11 +2,11 @@
 
 import { Failure } from '#common';
 import type { SparseBytes } from '#common/system/sparse';
+import { sectorBytes } from './volume/units.ts';
 import type { StoredBytes } from './volumes/stored-bytes.ts';
 import type { VolumesOfGateway } from './volumes/volumes.ts';
 
 const readBytes = 1024 * 1024;
-const sectorBytes = 512;
 
 export interface ReadPart {
   /** Without a snapshot, the volume itself is read, and must be read-only. */

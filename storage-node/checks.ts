@@ -1,21 +1,19 @@
 /** Validation of device requests, which precedes any change. */
-import type {
-  BlobKey,
-  BlobListRequest,
-  BlobWriteOptions,
-  Fence,
-  RowKey,
-  RowWrite,
-  ScanRequest,
-  Version,
-} from '#wire';
 import {
+  type BlobKey,
+  type BlobListRequest,
+  type BlobWriteOptions,
   blobBytesMax,
   blobIdPattern,
   blobReadBytesMax,
+  type Fence,
+  type RowKey,
+  type RowWrite,
   rowBodyBytesMax,
   rowMetaBytesMax,
+  type ScanRequest,
   scanRowsMax,
+  type Version,
 } from '#wire';
 import { badRequest } from './failures.ts';
 

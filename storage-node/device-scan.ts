@@ -14,6 +14,11 @@ import { addLanes, type DigestLanes, lanesOfBlob, lanesOfRow } from './digest.ts
 import { badRequest } from './failures.ts';
 import { finishMix, mixText } from './mixing.ts';
 
+export type RequestOf<What extends DeviceScanRequest['what']> = Extract<
+  DeviceScanRequest,
+  { what: What }
+>;
+
 const powerMax = 24;
 const scrubBytesMax = 64 * 1024 * 1024;
 /** The ID length of a replicated blob. Fragment IDs are longer. */

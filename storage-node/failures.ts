@@ -23,9 +23,7 @@ export function blobMissing(key: BlobKey): Failure {
     'missing',
     'blob-missing',
     'This device does not hold the blob. Read another replica',
-    {
-      facts: { id: key.id },
-    },
+    { facts: { id: key.id } },
   );
 }
 

@@ -15,14 +15,11 @@ export interface CaParts {
   readonly validDays?: number;
 }
 
-export interface IssueParts {
+export interface IssueParts extends Omit<CaParts, 'cluster'> {
   readonly authority: CertificateAndKey;
   readonly name: string;
   /** Host names and IP addresses of a public listener, in addition to `nodeServerName`. */
   readonly hosts?: readonly string[];
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly validDays?: number;
 }
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;

@@ -103,10 +103,7 @@ export interface ScannedVersion {
   readonly row?: Row;
 }
 
-export interface PurgedRow {
-  readonly key: RowKey;
-  readonly version: Version;
-}
+export type PurgedRow = ChangedRow;
 
 export const purgedRowsMax = 1000;
 

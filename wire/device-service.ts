@@ -14,7 +14,7 @@
  * - `invalid`: bad-request
  */
 
-import type { DeviceScanReply, DeviceScanRequest } from './device-scan.ts';
+import type { DeviceScanReply, DeviceScanRequest, PartitionName } from './device-scan.ts';
 import type { DiskStatus } from './disk-status.ts';
 import type { Version } from './versions.ts';
 
@@ -87,10 +87,7 @@ export type PrepareOutcome =
   | { readonly outcome: 'promised'; readonly row: Row | undefined }
   | { readonly outcome: 'superseded'; readonly by: Version };
 
-export interface ScanRequest {
-  readonly table: string;
-  readonly partition: string;
-  readonly hash: number;
+export interface ScanRequest extends PartitionName {
   /** The start, exclusive unless `inclusive`. Defaults to the first row, or the last in reverse. */
   readonly from?: string;
   readonly inclusive?: boolean;
@@ -159,9 +156,7 @@ export interface BlobWriter {
   abort(): Promise<void>;
 }
 
-export interface BlobInfo {
-  readonly id: string;
-  readonly hash: number;
+export interface BlobInfo extends BlobKey {
   readonly length: number;
 }
 

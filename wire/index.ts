@@ -1,13 +1,8 @@
 /** The protocol between nodes. */
-export { type RpcCallOptions, RpcClient } from './calls/rpc-client.ts';
-export { type CallContext, type CallHandler, type RpcServer, serveCalls } from './calls/serve.ts';
+export { RpcClient } from './calls/rpc-client.ts';
+export { type CallHandler, serveCalls } from './calls/serve.ts';
 export * from './certificates.ts';
-export {
-  connectNode,
-  type LocalNodeSocket,
-  type NodeClient,
-  type NodeClientParts,
-} from './client/node-client.ts';
+export { connectNode, type LocalNodeSocket, type NodeClient } from './client/node-client.ts';
 export * from './device-scan.ts';
 export * from './device-service.ts';
 export type * from './disk-status.ts';
@@ -15,11 +10,5 @@ export { type DeviceServer, type ServeParts, serveDevices } from './server/serve
 export type { RingEpochs } from './server/session.ts';
 export * from './settings.ts';
 export * from './slices.ts';
-export {
-  isProtocolRefused,
-  nodeServerName,
-  type SharedSecret,
-  type Tls,
-  type TlsIdentity,
-} from './tls.ts';
+export { isProtocolRefused, nodeServerName, type TlsIdentity } from './tls.ts';
 export * from './versions.ts';

@@ -113,7 +113,7 @@ export class Connection {
   /** `bytes` are valid only during the call. False pauses the socket. */
   private receive(bytes: Buffer): boolean {
     if (this.closed) return false;
-    // Without `Link.transmit` no receive buffer is reused, so these bytes stay valid.
+    // Without `NbdStream.transmit` no receive buffer is reused, so these bytes stay valid.
     if (this.relay !== undefined) return !this.relay.writable || this.relay.write(bytes);
     try {
       if (this.transmission === undefined) {

@@ -180,25 +180,18 @@ async function infoOrGo(
     send(reply(code, optionReply.invalid));
     return undefined;
   }
-  const { name } = request;
+  const { name, requests } = request;
   const { structured } = session;
   if (code === option.info) {
     const exported = await exports.find(name, session.client);
     if (exported === undefined) send(reply(code, optionReply.unknown));
-    else sendInfo(send, code, { name, ...exported, structured, requests: request.requests });
+    else sendInfo(send, code, { name, ...exported, structured, requests });
     return undefined;
   }
   try {
     const done = await attach(options, session, name);
     const { device, readOnly } = done.attachment;
-    const { requests } = request;
-    sendInfo(send, code, {
-      name,
-      sizeBytes: device.sizeBytes,
-      readOnly,
-      structured,
-      requests,
-    });
+    sendInfo(send, code, { name, sizeBytes: device.sizeBytes, readOnly, structured, requests });
     return done;
   } catch (error) {
     if (!isFailure(error) || error.kind === 'bug') throw error;

@@ -35,7 +35,7 @@ export const optionReply = {
   tooBig: 0x80000009,
 } as const;
 
-export const info = { export: 0, name: 1, description: 2, blockSize: 3 } as const;
+export const info = { export: 0, name: 1, blockSize: 3 } as const;
 
 export const command = {
   read: 0,
@@ -83,11 +83,9 @@ export const holeStatus = 3;
 export const errorNumber = {
   notPermitted: 1,
   io: 5,
-  noMemory: 12,
   invalid: 22,
   noSpace: 28,
   overflow: 75,
-  notSupported: 95,
   shutdown: 108,
 } as const;
 

@@ -149,12 +149,11 @@ export class ReplyWriter {
     else this.write(current.subarray(0, used), current);
   }
 
-  private write(bytes: Buffer, pooled: Buffer | undefined): void {
+  private write(bytes: Buffer, pooled: Buffer): void {
     this.socket.write(bytes, (error) => {
       this.unsentBytes -= bytes.length;
       // After an error the kernel may still read the buffer, so it is not reused.
-      if (pooled !== undefined && (error === null || error === undefined))
-        this.buffers.giveBack(pooled);
+      if (error === null || error === undefined) this.buffers.giveBack(pooled);
       this.sent();
     });
   }

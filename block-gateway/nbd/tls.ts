@@ -15,10 +15,9 @@ export interface NbdTlsOptions {
   readonly pskOf?: (identity: string) => Buffer | undefined;
 }
 
-export interface NbdTls {
+export interface NbdTls extends Pick<NbdTlsOptions, 'pskOf'> {
   readonly context: SecureContext;
   readonly certified: boolean;
-  readonly pskOf?: (identity: string) => Buffer | undefined;
 }
 
 const certificateCiphers = [

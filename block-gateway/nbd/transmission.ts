@@ -2,9 +2,10 @@
  * The transmission phase. Requests are parsed in the receive buffer, and complete synchronously if
  * the device need not wait. A payload that arrives in pieces becomes a `Payload`.
  */
+
 import { isFailure, type Logger } from '#common';
 import { ByteDevice, containedSectors, enclosingSectors, trimRuns } from './byte-device.ts';
-import type { NbdAttachment, NbdDevice, StatusRun } from './exports.ts';
+import type { ExportRequest, NbdAttachment, NbdDevice, StatusRun } from './exports.ts';
 import type { IoCounts } from './io-counts.ts';
 import { Payload } from './payload.ts';
 import {
@@ -21,14 +22,11 @@ import {
 import { type IoBuffers, type ReplyWriter, writeChunkHeader, writeOffset } from './reply-writer.ts';
 import { badRequest, knownFlags, parseRequest, type Request } from './request.ts';
 
-export interface TransmissionOptions {
+export interface TransmissionOptions extends Pick<ExportRequest, 'structured' | 'contexts'> {
   readonly attachment: NbdAttachment;
-  /** The negotiated contexts, at index ID - 1. */
-  readonly contexts: readonly (string | undefined)[];
   readonly replies: ReplyWriter;
   readonly buffers: IoBuffers;
   readonly counts: IoCounts;
-  readonly structured: boolean;
   readonly requestsMax: number;
   readonly bytesMax: number;
   readonly log: Logger;

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { createMetrics, Failure } from '#common';
 import { smallSettings } from '../testing/engine-fixture.ts';
 import { Gateways } from '../testing/gateways.ts';
+import type { Durability } from '../volume/head/head.ts';
 import { volumeExports } from '../volumes/nbd-exports.ts';
-import type { Durability } from '../volumes/service.ts';
 import type { VolumesOfGateway } from '../volumes/volumes.ts';
 import { PeerRouter } from './peer-router.ts';
 

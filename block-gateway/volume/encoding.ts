@@ -23,7 +23,6 @@ export function headerCrc(header: Buffer, crcAt: number): number {
 
 export { crc32c };
 
-/** A volume's UUID as its 16 bytes. */
 export function volumeIdBytes(volumeId: string): Buffer {
   return Buffer.from(volumeId.replaceAll('-', ''), 'hex');
 }

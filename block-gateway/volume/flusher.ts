@@ -5,9 +5,8 @@
  *   3. The requests that were waiting when the round started are completed.
  * If the log cannot be written, the round seals the open segment and waits for its upload.
  */
+
 import { assert, Failure, isFailure } from '#common';
-import type { EngineContext } from './context.ts';
-import type { HeadWriter } from './head/head-writer.ts';
 import { writeBatchSynced } from './log/batch-writer.ts';
 import {
   type Batch,
@@ -18,16 +17,12 @@ import {
 import type { PendingSegment } from './pending-segment.ts';
 import type { SegmentCipher } from './segment-cipher.ts';
 import { viewsOf } from './segments/segment-buffer.ts';
-import type { SegmentListener, SegmentQueue } from './segments/segment-queue.ts';
+import type { SegmentListener } from './segments/segment-queue.ts';
+import type { UploaderOptions } from './segments/uploader.ts';
 import { sectorBytes } from './units.ts';
 
-export interface FlusherOptions {
-  readonly context: EngineContext;
-  readonly volumeId: string;
-  readonly epoch: number;
+export interface FlusherOptions extends UploaderOptions {
   readonly cipher: SegmentCipher | undefined;
-  readonly queue: SegmentQueue;
-  readonly keeper: HeadWriter;
 }
 
 export class Flusher implements SegmentListener {

@@ -129,10 +129,6 @@ export class Attachments {
     await this.options.tables.delete(refOf(volume, id));
   }
 
-  async forgetAll(volume: string): Promise<void> {
-    for (const { id } of await this.list(volume)) await this.revoke(volume, id);
-  }
-
   /** The attachment for an export name. Undefined if the name is invalid or revoked. */
   async authenticate(exportName: string): Promise<AuthenticatedAttachment | undefined> {
     const [volume = '', id = '', tag = '', more] = exportName.split('.');
@@ -195,9 +191,7 @@ const missingAttachment = (volumeId: string, attachment: string) =>
     'missing',
     'attachment-missing',
     'Attachment not found. List attachments with `pileus volume attachments`',
-    {
-      facts: { volumeId, attachment },
-    },
+    { facts: { volumeId, attachment } },
   );
 
 function withoutNonces(row: AttachmentRow): Attachment {
@@ -219,6 +213,7 @@ function decodeRow(meta: Buffer): AttachmentRow {
     throw headFailure('format');
   const mode = fields.text('mode');
   if (mode !== 'rw' && mode !== 'ro') throw headFailure('mode');
+  const next = fields.maybeText('next');
   return {
     id: fields.text('id'),
     volume: fields.text('volume'),
@@ -226,9 +221,6 @@ function decodeRow(meta: Buffer): AttachmentRow {
     note: fields.text('note'),
     createdUs: fields.whole('createdUs'),
     nonce: fields.text('nonce'),
-    ...maybe('next', fields.maybeText('next')),
+    ...(next === undefined ? {} : { next }),
   };
 }
-
-const maybe = <K extends string, V>(name: K, value: V | undefined) =>
-  (value === undefined ? {} : { [name]: value }) as { readonly [Name in K]?: V };

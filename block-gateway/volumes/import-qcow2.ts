@@ -1,27 +1,14 @@
 /** Imports a qcow2 file: `qemu-img` writes to the volume through a temporary NBD server. */
+
 import { tmpdir } from 'node:os';
-import {
-  type Clock,
-  joinPath,
-  type Logger,
-  type Net,
-  type Random,
-  randomHex,
-  systemNet,
-} from '#common';
+import { joinPath, randomHex, systemNet } from '#common';
 import { createNbdServer } from '../nbd/server.ts';
-import type { BlockGatewaySettings } from '../settings.ts';
 import { missingVolume } from '../volume/head/head-row.ts';
 import type { Volume } from '../volume/volume.ts';
 import { convertImage } from './image-file.ts';
+import type { VolumesOptions } from './volumes.ts';
 
-export interface ImportOptions {
-  readonly settings: BlockGatewaySettings;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly random: Random;
-  readonly net?: Net;
-}
+type ImportOptions = Pick<VolumesOptions, 'settings' | 'clock' | 'log' | 'random' | 'net'>;
 
 export async function importQcow2(
   options: ImportOptions,

@@ -7,6 +7,7 @@
  *   - A compute host's socket accepts the secrets of attachments whose guests run on that host.
  * A forbidden export is indistinguishable from a missing one.
  */
+
 import { Failure, isFailure } from '#common';
 import type {
   AttachOptions,
@@ -20,11 +21,11 @@ import type {
 } from '../nbd/exports.ts';
 import { dirtyBitmapPrefix, dirtyFlag } from '../nbd/protocol.ts';
 import { missingVolume } from '../volume/head/head-row.ts';
-import type { ReadOnlyVolume } from '../volume/reading/read-only-volume.ts';
 import type { AuthenticatedAttachment } from './attachments.ts';
 import type { ConnectionFilter } from './holder/holder-calls.ts';
 import type { NbdWriter } from './holder/router.ts';
 import { LimitedDevice } from './limited-device.ts';
+import { bestEffort } from './points.ts';
 import type { OpenPoint } from './service.ts';
 import type { VolumesOfGateway } from './volumes.ts';
 
@@ -221,7 +222,7 @@ class VolumeExports implements NbdExports {
       this.volumes.nbdWriters.delete(writer);
       ending.abort(new Failure('closed', 'nbd-gone', 'The NBD client disconnected'));
       release();
-      for (const point of points.values()) void letGo(point);
+      for (const point of points.values()) releaseInBackground(point);
     };
     try {
       for (const context of contexts) {
@@ -259,7 +260,7 @@ class VolumeExports implements NbdExports {
       status: () => {
         throw missingVolume(id);
       },
-      release: () => void letGo(point),
+      release: () => releaseInBackground(point),
     };
   }
 
@@ -292,15 +293,9 @@ function isOf(by: Granted, { attachment, butNonce }: ConnectionFilter): boolean 
   return attachment === by.attachment && (butNonce === undefined || butNonce !== by.nonce);
 }
 
+/** A pin that cannot be released now is released at the gateway's next start. */
+const releaseInBackground = (point: OpenPoint): void => void bestEffort(() => point.release());
+
 function dirtyRun(run: { readonly bytes: number; readonly differs: boolean }): StatusRun {
   return { bytes: run.bytes, flags: run.differs ? dirtyFlag : 0 };
-}
-
-/** A pin that cannot be released now is released at the gateway's next start. */
-async function letGo(point: { readonly volume: ReadOnlyVolume; release(): Promise<void> }) {
-  try {
-    await point.release();
-  } catch (error) {
-    if (!isFailure(error) || error.kind === 'bug') throw error;
-  }
 }

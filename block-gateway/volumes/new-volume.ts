@@ -29,9 +29,9 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
   checkVolumeRequest(request);
   const id = request.id ?? randomUuid(random);
   const filled = from !== undefined && ('stream' in from || 'file' in from);
-  const from_ = source?.encryption;
-  const keyId = request.encryption?.keyId ?? from_?.keyId;
-  if (source !== undefined && (keyId === undefined) !== (from_ === undefined))
+  const inherited = source?.encryption;
+  const keyId = request.encryption?.keyId ?? inherited?.keyId;
+  if (source !== undefined && (keyId === undefined) !== (inherited === undefined))
     throw badVolume('A clone must be encrypted if and only if its source is');
   const encryption =
     keyId === undefined
@@ -39,7 +39,7 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
       : await newEncryption(keys, random, {
           volumeId: id,
           keyId,
-          ...(from_ === undefined ? {} : { from: from_ }),
+          ...(inherited === undefined ? {} : { from: inherited }),
         });
   return {
     id,

@@ -246,7 +246,6 @@ export class OpenVolumes {
   }
 }
 
-/** Whether the error is transient. */
 export function isBusyOrUnreachable(error: unknown): boolean {
   return isFailure(error, 'busy') || isFailure(error, 'unreachable');
 }

@@ -33,8 +33,8 @@ export class PointReader {
         await this.points.pin(head, { id, name: '', state: 'hidden', ...when });
       }
       const pin = await this.points.use(head.id, id, user);
-      const { manifest, sizeBytes } = { manifest: pin, sizeBytes: pin.sizeBytes };
-      const point = { volumeId: head.id, sizeBytes, manifest, encryption: head.encryption };
+      const { sizeBytes } = pin;
+      const point = { volumeId: head.id, sizeBytes, manifest: pin, encryption: head.encryption };
       const volume = await ReadOnlyVolume.open(this.context, point);
       const release = async () => {
         volume.close();

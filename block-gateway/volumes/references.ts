@@ -3,6 +3,7 @@
  * checkpoints and runs, and checkpoints to segments. Blobs of an open run, or about to be recorded,
  * are included by their derived IDs: listing too many is harmless, but too few loses a volume.
  */
+
 import type { Blobs, Referrers, Tables } from '#cluster';
 import type { CheckpointRef, Manifest, Run, VolumeHead } from '../volume/head/head.ts';
 import { findHead } from '../volume/head/head-row.ts';
@@ -10,7 +11,7 @@ import { strayWindow } from '../volume/log/recovery.ts';
 import { checkpointPartBytesMax, segmentBlobsOf } from '../volume/map/checkpoint-format.ts';
 import { findPin, type Pin } from '../volume/points/pin-rows.ts';
 import { checkpointBlobId, segmentBlobId, tailBlobId } from '../volume/segments/blob-names.ts';
-import { readBlob } from '../volume/segments/segment-source.ts';
+import { readBlob, type SegmentId } from '../volume/segments/segment-source.ts';
 
 type Visit = (blobId: string) => void;
 
@@ -144,7 +145,7 @@ async function walkRun(store: Store, { volume, epoch, found }: Walk, run: Run): 
       // Recovery reads only the journals of the open run.
       if (run.end === undefined && one === run.epoch)
         for (const record of await store.blobs.fenced.journalBlobs(id)) found(record);
-      await walkTail(store, { volume: writer, number, epoch: one, found });
+      await walkTail(store, { volume: writer, number, epoch: one }, found);
     }
 }
 
@@ -166,16 +167,8 @@ async function lastStored(
 }
 
 /** The batches of a replicated write log that is stored as blobs. */
-async function walkTail(
-  { blobs }: Store,
-  segment: {
-    readonly volume: string;
-    readonly number: number;
-    readonly epoch: number;
-    readonly found: Visit;
-  },
-): Promise<void> {
-  const { volume, number, epoch, found } = segment;
+async function walkTail({ blobs }: Store, segment: SegmentId, found: Visit): Promise<void> {
+  const { volume, number, epoch } = segment;
   for (let index = 0; ; index++) {
     const id = tailBlobId(volume, number, epoch, index);
     found(id);

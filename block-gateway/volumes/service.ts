@@ -13,15 +13,16 @@
  */
 
 import type { SparseBytes } from '#common/system/sparse';
+import type { Durability, HeadState } from '../volume/head/head.ts';
 import type { Pin } from '../volume/points/pin-rows.ts';
 import type { VolumeQos } from '../volume/qos.ts';
 import type { ReadOnlyVolume } from '../volume/reading/read-only-volume.ts';
 import type { Volume } from '../volume/volume.ts';
 import type { BackupRecord, BackupRequest, RestoreRequest } from './backups/backup-types.ts';
+import type { IndexEntry, IndexPage } from './index-rows.ts';
 import type { StoredBytes } from './stored-bytes.ts';
 
 export type { VolumeQos };
-export type Durability = 'local' | 'replicated';
 
 /** The key in the key store that protects a volume's data. */
 export interface VolumeEncryption {
@@ -75,16 +76,9 @@ export interface CreateVolume {
   readonly replace?: Replacement;
 }
 
-/** `gone`: deleted, but retained for the segments that its clones share. */
-export type VolumeState = 'creating' | 'ready' | 'deleting' | 'gone';
-
-export interface VolumeInfo {
-  readonly id: string;
-  readonly name: string;
+export interface VolumeInfo extends IndexEntry {
   readonly project: string;
-  readonly sizeBytes: number;
-  readonly createdUs: number;
-  readonly state: VolumeState;
+  readonly state: HeadState;
   readonly sealed: boolean;
   /** New NBD connections are read-only. */
   readonly mirror?: boolean;
@@ -165,19 +159,6 @@ export interface OpenPoint {
   release(): Promise<void>;
 }
 
-export interface ListedVolume {
-  readonly id: string;
-  readonly name: string;
-  readonly sizeBytes: number;
-  readonly createdUs: number;
-}
-
-export interface VolumePage {
-  readonly entries: readonly ListedVolume[];
-  /** The marker for the next page; undefined on the last. */
-  readonly next: string | undefined;
-}
-
 export type ChangeVolume = Partial<
   Pick<CreateVolume, 'name' | 'project' | 'qos' | 'retentionS' | 'durability' | 'sealed'> &
     Pick<VolumeInfo, 'mirror'>
@@ -200,7 +181,7 @@ export interface VolumeService {
   list(
     project: string,
     page?: { readonly marker?: string; readonly limit?: number },
-  ): Promise<VolumePage>;
+  ): Promise<IndexPage>;
   /**
    * Fails with `volume-in-use` while it has clients, and with `snapshot-in-use` while it has
    * snapshots. Clones do not prevent it: shared data remains until the last one is deleted.

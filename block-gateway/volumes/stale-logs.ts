@@ -1,22 +1,17 @@
 /** Releases write-log files and shared memory from a crash that no recovery would use. */
 
-import type { Tables } from '#cluster';
-import { isFailure, type Logger } from '#common';
+import { isFailure } from '#common';
+import type { EngineContext } from '../volume/context.ts';
 import { volumeIdText } from '../volume/encoding.ts';
+import type { Run } from '../volume/head/head.ts';
 import { findHead } from '../volume/head/head-row.ts';
-import type { LogFile, LogFiles } from '../volume/log/log-files.ts';
-import type { SharedSegments } from '../volume/segments/shared-segments.ts';
-
-export interface StaleLogsOptions {
-  readonly tables: Tables;
-  readonly logFiles: LogFiles;
-  readonly sharedSegments: SharedSegments;
-  readonly log: Logger;
-}
+import type { LogFile } from '../volume/log/log-files.ts';
 
 /** Runs at startup. A volume whose head cannot be read keeps its files until the next start. */
-export async function releaseStaleLogs(options: StaleLogsOptions): Promise<void> {
-  const { tables, logFiles, sharedSegments, log } = options;
+export async function releaseStaleLogs(
+  context: Pick<EngineContext, 'tables' | 'logFiles' | 'sharedSegments' | 'log'>,
+): Promise<void> {
+  const { tables, logFiles, sharedSegments, log } = context;
   for (const volume of new Set([...logFiles.claimants(), ...sharedSegments.claimants()])) {
     try {
       const head = await findHead(tables, volumeIdText(Buffer.from(volume, 'hex')));
@@ -34,10 +29,6 @@ export async function releaseStaleLogs(options: StaleLogsOptions): Promise<void>
 }
 
 /** Whether the file belongs to the open run, which is all that recovery reads. */
-function mayFollow(
-  file: LogFile,
-  run: { readonly epoch: number; readonly first: number },
-): boolean {
-  const { label } = file;
+function mayFollow({ label }: LogFile, run: Run): boolean {
   return label !== undefined && label.epoch === run.epoch && label.number >= run.first;
 }

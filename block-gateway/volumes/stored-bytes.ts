@@ -1,10 +1,9 @@
 /** Data that is stored as a sequence of blobs, like a large object. */
-import type { SparseBytes } from '#common/system/sparse';
 
-export interface StoredBlob {
-  readonly id: string;
-  readonly length: number;
-}
+import type { SparseBytes } from '#common/system/sparse';
+import type { RawBlob } from '../volume/map/raw-checkpoint.ts';
+
+export type StoredBlob = RawBlob;
 
 export interface StoredBytes {
   readonly sizeBytes: number;

@@ -135,13 +135,7 @@ export class VolumeCreator {
   private async newHead(request: NewContent, sizeBytes: number): Promise<VolumeHead> {
     const { random } = this.options;
     const { keys } = this.parts.engine.context;
-    return await newHead({
-      request,
-      sizeBytes,
-      nowUs: this.attempts.nextUs(),
-      random,
-      keys,
-    });
+    return await newHead({ request, sizeBytes, nowUs: this.attempts.nextUs(), random, keys });
   }
 
   async restore(request: RestoreRequest & Pick<NewContent, 'contentOf'>): Promise<VolumeHead> {

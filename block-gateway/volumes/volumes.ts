@@ -1,4 +1,5 @@
 /** The volume service of one gateway. `service.ts` documents its methods. */
+
 import { Failure, type Metrics, type Net, type Random, randomUuid } from '#common';
 import { createEngine, type Engine, type EngineOptions } from '../volume/engine.ts';
 import { needsReplication } from '../volume/head/durability.ts';
@@ -20,7 +21,7 @@ import { DefaultDurability } from './holder/default-durability.ts';
 import { type ConnectionFilter, holderCalls } from './holder/holder-calls.ts';
 import type { HolderCall, NbdWriter, Router } from './holder/router.ts';
 import { type RouterParts, soleRouter } from './holder/sole-router.ts';
-import { idsByName, pageIndex, settleIndex } from './index-rows.ts';
+import { type IndexPage, idsByName, pageIndex, settleIndex } from './index-rows.ts';
 import {
   checkSnapshot,
   checkVolumeRequest,
@@ -41,7 +42,6 @@ import type {
   OpenVolume,
   SnapshotInfo,
   VolumeInfo,
-  VolumePage,
   VolumeService,
   VolumeUsage,
 } from './service.ts';
@@ -213,7 +213,7 @@ export class VolumesOfGateway implements Volumes {
   list(
     project: string,
     page: { readonly marker?: string; readonly limit?: number } = {},
-  ): Promise<VolumePage> {
+  ): Promise<IndexPage> {
     return pageIndex(this.options.tables, project, page.marker, page.limit);
   }
 

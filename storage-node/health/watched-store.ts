@@ -51,7 +51,6 @@ export function watchedStore(store: DeviceStore, parts: WatchedStoreParts): Devi
     listBlobs: (request) => guarded(() => store.listBlobs(request)),
     raiseFence: (fence) => guarded(() => store.raiseFence(fence)),
     survey: (request) => guarded(() => store.survey(request)),
-    listQuarantined: (limit) => guarded(() => store.listQuarantined(limit)),
     compactNow: () => guarded(() => store.compactNow()),
     status: () => status.get(),
     close: () => {

@@ -182,7 +182,7 @@ export class Log {
     return this.tail;
   }
 
-  /** Durably writes a group and returns its position. After a failure, see `isCut`. */
+  /** Durably writes a group and returns its position. After a failure, see `isTruncated`. */
   async append(group: GroupBuffer): Promise<LogPosition> {
     if (this.closed) throw refusalOf('closed');
     if (this.dirtyTail) await this.repairTail();

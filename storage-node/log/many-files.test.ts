@@ -194,7 +194,8 @@ describe('a scrub pass', () => {
     await first.close();
     const device = await world.open();
     await scrub(device, cursor);
-    expect(await device.listQuarantined(9)).toMatchObject([{ what: 'blob' }]);
+    const { quarantined } = await device.survey({ what: 'quarantined', limit: 9 });
+    expect(quarantined).toMatchObject([{ blob: expect.anything() }]);
     expect(logsIn(world.calls.read)).not.toContain(pathOf(19));
   });
 

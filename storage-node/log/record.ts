@@ -50,7 +50,6 @@ export interface RecordFields {
   readonly bodyCrc?: number;
 }
 
-/** A parsed record header. */
 export interface RecordHead extends Omit<RecordFields, 'meta' | 'body' | 'metaCrc' | 'bodyCrc'> {
   readonly group: number;
   readonly ordinal: number;
@@ -65,11 +64,7 @@ export function padded(length: number): number {
   return (length + recordAlignment - 1) & ~(recordAlignment - 1);
 }
 
-export function headBytesOf(fields: {
-  readonly table: string;
-  readonly partition: string;
-  readonly sort: string;
-}): number {
+export function headBytesOf(fields: Pick<RecordFields, 'table' | 'partition' | 'sort'>): number {
   const { table, partition, sort } = fields;
   return fixedBytes + table.length + Buffer.byteLength(partition) + Buffer.byteLength(sort);
 }

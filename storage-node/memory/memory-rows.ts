@@ -1,17 +1,17 @@
 /** In-memory rows: sorted keys and a map of registers for each partition key. */
 
-import type {
-  Aggregate,
-  PartitionName,
-  Row,
-  RowKey,
-  RowWrite,
-  ScannedVersion,
-  ScanPage,
-  ScanRequest,
-  Version,
+import {
+  type Aggregate,
+  type PartitionName,
+  type Row,
+  type RowKey,
+  type RowWrite,
+  type ScannedVersion,
+  type ScanPage,
+  type ScanRequest,
+  sameVersion,
+  type Version,
 } from '#wire';
-import { sameVersion } from '#wire';
 import { scanBytesMax } from '../checks.ts';
 import { aggregateOf, count, emptySums, type Sums } from '../digest.ts';
 import { MemoryFeed } from './memory-feed.ts';

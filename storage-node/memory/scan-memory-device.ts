@@ -1,4 +1,5 @@
 /** The in-memory device's answers to device scans. */
+
 import { compareUtf8 } from '#common';
 import {
   type DeviceScanReply,
@@ -8,12 +9,10 @@ import {
   type Quarantined,
   type ScannedVersion,
 } from '#wire';
-import { bucketOf, DigestTable, shareOf } from '../device-scan.ts';
+import { bucketOf, DigestTable, type RequestOf, shareOf } from '../device-scan.ts';
 import { decidePurge } from '../register.ts';
 import type { MemoryBlobs } from './memory-blobs.ts';
 import type { MemoryRows } from './memory-rows.ts';
-
-type RequestOf<What extends DeviceScanRequest['what']> = Extract<DeviceScanRequest, { what: What }>;
 
 export function scanMemoryDevice(
   rows: MemoryRows,

@@ -1,4 +1,5 @@
 /** Merges a device scan over all stores. Cursors into store 0 keep the single-store form. */
+
 import { assert, compareUtf8 } from '#common';
 import {
   type DeviceScanReply,
@@ -10,11 +11,9 @@ import {
   type PartitionName,
   type Quarantined,
 } from '#wire';
-import { checkDeviceScan } from '../device-scan.ts';
+import { checkDeviceScan, type RequestOf } from '../device-scan.ts';
 import { addLanes } from '../digest.ts';
 import { partitionPrefix } from '../index/keys.ts';
-
-type RequestOf<What extends DeviceScanRequest['what']> = Extract<DeviceScanRequest, { what: What }>;
 
 /** By ascending number. */
 type Stores = ReadonlyMap<number, DeviceService>;

@@ -11,7 +11,9 @@
  * since they may depend on it. If step 3 fails, the group is already in the log, so it is retried
  * before the next. While the index cannot write, groups are rejected before step 2.
  */
+
 import { assert, Failure, isFailure } from '#common';
+import { refusalOf } from '../failures.ts';
 import type { BufferedIndex } from '../index/buffered-index.ts';
 import { chainKey } from '../index/keys.ts';
 import { GroupBuffer, leadBytesMax } from '../log/group-buffer.ts';
@@ -111,12 +113,7 @@ export class Committer {
 
   /** Throws if the write queue is full or closed. Call before deciding a change. */
   checkSpace(): void {
-    if (this.closed)
-      throw new Failure(
-        'closed',
-        'device-closed',
-        'The device was closed. Retry after it has reopened',
-      );
+    if (this.closed) throw refusalOf('closed');
     if (this.waitingBytes > this.options.waitingBytesMax) {
       const facts = { waitingBytes: this.waitingBytes };
       const message = "The device's write queue is full. Retry later";

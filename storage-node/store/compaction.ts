@@ -10,6 +10,7 @@
  * A crash leaves the file, all the copies, or both, which are equivalent. Blob tombstones and purge
  * records are carried forward while an older file could hold what they deleted.
  */
+
 import { type Clock, isFailure, type Logger, type StepOutcome } from '#common';
 import type { IndexStore } from '../index/index-store.ts';
 import { type Log, type LogFile, logHeaderBytes } from '../log/log.ts';
@@ -19,12 +20,13 @@ import type { Blobs } from './blobs/blobs.ts';
 import type { Committer } from './committer.ts';
 import type { Fences } from './fences.ts';
 import type { Ledger } from './ledger.ts';
-import { partsOf } from './recovery.ts';
+import { partsOf, type WalkedRecord } from './recovery.ts';
 import { blobKeyOf, namedOf } from './replay.ts';
 import type { RowPurger } from './row-purger.ts';
 import type { Rows } from './rows/rows.ts';
 
-export interface CompactionOptions {
+/** The components that compaction and the scrub need to read and rewrite log records. */
+export interface LogRecordParts {
   readonly log: Log;
   readonly index: IndexStore;
   readonly ledger: Ledger;
@@ -32,10 +34,13 @@ export interface CompactionOptions {
   readonly rows: Rows;
   readonly blobs: Blobs;
   readonly fences: Fences;
-  readonly forgetting: RowPurger;
   readonly seed: number;
-  readonly clock: Clock;
   readonly logger: Logger;
+}
+
+export interface CompactionOptions extends LogRecordParts {
+  readonly forgetting: RowPurger;
+  readonly clock: Clock;
   readonly liveFractionMax: () => number;
   readonly tailDeadBytesMin: () => number;
 }
@@ -214,10 +219,7 @@ export class Compaction {
     }
   }
 
-  private copyIfLive(
-    walk: Walk,
-    record: Extract<LogItem, { kind: 'record' }>,
-  ): Promise<void> | undefined {
+  private copyIfLive(walk: Walk, record: WalkedRecord): Promise<void> | undefined {
     const { rows, blobs, fences, forgetting, committer } = this.options;
     const { head, offset } = record;
     const position = { file: walk.file.number, offset };

@@ -143,7 +143,9 @@ test('a flipped bit anywhere is never served, and is repaired by writing again',
     const device = await open(world, { rowCacheBytes: 0 });
     const corrupt = await inspect(device);
     expect((await device.status()).quarantined).toBe(corrupt);
-    expect((await device.listQuarantined(100)).length).toBe(corrupt);
+    expect((await device.survey({ what: 'quarantined', limit: 100 })).quarantined.length).toBe(
+      corrupt,
+    );
     await fill(device);
     expect(await inspect(device)).toBe(0);
     const { quarantined, healed = 0 } = await device.status();
@@ -492,7 +494,8 @@ test('the scrub finds damage in the log, and checks the index until it is known 
     return { bad, readsRows: scan.mock.calls.some(([range]) => range.from.startsWith('r')) };
   };
   expect(await pass()).toEqual({ bad: 2, readsRows: true });
-  expect(await device.listQuarantined(9)).toMatchObject([{ what: 'row' }]);
+  const { quarantined } = await device.survey({ what: 'quarantined', limit: 9 });
+  expect(quarantined).toMatchObject([{ row: expect.anything() }]);
   expect(await pass()).toEqual({ bad: 0, readsRows: true });
   expect(await pass()).toEqual({ bad: 0, readsRows: false });
   await device.acceptRow(writeOf(7));

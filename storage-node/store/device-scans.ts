@@ -10,7 +10,7 @@ import {
   type ScannedPartition,
   type ScannedVersion,
 } from '#wire';
-import { bucketOf, DigestTable, firstHashOf, shareOf } from '../device-scan.ts';
+import { bucketOf, DigestTable, firstHashOf, type RequestOf, shareOf } from '../device-scan.ts';
 import { aggregateOf } from '../digest.ts';
 import { decodeAggregate } from '../index/aggregate-entry.ts';
 import type { DeviceFeed } from '../index/change-feed.ts';
@@ -30,8 +30,6 @@ import type { RowPurger } from './row-purger.ts';
 import type { ListedRow, RowContents } from './rows/row-contents.ts';
 import { RowEntries, sumOfKey } from './rows/row-entry.ts';
 import type { Scrub } from './scrub.ts';
-
-type RequestOf<What extends DeviceScanRequest['what']> = Extract<DeviceScanRequest, { what: What }>;
 
 export interface DeviceScanParts {
   readonly index: IndexStore;

@@ -8,28 +8,28 @@ import {
   type StepOutcome,
   startWorker,
 } from '#common';
-import type {
-  AcceptOutcome,
-  Aggregate,
-  BlobInfo,
-  BlobKey,
-  BlobListRequest,
-  BlobWriteOptions,
-  BlobWriter,
-  DeviceScanReply,
-  DeviceScanRequest,
-  DeviceService,
-  DeviceStatus,
-  Fence,
-  PrepareOutcome,
-  Row,
-  RowKey,
-  RowWrite,
-  ScanPage,
-  ScanRequest,
-  Version,
+import {
+  type AcceptOutcome,
+  type Aggregate,
+  type BlobInfo,
+  type BlobKey,
+  type BlobListRequest,
+  type BlobWriteOptions,
+  type BlobWriter,
+  blobBytesMax,
+  type DeviceScanReply,
+  type DeviceScanRequest,
+  type DeviceService,
+  type DeviceStatus,
+  type Fence,
+  type PrepareOutcome,
+  type Row,
+  type RowKey,
+  type RowWrite,
+  type ScanPage,
+  type ScanRequest,
+  type Version,
 } from '#wire';
-import { blobBytesMax } from '#wire';
 import {
   checkBlobKey,
   checkBlobLength,
@@ -61,8 +61,6 @@ import { type Turns, turnsOf } from './turns.ts';
 /** An open store, which the caller must close. */
 export interface DeviceStore extends DeviceService {
   readonly identity: DeviceIdentity;
-  /** The index keys of the rows and blobs that failed their checksum and await repair. */
-  listQuarantined(limit: number): Promise<readonly { name: string; what: string }[]>;
   /** Compacts until no file qualifies, without the pacing of the background worker. */
   compactNow(): Promise<void>;
   close(): Promise<void>;
@@ -441,12 +439,6 @@ export class DiskDevice implements DeviceStore {
       signal: stop.signal,
       restRatio: () => this.upkeepRestRatio(),
     });
-  }
-
-  async listQuarantined(limit: number): Promise<readonly { name: string; what: string }[]> {
-    this.checkReadable();
-    const { entries } = await this.parts.index.scan({ from: 'q', until: 'r', limit });
-    return entries.map(([name, what]) => ({ name: name.slice(1), what }));
   }
 
   async compactNow(): Promise<void> {

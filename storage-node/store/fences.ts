@@ -133,15 +133,8 @@ export class Fences {
     const before = this.current(scope);
     // Invariant: a fence never decreases, or a fenced writer would be admitted again.
     assert(before === undefined || before.epoch <= epoch, 'a fence does not decrease');
-    const change = new FenceChange(
-      scope,
-      before,
-      { epoch, file: 0, offset: 0 },
-      {
-        pending: this.pending,
-        ledger: this.ledger,
-      },
-    );
+    const parts = { pending: this.pending, ledger: this.ledger };
+    const change = new FenceChange(scope, before, { epoch, file: 0, offset: 0 }, parts);
     this.pending.set(scope, change);
     this.epochs.delete(scope);
     // If the write fails, the cached value is only stricter than necessary.

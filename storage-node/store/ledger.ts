@@ -17,8 +17,12 @@ export interface Counters {
 /** The index key of the slot high-water mark: no blob refers to this slot or a higher one. */
 export const nextSlotKey = 's';
 
+export function emptyCounters(): Counters {
+  return { rows: 0, blobs: 0, blobFileBytes: 0, promises: 0, quarantined: 0 };
+}
+
 export class Ledger {
-  counters: Counters = { rows: 0, blobs: 0, blobFileBytes: 0, promises: 0, quarantined: 0 };
+  counters = emptyCounters();
   /** Quarantined records that were repaired since startup. */
   healed = 0;
   /** As of the last `write`. */

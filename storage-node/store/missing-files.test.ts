@@ -77,7 +77,8 @@ test.each([
 ])('a blob without its file is corrupt for %s, and can be stored again', async (_, read) => {
   const device = await withoutBlobFiles();
   await expect(read(device)).rejects.toMatchObject({ kind: 'corrupt', code: 'blob-corrupt' });
-  expect(await device.listQuarantined(10)).toEqual([{ name: `b00000005${key.id}`, what: 'blob' }]);
+  const { quarantined } = await device.survey({ what: 'quarantined', limit: 10 });
+  expect(quarantined).toEqual([{ blob: key }]);
   await device.putBlob(key, [content], {});
   await expectWhole(device);
 });

@@ -1,4 +1,5 @@
 /** Opens and validates the index. An invalid index is deleted, so that log replay rebuilds it. */
+
 import { isFailure, type Logger } from '#common';
 import { BufferedIndex } from '../index/buffered-index.ts';
 import type { IndexStorage, IndexStore } from '../index/index-store.ts';
@@ -12,7 +13,13 @@ import {
   miscountedFormat,
 } from '../index/keys.ts';
 import { pagesOf } from '../index/pages.ts';
-import { type ChainEntry, decodeChainEntry, encodeChainEntry, Ledger } from './ledger.ts';
+import {
+  type ChainEntry,
+  decodeChainEntry,
+  emptyCounters,
+  encodeChainEntry,
+  Ledger,
+} from './ledger.ts';
 
 export interface OpenedIndex {
   readonly index: BufferedIndex;
@@ -25,16 +32,7 @@ export interface OpenedIndex {
   readonly isMiscounted: boolean;
 }
 
-const noLink: ChainEntry = {
-  file: 0,
-  offset: 0,
-  group: 0,
-  rows: 0,
-  blobs: 0,
-  blobFileBytes: 0,
-  promises: 0,
-  quarantined: 0,
-};
+const noLink: ChainEntry = { file: 0, offset: 0, group: 0, ...emptyCounters() };
 
 export interface IndexOptions {
   readonly logger: Logger;

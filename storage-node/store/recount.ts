@@ -5,6 +5,7 @@
  * Everything is derived from the existing rows, blobs, fences and promises. Entries are corrected
  * in place, and totals with the next batch. An interrupted recount is repeated at the next start.
  */
+
 import { compareUtf8 } from '#common';
 import { compareVersions } from '#wire';
 import { count, emptySums, type Sums } from '../digest.ts';
@@ -16,7 +17,7 @@ import { fileBytesOf } from './blob-states.ts';
 import { decodeBlobState } from './blobs/blob-state.ts';
 import type { Effect } from './committer.ts';
 import { fenceRecord } from './fences.ts';
-import type { Counters, Ledger } from './ledger.ts';
+import { emptyCounters, type Ledger } from './ledger.ts';
 import { decodePromise } from './rows/registers.ts';
 import { decodeRowState, RowEntries, sumOfKey } from './rows/row-entry.ts';
 import { recordLength } from './rows/row-state.ts';
@@ -40,13 +41,7 @@ export async function recount(index: IndexStore, ledger: Ledger): Promise<Effect
 }
 
 class Recount {
-  readonly counters: Counters = {
-    rows: 0,
-    blobs: 0,
-    blobFileBytes: 0,
-    promises: 0,
-    quarantined: 0,
-  };
+  readonly counters = emptyCounters();
   /** Live bytes by log file, without tombstones, which have no index entry. */
   readonly live = new Map<number, number>();
   private readonly index: IndexStore;

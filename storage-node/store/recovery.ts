@@ -9,6 +9,7 @@
  * 4. A long replay makes checkpoints, so that a restart resumes it. A gap is recorded before the
  *    index passes it.
  */
+
 import type { Logger } from '#common';
 import { refusalOf } from '../failures.ts';
 import {
@@ -23,6 +24,7 @@ import { type LogItem, walkLog } from '../log/walk-log.ts';
 import { decodeDescriptor } from './blobs/blob-state.ts';
 import type { Replayed } from './committer.ts';
 import { effectsOf, type ReplayedRecord, type ReplayParts } from './replay.ts';
+import type { RowContent } from './rows/row-records.ts';
 
 /** The total is an estimate, since files are not opened in advance. */
 export interface ReplayProgress {
@@ -56,13 +58,10 @@ export interface Recovered {
   readonly records: number;
 }
 
-type WalkedRecord = Extract<LogItem, { kind: 'record' }>;
+export type WalkedRecord = Extract<LogItem, { kind: 'record' }>;
 
 /** A record's metadata and body. A part that fails its checksum is undefined. */
-export function partsOf(record: WalkedRecord): {
-  meta: Buffer | undefined;
-  body: Buffer | undefined;
-} {
+export function partsOf(record: WalkedRecord): RowContent {
   const { head, bytes } = record;
   const bodyAt = head.headBytes + head.metaLength;
   const meta = bytes.subarray(head.headBytes, bodyAt);

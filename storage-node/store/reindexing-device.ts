@@ -158,8 +158,6 @@ export class ReindexingDevice implements DeviceStore {
     this.forward((device) => device.raiseFence(fence));
   readonly survey: DeviceService['survey'] = (request) =>
     this.forward((device) => device.survey(request));
-  readonly listQuarantined: DeviceStore['listQuarantined'] = (limit) =>
-    this.forward((device) => device.listQuarantined(limit));
   readonly compactNow: DeviceStore['compactNow'] = () =>
     this.forward((device) => device.compactNow());
 

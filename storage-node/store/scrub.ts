@@ -10,41 +10,29 @@
  * others. The cursor is a log position or the last index key. Log files created during a pass are
  * left to the next.
  */
-import { alignedPool, directBlockBytes, giveBack, isFailure, type Logger } from '#common';
+
+import { alignedPool, directBlockBytes, giveBack, isFailure } from '#common';
 import { blobReadBytesMax, type DeviceScanReply, emptyDeviceScan } from '#wire';
 import { encodeBlobHeader } from '../blobs/blob-file.ts';
 import { isIntact } from '../blobs/is-intact.ts';
 import type { Slots } from '../blobs/slots.ts';
-import type { IndexStore } from '../index/index-store.ts';
 import { blobKeyOf, rowKeyOf } from '../index/keys.ts';
 import { wholeBlocks } from '../log/group-buffer.ts';
-import { type Log, type LogPosition, logHeaderBytes } from '../log/log.ts';
+import { type LogPosition, logHeaderBytes } from '../log/log.ts';
 import type { RecordHeads } from '../log/record-heads.ts';
 import { SuspectRegions } from '../log/suspect-regions.ts';
-import { type LogItem, walkLog } from '../log/walk-log.ts';
+import { walkLog } from '../log/walk-log.ts';
 import { type BlobState, decodeBlobState } from './blobs/blob-state.ts';
-import type { Blobs } from './blobs/blobs.ts';
-import type { Committer } from './committer.ts';
-import { type Fences, fenceRecord } from './fences.ts';
-import type { Ledger } from './ledger.ts';
-import { partsOf } from './recovery.ts';
+import type { LogRecordParts } from './compaction.ts';
+import { fenceRecord } from './fences.ts';
+import { partsOf, type WalkedRecord } from './recovery.ts';
 import { decodePromise } from './rows/registers.ts';
 import { decodeRowState } from './rows/row-entry.ts';
 import { recordLength } from './rows/row-state.ts';
-import type { Rows } from './rows/rows.ts';
 
-export interface ScrubParts {
-  readonly index: IndexStore;
-  readonly log: Log;
-  readonly ledger: Ledger;
-  readonly seed: number;
-  readonly rows: Rows;
-  readonly blobs: Blobs;
-  readonly fences: Fences;
-  readonly committer: Committer;
+export interface ScrubParts extends LogRecordParts {
   readonly heads: RecordHeads;
   readonly slots: Slots;
-  readonly logger: Logger;
   /** Without peers, unreadable data is not quarantined, since a later read may succeed. */
   readonly hasPeers: boolean;
   readonly onIndexDamage: () => void;
@@ -224,7 +212,7 @@ export class Scrub {
     }
     if (row.lost) return unread;
     const verify = () => this.parts.rows.verify(rowKeyOf(name), row);
-    const quarantine = () => this.parts.rows.quarantine(rowKeyOf(name), row);
+    const quarantine = () => this.parts.rows.records.quarantine(rowKeyOf(name), row);
     return this.ifSuspect(row, recordLength(row), verify, quarantine);
   }
 
@@ -280,7 +268,7 @@ function positionOf(cursor: string | undefined): LogPosition {
   return { file: Number(file), offset: Number(offset) };
 }
 
-function isGood(entry: Extract<LogItem, { kind: 'record' }>): boolean {
+function isGood(entry: WalkedRecord): boolean {
   const { meta, body } = partsOf(entry);
   return meta !== undefined && body !== undefined;
 }

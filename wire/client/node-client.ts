@@ -8,31 +8,19 @@
  * 3. Rows take the main connection, which costs less, unless they could queue behind blobs there:
  *    while a blob is in transit, and always to a distant node.
  */
-import {
-  type Address,
-  backoffMs,
-  type Clock,
-  Failure,
-  Gate,
-  type Logger,
-  messageOf,
-  type Random,
-  unlessLate,
-} from '#common';
+
+import { backoffMs, Failure, Gate, type Logger, messageOf, unlessLate } from '#common';
 import type { DeviceService } from '../device-service.ts';
 import { dialGrpc } from '../grpc/grpc-transport.ts';
-import type { WireSettings } from '../settings.ts';
-import { dialSocket } from '../socket/dial.ts';
-import { isProtocolRefused, type SharedSecret, type Tls } from '../tls.ts';
+import { dialSocket, type SocketTarget } from '../socket/dial.ts';
+import { isProtocolRefused, type SharedSecret } from '../tls.ts';
 import type { NodeTransport } from '../transport.ts';
 import { Exchange, type ExchangeParts } from './exchange.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { type Channel, RemoteDevice } from './remote-device.ts';
 import { UploadWindow } from './upload-window.ts';
 
-export interface NodeClientParts {
-  readonly address: Address;
-  readonly tls: Tls;
+export interface NodeClientParts extends SocketTarget {
   /** The node's Unix socket, if it may be on this machine. Every attempt tries it first. */
   readonly nearby?: LocalNodeSocket;
   /** Both ends must name the same cluster. */
@@ -42,9 +30,6 @@ export interface NodeClientParts {
   readonly ringEpoch?: number;
   /** The node's devices in the cluster map. If given, a node of too old a release is refused. */
   readonly expectedDevices?: readonly number[];
-  readonly settings: WireSettings;
-  readonly clock: Clock;
-  readonly random: Random;
   readonly log: Logger;
 }
 

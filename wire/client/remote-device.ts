@@ -1,7 +1,6 @@
 /** A `DeviceService` on another node. Each method sends a request frame and decodes the reply. */
 import type { Gate } from '#common';
-import type { Decoder } from '../codec/decoder.ts';
-import { badMessage } from '../codec/decoder.ts';
+import { badMessage, type Decoder } from '../codec/decoder.ts';
 import { readDeviceScanReply, writeDeviceScan } from '../codec/device-scan-messages.ts';
 import type { Encoder } from '../codec/encoder.ts';
 import { frameKind, writeEmpty } from '../codec/frames.ts';
@@ -21,26 +20,26 @@ import {
 import { payloadBytesMin } from '../codec/payload.ts';
 import { acceptOutcome, prepareOutcome, readRowReply } from '../codec/replies.ts';
 import type { DeviceScanReply, DeviceScanRequest } from '../device-scan.ts';
-import type {
-  AcceptOutcome,
-  Aggregate,
-  BlobInfo,
-  BlobKey,
-  BlobListRequest,
-  BlobWriteOptions,
-  BlobWriter,
-  DeviceService,
-  DeviceStatus,
-  Fence,
-  NodeContact,
-  PrepareOutcome,
-  Row,
-  RowKey,
-  RowWrite,
-  ScanPage,
-  ScanRequest,
+import {
+  type AcceptOutcome,
+  type Aggregate,
+  type BlobInfo,
+  type BlobKey,
+  type BlobListRequest,
+  type BlobWriteOptions,
+  type BlobWriter,
+  type DeviceService,
+  type DeviceStatus,
+  type Fence,
+  type NodeContact,
+  type PrepareOutcome,
+  type Row,
+  type RowKey,
+  type RowWrite,
+  type ScanPage,
+  type ScanRequest,
+  scanRowsMax,
 } from '../device-service.ts';
-import { scanRowsMax } from '../device-service.ts';
 import { lentBytesMin, lentView } from '../lent-view.ts';
 import type { WireSettings } from '../settings.ts';
 import type { Version } from '../versions.ts';

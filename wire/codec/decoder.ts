@@ -2,9 +2,9 @@
 import { isUtf8 } from 'node:buffer';
 import { Failure } from '#common';
 
-const varintType = 0;
+export const varintType = 0;
 const fixed64Type = 1;
-const lengthType = 2;
+export const lengthType = 2;
 const fixed32Type = 5;
 
 export function badMessage(why: string): Failure {

@@ -1,20 +1,21 @@
 /** The codec of rows, blobs and device status. Field numbers are those of `proto/device.proto`. */
 import { Failure } from '#common';
-import type {
-  Aggregate,
-  BlobInfo,
-  BlobKey,
-  BlobWriteOptions,
-  DeviceState,
-  DeviceStatus,
-  Fence,
-  Row,
-  RowKey,
-  RowWrite,
-  ScanPage,
-  ScanRequest,
+import {
+  type Aggregate,
+  type BlobInfo,
+  type BlobKey,
+  type BlobWriteOptions,
+  blobIdPattern,
+  type DeviceState,
+  type DeviceStatus,
+  type Fence,
+  type Row,
+  type RowKey,
+  type RowWrite,
+  type ScanPage,
+  type ScanRequest,
+  scanRowsMax,
 } from '../device-service.ts';
-import { blobIdPattern, scanRowsMax } from '../device-service.ts';
 import { inEpoch, noVersion, type Version } from '../versions.ts';
 import { badMessage, type Decoder } from './decoder.ts';
 import { readDisk, writeDisk } from './disk-messages.ts';

@@ -2,6 +2,7 @@
  * Locates the payload in a single-request message, so that it can be received into aligned memory.
  * It validates nothing: an unrecognized message is received whole and left to the decoder.
  */
+import { lengthType, varintType } from './decoder.ts';
 import { outsideBytesMin } from './encoder.ts';
 import { frameKind } from './frames.ts';
 
@@ -13,9 +14,6 @@ const payloadFields: Readonly<Record<number, number>> = {
   [frameKind.putBlob]: 2,
   [frameKind.appendBlob]: 2,
 };
-
-const varintType = 0;
-const lengthType = 2;
 
 interface Field {
   readonly number: number;

@@ -1,25 +1,20 @@
 /** Serves devices to other nodes, with one session per framed connection or gRPC stream. */
-import { type Address, type Clock, type Logger, pollUntil, type Random } from '#common';
+
+import { type Address, type Clock, pollUntil } from '#common';
 import type { DeviceService } from '../device-service.ts';
-import type { WireSettings } from '../settings.ts';
-import { type Listener, listenSockets } from '../socket/listen.ts';
-import { type Tls, tlsMaterial } from '../tls.ts';
+import { type Listener, type ListenParts, listenSockets } from '../socket/listen.ts';
+import { tlsMaterial } from '../tls.ts';
 import type { NodeTransport } from '../transport.ts';
 import { type RingEpochs, Session } from './session.ts';
 
-export interface ServeParts {
+export interface ServeParts extends Omit<ListenParts, 'serve'> {
   /** By device ID. */
   readonly devices: ReadonlyMap<number, DeviceService>;
   /** Port 0 selects a free port. */
   readonly address: Address;
-  readonly tls: Tls;
   readonly cluster: string;
   /** By default every client's ring is accepted. */
   readonly ringEpochs?: RingEpochs;
-  readonly settings: WireSettings;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
 }
 
 export interface DeviceServer {

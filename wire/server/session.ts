@@ -185,12 +185,8 @@ export class Session {
     this.outbox.send(0, 0, (to) => writeWelcome(to, welcome));
   }
 
-  private deviceOf(frame: Frame): DeviceService | undefined {
-    return this.parts.devices.get(frame.device);
-  }
-
   private answer(frame: Frame): Promise<Reply> {
-    return answer({ frame, device: this.deviceOf(frame), writers: this.writers });
+    return answer({ frame, device: this.parts.devices.get(frame.device), writers: this.writers });
   }
 
   private start(frame: Frame, work: Promise<Reply>): void {

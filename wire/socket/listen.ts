@@ -1,29 +1,23 @@
 /** A node's listener. Over TLS one port serves both transports, selected by ALPN. */
+
 import * as nodeNet from 'node:net';
 import * as nodeTls from 'node:tls';
 import {
   type Address,
-  type Clock,
   type Logger,
   listenPrivately,
-  type Random,
   readInto,
   receiveInto,
   renderAddress,
   systemNet,
 } from '#common';
 import { createGrpcServer, type GrpcServer } from '../grpc/grpc-server.ts';
-import type { WireSettings } from '../settings.ts';
-import { alpnFramed, alpnGrpc, grpcMaterial, secretOf, type Tls, tlsMaterial } from '../tls.ts';
+import { alpnFramed, alpnGrpc, grpcMaterial, secretOf, tlsMaterial } from '../tls.ts';
 import type { NodeTransport } from '../transport.ts';
+import type { SocketTarget } from './dial.ts';
 import { SocketTransport } from './socket-transport.ts';
 
-export interface ListenParts {
-  readonly address: Address;
-  readonly tls: Tls;
-  readonly settings: WireSettings;
-  readonly clock: Clock;
-  readonly random: Random;
+export interface ListenParts extends SocketTarget {
   readonly log: Logger;
   readonly serve: (link: NodeTransport) => void;
 }

@@ -12,7 +12,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import { Failure } from '#common';
 
 export const magic = Buffer.from('PILWIRE\x01', 'latin1');
-const nonceBytes = 32;
+export const nonceBytes = 32;
 const proofBytes = 32;
 const helloBytes = magic.length + nonceBytes;
 

@@ -3,6 +3,7 @@
  * message is sent as a keepalive after `keepaliveMs`, and twice that much silence closes the
  * connection.
  */
+
 import type { Socket } from 'node:net';
 import { type Clock, Failure, LentBuffers, type Random, type Timer } from '#common';
 import { Encoder } from '../codec/encoder.ts';
@@ -12,7 +13,7 @@ import { blobReadBytesMax } from '../device-service.ts';
 import type { WireSettings } from '../settings.ts';
 import type { NodeTransport, NodeTransportEvents, WriteCallback } from '../transport.ts';
 import { lengthBytes, MessageReader } from './message-reader.ts';
-import { Proof } from './proof.ts';
+import { nonceBytes, Proof } from './proof.ts';
 
 export interface SocketTransportParts {
   readonly side: 'client' | 'server';
@@ -28,7 +29,6 @@ interface Waiting {
   readonly sent: WriteCallback;
 }
 
-const nonceBytes = 32;
 const silenceMax = 2;
 /** Node encrypts a TLS backlog into a buffer that never shrinks, so the rest queues here. */
 const tlsBacklogBytesMax = 512 * 1024;

@@ -29,7 +29,7 @@ import {
   readOnlyVolume,
 } from '../head/head-row.ts';
 import { raiseEpoch } from '../head/raise-epoch.ts';
-import { dropState, ManifestLoader, sequence } from '../map/manifest-loader.ts';
+import { dropState, headersAtOnce, ManifestLoader, sequence } from '../map/manifest-loader.ts';
 import type { RecoveredSegment } from '../pending-segment.ts';
 import { listPins } from '../points/pin-rows.ts';
 import { headNeeds, PinSet, sameCheckpoint } from '../points/pin-set.ts';
@@ -87,7 +87,6 @@ const noExtent: SegmentExtent = { entries: 0, dataBytes: 0 };
 
 /** Bounds how far beyond the first missing segment uploads may have been in flight. */
 export const strayWindow = uploadWindow * 2;
-const headersAtOnce = 8;
 
 /** Called with the head inside the compare-and-set. Throws to prevent the open. */
 export type OpenGuard = (head: VolumeHead) => void;

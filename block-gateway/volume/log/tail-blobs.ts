@@ -1,15 +1,15 @@
 /** Reads the legacy replicated write log, in which each batch is a blob of its own. */
+
 import type { Blobs } from '#cluster';
 import { isFailure } from '#common';
 import type { Fence } from '#wire';
 import { entriesMax } from '../map/entries.ts';
 import { tailBlobId } from '../segments/blob-names.ts';
-import type { SegmentId } from '../segments/segment-source.ts';
+import { blobReadMax, type SegmentId } from '../segments/segment-source.ts';
 import { segmentBytesMax } from '../units.ts';
 import { batchBytes } from './log-format.ts';
 
 const batchesMax = 65_536;
-const blobReadMax = 1024 * 1024;
 const batchBytesMax = batchBytes(entriesMax, segmentBytesMax);
 
 /** All batches of a segment, concatenated as in a log file. */

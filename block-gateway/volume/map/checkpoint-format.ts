@@ -10,7 +10,7 @@ import {
   writeU64,
 } from '../encoding.ts';
 import type { SegmentCipher } from '../segment-cipher.ts';
-import type { SegmentName, SegmentTable } from '../segments/segments.ts';
+import type { Segment, SegmentName, SegmentTable } from '../segments/segments.ts';
 import { sectorBytes } from '../units.ts';
 import type { ExtentMap, MapSnapshot } from './extent-map.ts';
 import { regionSectors } from './extent-region.ts';
@@ -34,13 +34,10 @@ const extentSection = 2;
 const partBytes = 8 * 1024 * 1024;
 export const checkpointPartBytesMax = 2 * partBytes;
 
-export interface SegmentRow extends Omit<SegmentName, 'cipher'> {
-  readonly slot: number;
-  readonly death: number;
-  readonly headerBytes: number;
-  readonly dataBytes: number;
-  /** Its cache blocks may be compressed, so their stored lengths vary. */
-  readonly packed?: boolean;
+export interface SegmentRow
+  extends Omit<SegmentName, 'cipher'>,
+    Pick<Segment, 'slot' | 'death' | 'headerBytes' | 'dataBytes'> {
+  readonly packed?: Segment['packed'];
 }
 
 export interface CheckpointIdentity {

@@ -8,6 +8,7 @@
  * The parts may use the devices' reserve, since they replace the previous checkpoint. After a crash
  * the next open finds leftover blobs by their derived IDs, or in the head's `retired`.
  */
+
 import { assert, Failure, isFailure, reportFailure, reportSuccess } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
 import type { CheckpointRef, VolumeHead } from '../head/head.ts';
@@ -16,17 +17,14 @@ import { rebase, runsFrom } from '../points/history.ts';
 import { headNeeds, type PinSet, sameCheckpoint } from '../points/pin-set.ts';
 import type { VolumeState } from '../reading/reader.ts';
 import { checkpointBlobId } from '../segments/blob-names.ts';
-import type { SegmentListener, SegmentQueue } from '../segments/segment-queue.ts';
+import type { SegmentListener } from '../segments/segment-queue.ts';
+import type { UploaderOptions } from '../segments/uploader.ts';
 import { type CheckpointContent, encodeCheckpoint, type SegmentRow } from './checkpoint-format.ts';
 
-export interface CheckpointerOptions {
-  readonly context: EngineContext;
+export interface CheckpointerOptions extends UploaderOptions {
   readonly state: VolumeState;
-  readonly volumeId: string;
-  readonly epoch: number;
   readonly keeper: HeadWriter;
   readonly pins: PinSet;
-  readonly queue: SegmentQueue;
   /** Adds this epoch's run to a head that recovery could not update yet (`backlog.ts`). */
   readonly withNewRun: (head: VolumeHead) => VolumeHead;
 }

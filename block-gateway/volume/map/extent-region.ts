@@ -3,7 +3,7 @@ import { assert } from '#common';
 import { Leaf, leafExtentsMax, leavesOf } from './leaf.ts';
 
 export const regionSectors = 2 ** 31;
-const extentSectorsMax = 65_536;
+export const extentSectorsMax = 65_536;
 
 /** The result of a lookup. Callers reuse one object, to avoid an allocation per request. */
 export interface ExtentLookup {

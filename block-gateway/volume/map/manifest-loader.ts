@@ -14,7 +14,7 @@ import { checkpointPartBytesMax, decodeCheckpointPart } from './checkpoint-forma
 import { holdsData, zeroEntry } from './entries.ts';
 import { ExtentMap } from './extent-map.ts';
 
-const headersAtOnce = 8;
+export const headersAtOnce = 8;
 /** Each checkpoint part has about 8 MiB. */
 const partsAtOnce = 4;
 

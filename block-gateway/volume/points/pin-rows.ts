@@ -80,7 +80,6 @@ export async function findPin(
   return row === undefined ? undefined : decodePin(row.meta);
 }
 
-/** Whether two pins refer to the same content. */
 export function isSamePoint(a: Pin, b: Pin): boolean {
   const pointOf = ({ sizeBytes, border, checkpoint, tail }: Pin) =>
     JSON.parse(JSON.stringify({ sizeBytes, border, checkpoint, tail })) as unknown;

@@ -8,14 +8,14 @@
  *      then find the row.
  *   5. Confirm the row. The pin can now be used.
  */
+
 import { assert, Failure, isFailure } from '#common';
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
-import type { Manifest } from '../head/head.ts';
+import type { Manifest, VolumeHead } from '../head/head.ts';
 import type { HeadWriter } from '../head/head-writer.ts';
 import type { Lease } from '../head/lease.ts';
-import type { Checkpointer } from '../map/checkpointer.ts';
-import { deleteCheckpoint } from '../map/checkpointer.ts';
+import { type Checkpointer, deleteCheckpoint } from '../map/checkpointer.ts';
 import { ManifestLoader } from '../map/manifest-loader.ts';
 import type { SegmentQueue } from '../segments/segment-queue.ts';
 import type { BarrierParticipant } from './group-barrier.ts';
@@ -195,9 +195,7 @@ export class Pinning {
           'conflict',
           'volume-not-ready',
           'The volume is being deleted. Use another volume as the source',
-          {
-            facts: { volumeId: head.id },
-          },
+          { facts: { volumeId: head.id } },
         );
       }
       const last = head.tail.at(-1);
@@ -241,7 +239,7 @@ export class Pinning {
 /** Deletes a pin's checkpoint when neither the head nor another pin needs it. */
 export async function releaseCheckpoint(
   context: EngineContext,
-  head: Parameters<typeof headNeeds>[0],
+  head: VolumeHead,
   others: PinSet,
   pin: Pin,
 ): Promise<void> {

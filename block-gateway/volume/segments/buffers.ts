@@ -7,7 +7,6 @@ export interface BufferOwner {
   yieldBuffer(): void;
 }
 
-/** The allocator of segment buffers. */
 export interface SegmentMemory {
   /** Undefined if memory is exhausted. With `must`, it always succeeds. */
   make(must: boolean): Buffer | undefined;
@@ -42,7 +41,6 @@ export class BufferPool {
   private readonly keptMax: number;
   private trimming: Timer | undefined;
   private takenMs = 0;
-  /** The number of allocated buffers. */
   allocated = 0;
   private free: Buffer[] = [];
   private readonly reusable = new Set<Segment>();

@@ -13,7 +13,7 @@ import {
   segmentHeaderLength,
 } from './segment-format.ts';
 
-const blobReadMax = 1024 * 1024;
+export const blobReadMax = 1024 * 1024;
 
 export interface SegmentId {
   readonly volume: string;

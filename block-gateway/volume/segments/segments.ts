@@ -3,7 +3,6 @@ import { assert } from '#common';
 import type { SegmentCipher } from '../segment-cipher.ts';
 import { sectorBytes } from '../units.ts';
 
-/** A segment's identity. */
 export interface SegmentName {
   readonly number: number;
   readonly epoch: number;
@@ -145,7 +144,6 @@ export class SegmentTable {
     this.cacheIds.release(cacheName(segment), dropped);
   }
 
-  /** Releases all cache IDs. */
   clear(dropped: (cacheId: number) => void): void {
     for (const segment of this.all()) this.cacheIds.release(cacheName(segment), dropped);
     this.slots.length = 0;

@@ -42,7 +42,6 @@ export class SharedSegments implements SegmentMemory {
   private readonly own = new Set<string>();
   /** Records that earlier processes left. */
   private readonly left = new Map<string, LogLabel>();
-  /** The names of the marker files. */
   private readonly markers = new Set<string>();
   private nextName = 1;
   private isShort = false;

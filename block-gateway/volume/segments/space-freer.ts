@@ -5,13 +5,11 @@
  *   2. Otherwise checkpoint into the devices' reserve, if that frees as much as it stores.
  *   3. Rewrite a batch of sparse segments and repeat step 2, until no batch is worthwhile.
  */
+
 import { isFailure, type Timer } from '#common';
-import { type EngineContext, uploadWindow } from '../context.ts';
-import type { Checkpointer } from '../map/checkpointer.ts';
-import type { PinSet } from '../points/pin-set.ts';
-import type { VolumeState } from '../reading/reader.ts';
+import { uploadWindow } from '../context.ts';
 import type { Writer } from '../writer.ts';
-import type { SegmentMover } from './segment-mover.ts';
+import type { ReclaimerOptions } from './reclaimer.ts';
 import { type SegmentListener, type SegmentQueue, spareSegmentsMax } from './segment-queue.ts';
 import {
   balanceOf,
@@ -24,16 +22,11 @@ import {
 } from './space-plan.ts';
 import { isDeviceFull } from './store-space.ts';
 
-export interface SpaceFreerOptions {
-  readonly context: EngineContext;
+export interface SpaceFreerOptions extends ReclaimerOptions {
   readonly volumeId: string;
   readonly epoch: number;
-  readonly state: VolumeState;
-  readonly pins: PinSet;
   readonly queue: SegmentQueue;
-  readonly checkpointer: Checkpointer;
   readonly writer: Writer;
-  readonly mover: SegmentMover;
 }
 
 /** A checkpoint is worth its cost when it frees this many times its size. */

@@ -131,7 +131,6 @@ export function encodeBackupRecord(record: BackupRecord): Buffer {
   return Buffer.from(`${JSON.stringify(text)}\n`);
 }
 
-/** Decodes an exported record. */
 export function decodeBackupRecord(source: Buffer): BackupRecord {
   const fields = new Fields(parseObject(source.toString('utf8')));
   if (fields.text('format') !== 'pileus-volume-backup-record' || fields.whole('version') !== 1)

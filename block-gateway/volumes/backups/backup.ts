@@ -1,4 +1,5 @@
 /** Writes a snapshot's changes as objects of up to 8 MiB, and then the manifest. */
+
 import { Failure } from '#common';
 import { Ciphers } from '../../volume/ciphers.ts';
 import type { EngineContext } from '../../volume/context.ts';
@@ -6,7 +7,7 @@ import type { VolumeHead } from '../../volume/head/head.ts';
 import { dataEntry, EntryList, entriesMax, zeroEntry } from '../../volume/map/entries.ts';
 import type { Pin } from '../../volume/points/pin-rows.ts';
 import type { ReadOnlyVolume } from '../../volume/reading/read-only-volume.ts';
-import { sectorBytes } from '../../volume/units.ts';
+import { bytesOf, sectorBytes } from '../../volume/units.ts';
 import { volumeIdOf } from '../contents/content-row.ts';
 import type { OpenPoint } from '../service.ts';
 import {
@@ -213,7 +214,7 @@ class Shipment {
     const chunks = encodeBackupObject(object, ciphers.of(head.id));
     await request.store.put(objectName(request.prefix, number), chunks);
     this.changedBytes += this.used;
-    this.shippedBytes += chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    this.shippedBytes += bytesOf(chunks);
     this.entries = new EntryList();
     // The backup store may still reference the buffer.
     this.data = undefined;

@@ -1,4 +1,5 @@
 /** The operations that run at a volume's holder. They take plain data and are idempotent. */
+
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from '../../volume/context.ts';
 import type { VolumeHead } from '../../volume/head/head.ts';
@@ -6,6 +7,7 @@ import type { Pin } from '../../volume/points/pin-rows.ts';
 import type { PinRequest } from '../../volume/points/pinning.ts';
 import type { VolumeStats } from '../../volume/volume-stats.ts';
 import type { ContentHeads } from '../contents/content-heads.ts';
+import { volumeIdOf } from '../contents/content-row.ts';
 import { newKey } from '../new-key.ts';
 import { changedHead } from '../new-volume.ts';
 import { checkNotOpenElsewhere } from '../open-elsewhere.ts';
@@ -86,10 +88,6 @@ function extended(head: VolumeHead, sizeBytes: number): VolumeHead {
   if (sizeBytes >= head.sizeBytes) return { ...head, sizeBytes };
   const message = 'A volume cannot shrink. Request at least its current size';
   throw new Failure('invalid', 'shrink', message, {
-    facts: {
-      volumeId: head.contentOf ?? head.id,
-      sizeBytes: head.sizeBytes,
-      wantedBytes: sizeBytes,
-    },
+    facts: { volumeId: volumeIdOf(head), sizeBytes: head.sizeBytes, wantedBytes: sizeBytes },
   });
 }

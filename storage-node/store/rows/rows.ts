@@ -243,10 +243,6 @@ export class Rows {
       : rowOf(key.sort, row, row.meta);
   }
 
-  quarantine(key: RowKey, row: RowState): Promise<void> {
-    return this.records.quarantine(key, row);
-  }
-
   /** Verifies the row's log record, and quarantines or rewrites it. False if it was corrupt. */
   async verify(key: RowKey, row: RowState): Promise<boolean> {
     const at = named(key);
