@@ -3,7 +3,7 @@
  * (sort, version). The digest is two sums of hashes modulo 2^32, so a row can be added and
  * subtracted. Changing the hash (docs/formats/device-index.md) would make all replicas differ.
  */
-import type { Aggregate, Version } from '#wire';
+import type { Aggregate, Row, Version } from '#wire';
 import { finishMix, mix, murmur1, murmur2 } from './mixing.ts';
 
 export interface Sums {
@@ -17,11 +17,7 @@ export function emptySums(): Sums {
   return { rows: 0, bytes: 0, low: 0, high: 0 };
 }
 
-export interface CountedRow {
-  readonly deleted: boolean;
-  readonly bytes: number;
-  readonly version: Version;
-}
+type CountedRow = Pick<Row, 'deleted' | 'bytes' | 'version'>;
 
 export function count(sums: Sums, sort: string, row: CountedRow, sign: 1 | -1): void {
   if (!row.deleted) {

@@ -36,7 +36,6 @@ export class HandshakeInput {
     });
   }
 
-  /** Removes and returns the unread input. */
   rest(): Buffer {
     const rest = Buffer.concat(this.pieces);
     this.pieces = [];

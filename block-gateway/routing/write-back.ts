@@ -11,7 +11,6 @@ import type { NbdWriter } from '../volumes/holder/router.ts';
 
 export class WriteBack {
   readonly writers = new Set<NbdWriter>();
-  /** The writer that has write-back. */
   guest: NbdWriter | undefined;
   private readonly volume: Volume;
   private readonly updates = new Gate({ name: 'write-back', inFlightMax: 1, waitingMax: 4096 });

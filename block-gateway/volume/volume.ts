@@ -39,8 +39,8 @@ export class Volume {
   /** The pins that were ending, or drafts, when it was opened. */
   readonly leftPins: readonly Pin[];
   readonly epoch: number;
-  private readonly keeper: HeadWriter;
-  private readonly terms: LiveSettings;
+  private readonly headWriter: HeadWriter;
+  private readonly liveSettings: LiveSettings;
   private readonly pinning: Pinning;
   private readonly context: EngineContext;
   private readonly state: VolumeState;
@@ -77,7 +77,7 @@ export class Volume {
     const { head, epoch, state, next, pins, ciphers, unfinished } = opened;
     this.id = head.id;
     this.leftPins = pins.where(({ state, isDraft }) => state === 'ending' || isDraft === true);
-    this.keeper = new HeadWriter(context.tables, pins, head);
+    this.headWriter = new HeadWriter(context.tables, pins, head);
     this.epoch = epoch;
     this.context = context;
     this.state = state;
@@ -101,7 +101,8 @@ export class Volume {
     });
     context.sharedSegments.opened(this.id, epoch);
     const cipher = ciphers.of(this.id);
-    const shared = { context, state, volumeId: this.id, epoch, cipher, pins, keeper: this.keeper };
+    const { headWriter } = this;
+    const shared = { context, state, volumeId: this.id, epoch, cipher, pins, headWriter };
     const queue = new SegmentQueue({
       ...shared,
       first: next,
@@ -137,9 +138,10 @@ export class Volume {
     const { writer } = this;
     this.freer = new SpaceFreer({ ...shared, queue, checkpointer, writer, mover: this.movers[1] });
     this.backlog = new Backlog({ ...shared, queue, unfinished });
-    const { keeper, backlog } = this;
+    const { backlog } = this;
     const check = () => this.check(0, 0);
-    this.terms = new LiveSettings({ clock: context.clock, keeper, queue, backlog, check });
+    const { clock } = context;
+    this.liveSettings = new LiveSettings({ clock, headWriter, queue, backlog, check });
     this.worker = this.startReclaim();
     this.freer.wake(this.backlog.isPending ? 0 : undefined);
   }
@@ -172,12 +174,12 @@ export class Volume {
   }
 
   get sizeBytes(): number {
-    return this.keeper.now.sizeBytes;
+    return this.headWriter.now.sizeBytes;
   }
 
   /** The head row as this gateway last wrote it. */
   get head(): VolumeHead {
-    return this.keeper.now;
+    return this.headWriter.now;
   }
 
   /** False if the read would have to wait. The content of `target` is then undefined. */
@@ -358,7 +360,7 @@ export class Volume {
 
   /** Updates the head row. Size, QoS, retention and `durability` take effect immediately. */
   change(change: (head: VolumeHead) => VolumeHead, durability?: Durability): Promise<VolumeHead> {
-    return this.terms.change(change, durability);
+    return this.liveSettings.change(change, durability);
   }
 
   /** Aborted when the volume is closed or lost, before any request fails for that reason. */
@@ -371,7 +373,7 @@ export class Volume {
   }
 
   get limits(): QosLimits {
-    return this.terms.limits;
+    return this.liveSettings.limits;
   }
 
   /** The ranges that may differ from `point`. */
@@ -466,12 +468,11 @@ export class Volume {
     timedOut.throwIfAborted();
     await this.checkpointer.finish();
     timedOut.throwIfAborted();
-    await this.keeper.change(closedHead);
+    await this.headWriter.change(closedHead);
     timedOut.throwIfAborted();
     await this.context.openMarkers.remove(this.id);
   }
 
-  /** Releases the resources that are shared with other volumes. */
   private releaseShared(): void {
     const { buffers, cache, sharedSegments } = this.context;
     sharedSegments.closed(this.id, this.epoch);

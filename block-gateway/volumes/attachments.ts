@@ -124,7 +124,6 @@ export class Attachments {
     );
   }
 
-  /** Revokes the attachment's credentials. */
   async revoke(volume: string, id: string): Promise<void> {
     await this.options.tables.delete(refOf(volume, id));
   }

@@ -10,12 +10,7 @@ const indexTable = 'volume-index';
 const pageRows = 1000;
 const triesMax = 100;
 
-export interface IndexEntry {
-  readonly id: string;
-  readonly name: string;
-  readonly sizeBytes: number;
-  readonly createdUs: number;
-}
+export type IndexEntry = Pick<VolumeHead, 'id' | 'name' | 'sizeBytes' | 'createdUs'>;
 
 function indexRef(project: string, id: string): RowRef {
   return { table: indexTable, partition: project, sort: id };

@@ -69,7 +69,6 @@ export class OpenVolumes {
     });
   }
 
-  /** Opens the volume for a client. */
   async open(id: string): Promise<OpenVolume> {
     const held = await this.take(id);
     held.clients++;

@@ -95,7 +95,6 @@ async function walkHead(store: Store, head: VolumeHead, found: Visit): Promise<v
 
 interface Walk {
   readonly volume: string;
-  /** The volume's current epoch. */
   readonly epoch: number;
   readonly manifest: Manifest;
   readonly found: Visit;

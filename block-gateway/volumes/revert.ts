@@ -15,7 +15,6 @@ export interface Revert {
   readonly pin: Pin;
   /** The head when the request began. */
   readonly before: VolumeHead;
-  /** The head after the volume was closed. */
   readonly closed: VolumeHead;
   readonly nowUs: number;
 }

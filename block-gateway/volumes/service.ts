@@ -102,13 +102,7 @@ export interface VolumeInfo extends IndexEntry {
   readonly parent?: { readonly volume: string; readonly snapshot: string };
 }
 
-export interface SnapshotInfo {
-  readonly id: string;
-  readonly volume: string;
-  readonly name: string;
-  readonly sizeBytes: number;
-  readonly createdUs: number;
-}
+export type SnapshotInfo = Pick<Pin, 'id' | 'volume' | 'name' | 'sizeBytes' | 'createdUs'>;
 
 export interface VolumeUsage {
   readonly sizeBytes: number;

@@ -11,11 +11,11 @@
  * Only the tail stays open. Sealed files are opened on demand.
  */
 
-import { assert, crc32c, type Disk, type DiskFile, Failure } from '#common';
+import { assert, crc32c, type DiskFile, Failure } from '#common';
 import { refusalOf } from '../failures.ts';
 import { FileTable } from './file-table.ts';
 import { type GroupBuffer, wholeBlocks } from './group-buffer.ts';
-import { type LogFile, OpenLogFiles } from './open-log-files.ts';
+import { type LogFile, OpenLogFiles, type OpenLogFilesOptions } from './open-log-files.ts';
 import { TailWriter } from './tail-writer.ts';
 
 export type { LogFile };
@@ -35,15 +35,12 @@ interface Tail {
   size: number;
 }
 
-export interface LogOptions {
-  readonly disk: Disk;
-  readonly folder: string;
+export interface LogOptions extends OpenLogFilesOptions {
   /** 32 hexadecimal digits. */
   readonly deviceId: string;
   readonly fileBytes: number;
   readonly aheadBytes: number;
   readonly isDirect: boolean;
-  readonly openMax: () => number;
 }
 
 export interface LogPosition {

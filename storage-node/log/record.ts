@@ -50,14 +50,12 @@ export interface RecordFields {
   readonly bodyCrc?: number;
 }
 
-export interface RecordHead extends Omit<RecordFields, 'meta' | 'body' | 'metaCrc' | 'bodyCrc'> {
+export interface RecordHead
+  extends Omit<RecordFields, 'meta' | 'body' | 'metaCrc' | 'bodyCrc'>,
+    Encoded {
   readonly group: number;
   readonly ordinal: number;
-  readonly headBytes: number;
   readonly metaLength: number;
-  readonly metaCrc: number;
-  readonly bodyCrc: number;
-  readonly length: number;
 }
 
 export function padded(length: number): number {

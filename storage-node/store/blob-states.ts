@@ -93,7 +93,7 @@ interface Step {
 }
 
 export class BlobChange implements Effect {
-  private readonly holdings: BlobStates;
+  private readonly blobStates: BlobStates;
   private readonly name: string;
   private readonly step: Step;
   private readonly overtaken: BlobChange | undefined;
@@ -101,11 +101,11 @@ export class BlobChange implements Effect {
   done: Promise<void> | undefined;
   isDiscarded = false;
 
-  constructor(holdings: BlobStates, name: string, step: Step) {
-    this.holdings = holdings;
+  constructor(blobStates: BlobStates, name: string, step: Step) {
+    this.blobStates = blobStates;
     this.name = name;
     this.step = step;
-    this.overtaken = holdings.pending.get(name);
+    this.overtaken = blobStates.pending.get(name);
   }
 
   get after(): BlobState | undefined {
@@ -114,7 +114,7 @@ export class BlobChange implements Effect {
 
   stage(batch: Map<string, string | undefined>, position: LogPosition): void {
     const { before, after, recordLength } = this.step;
-    const { ledger } = this.holdings.parts;
+    const { ledger } = this.blobStates.parts;
     if (after !== undefined && recordLength > 0) {
       after.file = position.file;
       after.offset = position.offset;
@@ -138,20 +138,20 @@ export class BlobChange implements Effect {
 
   publish(): void {
     const { before, after } = this.step;
-    this.holdings.remember(this.name, after);
+    this.blobStates.remember(this.name, after);
     this.settled = true;
-    if (this.holdings.pending.get(this.name) === this) this.holdings.pending.delete(this.name);
+    if (this.blobStates.pending.get(this.name) === this) this.blobStates.pending.delete(this.name);
     if (before !== undefined && before.slot !== 0 && before.slot !== after?.slot)
-      this.holdings.parts.onSlotFreed(before.slot, fileBytesOf(before));
+      this.blobStates.parts.onSlotFreed(before.slot, fileBytesOf(before));
   }
 
   discard(): void {
     this.isDiscarded = true;
     this.settled = true;
-    if (this.holdings.pending.get(this.name) !== this) return;
+    if (this.blobStates.pending.get(this.name) !== this) return;
     const { overtaken } = this;
     if (overtaken !== undefined && !overtaken.settled)
-      this.holdings.pending.set(this.name, overtaken);
-    else this.holdings.pending.delete(this.name);
+      this.blobStates.pending.set(this.name, overtaken);
+    else this.blobStates.pending.delete(this.name);
   }
 }

@@ -39,7 +39,7 @@ export interface LogRecordParts {
 }
 
 export interface CompactionOptions extends LogRecordParts {
-  readonly forgetting: RowPurger;
+  readonly purger: RowPurger;
   readonly clock: Clock;
   readonly liveFractionMax: () => number;
   readonly tailDeadBytesMin: () => number;
@@ -220,7 +220,7 @@ export class Compaction {
   }
 
   private copyIfLive(walk: Walk, record: WalkedRecord): Promise<void> | undefined {
-    const { rows, blobs, fences, forgetting, committer } = this.options;
+    const { rows, blobs, fences, purger, committer } = this.options;
     const { head, offset } = record;
     const position = { file: walk.file.number, offset };
     switch (head.type) {
@@ -238,7 +238,7 @@ export class Compaction {
         return fences.copy(head.partition, position, committer);
       case recordTypes.rowForget:
         walk.tombstones += head.length;
-        return walk.isOldest ? undefined : forgetting.carry(namedOf(head), head);
+        return walk.isOldest ? undefined : purger.carry(namedOf(head), head);
       default:
         return undefined;
     }

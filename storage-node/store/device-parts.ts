@@ -35,7 +35,7 @@ export interface DeviceParts {
   readonly fences: Fences;
   readonly format: DeviceFormat;
   readonly compaction: Compaction;
-  readonly surveys: DeviceScans;
+  readonly deviceScans: DeviceScans;
   readonly feed: DeviceFeed;
   readonly refill: RefillMark;
   readonly guard: FileGuard;

@@ -37,7 +37,7 @@ export interface DeviceScanParts {
   readonly contents: RowContents;
   readonly scrub: Scrub;
   readonly feed: DeviceFeed;
-  readonly forgetting: RowPurger;
+  readonly purger: RowPurger;
   readonly onIndexDamage: () => void;
   readonly refilled: () => Promise<void>;
 }
@@ -92,7 +92,7 @@ export class DeviceScans {
         await this.parts.refilled();
         return emptyDeviceScan;
       case 'forget':
-        return { ...emptyDeviceScan, records: await this.parts.forgetting.purge(request.rows) };
+        return { ...emptyDeviceScan, records: await this.parts.purger.purge(request.rows) };
     }
   }
 

@@ -419,7 +419,7 @@ export class DiskDevice implements DeviceStore {
     checkDeviceScan(request);
     this.checkReadable();
     if (request.what === 'feed') this.parts.refill.check();
-    const answer = () => this.parts.surveys.answer(request);
+    const answer = () => this.parts.deviceScans.answer(request);
     try {
       return request.what === 'scrub' ? await this.inTurn(answer) : await answer();
     } catch (error) {

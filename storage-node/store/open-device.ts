@@ -219,7 +219,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     });
   };
   const cacheMax = settings.blobCacheMax;
-  const holdings = new BlobStates({ index, ledger, onIndexDamage, onSlotFreed, cacheMax });
+  const blobStates = new BlobStates({ index, ledger, onIndexDamage, onSlotFreed, cacheMax });
   const fences = new Fences(index, ledger);
   const committer = new Committer({
     log,
@@ -233,7 +233,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     onOutcome: (failure) => space.note(failure),
   });
   const unlisted = await matchFiles(from);
-  const recovered = await replayLog(options, from, { committer, registers, holdings, fences });
+  const recovered = await replayLog(options, from, { committer, registers, blobStates, fences });
   await log.resume(recovered.end);
   const isClean = opened.clean !== undefined && recovered.records === 0;
   slots = await openSlots(
@@ -283,7 +283,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const blobs = new Blobs({
     logger: options.log,
     batcher: new RecordBatcher(options.clock, settings.diskCallsMax),
-    holdings,
+    blobStates,
     fences,
     committer,
     log,
@@ -297,7 +297,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     ownFileBytesMin: settings.ownFileBytesMin,
     gatherBytes: settings.gatherBytes,
   });
-  const forgetting = new RowPurger({ registers, committer, fences, rows });
+  const purger = new RowPurger({ registers, committer, fences, rows });
   const compaction = new Compaction({
     log,
     index,
@@ -306,7 +306,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     rows,
     blobs,
     fences,
-    forgetting,
+    purger,
     seed,
     clock,
     logger: options.log,
@@ -338,13 +338,13 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   });
   const refilled = () => refill.end();
   const contents = new RowContents(log, gate);
-  const surveys = new DeviceScans({
+  const deviceScans = new DeviceScans({
     index,
     scans,
     contents,
     feed,
     scrub,
-    forgetting,
+    purger,
     onIndexDamage,
     refilled,
   });
@@ -358,7 +358,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     compaction,
     identity,
     format: new DeviceFormat(disk, folder, identity),
-    surveys,
+    deviceScans,
     feed,
     refill,
     guard,

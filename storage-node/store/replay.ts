@@ -19,7 +19,7 @@ import { named } from './rows/same-call.ts';
 
 export interface ReplayParts {
   readonly registers: Registers;
-  readonly holdings: BlobStates;
+  readonly blobStates: BlobStates;
   readonly fences: Fences;
 }
 
@@ -65,9 +65,9 @@ function effectOf(parts: ReplayParts, record: ReplayedRecord): Effect | undefine
       return promiseOf(parts.registers, head);
     case recordTypes.blobInline:
     case recordTypes.blobFile:
-      return blobOf(parts.holdings, record);
+      return blobOf(parts.blobStates, record);
     case recordTypes.blobDelete:
-      return parts.holdings.change(blobKeyOf(head), undefined, head.length);
+      return parts.blobStates.change(blobKeyOf(head), undefined, head.length);
     case recordTypes.fence:
       if (parts.fences.epochOf(head.partition) > head.bytes) return undefined;
       return parts.fences.change(head.partition, head.bytes);
@@ -142,12 +142,12 @@ function promiseOf(registers: Registers, head: RecordHead): Effect | undefined {
   return registers.change(named, { row: current.row, promise }, 'promise');
 }
 
-function blobOf(holdings: BlobStates, record: ReplayedRecord): Effect | undefined {
+function blobOf(blobStates: BlobStates, record: ReplayedRecord): Effect | undefined {
   const { head, meta, bodyIsGood } = record;
   const key = blobKeyOf(head);
   const described = meta === undefined ? undefined : decodeDescriptor(meta);
   const lost = described === undefined || !bodyIsGood || (head.flags & flagLost) !== 0;
-  const current = holdings.current(key);
+  const current = blobStates.current(key);
   if (lost && current !== undefined && !current.lost) return undefined;
   const state: BlobState = {
     length: described?.length ?? head.bodyLength,
@@ -159,5 +159,5 @@ function blobOf(holdings: BlobStates, record: ReplayedRecord): Effect | undefine
     file: 0,
     offset: 0,
   };
-  return holdings.change(key, state, head.length);
+  return blobStates.change(key, state, head.length);
 }

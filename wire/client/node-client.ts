@@ -90,14 +90,14 @@ class Connection implements NodeClient {
   }
 
   device(device: number): DeviceService {
-    const way = {
+    const connection = {
       exchange: (channel: Channel) => this.current(channel),
       connections: () => this.heartbeat.returns,
       contact: this.heartbeat,
       wholeBlobs: this.wholeBlobs,
       uploads: this.uploads,
     };
-    return new RemoteDevice(device, way, this.parts.settings);
+    return new RemoteDevice(device, connection, this.parts.settings);
   }
 
   async announce(ringEpoch: number): Promise<void> {

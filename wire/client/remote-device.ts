@@ -83,25 +83,25 @@ const wholeBytesMax = 2 * 1024 * 1024;
 
 export class RemoteDevice implements DeviceService {
   private readonly number: number;
-  private readonly way: DeviceConnection;
+  private readonly connection: DeviceConnection;
   private readonly settings: WireSettings;
 
-  constructor(number: number, way: DeviceConnection, settings: WireSettings) {
+  constructor(number: number, connection: DeviceConnection, settings: WireSettings) {
     this.number = number;
-    this.way = way;
+    this.connection = connection;
     this.settings = settings;
   }
 
   get uploadBytesPerMs(): number {
-    return this.way.uploads.bytesPerMs;
+    return this.connection.uploads.bytesPerMs;
   }
 
   get connections(): number {
-    return this.way.connections();
+    return this.connection.connections();
   }
 
   get contact(): NodeContact {
-    return this.way.contact;
+    return this.connection.contact;
   }
 
   readRow(key: RowKey, want: { readonly body: boolean }): Promise<Row | undefined> {
@@ -168,7 +168,7 @@ export class RemoteDevice implements DeviceService {
       to.end(start);
     };
     if (length < payloadBytesMin) return await this.changeBlob(write);
-    return this.way.wholeBlobs.within(() => this.changeBlob(write, asLargeBlob), length);
+    return this.connection.wholeBlobs.within(() => this.changeBlob(write, asLargeBlob), length);
   }
 
   async openBlob(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter> {
@@ -265,9 +265,9 @@ export class RemoteDevice implements DeviceService {
   }
 
   private newWriter(): RemoteBlobWriter {
-    const { roundTripMs = 0 } = this.way.contact;
-    const { uploads } = this.way;
-    const exchange = this.way.exchange('blobs');
+    const { roundTripMs = 0 } = this.connection.contact;
+    const { uploads } = this.connection;
+    const exchange = this.connection.exchange('blobs');
     return new RemoteBlobWriter(
       { exchange, device: this.number, roundTripMs, uploads },
       this.settings,
@@ -290,7 +290,7 @@ export class RemoteDevice implements DeviceService {
         resolve(read(content, memory));
         return true;
       };
-      this.way.exchange(route.channel).request(this.number, write, take, reject, route);
+      this.connection.exchange(route.channel).request(this.number, write, take, reject, route);
     });
   }
 
@@ -301,7 +301,7 @@ export class RemoteDevice implements DeviceService {
         resolve(result());
         return true;
       };
-      this.way.exchange('blobs').request(this.number, write, takePart, reject, asBlobRead);
+      this.connection.exchange('blobs').request(this.number, write, takePart, reject, asBlobRead);
     });
   }
 }

@@ -3,15 +3,12 @@
 import type { Address, Failure } from '#common';
 import { exchangePath, messageBytesMax } from '../codec/frames.ts';
 import type { WireSettings } from '../settings.ts';
-import { clientCredentials, nodeServerName, type Tls } from '../tls.ts';
+import type { SocketTarget } from '../socket/dial.ts';
+import { clientCredentials, nodeServerName } from '../tls.ts';
 import type { NodeTransport, NodeTransportEvents, WriteCallback } from '../transport.ts';
 import { type Grpc, grpc } from './library.ts';
 
-export interface GrpcTarget {
-  readonly address: Address;
-  readonly tls: Tls;
-  readonly settings: WireSettings;
-}
+type GrpcTarget = Pick<SocketTarget, 'address' | 'tls' | 'settings'>;
 
 export function dialGrpc({ address, tls, settings }: GrpcTarget): NodeTransport {
   const client = new (grpc().Client)(targetOf(address), clientCredentials(tls), {

@@ -125,13 +125,11 @@ export function headRef(volumeId: string): RowRef {
   return { table: volumeTable, partition: volumeId, sort: '' };
 }
 
-/** The next segment number of a closed volume. */
 export function nextSegmentOf(head: VolumeHead): number {
   const last = head.tail.at(-1);
   return last === undefined ? (head.checkpoint?.next ?? 1) : (last.end ?? last.first);
 }
 
-/** The head after a clean close. */
 export function closedHead({
   journal: _format,
   writeBack: _guest,

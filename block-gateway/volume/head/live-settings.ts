@@ -8,7 +8,7 @@ import type { HeadWriter } from './head-writer.ts';
 
 export interface LiveSettingsOptions {
   readonly clock: Clock;
-  readonly keeper: HeadWriter;
+  readonly headWriter: HeadWriter;
   readonly queue: SegmentQueue;
   readonly backlog: Backlog;
   /** Throws when the volume is closed or lost. */
@@ -20,13 +20,13 @@ export class LiveSettings {
   private readonly options: LiveSettingsOptions;
   /** Serialized: a finishing change applies its head, which would undo the start of the next. */
   private readonly changes = new Gate({ name: 'volume-changes', inFlightMax: 1, waitingMax: 1024 });
-  /** The head whose limits and size were last applied. A failed change may be in `keeper`. */
+  /** The head whose limits and size were last applied. `headWriter` may have a failed one. */
   private inForce: VolumeHead;
 
   constructor(options: LiveSettingsOptions) {
     this.options = options;
     this.limits = this.limitsNow();
-    this.inForce = options.keeper.now;
+    this.inForce = options.headWriter.now;
   }
 
   change(change: (head: VolumeHead) => VolumeHead, durability?: Durability): Promise<VolumeHead> {
@@ -40,8 +40,8 @@ export class LiveSettings {
   }
 
   private async changeNow(change: (head: VolumeHead) => VolumeHead): Promise<VolumeHead> {
-    const { keeper, queue } = this.options;
-    const head = await keeper.change((present) => {
+    const { headWriter, queue } = this.options;
+    const head = await headWriter.change((present) => {
       const changed = change(present);
       // Timestamps start here, because the update may succeed without a reply.
       if ((changed.retentionS ?? 0) > 0) queue.timed = true;
@@ -65,7 +65,7 @@ export class LiveSettings {
   }
 
   private limitsNow(): QosLimits {
-    const { qos = {}, sizeBytes } = this.options.keeper.now;
+    const { qos = {}, sizeBytes } = this.options.headWriter.now;
     return new QosLimits(this.options.clock, qos, sizeBytes);
   }
 }

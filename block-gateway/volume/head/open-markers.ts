@@ -3,15 +3,13 @@
  * synced before the head is written, so the next process knows which volumes to close, even if they
  * have no writes yet.
  */
-import { type Disk, isFailure, joinPath, type Logger } from '#common';
+
+import { isFailure, joinPath } from '#common';
+import type { LogFilesOptions } from '../log/log-files.ts';
 
 const notePattern = /^open-([0-9a-f-]{36})$/;
 
-export interface OpenMarkersOptions {
-  readonly disk: Disk;
-  readonly folder: string;
-  readonly log: Logger;
-}
+type OpenMarkersOptions = Pick<LogFilesOptions, 'disk' | 'folder' | 'log'>;
 
 export class OpenMarkers {
   private readonly options: OpenMarkersOptions;

@@ -77,7 +77,6 @@ export class SharedRecord {
     Atomics.store(this.words, countAt / 4, this.count);
   }
 
-  /** Marks the record as unused. */
   end(): void {
     Atomics.store(this.words, validAt / 4, 0);
   }

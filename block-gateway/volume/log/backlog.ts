@@ -16,7 +16,7 @@ import type { UnfinishedRecovery } from './recovery.ts';
 export interface BacklogOptions {
   readonly context: EngineContext;
   readonly volumeId: string;
-  readonly keeper: HeadWriter;
+  readonly headWriter: HeadWriter;
   readonly queue: SegmentQueue;
   readonly unfinished: UnfinishedRecovery | undefined;
 }
@@ -70,10 +70,10 @@ export class Backlog implements SegmentListener {
   }
 
   private async finish(unfinished: UnfinishedRecovery): Promise<void> {
-    const { context, volumeId, keeper, queue } = this.options;
+    const { context, volumeId, headWriter, queue } = this.options;
     while (queue.failure === undefined) {
       try {
-        await keeper.change(unfinished.withNewRun);
+        await headWriter.change(unfinished.withNewRun);
         this.mark.note(1);
         await unfinished.cleanUp();
         return;

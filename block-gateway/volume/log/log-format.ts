@@ -43,7 +43,6 @@ export function batchHeaderBytes(entryCount: number): number {
   return roundUp(fixedBytes + entryCount * entryBytes, pageBytes);
 }
 
-/** A batch's size in the log file. */
 export function batchBytes(entryCount: number, dataBytes: number): number {
   return batchHeaderBytes(entryCount) + roundUp(dataBytes, pageBytes);
 }

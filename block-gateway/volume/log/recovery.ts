@@ -226,7 +226,6 @@ class Recovery {
     }
   }
 
-  /** Recovers the usable prefix of the open run. */
   private async tail(run: Run, logs: readonly LogFile[]): Promise<Prefix> {
     const { found, lastStored } = await this.stored(run);
     this.left = this.leftBy(run, found);

@@ -23,7 +23,7 @@ import { type CheckpointContent, encodeCheckpoint, type SegmentRow } from './che
 
 export interface CheckpointerOptions extends UploaderOptions {
   readonly state: VolumeState;
-  readonly keeper: HeadWriter;
+  readonly headWriter: HeadWriter;
   readonly pins: PinSet;
   /** Adds this epoch's run to a head that recovery could not update yet (`backlog.ts`). */
   readonly withNewRun: (head: VolumeHead) => VolumeHead;
@@ -53,7 +53,7 @@ export class Checkpointer implements SegmentListener {
 
   constructor(options: CheckpointerOptions) {
     this.options = options;
-    const { checkpoint } = options.keeper.now;
+    const { checkpoint } = options.headWriter.now;
     this.serial = checkpoint?.serial ?? 0;
     this.next = checkpoint?.next ?? 1;
     this.bytes = checkpoint?.bytes ?? 0;
@@ -67,14 +67,14 @@ export class Checkpointer implements SegmentListener {
   onBorder(number: number): void {
     // A checkpoint that waits for a full cluster would block one that frees space.
     if (this.running !== undefined || this.isBordering || this.options.queue.isRefused) return;
-    const { context, keeper } = this.options;
+    const { context, headWriter } = this.options;
     const { settings } = context;
     // A checkpoint costs at most an eighth of the data written since the last one.
     const due = Math.max(
       settings.checkpointSegments,
       Math.ceil((8 * this.bytes) / settings.segmentBytes),
     );
-    const crowded = keeper.now.tail.length > runsBeforeCheckpoint;
+    const crowded = headWriter.now.tail.length > runsBeforeCheckpoint;
     const fresh = number + 1 - this.next;
     if (!crowded && fresh < due) return;
     // A checkpoint ends in-place overwrites, so defer it while much data is in memory.
@@ -179,8 +179,8 @@ export class Checkpointer implements SegmentListener {
     { takenUs: nowUs, storeThrough }: Snapshot,
   ): Promise<void> {
     const { next } = checkpoint;
-    const { keeper, withNewRun, volumeId } = this.options;
-    await keeper.change((row) => {
+    const { headWriter, withNewRun, volumeId } = this.options;
+    await headWriter.change((row) => {
       const present = withNewRun(row);
       const { checkpoint: now } = present;
       // A retry after a lost reply may find this checkpoint in the head already.
@@ -215,15 +215,15 @@ export class Checkpointer implements SegmentListener {
   }
 
   private async deleteRetired(): Promise<void> {
-    const { context, volumeId, keeper, pins } = this.options;
-    const { retired = [] } = keeper.now;
+    const { context, volumeId, headWriter, pins } = this.options;
+    const { retired = [] } = headWriter.now;
     if (retired.length === 0) return;
     for (const checkpoint of retired) {
       // Releasing its last pin deletes it. A revert to such a pin may have made it current.
-      if (pins.needsCheckpoint(checkpoint) || headNeeds(keeper.now, checkpoint)) continue;
+      if (pins.needsCheckpoint(checkpoint) || headNeeds(headWriter.now, checkpoint)) continue;
       await deleteCheckpoint(context, volumeId, checkpoint);
     }
-    await keeper.change(({ retired: _deleted, ...rest }) => rest);
+    await headWriter.change(({ retired: _deleted, ...rest }) => rest);
   }
 }
 

@@ -72,7 +72,6 @@ export class ExtentMap {
     return true;
   }
 
-  /** The end of the region's last extent. */
   endOf(regionIndex: number): number {
     return this.regionOf(regionIndex)?.end ?? 0;
   }

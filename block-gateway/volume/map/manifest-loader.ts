@@ -77,7 +77,6 @@ export class ManifestLoader {
     }
   }
 
-  /** The headers of a closed run, in order. */
   async *headers(run: Run): AsyncIterable<SegmentHeader> {
     const { context, volumeId } = this.options;
     const { volume = volumeId, epoch, first, end = first } = run;

@@ -38,7 +38,6 @@ export function closeRuns(runs: readonly Run[], end: number): Run[] {
   return joinRuns(closed);
 }
 
-/** The runs from segment `first` on. */
 export function runsFrom(runs: readonly Run[], first: number): Run[] {
   return runs.flatMap((run) => {
     if (run.end !== undefined && run.end <= first) return [];

@@ -45,7 +45,7 @@ export interface PinRequest {
 
 export interface PinningOptions {
   readonly context: EngineContext;
-  readonly keeper: HeadWriter;
+  readonly headWriter: HeadWriter;
   readonly pins: PinSet;
   readonly ciphers: Ciphers;
   readonly checkpointer: Checkpointer;
@@ -140,18 +140,18 @@ export class Pinning {
    * and reverted it to the pin, hence the ownership check.
    */
   private async letGo(pin: Pin): Promise<void> {
-    const { pins, context, keeper } = this.options;
+    const { pins, context, headWriter } = this.options;
     await this.checkOurs();
     pins.drop(pin.id);
     this.unsure.delete(pin.id);
-    await releaseCheckpoint(context, keeper.now, pins, pin);
+    await releaseCheckpoint(context, headWriter.now, pins, pin);
   }
 
   /** Fails with `denied` if the volume was taken over or reverted since this open. */
   private async checkOurs(): Promise<void> {
-    const { keeper, queue } = this.options;
+    const { headWriter, queue } = this.options;
     try {
-      await keeper.change((head) => head);
+      await headWriter.change((head) => head);
     } catch (error) {
       if (isFailure(error, 'denied')) queue.lose(error);
       throw error;
@@ -159,37 +159,37 @@ export class Pinning {
   }
 
   private async pinNow(request: PinRequest): Promise<Pin> {
-    const { queue, keeper, lease } = this.options;
+    const { queue, headWriter, lease } = this.options;
     if (request.meeting !== undefined) await request.meeting.arrive();
     const paused = request.meeting?.paused;
     const cut = () => queue.border();
     const border = paused === undefined ? cut() : await lease.whilePaused(paused, cut);
     const createdUs = this.options.context.clock.nowUs();
     await this.settle(border);
-    const head = keeper.now;
+    const head = headWriter.now;
     const tail = closeRuns(head.tail, border);
     return await this.write(request, border, createdUs, { ...checkpointOf(head), tail });
   }
 
   private async pinInstant(request: PinRequest, atMs: number): Promise<Pin> {
-    const { queue, keeper, context, ciphers } = this.options;
+    const { queue, headWriter, context, ciphers } = this.options;
     const end = queue.border();
     await this.settle(end);
-    const { id: volumeId, sizeBytes } = keeper.now;
+    const { id: volumeId, sizeBytes } = headWriter.now;
     const loader = new ManifestLoader({ context, volumeId, sizeBytes, ciphers });
     const nowMs = context.clock.nowUs() / 1000;
-    const manifest = await findInstant(keeper.now, loader, { atMs, nowMs, end });
+    const manifest = await findInstant(headWriter.now, loader, { atMs, nowMs, end });
     const border = manifest.tail.at(-1)?.end ?? manifest.checkpoint?.next ?? 1;
     return await this.write(request, border, Math.floor(atMs * 1000), manifest);
   }
 
   private async settle(border: number): Promise<void> {
-    const { queue, keeper } = this.options;
+    const { queue, headWriter } = this.options;
     await queue.durable(border - 1);
     // Invariant: a pin refers only to stored segments, since other gateways read it.
     const firstUnstored = queue.unstored[0]?.segment.number ?? border;
     assert(firstUnstored >= border, 'all segments of a pin are stored');
-    await keeper.change((head) => {
+    await headWriter.change((head) => {
       if (head.state !== 'ready') {
         throw new Failure(
           'conflict',
@@ -210,8 +210,8 @@ export class Pinning {
     createdUs: number,
     manifest: Manifest,
   ): Promise<Pin> {
-    const { keeper, pins } = this.options;
-    const { id: volume, sizeBytes } = keeper.now;
+    const { headWriter, pins } = this.options;
+    const { id: volume, sizeBytes } = headWriter.now;
     const { id, name, state } = request;
     const pin: Pin = { id, volume, name, state, sizeBytes, createdUs, border, ...manifest };
     // Added before the row is written, so that its data is protected if the reply is lost.

@@ -19,7 +19,6 @@ export interface BlockFetcherOptions {
 /** Receives a block's verified data, which is valid only during the call. */
 export type BlockConsumer = (data: Buffer) => void;
 
-/** A cache block that is being fetched. */
 interface Fetch {
   readonly takers: BlockConsumer[];
   /** Shared by all blocks of the same blob read. */

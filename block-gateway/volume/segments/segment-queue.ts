@@ -359,7 +359,6 @@ export class SegmentQueue implements BufferOwner {
     else buffers.giveBack(buffer);
   }
 
-  /** Whether a request is waiting for uploads. */
   get isAwaited(): boolean {
     return this.stored.isAwaited;
   }

@@ -34,7 +34,6 @@ export interface Segment extends SegmentName {
   buffer: Buffer | undefined;
   /** The number of reads in flight, which prevent the blob's deletion. */
   readers: number;
-  /** The segment's number in the read cache. */
   readonly cacheId: number;
 }
 

@@ -32,7 +32,6 @@ export class Uploader implements SegmentListener {
   /** Set during the pause after an upload. */
   private resting: Timer | undefined;
   uploadedBytes = 0;
-  /** Bytes saved by compression. */
   savedBytes = 0;
 
   constructor(options: UploaderOptions) {

@@ -23,7 +23,7 @@ import { type BlobSink, StreamedBlob } from './blob-writer.ts';
 import type { RecordBatcher } from './record-batcher.ts';
 
 export interface BlobsOptions {
-  readonly holdings: BlobStates;
+  readonly blobStates: BlobStates;
   readonly fences: Fences;
   readonly committer: Committer;
   readonly log: Log;
@@ -89,12 +89,12 @@ export class Blobs implements BlobSink {
 
   /** A new small blob joins a group right after its lookup, so a later deletion stays later. */
   put(key: BlobKey, chunks: readonly Buffer[], options: BlobWriteOptions): Promise<void> {
-    const { ownFileBytesMin, committer, holdings } = this.options;
+    const { ownFileBytesMin, committer, blobStates } = this.options;
     const length = totalLength(chunks);
     const content = { length, table: sumsOf(key.id, chunks), chunks, slot: undefined };
     return this.decideWrite(key, options, () => {
       if (length >= ownFileBytesMin) return this.putFile(key, content, options);
-      if (holdings.current(key) !== undefined) return this.name(key, content, options);
+      if (blobStates.current(key) !== undefined) return this.name(key, content, options);
       committer.checkSpace();
       return this.appendContent(key, content);
     });
@@ -102,9 +102,9 @@ export class Blobs implements BlobSink {
 
   /** No await after the fence check, so a later fence is logged after the blob. */
   private decideWrite<T>(key: BlobKey, options: BlobWriteOptions, decision: () => T): Decided<T> {
-    const { holdings, fences } = this.options;
-    const keysOf = () => fences.addKeys(holdings.keysOf(key), options.fence);
-    return holdings.parts.index.decide('client', keysOf, () => {
+    const { blobStates, fences } = this.options;
+    const keysOf = () => fences.addKeys(blobStates.keysOf(key), options.fence);
+    return blobStates.parts.index.decide('client', keysOf, () => {
       fences.check(options);
       return decision();
     });
@@ -144,20 +144,20 @@ export class Blobs implements BlobSink {
   }
 
   async open(key: BlobKey, options: BlobWriteOptions): Promise<BlobWriter> {
-    const { gatherBytes, ownFileBytesMin, direct, fences, holdings } = this.options;
+    const { gatherBytes, ownFileBytesMin, direct, fences, blobStates } = this.options;
     const keysOf = () => fences.addKeys([], options.fence);
-    await holdings.parts.index.decide('client', keysOf, () => fences.check(options));
+    await blobStates.parts.index.decide('client', keysOf, () => fences.check(options));
     return new StreamedBlob(this, key, { options, gatherBytes, ownFileBytesMin, direct });
   }
 
   /** True if the same content is stored. Throws if other content is. */
   private isStored(key: BlobKey, length: number, table: Buffer): Promise<boolean> {
-    const { holdings } = this.options;
-    return holdings.decide('client', key, async () => {
-      const current = holdings.current(key);
+    const { blobStates } = this.options;
+    return blobStates.decide('client', key, async () => {
+      const current = blobStates.current(key);
       if (current === undefined || current.lost) return false;
       if (current.length !== length || !current.table.equals(table)) throw blobExists(key);
-      await holdings.pending.get(blobKeyText(key))?.done;
+      await blobStates.pending.get(blobKeyText(key))?.done;
       return this.hasBytes(key, current);
     });
   }
@@ -183,7 +183,7 @@ export class Blobs implements BlobSink {
 
   /** Appends the log record that makes the blob exist. Takes ownership of its slot. */
   async name(key: BlobKey, content: BlobContent, options: BlobWriteOptions): Promise<void> {
-    const { committer, holdings, log } = this.options;
+    const { committer, blobStates, log } = this.options;
     const { length, table, slot } = content;
     let change: BlobChange | undefined;
     try {
@@ -191,7 +191,7 @@ export class Blobs implements BlobSink {
       await this.decideWrite(key, options, () => {
         committer.checkSpace();
         const done = this.appendContent(key, content);
-        change = holdings.pending.get(blobKeyText(key));
+        change = blobStates.pending.get(blobKeyText(key));
         return done;
       });
     } finally {
@@ -215,7 +215,7 @@ export class Blobs implements BlobSink {
     fields: RecordFields,
     what: { readonly length: number; readonly table: Buffer; readonly lost: boolean },
   ): Promise<void> {
-    const { committer, holdings } = this.options;
+    const { committer, blobStates } = this.options;
     const slot = fields.type === recordTypes.blobFile ? fields.meta.readUIntLE(8, 6) : 0;
     const flagged = what.lost ? { ...fields, flags: flagLost } : fields;
     const { length, table, lost } = what;
@@ -223,7 +223,7 @@ export class Blobs implements BlobSink {
     const done = committer.append(flagged, ({ headBytes, length: recordLength }) => {
       const bodyAt = headBytes + fields.meta.length;
       const state = { length, lost, slot, recordLength, bodyAt, file: 0, offset: 0, table };
-      change = holdings.change(key, state, recordLength);
+      change = blobStates.change(key, state, recordLength);
       return change;
     });
     if (change !== undefined) change.done = done;
@@ -258,12 +258,12 @@ export class Blobs implements BlobSink {
 
   async read(key: BlobKey, range: BlobRange): Promise<Buffer> {
     const queue = range.isDirect === true ? 'upkeep' : 'client';
-    return await this.options.holdings.decide(queue, key, () => this.readNow(key, range));
+    return await this.options.blobStates.decide(queue, key, () => this.readNow(key, range));
   }
 
   private async readNow(key: BlobKey, range: BlobRange): Promise<Buffer> {
     const { offset, length, isDirect = false } = range;
-    const state = this.options.holdings.committed(key);
+    const state = this.options.blobStates.committed(key);
     if (state === undefined) throw blobMissing(key);
     if (state.lost) throw blobCorrupt(key, 'checksum');
     const end = Math.min(offset + length, state.length);
@@ -346,8 +346,8 @@ export class Blobs implements BlobSink {
       await file.read(stored, 0);
       isGood = stored.equals(header);
       if (isGood) return;
-      const { holdings } = this.options;
-      const now = await holdings.decide('upkeep', key, () => holdings.committed(key));
+      const { blobStates } = this.options;
+      const now = await blobStates.decide('upkeep', key, () => blobStates.committed(key));
       // Another blob may own the slot by now.
       if (now?.slot !== state.slot) return;
       await file.write([header], 0);
@@ -365,46 +365,47 @@ export class Blobs implements BlobSink {
 
   /** The blob reads as corrupt until it is stored again or deleted. */
   async quarantine(key: BlobKey, state: BlobState): Promise<void> {
-    const { committer, holdings } = this.options;
+    const { committer, blobStates } = this.options;
     const mark = async () => {
-      const current = holdings.current(key);
+      const current = blobStates.current(key);
       if (current === undefined || current.lost) return;
       if (current.file !== state.file || current.offset !== state.offset) return;
-      const change = holdings.change(key, { ...current, lost: true }, 0);
+      const change = blobStates.change(key, { ...current, lost: true }, 0);
       change.done = committer.note(change);
       await change.done;
     };
-    await holdings.decide('commit', key, mark);
+    await blobStates.decide('commit', key, mark);
   }
 
   async stat(key: BlobKey): Promise<BlobInfo | undefined> {
-    const { holdings } = this.options;
-    const state = await holdings.decide('client', key, () => holdings.committed(key));
+    const { blobStates } = this.options;
+    const state = await blobStates.decide('client', key, () => blobStates.committed(key));
     return state === undefined ? undefined : { id: key.id, hash: key.hash, length: state.length };
   }
 
   async delete(key: BlobKey): Promise<void> {
-    const { committer, holdings } = this.options;
-    await holdings.decide('client', key, () => {
-      if (holdings.current(key) === undefined) return holdings.pending.get(blobKeyText(key))?.done;
+    const { committer, blobStates } = this.options;
+    await blobStates.decide('client', key, () => {
+      if (blobStates.current(key) === undefined)
+        return blobStates.pending.get(blobKeyText(key))?.done;
       committer.checkSpace();
       return this.appendTombstone(key, committer);
     });
   }
 
   private appendTombstone(key: BlobKey, committer: Committer): Promise<void> {
-    const { holdings } = this.options;
+    const { blobStates } = this.options;
     const fields = fieldsOf(key, recordTypes.blobDelete, nothing, []);
     const done = committer.append(fields, (encoded) =>
-      holdings.change(key, undefined, encoded.length),
+      blobStates.change(key, undefined, encoded.length),
     );
-    const change = holdings.pending.get(blobKeyText(key));
+    const change = blobStates.pending.get(blobKeyText(key));
     if (change !== undefined) change.done = done;
     return done;
   }
 
   async list({ after, until = 2 ** 32, limit }: BlobListRequest): Promise<BlobInfo[]> {
-    const page = await this.options.holdings.parts.index.scan({
+    const page = await this.options.blobStates.parts.index.scan({
       from: after === undefined ? 'b' : blobKeyText(after),
       afterFrom: after !== undefined,
       until: `b${hashFloor(until)}`,
@@ -416,11 +417,11 @@ export class Blobs implements BlobSink {
   /** Copies a live blob's record to the log's end. The caller may reuse `body` immediately. */
   copy(key: BlobKey, position: LogPosition, body: Buffer | undefined): Promise<void> | undefined {
     const own = body && Buffer.from(body);
-    return this.options.holdings.decide('upkeep', key, () => this.copyNow(key, position, own));
+    return this.options.blobStates.decide('upkeep', key, () => this.copyNow(key, position, own));
   }
 
   private copyNow(key: BlobKey, position: LogPosition, body: Buffer | undefined) {
-    const current = this.options.holdings.current(key);
+    const current = this.options.blobStates.current(key);
     if (
       current === undefined ||
       current.file !== position.file ||
@@ -436,10 +437,10 @@ export class Blobs implements BlobSink {
   }
 
   copyTombstone(key: BlobKey): Promise<void> | undefined {
-    const { committer, holdings } = this.options;
+    const { committer, blobStates } = this.options;
     // If the blob was stored again, its new record already supersedes the older ones.
     const copy = () =>
-      holdings.current(key) === undefined ? this.appendTombstone(key, committer) : undefined;
-    return holdings.decide('upkeep', key, copy);
+      blobStates.current(key) === undefined ? this.appendTombstone(key, committer) : undefined;
+    return blobStates.decide('upkeep', key, copy);
   }
 }
