@@ -27,7 +27,6 @@ export const measuresBytesMax = 4 * 2 ** 20;
 
 export interface Creator {
   readonly userId: string;
-  /** '' when the token has no project. */
   readonly projectId: string;
 }
 
@@ -36,7 +35,6 @@ export function creatorOf(request: Pick<Request, 'caller'>): Creator {
   return { userId, projectId };
 }
 
-/** Fails unless the token has a project, which every new resource needs. */
 export const projectCreatorOf = (request: Pick<Request, 'caller'>): Creator => ({
   userId: callerOf(request).userId,
   projectId: projectOf(request),
@@ -47,7 +45,6 @@ export const creatorText = ({ userId, projectId }: Creator): string => `${userId
 
 const uuid = /^[0-9a-f]{8}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{4}-?[0-9a-f]{12}$/i;
 
-/** Normalizes a UUID; undefined if the text is not one. */
 export function uuidOf(text: string): string | undefined {
   if (!uuid.test(text)) return undefined;
   const digits = text.replaceAll('-', '').toLowerCase();

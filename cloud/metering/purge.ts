@@ -1,6 +1,4 @@
-/**
- * Purges the measures of deleted metrics. The deleting transaction queues them, for crash safety.
- */
+/** Purges measures of deleted metrics, which the deleting transaction queues for crash safety. */
 
 import { deleteRows } from '#cloud/state';
 import { type RunningWorker, startWorker } from '#common';

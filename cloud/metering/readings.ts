@@ -118,7 +118,6 @@ export class Readings {
     return entry;
   }
 
-  /** Aggregates across metrics, selected by ID or by name at the resources of a search. */
   async across(
     projectId: string,
     names: readonly string[],

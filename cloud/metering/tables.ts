@@ -5,7 +5,6 @@ export type ArchivePolicyRow = {
   readonly back_window: number;
   /** A JSON array of `Period`. */
   readonly definition: string;
-  /** The aggregation methods, with their `+` and `-` prefixes. */
   readonly methods: string;
 };
 
@@ -18,7 +17,6 @@ export type ArchiveRuleRow = {
 
 export type ResourceTypeRow = {
   readonly name: string;
-  /** JSON: an `Attribute` for each name. */
   readonly attributes: string;
 };
 

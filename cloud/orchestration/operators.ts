@@ -4,7 +4,7 @@ import { stackFailure } from './failures.ts';
 import { withBudget } from './jobs/compute.ts';
 import { prepareStack } from './jobs/read-stack.ts';
 import { authorOf, tokenFor } from './resource-runtime/rights.ts';
-import { type ReplayView, viewOf as viewOfReplay } from './resources/replay.ts';
+import { type ReplayView, replayView } from './resources/replay.ts';
 import { type Explanation, explainStack } from './stack-model/explain.ts';
 import { maskedChanges } from './stack-model/masked.ts';
 import { type PlannedChange, planChanges } from './stack-model/plan.ts';
@@ -31,11 +31,10 @@ export const stackOperators = (core: StackCore): StackOperators => ({
   replay: async (stack, group, days, body) => {
     const view = await find(core, stack);
     const { definition } = await preparedFor(view, body);
-    return viewOfReplay(await replay(view, { group, days, definition }));
+    return replayView(await replay(view, { group, days, definition }));
   },
 });
 
-/** Masks the values of hidden parameters. */
 export async function maskedPlan(
   view: StackView,
   body: StackRequest,

@@ -23,7 +23,6 @@ export interface Orchestration {
   readonly schedules: BackgroundWork;
   /** Handles a guest's signal at the metadata address. Returns whether it was for a stack. */
   takeSignal(signal: GuestSignal): Promise<boolean>;
-  /** A guest's deployments as JSON; undefined if it does not use software configs. */
   deploymentsFor(guest: Guest): Promise<string | undefined>;
 }
 

@@ -19,7 +19,6 @@ export type StackRow = {
   readonly has_leftovers: number;
   /** The action of the newest revision: CREATE, UPDATE, DELETE, ROLLBACK … */
   readonly action: string;
-  /** Why the newest revision failed. */
   readonly failure: string | null;
   /** The failure that caused a rollback. */
   readonly cause: string | null;
@@ -36,7 +35,6 @@ export type StackRow = {
   readonly created_at_us: number;
   readonly updated_at_us: number | null;
   readonly deleted_at_us: number | null;
-  /** When the newest revision was written. */
   readonly begun_at_us: number;
 };
 
@@ -70,7 +68,6 @@ export type ResourceRow = {
   readonly state: string;
   readonly created_at_us: number;
   readonly updated_at_us: number;
-  /** When the action in progress began. */
   readonly begun_at_us: number;
 };
 

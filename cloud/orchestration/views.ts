@@ -108,7 +108,6 @@ export interface ResourceParts {
   readonly nested?: StackRow | undefined;
   readonly requiredBy: readonly string[];
   readonly description?: string;
-  readonly parentResource?: string | null;
 }
 
 export const resourceView = (

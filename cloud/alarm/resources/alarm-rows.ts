@@ -110,7 +110,7 @@ function checkedAction(action: string, mayLog: boolean): string {
   return action;
 }
 
-const timeOf = (us: number): string => isoMicros(us, '');
+export const timeOf = (us: number): string => isoMicros(us, '');
 
 export function alarmView(row: AlarmRow) {
   return {
@@ -136,7 +136,6 @@ export function alarmView(row: AlarmRow) {
   };
 }
 
-/** The form stored in the history: without timestamps, and with the rule under `rule`. */
 export function alarmHistoryView(row: AlarmRow): Readonly<Record<string, unknown>> {
   const name = `${row.type}_rule`;
   const entries = Object.entries(alarmView(row)).filter(([key]) => !key.includes('timestamp'));
@@ -158,5 +157,3 @@ export const alarmFields: FilterFields = {
   state_timestamp: ['state_at_us', 'time'],
   repeat_actions: ['repeat_actions', 'flag'],
 };
-
-export { timeOf };

@@ -189,7 +189,6 @@ export function parseAlarmPage(query: URLSearchParams, { table, fields, limitMax
   return parseListing(pageQuery, rules, invalid);
 }
 
-/** Converts `[{"timestamp": "desc"}]` to the query parameters that `parseAlarmPage` reads. */
 export function orderOf({ orderby, limit }: ComplexQuery): URLSearchParams {
   const query = new URLSearchParams(typeof limit === 'number' ? { limit: String(limit) } : {});
   const order = typeof orderby === 'string' ? parsed(orderby, 'Order-by') : [];

@@ -4,7 +4,7 @@ import type { CompositeRule, Operator, ThresholdRule } from './rule.ts';
 export type AlarmState = 'ok' | 'alarm' | 'insufficient data';
 export const insufficientDataState = 'insufficient data';
 
-const compare: Readonly<Record<Operator, (value: number, limit: number) => boolean>> = {
+export const compare: Readonly<Record<Operator, (value: number, limit: number) => boolean>> = {
   lt: (value, limit) => value < limit,
   le: (value, limit) => value <= limit,
   eq: (value, limit) => value === limit,
@@ -58,24 +58,21 @@ interface Before {
   readonly repeats: boolean;
 }
 
-/**
- * Returns the transition to report, or undefined if there is none. An alarm whose periods disagree
- * keeps its state, unless that is `insufficient data`.
- */
+/** Undefined if nothing changes. If periods disagree, only `insufficient data` is left. */
 export function thresholdTransition(
   before: Before,
-  sight: ThresholdResult,
+  result: ThresholdResult,
 ): StateTransition | undefined {
   const wasUnknown = before.state === insufficientDataState;
-  const state = sight.isClear || wasUnknown ? sight.state : (before.state as AlarmState);
+  const state = result.isClear || wasUnknown ? result.state : (before.state as AlarmState);
   if (state === before.state && (!before.repeats || state === insufficientDataState))
     return undefined;
   const isOk = state === 'ok';
   const disposition = state === insufficientDataState ? 'unknown' : isOk ? 'inside' : 'outside';
-  const count = isOk ? sight.values.length - sight.outside : sight.outside;
-  const newest = sight.values.at(-1) ?? null;
+  const count = isOk ? result.values.length - result.outside : result.outside;
+  const newest = result.values.at(-1) ?? null;
   const data = { type: 'threshold', disposition, count, most_recent: newest };
-  if (state === insufficientDataState) return { state, reason: sight.missingReason ?? '', data };
+  if (state === insufficientDataState) return { state, reason: result.missingReason ?? '', data };
   const change = state === before.state ? 'Remaining as' : 'Transition to';
   const reason = `${change} ${state} due to ${count} samples ${disposition} threshold, most recent: ${newest}`;
   return { state, reason, data };
@@ -106,12 +103,12 @@ function together(
 export function compositeTransition(
   before: Before,
   rule: CompositeRule,
-  sights: ReadonlyMap<ThresholdRule, ThresholdResult>,
+  results: ReadonlyMap<ThresholdRule, ThresholdResult>,
 ): StateTransition | undefined {
-  const state = compositeState(rule, (part) => sights.get(part)?.state ?? insufficientDataState);
+  const state = compositeState(rule, (part) => results.get(part)?.state ?? insufficientDataState);
   if (state === before.state && (!before.repeats || state === insufficientDataState))
     return undefined;
-  const parts = [...sights];
+  const parts = [...results];
   const text = shape(rule, new Map(parts.map(([part], at) => [part, `rule${at + 1}`])));
   const due = parts.flatMap(([, one], at) => (one.state === state ? [`rule${at + 1}`] : []));
   const change = state === before.state ? 'remaining as' : 'transition to';

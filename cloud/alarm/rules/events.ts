@@ -3,7 +3,8 @@
 import { parseFlag } from '#cloud/api';
 import type { CloudEvent } from '#cloud/journal';
 import { parseIsoTime } from '#common';
-import type { Condition, EventRule, Operator } from './rule.ts';
+import { compare } from './evaluate.ts';
+import type { Condition, EventRule } from './rule.ts';
 
 const formerly: Readonly<Record<string, string>> = {
   server: 'compute.instance',
@@ -95,24 +96,8 @@ export function conditionProblem({ field, type, value }: Condition): string | un
 }
 
 function holds({ op, type, value: expected }: Condition, value: unknown): boolean {
-  if (!isText(type)) return ordered(op, converted(type, String(value)) - converted(type, expected));
+  if (!isText(type))
+    return compare[op](converted(type, String(value)) - converted(type, expected), 0);
   const text = String(value);
-  return ordered(op, text === expected ? 0 : text < expected ? -1 : 1);
-}
-
-function ordered(op: Operator, difference: number): boolean {
-  switch (op) {
-    case 'lt':
-      return difference < 0;
-    case 'le':
-      return difference <= 0;
-    case 'eq':
-      return difference === 0;
-    case 'ne':
-      return difference !== 0;
-    case 'ge':
-      return difference >= 0;
-    case 'gt':
-      return difference > 0;
-  }
+  return compare[op](text === expected ? 0 : text < expected ? -1 : 1, 0);
 }

@@ -39,7 +39,6 @@ const thresholds = {
 } as const;
 
 type Thresholds = { [K in keyof typeof thresholds]: Static<(typeof thresholds)[K]> & { type: K } };
-/** Includes its type, as the parts of a composite rule do. */
 export type ThresholdRule = Thresholds[keyof Thresholds];
 
 const condition = closedObject({
@@ -62,7 +61,6 @@ export type CompositeRule =
 
 export const alarmTypes = [...Object.keys(thresholds), 'event', 'composite'] as const;
 
-/** Aodh's alarm types that are not implemented. */
 const absent: Readonly<Record<string, string>> = {
   prometheus: 'Alarms on Prometheus queries',
   loadbalancer_member_health: 'Alarms on members of load balancers',
@@ -200,15 +198,16 @@ export function metricSelectorOf(rule: ThresholdRule): MetricSelector {
     : { kind: 'search', metric, resourceType, query: queryIn(rule.query) };
 }
 
-/** Normalizes a stored rule of any type but `event` to a composite rule. */
 export function thresholdsIn(type: string, rule: unknown): CompositeRule {
   return type === 'composite'
     ? (rule as CompositeRule)
     : ({ type, ...(rule as object) } as ThresholdRule);
 }
 
-export function shortestPeriod(rule: CompositeRule): number {
-  if ('and' in rule) return Math.min(...rule.and.map(shortestPeriod));
-  if ('or' in rule) return Math.min(...rule.or.map(shortestPeriod));
-  return rule.granularity;
+export const shortestPeriod = (rule: CompositeRule): number =>
+  Math.min(...partsOf(rule).map(({ granularity }) => granularity));
+
+export function partsOf(rule: CompositeRule): readonly ThresholdRule[] {
+  if ('and' in rule) return rule.and.flatMap(partsOf);
+  return 'or' in rule ? rule.or.flatMap(partsOf) : [rule];
 }

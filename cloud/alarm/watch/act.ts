@@ -1,7 +1,4 @@
-/**
- * The operation `alarm.act`: calls one action URL, with retries. The URL is read at call time,
- * because it may contain secrets and operation inputs are visible.
- */
+/** Calls one action URL, with retries. The URL may hold secrets, so it is not in the input. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { findRow } from '#cloud/state';
@@ -12,7 +9,6 @@ export const actionWorkflowName = 'alarm.act';
 const input = Type.Object({
   alarmId: Type.String(),
   kind: Type.Enum(['ok_actions', 'alarm_actions', 'insufficient_data_actions']),
-  /** The index in the alarm's list of actions. */
   action: Type.Integer(),
   body: Type.Record(Type.String(), Type.Unknown()),
 });

@@ -29,7 +29,6 @@ export function eventAlarmEvaluator(core: AlarmCore): BackgroundWork {
   };
 }
 
-/** Starts to follow the feed at `cursor`, unless it is followed already. */
 export async function followFeed(tx: Tx, cursor: string): Promise<void> {
   await tx
     .insertInto('alarm_feed')

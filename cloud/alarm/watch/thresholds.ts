@@ -11,8 +11,8 @@ import {
 } from '../rules/evaluate.ts';
 import { evaluationWindow, nextEvaluationUs } from '../rules/measure-query.ts';
 import {
-  type CompositeRule,
   metricSelectorOf,
+  partsOf,
   shortestPeriod,
   type ThresholdRule,
   thresholdsIn,
@@ -89,7 +89,6 @@ async function claimed(core: AlarmCore): Promise<readonly AlarmRow[]> {
   }, watchLock);
 }
 
-/** Null for disabled alarms and event alarms. */
 export function nextTimeOf(
   core: Pick<AlarmCore, 'settings'>,
   { type, rule, enabled }: Pick<AlarmRow, 'type' | 'rule' | 'enabled'>,
@@ -113,23 +112,18 @@ async function evaluateAlarm(core: AlarmCore, alarm: AlarmRow): Promise<void> {
   const constraints = JSON.parse(alarm.time_constraints) as readonly TimeConstraint[];
   if (!isWithinTimeConstraints(constraints, core.nowUs())) return;
   const rule = thresholdsIn(alarm.type, JSON.parse(alarm.rule));
-  const sights = new Map<ThresholdRule, ThresholdResult>();
-  for (const part of partsOf(rule)) sights.set(part, await sightOf(core, alarm.project_id, part));
+  const results = new Map<ThresholdRule, ThresholdResult>();
+  for (const part of partsOf(rule)) results.set(part, await resultOf(core, alarm.project_id, part));
   const before = { state: alarm.state, repeats: alarm.repeat_actions === 1 };
-  const [only] = sights.values();
+  const [only] = results.values();
   const verdict =
     alarm.type === 'composite'
-      ? compositeTransition(before, rule, sights)
+      ? compositeTransition(before, rule, results)
       : only && thresholdTransition(before, only);
   if (verdict !== undefined) await core.change((tx) => changeState(core, tx, alarm, verdict));
 }
 
-function partsOf(rule: CompositeRule): readonly ThresholdRule[] {
-  if ('and' in rule) return rule.and.flatMap(partsOf);
-  return 'or' in rule ? rule.or.flatMap(partsOf) : [rule];
-}
-
-async function sightOf(
+async function resultOf(
   core: AlarmCore,
   projectId: string,
   rule: ThresholdRule,

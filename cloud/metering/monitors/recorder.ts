@@ -5,6 +5,7 @@
 import { LRUCache } from 'lru-cache';
 import { insertRows } from '#cloud/state';
 import type { Creator } from '../caller.ts';
+import { inChunks, keysAtOnce } from '../chunks.ts';
 import type { Db, MeteringCore, Tx } from '../core.ts';
 import { findArchivePolicy } from '../resources/archive-rows.ts';
 import { insertMetric } from '../resources/metric-rows.ts';
@@ -24,7 +25,6 @@ interface Known {
   /** Project, user and attributes. */
   readonly facts: string;
   readonly group: string;
-  /** The series index of each metric. */
   readonly series: ReadonlyMap<string, number>;
 }
 
@@ -39,7 +39,6 @@ export interface SampleMeasures extends Owned {
 
 const knownMax = 100_000;
 const endedAtOnce = 500;
-const groupsAtOnce = 500;
 
 export class Recorder {
   private readonly core: MeteringCore;
@@ -56,7 +55,6 @@ export class Recorder {
     return await this.keep(sample, { creator: builtInCreator, nowUs: timeUs, measures });
   }
 
-  /** Stores measures with their own timestamps for each meter of the sample. */
   async keep(sample: Sample, { creator, nowUs, measures }: SampleMeasures): Promise<string> {
     const id = resourceIdOf(sample.id, creator);
     const { group, series } = await this.resource(id, sample, { creator, nowUs });
@@ -76,8 +74,7 @@ export class Recorder {
       const known = this.known.peek(id);
       return known === undefined ? [] : [{ id, ...known }];
     });
-    for (let at = 0; at < cached.length; at += groupsAtOnce) {
-      const some = cached.slice(at, at + groupsAtOnce);
+    for (const some of inChunks(cached, keysAtOnce)) {
       const rows = await this.core.db
         .selectFrom('metering_metric')
         .select((select) => ['series_group', select.fn.countAll().as('count')])

@@ -20,7 +20,6 @@ export async function isRecorderOwned(tx: Tx, row: ResourceRow, claim: Claim): P
   return (first ?? row).project_id === claim.projectId;
 }
 
-/** Moves a resource, its history and its creator's metrics to a new ID, and returns that. */
 export async function moveResourceAside(tx: Tx, row: ResourceRow, claim: Claim): Promise<string> {
   let id = row.id;
   do id = derivedIdOf(id, creatorOfRow(row));

@@ -107,7 +107,6 @@ export class RemoteWriter {
     return 'idle';
   }
 
-  /** Undefined on success. */
   private async send(
     series: readonly WrittenSeries[],
     signal: AbortSignal,

@@ -10,7 +10,6 @@ import { decodeWriteRequest, type WrittenSeries } from './write-request.ts';
 /** Series with equal labels apart from the metric name. */
 export interface WrittenGroup {
   readonly id: string;
-  /** As JSON. */
   readonly labels: string;
   readonly series: readonly {
     readonly name: string;
@@ -56,7 +55,6 @@ function groupOf(key: string, all: readonly Checked[], budget: Budget): WrittenG
 }
 
 interface Checked extends WrittenSeries {
-  /** Identifies its labels, without the name. */
   readonly key: string;
   readonly problem: string | undefined;
 }

@@ -4,12 +4,9 @@ import { costs } from '../work/costs.ts';
 import type { LabelSets } from './label-sets.ts';
 import { nameLabel, only, type Sample, without } from './series.ts';
 import type { Grouping } from './tree.ts';
-import { exactSum, quantileOf, variance } from './windows.ts';
+import { best, exactSum, quantileOf, variance } from './windows.ts';
 
 type Together = (values: readonly number[], parameter: number) => number;
-
-const best = (values: readonly number[], isBetter: (a: number, b: number) => boolean) =>
-  values.reduce((one, value) => (isBetter(value, one) || Number.isNaN(one) ? value : one));
 
 const together: Readonly<Record<string, Together>> = {
   sum: exactSum,
@@ -65,7 +62,6 @@ export function evaluateAggregation(
   return results;
 }
 
-/** `topk` and `bottomk`; NaN sorts last. */
 function extremes(group: readonly Sample[], isTop: boolean, count: number): readonly Sample[] {
   const sign = isTop ? -1 : 1;
   const sorted = group.toSorted((a, b) => {

@@ -13,10 +13,7 @@ import type { Call, Matcher, Node, Selector, Subquery, TimeModifiers, Window } f
 import { keepsName, overTime, pointCostOf, type RangeSeries } from './windows.ts';
 
 /** Returns the samples in (`fromMs`, `toMs`]. */
-export type SelectSeries = (
-  matchers: readonly Matcher[],
-  span: { readonly fromMs: number; readonly toMs: number },
-) => Promise<readonly Series[]>;
+export type SelectSeries = (matchers: readonly Matcher[], span: Span) => Promise<readonly Series[]>;
 
 export interface Steps {
   readonly startMs: number;
@@ -26,7 +23,6 @@ export interface Steps {
 
 export interface EvaluateOptions extends Steps {
   readonly find: SelectSeries;
-  /** Prometheus' lookback delta. */
   readonly lookbackMs: number;
   readonly budget: Budget;
 }
@@ -96,7 +92,6 @@ class Evaluation {
     this.sets = new LabelSets(options.budget);
   }
 
-  /** Loads the data for every evaluation of the expression within the span. */
   async load(node: Node, span: Span): Promise<void> {
     switch (node.kind) {
       case 'selector':

@@ -32,7 +32,6 @@ export class LabelSets {
     return known ?? labels;
   }
 
-  /** The memoized relabeling of the expression node `owner`, which lists `names` labels. */
   relabel(owner: object, names: number, make: () => Relabel): Relabel {
     let cached = this.relabels.get(owner);
     if (cached === undefined) {

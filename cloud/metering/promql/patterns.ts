@@ -28,7 +28,6 @@ export function patternOf(text: string, budget: Budget): RE2JS {
 export const chargeMatch = (pattern: RE2JS, text: string, budget: Budget): void =>
   budget.charge((text.length + 10) * (1 + pattern.programSize() / 32));
 
-/** The pattern is anchored at both ends. */
 export function anchoredMatcher(text: string, budget: Budget): (value: string) => boolean {
   const pattern = patternOf(text, budget);
   const known = new Map<string, boolean>();

@@ -9,7 +9,7 @@ export interface RangeSeries extends Series {
 
 type Over = (stretch: RangeSeries, parameter: number) => number | undefined;
 
-const sum = (values: readonly number[]): number => {
+export const exactSum = (values: readonly number[]): number => {
   // Neumaier's compensated summation.
   let [total, lost] = [0, 0];
   for (const value of values) {
@@ -64,7 +64,6 @@ function extrapolated(stretch: RangeSeries, isCounter: boolean): number | undefi
 const perSecond = (grown: number | undefined, { fromMs, toMs }: RangeSeries) =>
   grown === undefined ? undefined : (grown * 1_000) / (toMs - fromMs);
 
-/** `irate` and `idelta`, from the last two samples. */
 function newest({ times, values }: RangeSeries, isCounter: boolean, isRate: boolean) {
   const [before, last] = values.slice(-2);
   const [beforeMs = 0, lastMs = 0] = times.slice(-2);
@@ -79,10 +78,10 @@ function line({ times, values }: Series, atMs: number): readonly [number, number
   const first = values[0];
   if (values.every((value) => value === first)) return [first ?? 0, 0];
   const seconds = times.map((time) => (time - atMs) / 1_000);
-  const meanX = sum(seconds) / seconds.length;
-  const meanY = sum(values) / values.length;
-  const covariance = sum(seconds.map((x, at) => (x - meanX) * ((values[at] ?? 0) - meanY)));
-  const slope = covariance / sum(seconds.map((x) => (x - meanX) ** 2));
+  const meanX = exactSum(seconds) / seconds.length;
+  const meanY = exactSum(values) / values.length;
+  const covariance = exactSum(seconds.map((x, at) => (x - meanX) * ((values[at] ?? 0) - meanY)));
+  const slope = covariance / exactSum(seconds.map((x) => (x - meanX) ** 2));
   return [meanY - slope * meanX, slope];
 }
 
@@ -91,7 +90,7 @@ const changes = (values: readonly number[], isChange: (before: number, now: numb
 
 const differs = (a: number, b: number) => a !== b && !(Number.isNaN(a) && Number.isNaN(b));
 
-const best = (values: readonly number[], isBetter: (a: number, b: number) => boolean) =>
+export const best = (values: readonly number[], isBetter: (a: number, b: number) => boolean) =>
   values.reduce((one, value) => (isBetter(value, one) || Number.isNaN(one) ? value : one));
 
 /** All but these drop the metric's name. */
@@ -118,8 +117,8 @@ export const overTime: Readonly<Record<string, Over>> = {
   },
   changes: ({ values }) => changes(values, differs),
   resets: ({ values }) => changes(values, (before, now) => now < before),
-  avg_over_time: ({ values }) => sum(values) / values.length,
-  sum_over_time: ({ values }) => sum(values),
+  avg_over_time: ({ values }) => exactSum(values) / values.length,
+  sum_over_time: ({ values }) => exactSum(values),
   count_over_time: ({ values }) => values.length,
   min_over_time: ({ values }) => best(values, (a, b) => a < b),
   max_over_time: ({ values }) => best(values, (a, b) => a > b),
@@ -142,5 +141,3 @@ export function quantileOf(values: readonly number[], share: number): number {
   const beyond = index - Math.floor(index);
   return below * (1 - beyond) + above * beyond;
 }
-
-export { sum as exactSum };

@@ -92,7 +92,6 @@ interface AggregatesInput {
   readonly search?: unknown;
 }
 
-/** Returns JSON. */
 export async function aggregates(
   core: MeteringCore,
   request: ReadRequest,

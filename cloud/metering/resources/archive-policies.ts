@@ -1,7 +1,7 @@
 /** Archive policies, and the rules that choose one by a metric's name. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
-import { deleteRows, findRow } from '#cloud/state';
+import { deleteRows, findRow, updateRows } from '#cloud/state';
 import { json, type MeteringCaller, parameter, type Request, route } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { conflict, invalid, invalidInput, missing, structuredFailure } from '../failures.ts';
@@ -89,12 +89,7 @@ async function policyOf(core: MeteringCore, request: Request): Promise<ArchivePo
 async function createPolicy(
   core: MeteringCore,
   request: Request,
-  input: {
-    readonly name: string;
-    readonly back_window?: number | string;
-    readonly aggregation_methods?: readonly string[];
-    readonly definition: readonly PeriodInput[];
-  },
+  input: Type.Static<typeof newPolicy>,
 ): Promise<ApiReply> {
   const policy: ArchivePolicy = {
     name: input.name,
@@ -227,11 +222,12 @@ function ruleRoutes(core: MeteringCore): Route<MeteringCaller>[] {
             throw invalid(
               `Archive policy rule ${before.name} does not support change: Archive policy rule ${changed.name} already exists.`,
             );
-          await tx
-            .updateTable('metering_archive_rule')
-            .set({ name: changed.name })
-            .where('name', '=', before.name)
-            .execute();
+          await updateRows(
+            tx,
+            'metering_archive_rule',
+            { name: before.name },
+            { name: changed.name },
+          );
         });
         return { body: changed };
       },

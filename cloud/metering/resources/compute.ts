@@ -3,7 +3,8 @@ import type { ReadRequest } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { invalid, invalidArgument, notAggregable, structuredFailure } from '../failures.ts';
 import { type ArchivePolicy, methodsOf } from '../series/archive.ts';
-import { type Fill, fillOf } from '../series/grid.ts';
+import type { AggregatesQuery } from '../series/compute-aggregates.ts';
+import { fillOf } from '../series/grid.ts';
 import type { MetricRef, Node } from '../series/operations.ts';
 import type { MetricRow, ResourceRow } from '../tables.ts';
 import type { RequestWork } from '../work/request-work.ts';
@@ -26,7 +27,6 @@ export interface AggregateSpec {
 export interface AggregateOptions {
   readonly work: RequestWork;
   readonly usualFill: 'dropna' | 'overlap';
-  /** Returns only the measures, as for a single metric. */
   readonly flat?: boolean;
 }
 
@@ -109,11 +109,7 @@ function periodsOf(
   });
 }
 
-interface Filling {
-  readonly fill: Fill;
-  /** Gnocchi's `needed_overlap`, in percent. */
-  readonly needed: number;
-}
+type Filling = Pick<AggregatesQuery, 'fill' | 'needed'>;
 
 function fillingOf({ query }: ReadRequest, usual: 'dropna' | 'overlap'): Filling {
   const requested = query.get('needed_overlap');

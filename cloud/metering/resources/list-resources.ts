@@ -37,7 +37,6 @@ export interface Search {
 
 const alias = 'resource';
 
-/** The search as a condition on `metering_resource as resource`. */
 export function searchCondition(
   core: MeteringCore,
   request: ReadRequest,
@@ -107,6 +106,5 @@ export async function typesOf(
   return new Map(types.map((type) => [type.name, type]));
 }
 
-/** Attributes are included for a specific type, or if `details` is requested. */
 export const isDetailed = (request: Request, type: ResourceType): boolean =>
   type.name !== 'generic' || flagOf(request, 'details');

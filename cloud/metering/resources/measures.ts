@@ -270,7 +270,6 @@ export function granularitiesOf({ query }: Pick<Request, 'query'>): readonly num
   });
 }
 
-/** The requested granularities of a policy, coarsest first. */
 export function requestedPeriods(
   metricId: string,
   policy: ArchivePolicy,

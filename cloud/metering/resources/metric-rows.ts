@@ -153,7 +153,6 @@ export const metricView = ({ row, resource }: MetricWithResource, policy: Archiv
 export interface MetricSpec {
   readonly name: string | null;
   readonly unit: string | null;
-  /** By default an archive policy rule selects it. */
   readonly policy: string | undefined;
   readonly resourceId: string | null;
   /** Stores its measures in a group with the resource's other metrics, at the index `series`. */

@@ -1,5 +1,5 @@
 /** Routes of metrics, standalone or attached to a resource. */
-import { type RawBuilder, sql } from 'kysely';
+import { sql } from 'kysely';
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route, readPage } from '#cloud/api';
 import { findRow, sortedRows } from '#cloud/state';
@@ -15,6 +15,7 @@ import {
 import type { MeteringCore, Tx } from '../core.ts';
 import { conflict, invalid, structuredFailure } from '../failures.ts';
 import type { Field } from '../search/fields.ts';
+import { field } from '../search/fields.ts';
 import type { Condition } from '../search/filter.ts';
 import { nextLink, pagingOf } from '../search/pages.ts';
 import { archivePolicies, findArchivePolicy } from './archive-rows.ts';
@@ -144,7 +145,6 @@ async function createMetric(
   return { status: 201, headers, body: shortMetricView(row) };
 }
 
-/** The caller must be allowed to change the resource, and the name must be unused there. */
 async function checkResourceAndName(
   request: Request,
   tx: Tx,
@@ -158,18 +158,13 @@ async function checkResourceAndName(
   if (clash !== undefined) throw conflict(`Named metric ${name} already exists`);
 }
 
-const column =
-  (name: string) =>
-  (alias: string): RawBuilder<unknown> =>
-    sql`${sql.ref(`${alias}.${name}`)}`;
-
 const fields: Readonly<Record<string, Field>> = {
-  id: { kind: 'id', of: column('id') },
-  name: { kind: 'text', of: column('name') },
-  unit: { kind: 'text', of: column('unit') },
-  resource_id: { kind: 'text', of: column('resource_id') },
-  archive_policy_name: { kind: 'text', of: column('archive_policy_name') },
-  creator: { kind: 'text', of: column('creator_project_id') },
+  id: field('id', 'id'),
+  name: field('text', 'name'),
+  unit: field('text', 'unit'),
+  resource_id: field('text', 'resource_id'),
+  archive_policy_name: field('text', 'archive_policy_name'),
+  creator: field('text', 'creator_project_id'),
 };
 const all: Condition = sql<boolean>`1 = 1`;
 

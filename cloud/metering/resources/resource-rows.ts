@@ -75,7 +75,6 @@ export function ownTarget(request: ReadRequest): PolicyTarget {
   return { creator: creatorText(creator), created_by_project_id: creator.projectId };
 }
 
-/** Undefined if the path's resource is missing, of another type, or not visible. */
 export async function findResource(
   core: MeteringCore,
   request: ReadRequest,
@@ -130,7 +129,6 @@ export async function metricsOf(
   );
 }
 
-/** Without a type, only the generic attributes are included. */
 export function resourceView(
   row: ResourceRow,
   type: ResourceType | undefined,

@@ -123,7 +123,6 @@ export async function updateResource(
     if (before === undefined) return undefined;
     const after = changed(type, input, before, core.nowUs());
     if (input.metrics !== undefined) {
-      // The given metrics replace the existing ones.
       await updateRows(tx, 'metering_metric', { resource_id: id }, { resource_id: null });
       await addMetrics(core, tx, creator, before, input.metrics);
     }
@@ -193,7 +192,6 @@ export async function addMetrics(
   }
 }
 
-/** Also deletes its revisions and metrics. */
 export async function deleteResource(core: MeteringCore, tx: Tx, id: string): Promise<void> {
   const metrics = await findRows(tx, 'metering_metric', { resource_id: id });
   await deleteMetrics(core, tx, metrics);

@@ -14,7 +14,7 @@ const column =
   (alias: string): RawBuilder<unknown> =>
     sql`${sql.ref(`${alias}.${name}`)}`;
 
-const field = (kind: FieldKind, name: string): Field => ({ kind, of: column(name) });
+export const field = (kind: FieldKind, name: string): Field => ({ kind, of: column(name) });
 
 const common: Readonly<Record<string, Field>> = {
   id: field('id', 'id'),

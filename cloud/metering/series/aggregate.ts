@@ -12,7 +12,7 @@ export type Method =
   | 'count'
   | `${number}pct`;
 
-const total = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0);
+export const total = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0);
 
 function deviation(values: readonly number[]): number | undefined {
   if (values.length < 2) return undefined;
@@ -21,7 +21,6 @@ function deviation(values: readonly number[]): number | undefined {
   return Math.sqrt(squares / (values.length - 1));
 }
 
-/** Interpolates linearly between the two nearest values. */
 export function quantile(values: readonly number[], share: number): number | undefined {
   const sorted = Float64Array.from(values).sort();
   const index = (sorted.length - 1) * share;

@@ -73,7 +73,6 @@ function periodOf(input: PeriodInput, at: string, refuse: Refuse): Period {
 export const secondsText = (us: number): string =>
   us % 1_000_000 === 0 ? `${us / 1_000_000}.0` : String(us / 1_000_000);
 
-/** Expands `*`, `+` and `-` into the available methods. */
 export function methodsOf({ methods: named }: Pick<ArchivePolicy, 'methods'>): ReadonlySet<string> {
   const signed = named.every((name) => /^[+-]/.test(name));
   const all = new Set<string>(

@@ -25,7 +25,6 @@ export interface AggregatesQuery extends Pick<ReadOptions, 'range' | 'pointsMax'
   readonly fill: Fill;
   /** Gnocchi's `needed_overlap`, in percent. */
   readonly needed: number;
-  /** Returns only the measures, as for a single metric. */
   readonly flat: boolean;
 }
 

@@ -1,7 +1,7 @@
 /** Evaluates operations over a grid of series. */
 import type { Budget } from '#common';
 import { invalidInput, notAggregable } from '../failures.ts';
-import { costOf, every, quantile } from './aggregate.ts';
+import { costOf, every, quantile, total } from './aggregate.ts';
 import { type Column, chargeCells, type Grid, refsOf, slice } from './grid.ts';
 import type { Node } from './operations.ts';
 import { resampled } from './read.ts';
@@ -171,7 +171,6 @@ function changes(of: Result, perSecond: boolean): Result {
   return perSecond ? all : slice(all, 1);
 }
 
-const total = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0);
 const mean = (values: readonly number[]) => total(values) / values.length;
 const variance = (values: readonly number[]) => {
   const middle = mean(values);

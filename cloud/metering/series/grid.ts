@@ -77,7 +77,6 @@ const ways: Readonly<Record<string, readonly Way[]>> = {
   full_bfill: ['backward', 'forward'],
 };
 
-/** Forward fill or backward fill. */
 function carry(values: number[], way: Way): void {
   let last = Number.NaN;
   for (let count = 0; count < values.length; count++) {

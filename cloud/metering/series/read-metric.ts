@@ -17,7 +17,6 @@ export function readMetric(
   return readSeries(new MeasureReader(host, budget), { ...options, resampling });
 }
 
-/** JSON rows of timestamp, granularity and value. */
 export async function measuresText(
   question: MetricQuery,
   context: TaskContext<PartSource>,
@@ -30,7 +29,6 @@ export async function measuresText(
   return JSON.stringify(rows);
 }
 
-/** The memory of a row, as an array and as text. */
 const rowBytes = 180;
 
 export const chargeRows = (count: number, budget: Budget): void =>

@@ -26,7 +26,6 @@ export interface Range {
   readonly toUs: number | undefined;
 }
 
-/** A coarser granularity into which a series is reaggregated. */
 export interface Resampling {
   readonly granularity: number | string;
   readonly periods: Periods;

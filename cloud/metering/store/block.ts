@@ -69,7 +69,6 @@ export function rowOf({ full, packed, loose }: Block): RowValue {
   return { meta, bytes: body.length, body };
 }
 
-/** Encodes measures for appending. Measures with one timestamp store it once. */
 export function encodeMeasures(measures: readonly Measure[], originUs: number): Buffer {
   const out = new ByteWriter();
   let before: number | undefined;

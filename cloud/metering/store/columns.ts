@@ -103,7 +103,6 @@ function digitsOf(values: readonly number[]): number | undefined {
   return digits;
 }
 
-/** Byte planes: all first bytes, then all second bytes, and so on, which compresses better. */
 function planesOf(values: readonly Value[]): Buffer {
   const plain = Buffer.alloc(values.length * 8);
   for (const [at, value] of values.entries()) writeValue(plain, value, at * 8);

@@ -62,7 +62,6 @@ export class MeasureStore {
     }
   }
 
-  /** Deletes all measures of a group. Idempotent. */
   async purge(group: string): Promise<void> {
     await deleteRows(this.tables, group);
   }

@@ -24,10 +24,6 @@ export class ByteWriter {
   private bytes = Buffer.allocUnsafe(256);
   private at = 0;
 
-  get length(): number {
-    return this.at;
-  }
-
   whole(value: number): void {
     this.reserve(8);
     let rest = value;

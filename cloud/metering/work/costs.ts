@@ -5,7 +5,6 @@ export const costs = {
   /** A SQL statement, and each row that it returns. */
   statement: 10_000,
   row: 150,
-  /** A read or a listing of the cluster's rows, and a write. */
   partRead: 1_000,
   partWrite: 1_000,
   point: 2,
@@ -13,7 +12,6 @@ export const costs = {
   sample: 3,
   groupedSample: 8,
   label: 16,
-  /** A character of a PromQL query, and of a regular expression. */
   queryCharacter: 80,
   patternCharacter: 100,
   patternInstruction: 180,

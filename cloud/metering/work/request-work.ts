@@ -54,7 +54,6 @@ export class RequestWork {
     return runInlineFirst(this.watched, task, input, { ...options, ...(host && { host }) });
   }
 
-  /** Wraps the pool so that tasks stop when the client disconnects. */
   private readonly watched: TaskPool = {
     run: async (task, input, options) => {
       const { clock, pool } = this.core;

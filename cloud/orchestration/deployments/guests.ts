@@ -15,7 +15,6 @@ export interface Guest {
 /** The prefix of the signal name with which a guest reports a deployment's result. */
 export const deploymentPrefix = 'deployment.';
 
-/** A server's configs sorted by name, in the format of `GET /software_configs/ID`. */
 export async function configsFor(core: StackCore, { serverId, projectId }: Guest) {
   const rows = await configsOfServer(core, projectId, serverId);
   const configs = rows.map((row) => ({ id: row.deployment_id, view: configView(core, row) }));

@@ -41,10 +41,7 @@ export function deriveConfig(
   };
 }
 
-/**
- * Points the signal inputs at `url`, whichever transport was requested. At the metadata address the
- * network identifies the server, so the deployment's id is enough.
- */
+/** Points the signal inputs at `url`, for any transport. The network identifies the server. */
 export function withSignalUrl(inputs: Value, url: string): Value {
   const all = mapsIn(inputs);
   const transport = all.find((one) => at(one, 'name') === 'deploy_signal_transport');

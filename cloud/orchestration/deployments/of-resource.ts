@@ -1,8 +1,7 @@
-/** The deployment of a stack resource. It has the resource's id and its own derived config. */
-import { createHash } from 'node:crypto';
 import { deleteRows, insertRows } from '#cloud/state';
 import type { StackCore } from '../core.ts';
 import { configRow } from '../resource-runtime/configs.ts';
+import { rowIdOf } from '../resource-runtime/state.ts';
 import type { DeploymentRow } from '../tables.ts';
 import type { Deployments } from '../types/type.ts';
 import { deriveConfig, noSignal } from './inputs.ts';
@@ -20,8 +19,7 @@ export interface DeploymentOwner {
 
 export function deploymentsFor(core: StackCore, owner: DeploymentOwner): Deployments {
   const { id, projectId, action, revision } = owner;
-  const hash = createHash('sha256').update(`${id}/${action}/${revision}`).digest('hex');
-  const configId = `${hash.slice(0, 8)}-${hash.slice(8, 12)}-${hash.slice(12, 16)}-${hash.slice(16, 20)}-${hash.slice(20, 32)}`;
+  const configId = rowIdOf(id, action, revision);
   const deleteConfig = async (config: string, withRow: boolean) =>
     await core.change(async (tx) => {
       await deleteRows(tx, 'stack_config', { id: config });

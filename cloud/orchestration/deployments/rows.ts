@@ -9,7 +9,6 @@ import type { ValueMap } from '../template/value.ts';
 
 export interface DeploymentContent {
   readonly inputs: ValueMap;
-  /** Null until the guest has signaled. */
   readonly outputs: ValueMap | null;
 }
 

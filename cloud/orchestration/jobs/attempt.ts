@@ -4,7 +4,6 @@ import { limitExceeded, type Meter, metered } from '../template/meter.ts';
 import { isLimit, originalMessageOf } from '../template/problem.ts';
 import type { Job } from './job.ts';
 
-/** A `Failure` in a form that can pass between threads. */
 interface Refusal {
   readonly kind: FailureKind;
   readonly code: string;
@@ -96,7 +95,6 @@ const units: Readonly<Record<string, string>> = {
   memory: 'bytes of memory',
 };
 
-/** Converts a budget or pool refusal to Heat's `RequestLimitExceeded`; other errors pass. */
 export function asRequestLimit(error: unknown): unknown {
   if (!isFailure(error) || error.code !== 'limit-exceeded') return error;
   const { limit, max } = error.facts;

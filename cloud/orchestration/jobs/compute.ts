@@ -32,7 +32,6 @@ class Account {
   readonly budget: Budget;
   /** Jobs run in sequence, so the remaining budget is exact and a request holds one thread. */
   turn: Promise<unknown> = Promise.resolve();
-  /** The usage when the main thread last yielded. */
   yieldedAt: Usage;
 
   constructor({ settings }: Pick<StackCore, 'settings'>, factor = 1) {

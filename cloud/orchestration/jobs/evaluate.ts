@@ -87,7 +87,6 @@ function evaluated({ inputs, value, path, answers }: Evaluation): EvaluationResu
   }
 }
 
-/** The cost of a lookup, which may need a request to a service. */
 const questionValues = 40;
 
 /** Evaluates the lookups in active branches. The full evaluation reports any errors. */

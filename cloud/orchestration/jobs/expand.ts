@@ -1,5 +1,3 @@
-/** Expands nested stacks as far as they are known, to count and preview resources. Pure. */
-import { isFailure } from '#common';
 import { dependentsOf } from '../plan/order.ts';
 import { type KnownProperties, knownPropertiesOf } from '../resource-runtime/properties.ts';
 import { typeOf } from '../resource-runtime/types.ts';
@@ -16,7 +14,7 @@ import {
   tooManyResources,
 } from '../template/definition.ts';
 import { spendOn } from '../template/meter.ts';
-import { isLimit } from '../template/problem.ts';
+import { unlessInvalid } from '../template/problem.ts';
 import { readInterface } from '../template/template.ts';
 import { at, type Value, type ValueMap } from '../template/value.ts';
 import type { NestedStack, ResourceType } from '../types/type.ts';
@@ -37,7 +35,6 @@ export interface ExpansionLevel {
 }
 
 export interface Expansion {
-  /** For a preview; a nested stack is the list of its resources. */
   readonly resources: readonly Value[];
 }
 
@@ -67,6 +64,7 @@ export function expand(
         known?.get(resource.name) ??
         (isExternal ? undefined : knownPropertiesOf(definition, type, resource));
       const mayNest = foreseen !== undefined && !isExternal && depth + 1 < bounds.depthMax;
+      // An error may be due to an unknown value. If it is not, the nested stack fails later.
       const nested = mayNest
         ? unlessInvalid(() => {
             const within = levelWithin(level, resource, type, foreseen, bounds);
@@ -81,16 +79,6 @@ export function expand(
 
   const resources = unlessInvalid(() => resourcesOf(root, 0));
   return { resources: isListed ? (resources ?? []) : [] };
-}
-
-/** The error may be due to an unknown value. If it is not, the nested stack fails later. */
-export function unlessInvalid<T>(work: () => T): T | undefined {
-  try {
-    return work();
-  } catch (error) {
-    if (isFailure(error, 'invalid') && !isLimit(error)) return undefined;
-    throw error;
-  }
 }
 
 function levelWithin(

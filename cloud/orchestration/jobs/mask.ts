@@ -3,9 +3,9 @@ import type { Content } from '../stack-model/content.ts';
 import { type Masking, maskerOf, textsIn } from '../template/mask.ts';
 import { spendOn, spendScan } from '../template/meter.ts';
 import { converted, type Parameter } from '../template/parameters.ts';
+import { unlessInvalid } from '../template/problem.ts';
 import { readInterface } from '../template/template.ts';
 import { at, type Value } from '../template/value.ts';
-import { unlessInvalid } from './expand.ts';
 import type { Job } from './job.ts';
 
 export const maskJob: Job<Masking & { readonly value: Value }, Value> = {
@@ -14,9 +14,7 @@ export const maskJob: Job<Masking & { readonly value: Value }, Value> = {
 };
 
 export interface HiddenParameters {
-  /** The names of hidden parameters, in the template and in its files. */
   readonly names: readonly string[];
-  /** The values and defaults of those parameters. */
   readonly texts: readonly string[];
   /** Whether a template has a function that can make a secret unrecognizable. */
   readonly transforms: boolean;

@@ -26,7 +26,6 @@ export interface Preparation {
 export interface PreparedStack extends ParsedStack, Pick<Expansion, 'resources'> {
   readonly stack: StackIdentity;
   readonly content: Content;
-  /** Names that must still be looked up in other services. */
   readonly named: readonly NamedProperty[];
 }
 

@@ -38,7 +38,6 @@ const inputOf = ({ core, stack }: Subject, content: Content) => ({
   content,
 });
 
-/** Uses the request's budget. */
 export const readDefinition = async (
   subject: Subject,
   content: Content,
@@ -62,7 +61,6 @@ function adopted({ definition, interfaces }: ParsedStack, content: Content): Sta
   };
 }
 
-/** Loads these types for `typeOf`. Resources of earlier revisions may have them. */
 export async function loadTemplateTypes(
   owner: JobOwner,
   all: Content['files'],
@@ -85,7 +83,6 @@ export async function withLine(
   return withErrorLine(error, () => line);
 }
 
-/** The error is still useful without its line number. */
 function noLineIfLimit(error: unknown): undefined {
   if (isLimit(error)) return undefined;
   throw error;

@@ -103,10 +103,7 @@ function checked({ template, files, environment: merged }: Content, edition: Edi
   return content;
 }
 
-/**
- * Clients send environment files both separately and merged. The files override the merged
- * environment, and `parameters` override both.
- */
+/** Clients send environment files both merged and separately. The files win, then `parameters`. */
 function environmentFrom(body: StackRequest, sent: Sent, former?: Content): Environment {
   const read = (source: Value | undefined, name?: string) => {
     try {
@@ -164,10 +161,7 @@ function fileOf(files: Files, name: string): string {
   );
 }
 
-/**
- * Restores the stored text of equivalent files. The `openstack` client converts templates and
- * environments to JSON and keeps a byte order mark, and neither counts as a change.
- */
+/** Restores the stored text of files that the client only turned to JSON, or left a BOM in. */
 export function withStoredFiles(body: StackRequest, { files: stored }: Content): StackRequest {
   const files = Object.entries(body.files ?? {}).map(([name, text]) => {
     const own = Object.hasOwn(stored, name) ? stored[name] : undefined;

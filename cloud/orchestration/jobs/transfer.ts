@@ -1,7 +1,4 @@
-/**
- * Passes values between threads. A structured clone would turn a `Numeral` into a map, so it is
- * sent as a `String` object, which no template value can be.
- */
+/** Passes values between threads. A clone would make a `Numeral` a map, so it goes as a `String`. */
 import { depthMax, tooDeep } from '../template/meter.ts';
 import { Numeral } from '../template/value.ts';
 

@@ -23,14 +23,12 @@ import { at, isMap, textOf, type ValueMap } from '../template/value.ts';
 import { type Lookup, readProperties } from '../types/schema.ts';
 import type { ResourceType } from '../types/type.ts';
 
-/** A property value that names a resource in another service. */
 export interface NamedProperty {
   readonly lookup: Lookup;
   readonly name: string;
   readonly path: Path;
 }
 
-/** Fails with the template path of the first error. */
 export function validateDefinition(
   definition: StackDefinition,
   content: Content,
@@ -71,7 +69,6 @@ export function validateDefinition(
   return { properties: byName, named: [...named.values()] };
 }
 
-/** A policy with unknown values is validated later, when it is used. */
 function checkPolicy(
   { inputs }: StackDefinition,
   { policies }: ResourceType,

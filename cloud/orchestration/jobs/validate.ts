@@ -59,8 +59,8 @@ const apiTypes = {
   json: 'Json',
 } as const;
 
-function parameterView(parameter_: Parameter, value: unknown) {
-  const { constraints } = parameter_;
+function parameterView(parameter: Parameter, value: unknown) {
+  const { constraints } = parameter;
   const bounds = constraints.flatMap(
     ({
       length,
@@ -82,13 +82,13 @@ function parameterView(parameter_: Parameter, value: unknown) {
     description === undefined ? [] : [description],
   );
   return {
-    Type: apiTypes[parameter_.type],
-    Description: parameter_.description,
-    NoEcho: String(parameter_.hidden),
-    Label: parameter_.label,
-    ...(parameter_.default === undefined ? {} : { Default: parameter_.default }),
+    Type: apiTypes[parameter.type],
+    Description: parameter.description,
+    NoEcho: String(parameter.hidden),
+    Label: parameter.label,
+    ...(parameter.default === undefined ? {} : { Default: parameter.default }),
     ...(value === undefined ? {} : { Value: value }),
-    ...(parameter_.tags.length === 0 ? {} : { Tags: parameter_.tags }),
+    ...(parameter.tags.length === 0 ? {} : { Tags: parameter.tags }),
     ...Object.fromEntries(bounds.flatMap(Object.entries)),
     ...(descriptions.length === 0 ? {} : { ConstraintDescription: descriptions.join(' ') }),
   };

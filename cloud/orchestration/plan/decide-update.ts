@@ -20,7 +20,6 @@ export interface DesiredResource {
 }
 
 export interface UpdateDecision extends Comparison {
-  /** Set when no property change explains the effect. */
   readonly reason: string | undefined;
   /** Why the change cannot be made. The resource then stays as it is. */
   readonly refusal: string | undefined;

@@ -52,7 +52,6 @@ export const reversed = (definitions: Definitions): Definitions =>
 export const withoutDependencies = (definitions: Definitions): Definitions =>
   new Map([...definitions.keys()].map((name) => [name, { requires: new Set<string>() }]));
 
-/** The names of the resources whose dependencies are complete, and that have not started. */
 export function startable(
   definitions: Definitions,
   nodes: readonly ResourceNode[],
@@ -77,7 +76,6 @@ export const isAllReady = (
   return [...definitions.keys()].every((name) => isReady(current.get(name), revision));
 };
 
-/** Replaced resources, and those that the definition no longer has. */
 export const obsoleteResources = <T extends ResourceNode>(
   definitions: Definitions,
   nodes: readonly T[],
@@ -97,7 +95,6 @@ export function unused<T extends ResourceNode>(all: readonly T[]): T[] {
   return all.filter((one) => !used.has(one.name));
 }
 
-/** Omits the resources that were never started. */
 export function startedDefinitions(
   definitions: Definitions,
   nodes: readonly ResourceNode[],

@@ -22,7 +22,6 @@ export interface Load {
 }
 
 export interface SimulatedAlarm {
-  /** The policy that the alarm signals. */
   readonly policy: string;
   readonly rule: ValueMap;
   readonly load: readonly Load[];

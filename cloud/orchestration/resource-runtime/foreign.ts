@@ -11,7 +11,6 @@ const ownerFields = [
   ...['os-vol-tenant-attr:tenant_id', 'os-backup-project-attr:project_id'],
 ];
 
-/** Whether a resource, bare or wrapped as in `{"port": …}`, belongs to another project. */
 export function isForeign(shown: ValueMap | undefined, projectId: string): boolean {
   const [only, second] = Object.values(shown ?? {});
   const view = second === undefined && isMap(only) ? only : (shown ?? {});

@@ -115,7 +115,6 @@ export const isLookup = (name: string): name is Lookup => Object.hasOwn(endpoint
 /** The budget cost of a lookup, which takes one or two requests to a service. */
 export const lookupValues = 1_000;
 
-/** Caches results for one convergence pass. */
 export class Lookups {
   private readonly send: SendRequest;
   private readonly own: ReadonlySet<string>;

@@ -17,6 +17,7 @@ import { snapshotIdOf } from '../stack-model/snapshots.ts';
 import { findStack, normalizedStackRow, stackRevisionOf, viewOf } from '../stack-model/view.ts';
 import { isLimit } from '../template/problem.ts';
 import { at, isEqual, isMap, type Value, type ValueMap } from '../template/value.ts';
+import { nestedStackMissing } from '../types/heat/nested-actions.ts';
 import type { NestedStack, NestedStacks } from '../types/type.ts';
 import { removalKey, type StackContext } from './live-resource.ts';
 import { authorOf, commonAuthor } from './rights.ts';
@@ -32,7 +33,7 @@ export function nestedStacks(
   const { id } = record;
   const open = async () => {
     const nested = await findStack(core, id);
-    if (nested === undefined || nested.deleted_at_us !== null) throw missing();
+    if (nested === undefined || nested.deleted_at_us !== null) throw nestedStackMissing();
     const view = await viewOf(core, nested);
     return { view, values: evaluation?.within(view) ?? new StackValues(view) };
   };
@@ -104,7 +105,7 @@ export function nestedStacks(
     },
     visit: async (action) => {
       const nested = await findStack(core, id);
-      if (nested === undefined || nested.deleted_at_us !== null) throw missing();
+      if (nested === undefined || nested.deleted_at_us !== null) throw nestedStackMissing();
       const { visit, ...is } = await contentOf(core, id, nested.wanted);
       if (visit === record.revision && nested.action === action) return;
       const outer = around.content.snapshot ?? {
@@ -159,16 +160,6 @@ export function nestedStacks(
     attribute: async (resource, path) => await (await values()).values.attribute(resource, path),
   };
 }
-
-const missing = () =>
-  new Failure(
-    'missing',
-    'resource-gone',
-    'The nested stack no longer exists. Mark its resource unhealthy and update the parent stack',
-    {
-      worded: true,
-    },
-  );
 
 /** As in Heat, an output that cannot be computed is null. */
 function nullUnlessPassing(error: unknown): null {

@@ -21,7 +21,7 @@ import type { ResourceType } from '../types/type.ts';
 
 export const propertiesPath = (name: string): Path => ['resources', name, 'properties'];
 
-/** Fails with the template path of the error. Call it, like `foresee`, only within a job. */
+/** Fails with the template path of the error. Like `knownPropertiesOf`, it needs a job. */
 export function validateProperties(
   type: Pick<ResourceType, 'properties' | 'anyProperty' | 'propertyConflict' | 'charge'>,
   { name }: Pick<ResourceDefinition, 'name'>,
@@ -43,7 +43,6 @@ export function validateProperties(
 
 export interface KnownProperties {
   readonly properties: ValueMap;
-  /** Properties that depend on resources that do not exist yet. */
   readonly unknown: ReadonlySet<string>;
 }
 

@@ -21,7 +21,6 @@ const opened = (delegations: Delegations, stored: string): string =>
     ? delegations.memberDelegation(stored.slice(unprovenMark.length))
     : stored;
 
-/** The user of `delegation`, with only the roles that `bound` has too. */
 export const limitedDelegation = (
   { delegations }: Core,
   delegation: string,
@@ -35,7 +34,6 @@ export const limitedDelegation = (
 export const hasMoreRoles = (core: Core, delegation: string, other: string): boolean =>
   limitedDelegation(core, delegation, other) !== opened(core.delegations, delegation);
 
-/** The author of content that two users wrote together. */
 export const commonAuthor = (core: Core, one: string, other: string): string =>
   hasMoreRoles(core, one, other) ? limitedDelegation(core, other, one) : one;
 

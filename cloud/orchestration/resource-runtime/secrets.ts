@@ -64,7 +64,6 @@ async function hiddenOfRevisions(core: StackCore, stack: StackRow): Promise<Hidd
   return all;
 }
 
-/** Undefined for revision 0, and for one that has been deleted meanwhile. */
 async function readHidden(core: StackCore, stack: StackRow, number: number) {
   const row = await findRow(core.db, 'stack_revision', { stack_id: stack.id, number }, ['content']);
   if (row === undefined) return undefined;
@@ -83,7 +82,6 @@ export const hiddenIn = (
 ): Promise<HiddenParameters> =>
   compute({ core, stack }, hiddenJob, { template, environment, files }, 'stored');
 
-/** The stored secrets of each resource in the tree whose type has any. */
 async function holdersIn(core: StackCore, root: StackRow): Promise<string[][]> {
   const types = [...resourceTypes.values()].filter(({ secret }) => secret !== undefined);
   const names = types.map(({ name }) => name);

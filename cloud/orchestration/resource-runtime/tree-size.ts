@@ -41,7 +41,6 @@ export async function treeSizeOf(db: Db | Tx, rootId: string, sinceUs = 0): Prom
   return { existing: Number(existing), wanted: Number(wanted), older: Number(older) };
 }
 
-/** The stored size of the resources' properties and data. */
 export async function treeBytesOf(db: Db | Tx, rootId: string): Promise<number> {
   const { rows } = await sql<{ bytes: number | null }>`${treeOf(rootId)}
     select sum(length(r.state)) as bytes

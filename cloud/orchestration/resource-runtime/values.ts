@@ -69,7 +69,6 @@ export class StackValues {
     }
   }
 
-  /** Validates and converts properties. Fails with the template path of the error. */
   async checked(
     type: ResourceType,
     { name, standsFor }: ResourceDefinition,

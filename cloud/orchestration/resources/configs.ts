@@ -78,7 +78,6 @@ export function configRoutes(core: StackCore): Route<StackCaller>[] {
 
 const pageMax = 1_000;
 
-/** Omits the contents. An unknown marker lists from the beginning. */
 async function listed(core: StackCore, request: Request) {
   const mine = core.db
     .selectFrom('stack_config')

@@ -5,6 +5,7 @@ import type { StackCore } from '../core.ts';
 import type { PreparedStack } from '../jobs/prepare.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
 import { hiddenIn } from '../resource-runtime/secrets.ts';
+import { newStackRow } from '../stack-model/change.ts';
 import { withFetchedFiles } from '../stack-model/fetch-files.ts';
 import { projectOf } from '../stack-model/find.ts';
 import { masked, maskedFields } from '../stack-model/masked.ts';
@@ -32,35 +33,18 @@ async function preview(core: StackCore, request: Request<StackRequest>) {
   const caller = callerOf(request);
   const body = await withFetchedFiles(core, request);
   const { timeoutMins, rollback, tags } = stackOptionsFrom(request.body);
-  const now = core.nowUs();
-  const stack: StackRow = {
+  const spec = {
     id: 'None',
     name: nameFrom(request.body),
-    project_id: projectOf(request),
-    user_id: caller.userId,
-    user_name: caller.userName,
+    projectId: projectOf(request),
+    userId: caller.userId,
+    userName: caller.userName,
     delegation: '',
-    secret: '',
-    parent_id: null,
-    parent_resource: null,
-    depth: 0,
-    wanted: 1,
-    settled: 0,
-    committed: 0,
-    has_leftovers: 0,
-    inherited_author: null,
-    action: 'CREATE',
-    failure: null,
-    cause: null,
-    operation_id: null,
-    rollback: rollback === true ? 1 : 0,
-    timeout_mins: timeoutMins ?? null,
-    tags_json: JSON.stringify(tags ?? []),
-    created_at_us: now,
-    updated_at_us: null,
-    deleted_at_us: null,
-    begun_at_us: now,
+    rollback: rollback ?? false,
+    timeoutMins,
+    tags: tags ?? [],
   };
+  const stack = { ...newStackRow(spec, '', core.nowUs()), wanted: 1 };
   const prepared = await prepareStack(core, stack, body, { kind: 'preview' });
   await validateStack(core, caller.token, prepared);
   const { definition } = prepared;

@@ -35,11 +35,11 @@ export const replayRoute = (core: StackCore): Route<StackCaller> =>
         days: request.body.days ?? replayDaysDefault,
         definition,
       });
-      return { body: { replay: viewOf(result) } };
+      return { body: { replay: replayView(result) } };
     },
   });
 
-export function viewOf(result: Replay) {
+export function replayView(result: Replay) {
   const { group, fromUs, toUs, changes, memberHours, wasMemberHours, price } = result;
   const cost = (hours: number) => Number((hours * (price?.amount ?? 0)).toFixed(5));
   return {
@@ -60,4 +60,4 @@ export function viewOf(result: Replay) {
   };
 }
 
-export type ReplayView = ReturnType<typeof viewOf>;
+export type ReplayView = ReturnType<typeof replayView>;

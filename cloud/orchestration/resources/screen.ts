@@ -72,7 +72,6 @@ export class SecretMasker {
     return await maskedFields((values) => this.shown(values), rows, fields);
   }
 
-  /** Masks a value that the stack has computed and stored, such as a resource's metadata. */
   async stored(value: Value): Promise<Value> {
     return await this.shown((await this.isOpaque()) ? fullyMasked(value) : value);
   }
@@ -95,7 +94,6 @@ export class SecretMasker {
     return { ...detail, parameters: await this.parameters(detail.parameters) };
   }
 
-  /** Masks the values, except those of pseudo parameters. */
   private async parameters(parameters: ValueMap): Promise<ValueMap> {
     const own = Object.entries(parameters).filter(([name]) => !/^(OS|AWS)::/.test(name));
     const values = (await this.input(own.map(([, value]) => value))) as readonly Value[];

@@ -2,7 +2,7 @@
 
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
-import { findRow, findRows } from '#cloud/state';
+import { findRows } from '#cloud/state';
 import { callerOf, parameter, type Request, route, type StackCaller } from '../caller.ts';
 import type { StackCore } from '../core.ts';
 import { notFound, stackFailure } from '../failures.ts';
@@ -21,7 +21,7 @@ import {
   snapshotsOf,
 } from '../stack-model/snapshots.ts';
 import { statusOf } from '../stack-model/status.ts';
-import { normalizedStackRow } from '../stack-model/view.ts';
+import { findStack } from '../stack-model/view.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { accepted, timeOf } from '../views.ts';
 import { SecretMasker } from './screen.ts';
@@ -108,8 +108,7 @@ async function take(
   const contentFor = await unchangedContent(core, callerOf(request), seen);
   const delegation = await core.delegations.delegate(callerOf(request).token);
   return await core.change(async (tx) => {
-    const stackRow = await findRow(tx, 'stack', { id });
-    const stack = normalizedStackRow(stackRow);
+    const stack = await findStack({ db: tx }, id);
     if (stack === undefined || stack.deleted_at_us !== null) throw notFound('Stack', id);
     if (statusOf(stack) === 'IN_PROGRESS')
       throw stackFailure('action-in-progress', { name: stack.name, action: stack.action });
@@ -157,7 +156,7 @@ async function restore(core: StackCore, request: Request): Promise<void> {
 async function viewOf(core: StackCore, request: Request, stack: StackRow, row: SnapshotRow) {
   const { content, resources } = openSnapshot(core, row);
   const definition = await readStoredDefinition({ core, stack }, content);
-  const screen = new SecretMasker(core, request, stack, content);
+  const masker = new SecretMasker(core, request, stack, content);
   const all = Object.entries(resources).map(([name, { type, physicalId, kept }]) => [
     name,
     { name, type, resource_id: physicalId, resource_data: kept },
@@ -166,16 +165,16 @@ async function viewOf(core: StackCore, request: Request, stack: StackRow, row: S
     id: row.id,
     name: row.name,
     status: row.status,
-    status_reason: await screen.shown(row.reason),
+    status_reason: await masker.shown(row.reason),
     creation_time: timeOf(row.created_at_us),
     data: {
       id: stack.id,
       name: stack.name,
       action: 'SNAPSHOT',
       status: row.status,
-      template: await screen.input(definition.template.data),
-      environment: await screen.environment(content.environment, definition),
-      files: await screen.shown(content.files),
+      template: await masker.input(definition.template.data),
+      environment: await masker.environment(content.environment, definition),
+      files: await masker.shown(content.files),
       resources: Object.fromEntries(all),
       project_id: stack.project_id,
       stack_user_project_id: stack.project_id,

@@ -27,7 +27,7 @@ import { allAttributesOf, type StackValues } from '../resource-runtime/values.ts
 import { findSignalTarget, signalUrls } from '../signals/caller.ts';
 import { deliverSignal } from '../signals/deliver.ts';
 import { clearHook, hookToClear } from '../signals/hooks.ts';
-import { writeEvents } from '../stack-model/events.ts';
+import { ofResource, writeEvents } from '../stack-model/events.ts';
 import { viewFor } from '../stack-model/find.ts';
 import { statusOf } from '../stack-model/status.ts';
 import { findStack, type StackView, viewOf } from '../stack-model/view.ts';
@@ -46,7 +46,7 @@ const withValues = ['attributes', 'resource_status_reason'] as const;
 
 interface Viewer {
   readonly request: Request;
-  readonly screen: SecretMasker;
+  readonly masker: SecretMasker;
 }
 
 export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
@@ -56,11 +56,11 @@ export function stackResourceRoutes(core: StackCore): Route<StackCaller>[] {
       handle: async (request) => {
         const view = await viewFor(core, request);
         const depth = Math.min(queryCount(request, 'nested_depth') ?? 0, core.settings.depthMax);
-        const screen = new SecretMasker(core, request, view.stack);
-        const matching = (await listed({ request, screen }, view, depth)).filter(
+        const masker = new SecretMasker(core, request, view.stack);
+        const matching = (await listed({ request, masker }, view, depth)).filter(
           filterOf(request.query),
         );
-        return { body: { resources: await screen.rows(matching, withValues) } };
+        return { body: { resources: await masker.rows(matching, withValues) } };
       },
     }),
     route.get(`${own}/:resource_name`, {
@@ -163,7 +163,7 @@ async function listed(
   const all = [];
   const waiting = notBegun(view);
   const requiredBy = usersIn(view, waiting);
-  const values = queryFlag(request, 'with_detail') ? await viewer.screen.values(view) : undefined;
+  const values = queryFlag(request, 'with_detail') ? await viewer.masker.values(view) : undefined;
   for (const resource of currentOf(view.records).values()) {
     const nested = await findStack(core, resource.id);
     const detail =
@@ -223,13 +223,13 @@ async function attributesOf(
 
 async function detailed(request: Request, view: StackView, resource: ResourceRecord) {
   const nested = await findStack(view.core, resource.id);
-  const screen = new SecretMasker(view.core, request, view.stack);
+  const masker = new SecretMasker(view.core, request, view.stack);
   const parts = {
     nested,
     requiredBy: usersIn(view, notBegun(view))(resource.name),
-    ...(await attributesOf(request, { view, values: await screen.values(view) }, resource)),
+    ...(await attributesOf(request, { view, values: await masker.values(view) }, resource)),
   };
-  const [shown] = await screen.rows(
+  const [shown] = await masker.rows(
     [resourceView(request, view.stack, resource, parts)],
     withValues,
   );
@@ -289,10 +289,7 @@ async function mark(core: StackCore, request: Request<Readonly<Record<string, un
       .set({ ...marked, state, reason, updated_at_us: core.nowUs() })
       .where('id', '=', resource.id)
       .execute();
-    const { stack_id, name: resource_name, physical_id, type } = row;
-    await writeEvents(core, tx, [
-      { stack_id, resource_name, physical_id, type, ...marked, reason },
-    ]);
+    await writeEvents(core, tx, [ofResource(row, { ...marked, reason })]);
   });
   return { body: null };
 }

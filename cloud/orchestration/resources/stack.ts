@@ -14,7 +14,7 @@ import { badRequest, notFound } from '../failures.ts';
 import { prepareStack } from '../jobs/read-stack.ts';
 import { authorOf, tokenFor } from '../resource-runtime/rights.ts';
 import { jointAuthor, keepsContent } from '../stack-model/authors.ts';
-import { revise } from '../stack-model/change.ts';
+import { type Revision, revise } from '../stack-model/change.ts';
 import { type Content, contentOf, emptyContent } from '../stack-model/content.ts';
 import { withFetchedFiles } from '../stack-model/fetch-files.ts';
 import { liveStackOf, stackOf, stackRevisionFor, viewFor } from '../stack-model/find.ts';
@@ -23,12 +23,7 @@ import { maskedChanges } from '../stack-model/masked.ts';
 import { type PlannedChange, planChanges } from '../stack-model/plan.ts';
 import { StackBody, type StackRequest, stackOptionsFrom } from '../stack-model/request.ts';
 import { refuseImmutable, validateStack } from '../stack-model/validate.ts';
-import {
-  normalizedStackRow,
-  type StackRevision,
-  type StackView,
-  viewOf,
-} from '../stack-model/view.ts';
+import { findStack, type StackRevision, type StackView, viewOf } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import type { OutputDefinition } from '../template/definition.ts';
 import { accepted, outputOf } from '../views.ts';
@@ -83,26 +78,26 @@ export function stackRoutes(core: StackCore): Route<StackCaller>[] {
 
 async function show(core: StackCore, request: Request) {
   const current = await stackRevisionFor(core, request);
-  const screen = new SecretMasker(core, request, current.stack);
-  const detail = await screen.detail(current);
+  const masker = new SecretMasker(core, request, current.stack);
+  const detail = await masker.detail(current);
   if (
     current.stack.deleted_at_us !== null ||
     (request.query.has('resolve_outputs') && !queryFlag(request, 'resolve_outputs'))
   )
     return { body: { stack: detail } };
   const view = await viewOf(core, current.stack);
-  const outputs = await outputsOf(screen, view, [...view.definition.outputs.values()]);
+  const outputs = await outputsOf(masker, view, [...view.definition.outputs.values()]);
   return { body: { stack: { ...detail, outputs } } };
 }
 
 async function outputsOf(
-  screen: SecretMasker,
+  masker: SecretMasker,
   view: StackView,
   outputs: readonly OutputDefinition[],
 ) {
-  const values = await screen.values(view);
+  const values = await masker.values(view);
   const views = await Promise.all(outputs.map((one) => outputOf(values, one)));
-  return await screen.rows(views, ['output_value', 'output_error']);
+  return await masker.rows(views, ['output_value', 'output_error']);
 }
 
 async function prepareUpdate(core: StackCore, request: Request<StackRequest>, isPatch: boolean) {
@@ -154,17 +149,11 @@ export async function reviseFor(
   core: StackCore,
   request: Request,
   id: string,
-  revision: (
-    stack: StackRow,
-    tx: Tx,
-  ) =>
-    | Omit<Parameters<typeof revise>[3], 'delegation'>
-    | Promise<Omit<Parameters<typeof revise>[3], 'delegation'>>,
+  revision: (stack: StackRow, tx: Tx) => Revision | Promise<Revision>,
 ): Promise<void> {
   const delegation = await core.delegations.delegate(callerOf(request).token);
   await core.change(async (tx) => {
-    const row = await tx.selectFrom('stack').selectAll().where('id', '=', id).executeTakeFirst();
-    const stack = normalizedStackRow(row);
+    const stack = await findStack({ db: tx }, id);
     if (stack === undefined || stack.deleted_at_us !== null)
       throw notFound('Stack', stack?.name ?? id);
     await revise(core, tx, stack, { ...(await revision(stack, tx)), delegation });
@@ -215,7 +204,7 @@ function byEffect(stack: StackRow, changes: readonly PlannedChange[]) {
 function partRoutes(core: StackCore): Route<StackCaller>[] {
   const part = (
     name: string,
-    read: (screen: SecretMasker, current: StackRevision) => Promise<unknown>,
+    read: (masker: SecretMasker, current: StackRevision) => Promise<unknown>,
   ) =>
     route.get(`${own}/${name}`, {
       policy: `stacks:${name}`,
@@ -225,10 +214,10 @@ function partRoutes(core: StackCore): Route<StackCaller>[] {
       },
     });
   return [
-    part('template', (screen, { definition }) => screen.input(definition.template.data)),
-    part('files', (screen, { content }) => screen.shown(content.files)),
-    part('environment', (screen, { content, definition }) =>
-      screen.environment(content.environment, definition),
+    part('template', (masker, { definition }) => masker.input(definition.template.data)),
+    part('files', (masker, { content }) => masker.shown(content.files)),
+    part('environment', (masker, { content, definition }) =>
+      masker.environment(content.environment, definition),
     ),
   ];
 }

@@ -252,7 +252,6 @@ async function create(core: StackCore, request: Request<StackRequest>) {
   };
 }
 
-/** `/stacks/NAME` redirects to `/stacks/NAME/ID`. */
 function lookupRoutes(core: StackCore): Route<StackCaller>[] {
   const lookUpAt = (rest: string) => async (request: Request) => {
     const stack = await lookUp(core, request, parameter(request, 'stack_name'));

@@ -9,11 +9,11 @@ import {
   type ResourceRecord,
   withChange,
 } from '../resource-runtime/state.ts';
-import { writeEvents } from '../stack-model/events.ts';
+import { wakeStack } from '../stack-model/change.ts';
+import { ofResource, writeEvents } from '../stack-model/events.ts';
 import { hookNames } from '../template/environment.ts';
 import { at, textOf, type Value } from '../template/value.ts';
 import { displayedStatus, hookKey, hookOf } from '../workflows/hooks.ts';
-import { wakeStack } from './record-signal.ts';
 
 export async function clearHook(
   core: StackCore,
@@ -40,21 +40,11 @@ export async function clearHook(
       .set({ state, reason: 'state changed', begun_at_us: core.nowUs() })
       .where('id', '=', id)
       .execute();
-    const { stack_id, name: resource_name, physical_id, type } = row;
-    await writeEvents(core, tx, [
-      {
-        stack_id,
-        resource_name,
-        physical_id,
-        type,
-        ...displayedStatus(resource),
-        reason: `Hook ${hook} is cleared`,
-      },
-    ]);
-    await wakeStack(core, tx, stack_id);
+    const reason = `Hook ${hook} is cleared`;
+    await writeEvents(core, tx, [ofResource(row, { ...displayedStatus(resource), reason })]);
+    await wakeStack(core, tx, row.stack_id);
   });
 }
 
-/** `{"unset_hook": "pre-create"}` clears a hook, and is not passed to the resource's type. */
 export const hookToClear = (details: Readonly<Record<string, Value>>): Value | undefined =>
   at(details, 'unset_hook');

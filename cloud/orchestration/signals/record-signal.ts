@@ -1,31 +1,17 @@
 /** Writes the event for a signal, and wakes the stack's operation. */
 
-import { findRow } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
-import { writeEvents } from '../stack-model/events.ts';
+import { wakeStack } from '../stack-model/change.ts';
+import { ofResource, writeEvents } from '../stack-model/events.ts';
 import type { ResourceRow } from '../tables.ts';
 
 export async function recordSignal(
   core: StackCore,
   tx: Tx,
-  { stack_id, name: resource_name, physical_id, type }: ResourceRow,
-  reason: string,
+  row: ResourceRow,
+  text: string,
 ): Promise<void> {
-  await writeEvents(core, tx, [
-    {
-      stack_id,
-      resource_name,
-      physical_id,
-      type,
-      action: 'SIGNAL',
-      status: 'COMPLETE',
-      reason: `Signal: ${reason}`.slice(0, 255),
-    },
-  ]);
-  await wakeStack(core, tx, stack_id);
-}
-
-export async function wakeStack(core: StackCore, tx: Tx, id: string): Promise<void> {
-  const stack = await findRow(tx, 'stack', { id }, ['operation_id']);
-  if (stack?.operation_id) await core.operations.wakeOperation(stack.operation_id, tx);
+  const reason = `Signal: ${text}`.slice(0, 255);
+  await writeEvents(core, tx, [ofResource(row, { action: 'SIGNAL', status: 'COMPLETE', reason })]);
+  await wakeStack(core, tx, row.stack_id);
 }

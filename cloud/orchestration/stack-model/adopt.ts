@@ -48,7 +48,6 @@ export function adoptedFrom({ adopt_stack_data: adoptData, ...body }: StackReque
   return { ...requested, adopt: map('resources') };
 }
 
-/** Fails if the data do not identify a resource, or its type cannot be adopted. */
 export function refuseUnadoptable({ resources }: StackDefinition, { adopt, files }: Content): void {
   for (const { name, ...definition } of resources.values()) {
     const why = unadoptable(typeOf(definition, files), at(adopt ?? {}, name));

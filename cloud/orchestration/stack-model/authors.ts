@@ -39,10 +39,7 @@ export function keepsContent(body: StackRequest, { files, environment }: Content
   );
 }
 
-/**
- * The content for a check, snapshot, suspension or resumption: unchanged, with its author. Such an
- * action renews an author's expired credential, without adding a role.
- */
+/** Unchanged content, as for a check. Renews an author's expired credential, but adds no role. */
 export async function unchangedContent(
   core: StackCore,
   caller: StackCaller,

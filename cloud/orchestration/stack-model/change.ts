@@ -1,6 +1,6 @@
 /** Starts a change of a stack: writes a revision, and starts or wakes its operation. */
 import type { Operations } from '#cloud/operations';
-import { insertRows, updateRows } from '#cloud/state';
+import { findRow, insertRows, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { stackFailure } from '../failures.ts';
 import type { StackRow } from '../tables.ts';
@@ -37,7 +37,6 @@ export interface NewStack {
   readonly parent?: { readonly id: string; readonly resource: string; readonly depth: number };
 }
 
-/** Fails if the project already has a stack of this name. */
 export async function createStack(
   core: StackCore,
   tx: Tx,
@@ -46,35 +45,8 @@ export async function createStack(
 ): Promise<StackRow> {
   const { parent, projectId, name } = stack;
   if (parent === undefined) await checkNameAndQuota(core, tx, projectId, name);
-  const now = core.nowUs();
-  const row: StackRow = {
-    id: stack.id,
-    project_id: projectId,
-    user_id: stack.userId,
-    user_name: stack.userName,
-    name,
-    parent_id: parent?.id ?? null,
-    parent_resource: parent?.resource ?? null,
-    depth: parent === undefined ? 0 : parent.depth + 1,
-    wanted: 0,
-    settled: 0,
-    committed: 0,
-    has_leftovers: 0,
-    action: 'CREATE',
-    failure: null,
-    cause: null,
-    delegation: stack.delegation,
-    rollback: stack.rollback ? 1 : 0,
-    timeout_mins: stack.timeoutMins ?? null,
-    inherited_author: null,
-    tags_json: JSON.stringify(stack.tags),
-    secret: core.sealer.seal(stack.id, core.random.bytes(32).toString('base64')),
-    operation_id: null,
-    created_at_us: now,
-    updated_at_us: null,
-    deleted_at_us: null,
-    begun_at_us: now,
-  };
+  const secret = core.sealer.seal(stack.id, core.random.bytes(32).toString('base64'));
+  const row = newStackRow(stack, secret, core.nowUs());
   await insertRows(tx, 'stack', row);
   return await revise(core, tx, row, {
     action: stack.isAdopted ? 'ADOPT' : 'CREATE',
@@ -105,7 +77,6 @@ async function checkNameAndQuota(
     });
 }
 
-/** Writes the revision, and starts or wakes the stack's single operation. */
 export async function revise(
   core: StackCore,
   tx: Tx,
@@ -187,4 +158,41 @@ export async function startConverging(
     tx,
   );
   return id;
+}
+
+export async function wakeStack(core: StackCore, tx: Tx, id: string): Promise<void> {
+  const stack = await findRow(tx, 'stack', { id }, ['operation_id']);
+  if (stack?.operation_id) await core.operations.wakeOperation(stack.operation_id, tx);
+}
+
+export function newStackRow(stack: NewStack, secret: string, now: number): StackRow {
+  const { parent, projectId, name } = stack;
+  return {
+    id: stack.id,
+    project_id: projectId,
+    user_id: stack.userId,
+    user_name: stack.userName,
+    name,
+    parent_id: parent?.id ?? null,
+    parent_resource: parent?.resource ?? null,
+    depth: parent === undefined ? 0 : parent.depth + 1,
+    wanted: 0,
+    settled: 0,
+    committed: 0,
+    has_leftovers: 0,
+    action: 'CREATE',
+    failure: null,
+    cause: null,
+    delegation: stack.delegation,
+    rollback: stack.rollback ? 1 : 0,
+    timeout_mins: stack.timeoutMins ?? null,
+    inherited_author: null,
+    tags_json: JSON.stringify(stack.tags),
+    secret,
+    operation_id: null,
+    created_at_us: now,
+    updated_at_us: null,
+    deleted_at_us: null,
+    begun_at_us: now,
+  };
 }

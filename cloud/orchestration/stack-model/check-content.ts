@@ -1,10 +1,9 @@
 /** Validates the templates of a request, and compares them with the stored ones. */
 
-import { isFailure } from '#common';
 import { checkTemplate } from '../template/checks/check-template.ts';
 import { resourcesMax } from '../template/definition.ts';
 import { typeFor } from '../template/environment.ts';
-import { isLimit, problem, withErrorLine, withErrorPath } from '../template/problem.ts';
+import { problem, unlessInvalid, withErrorLine, withErrorPath } from '../template/problem.ts';
 import type { Template } from '../template/template.ts';
 import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
 import { parseYaml } from '../template/yaml.ts';
@@ -47,11 +46,9 @@ export const isTemplateText = (text: string): boolean => versionKey.test(text);
 export function isSameDocument(one: Value, other: Value | undefined): boolean {
   if (one === other || other === undefined) return one === other;
   const read = (source: Value) => (typeof source === 'string' ? parseYaml(source).value : source);
-  try {
+  const isSame = unlessInvalid(() => {
     const value = read(one);
     return isMap(value) && isEqual(value, read(other));
-  } catch (error) {
-    if (isFailure(error, 'invalid') && !isLimit(error)) return false;
-    throw error;
-  }
+  });
+  return isSame ?? false;
 }

@@ -44,7 +44,6 @@ export interface Content {
   readonly isAutomatic?: true;
 }
 
-/** Drops the fields that apply to a single revision. */
 export function persistentContent({
   template,
   environment,
@@ -55,10 +54,7 @@ export function persistentContent({
   return { template, environment, files, ...(facade && { facade }), ...(author && { author }) };
 }
 
-/**
- * A nested stack inherits its parent's registry, defaults and files, and has its own parameters. It
- * also gets its part of the parent's adoption or restore data.
- */
+/** A nested stack inherits the registry, defaults, files and its adoption or restore data. */
 export function nestedContent(
   { environment, files, ...around }: Content,
   { template, parameters }: NestedStack,
@@ -79,7 +75,6 @@ export function nestedContent(
   };
 }
 
-/** A hash of the files and environment that nested stacks inherit. */
 export function inheritedHashOf({ environment, files }: Content): string {
   const { parameters: _, ...around } = environment;
   const hash = createHash('sha256').update(jsonOf(around as unknown as ValueMap));
@@ -118,7 +113,6 @@ export async function contentOf(
   return openContent(core.sealer, stackId, number, row.content);
 }
 
-/** The content of a stack without resources, for a deletion or the rollback of a creation. */
 export const emptyContent = (content: Content): Content => ({
   template: { heat_template_version: '2021-04-16' },
   environment: { ...content.environment, parameters: {}, parameter_defaults: {} },

@@ -2,9 +2,10 @@
 
 import { insertRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
-import type { StackEventRow } from '../tables.ts';
+import type { ResourceRow, StackEventRow } from '../tables.ts';
 
 export type NewStackEvent = Omit<StackEventRow, 'id' | 'number' | 'at_us'>;
+type Outcome = Pick<NewStackEvent, 'action' | 'status' | 'reason'>;
 
 export async function writeEvents(
   core: StackCore,
@@ -46,7 +47,7 @@ export async function writeEvents(
 /** Clients wait for the event that has the stack's own name and id. */
 export const ofStack = (
   stack: { readonly id: string; readonly name: string },
-  what: { readonly action: string; readonly status: string; readonly reason: string },
+  what: Outcome,
 ): NewStackEvent => ({
   stack_id: stack.id,
   resource_name: stack.name,
@@ -54,3 +55,8 @@ export const ofStack = (
   type: 'OS::Heat::Stack',
   ...what,
 });
+
+export const ofResource = (
+  { stack_id, name, physical_id, type }: ResourceRow,
+  what: Outcome,
+): NewStackEvent => ({ stack_id, resource_name: name, physical_id, type, ...what });

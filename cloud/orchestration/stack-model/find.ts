@@ -12,11 +12,9 @@ import {
   viewOf,
 } from './view.ts';
 
-/** Stacks deleted up to this time are no longer shown. */
 export const expiredUs = (core: StackCore): number =>
   core.nowUs() - core.settings.deletedKeepDays * 86_400e6;
 
-/** By `/stacks/NAME/ID`, including recently deleted stacks. */
 export async function stackOf(core: StackCore, request: Request): Promise<StackRow> {
   const name = parameter(request, 'stack_name');
   const id = parameter(request, 'stack_id');

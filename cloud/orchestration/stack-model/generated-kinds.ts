@@ -9,7 +9,6 @@ export interface GeneratedKind {
   readonly type: string;
   readonly from: Pick<ServiceRequest, 'service' | 'path' | 'version'>;
   readonly many: string;
-  /** Defaults to the `id` field. */
   idOf?(shown: ValueMap): string;
   /** False for resources of other projects, and for those that another resource creates. */
   isOwn?(shown: ValueMap): boolean;

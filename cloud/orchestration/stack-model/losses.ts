@@ -34,7 +34,6 @@ export const prefixedLosses = (name: string, losses: readonly DataLoss[]): DataL
 export const uncertainLosses = (losses: readonly DataLoss[]): DataLoss[] =>
   losses.map((one) => ({ ...one, isCertain: false }));
 
-/** Undefined unless the resource is a nested stack that exists. */
 export async function nestedView(view: StackView, resource: ResourceRecord) {
   if (resource.row.physical_id !== resource.id) return undefined;
   const nested = await findStack(view.core, resource.id);
@@ -55,7 +54,6 @@ export async function lossesOfDeletion(
     : lossOf(view, resource, holds, holds.what(state.applied ?? state.wanted));
 }
 
-/** The losses if every resource of a nested stack is deleted. */
 export async function nestedLosses(view: StackView, resource: ResourceRecord): Promise<DataLoss[]> {
   const nested = await nestedView(view, resource);
   if (nested === undefined) return [];
@@ -78,7 +76,6 @@ export async function cleanupLosses(
   return prefixedLosses(resource.name, losses);
 }
 
-/** The fields of a planned change in the API and in `stack plan --json`. */
 export const dataLossView = (harm: {
   readonly losses: readonly DataLoss[];
   readonly refusal: string | undefined;

@@ -34,7 +34,6 @@ export async function maskedFields<T extends object>(
   return copies;
 }
 
-/** Masks the current and the `planned` values of hidden parameters in a plan. */
 export async function maskedChanges(
   view: StackView,
   plan: readonly PlannedChange[],

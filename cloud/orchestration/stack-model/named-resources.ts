@@ -31,7 +31,6 @@ const unchecked =
 const isKnown = (name: string): boolean =>
   isLookup(name) || isFormat(name) || listings.has(name) || unchecked.test(name);
 
-/** Fails for a constraint that Heat does not have either. */
 export function refuseUnknownConstraints({ parameters }: Template): void {
   for (const { name, constraints } of parameters.values())
     for (const { custom_constraint: named } of constraints)
@@ -44,7 +43,6 @@ export function refuseUnknownConstraints({ parameters }: Template): void {
         );
 }
 
-/** Charges for the requests that `checkNamedResources` will make. */
 export function spendOnNamedResources({ template, parameters }: StackDefinition): void {
   for (const { name, constraints } of template.parameters.values())
     for (const { custom_constraint: named = '' } of constraints) {

@@ -2,15 +2,14 @@
 
 import { isFailure } from '#common';
 import { resourcesMax } from '../template/definition.ts';
-import { type Edition, editionOf } from '../template/edition.ts';
+import { editionOf } from '../template/edition.ts';
 import { nestedRegistry, typeFor } from '../template/environment.ts';
 import { spend } from '../template/meter.ts';
-import { inFile, isLimit } from '../template/problem.ts';
+import { inFile, unlessInvalid } from '../template/problem.ts';
 import { readTemplate, type Template } from '../template/template.ts';
 import { at, isList, isMap, type Value, type ValueMap } from '../template/value.ts';
 import type { Content } from './content.ts';
 
-/** Calls `visit` once for each template. An error in a nested template names its file. */
 export function visitTemplates(content: Content, visit: (template: Template) => void): void {
   const { files, environment } = content;
   const edition = editionOf(environment);
@@ -31,7 +30,7 @@ export function visitTemplates(content: Content, visit: (template: Template) => 
           spend(1);
           if (text === undefined || seen.has(text)) continue;
           seen.add(text);
-          if (used.isExamined && !isReadable(text, edition)) continue;
+          if (used.isExamined && !unlessInvalid(() => readTemplate(text, edition))) continue;
           waiting.push([name, text, nestedRegistry(registry, resource, edition)]);
         }
       }
@@ -47,16 +46,6 @@ interface Used {
   readonly text?: string;
   /** The resource's type reports an unreadable template itself, with Heat's message. */
   readonly isExamined?: true;
-}
-
-function isReadable(text: string, edition: Edition): boolean {
-  try {
-    readTemplate(text, edition);
-    return true;
-  } catch (error) {
-    if (isFailure(error, 'invalid') && !isLimit(error)) return false;
-    throw error;
-  }
 }
 
 /** Covers a resource's type, a group's member types and an `OS::Heat::Stack`'s template. */

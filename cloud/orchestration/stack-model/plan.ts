@@ -35,7 +35,6 @@ export interface PlannedChange {
   readonly effect: Effect;
   readonly physicalId: string | null;
   readonly changes: readonly PropertyChange[];
-  /** Set when no property change explains the effect. */
   readonly reason: string | undefined;
   /** Why the update would fail at this resource, or at one nested in it. */
   readonly refusal: string | undefined;

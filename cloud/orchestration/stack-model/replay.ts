@@ -25,16 +25,13 @@ export interface Replay extends ScalingOutcome {
   readonly group: string;
   readonly fromUs: number;
   readonly toUs: number;
-  /** The actual member-hours, if there are measures. */
   readonly wasMemberHours: number | undefined;
-  /** The current hourly price of one member. */
   readonly price: { readonly amount: number; readonly currency: string } | undefined;
 }
 
 export interface ReplayQuery {
   readonly group: string;
   readonly days: number;
-  /** The stack's current definition, or a proposed one. */
   readonly definition: StackDefinition;
 }
 

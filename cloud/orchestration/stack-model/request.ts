@@ -2,7 +2,6 @@
 import Type, { type Static, type TSchema } from 'typebox';
 import { badRequest } from '../failures.ts';
 import { misspelling } from '../template/checks/misspelling.ts';
-import { at, isMap, type Value, type ValueMap } from '../template/value.ts';
 
 const maybe = <const T extends TSchema>(type: T) => Type.Optional(Type.Union([type, Type.Null()]));
 const map = Type.Record(Type.String(), Type.Unknown());
@@ -32,10 +31,7 @@ export type StackRequest = Static<typeof StackBody>;
 /** Environment sections, which have no effect at the top level of a request. */
 const misplaced = ['parameter_defaults', 'resource_registry'];
 
-/**
- * Clients send extra fields, so an unknown one is refused only if it is misspelled or misplaced.
- * Without its `parameters`, a stack would be built from defaults.
- */
+/** Clients send extra fields, so only misspelled or misplaced ones are refused, not ignored. */
 export function refuseMistypedFields(body: StackRequest): void {
   const known = Object.keys(StackBody.properties);
   for (const [name, value] of Object.entries(body)) {
@@ -99,8 +95,3 @@ export function nameFrom(body: StackRequest): string {
     `Invalid stack name ${name} must contain only alphanumeric or "_-." characters, must start with alpha and must be 255 characters or less.`,
   );
 }
-
-/** Fields that no schema declares are not validated here. */
-export const detailsOf = (body: unknown): Value => (isMap(body) ? (body as ValueMap) : null);
-export const fieldOf = (body: unknown, name: string): Value | undefined =>
-  isMap(body) ? at(body, name) : undefined;

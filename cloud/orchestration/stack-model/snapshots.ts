@@ -4,11 +4,11 @@
  * and deleted with it.
  */
 
-import { createHash } from 'node:crypto';
 import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { sendServiceRequest } from '../resource-runtime/requests.ts';
 import type { ResourceRecord } from '../resource-runtime/state.ts';
+import { rowIdOf } from '../resource-runtime/state.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
 import { at, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';
@@ -33,14 +33,8 @@ export const snapshotDataKey = 'kept';
 /** In the progress of a nested stack's resource: the root stack's snapshot. */
 export const snapshotKey = 'snapshot';
 
-export function snapshotIdOf(stackId: string, revision: number): string {
-  const hex = createHash('sha256').update(`${stackId}/snapshot/${revision}`).digest('hex');
-  const parts = [0, 8, 12, 16, 20, 32];
-  return parts
-    .slice(1)
-    .map((end, index) => hex.slice(parts[index], end))
-    .join('-');
-}
+export const snapshotIdOf = (stackId: string, revision: number): string =>
+  rowIdOf(stackId, 'snapshot', revision);
 
 export const openSnapshot = (core: StackCore, { id, content }: SnapshotRow): SnapshotContent =>
   parseJson<SnapshotContent>(core.sealer.open(id, content));
@@ -112,7 +106,6 @@ export async function recordSnapshotData(
   }
 }
 
-/** Converts the saved data from paths to a tree of nested stacks, for a restore. */
 export function snapshotDataTree(resources: SnapshotContent['resources']): ValueMap {
   const tree: Record<string, Value> = {};
   for (const [path, { kept }] of Object.entries(resources)) {
@@ -134,7 +127,6 @@ const endpoints: Readonly<Record<string, Pick<ServiceRequest, 'service' | 'path'
   backup_id: { service: 'volume', path: '/backups', version: 'volume 3.59' },
 };
 
-/** Deletes the images and backups first, then the snapshot. */
 export async function discardSnapshot(
   core: StackCore,
   row: SnapshotRow,

@@ -17,3 +17,5 @@ export function reasonOf(stack: StatusColumns): string {
     ? `Stack ${stack.action} completed successfully${cause}`
     : `Stack ${stack.action} started${cause}`;
 }
+
+export const isAtRest = (stack: StatusColumns): boolean => statusOf(stack) !== 'IN_PROGRESS';

@@ -13,7 +13,6 @@ export interface StackView {
   readonly stack: StackRow;
   readonly content: Content;
   readonly definition: StackDefinition;
-  /** A hash of the files and environment that nested stacks inherit. */
   readonly surroundings: string;
   readonly records: readonly ResourceRecord[];
 }
@@ -34,7 +33,6 @@ export const normalizedStackRow = <T extends StackRow | undefined>(row: T): T =>
     depth: Number(row.depth),
   };
 
-/** A stack and its newest revision, without its resources. */
 export type StackRevision = Pick<StackView, 'stack' | 'content' | 'definition' | 'surroundings'>;
 
 export async function stackRevisionOf(core: StackCore, stack: StackRow): Promise<StackRevision> {

@@ -66,7 +66,6 @@ export function fromCloudFormation(data: ValueMap): ValueMap {
   };
 }
 
-/** Translates a HOT path back to the path in the CloudFormation template. */
 export const cfnPath = (path: Path): Path =>
   path.map((step, index) => {
     const names = index === 0 ? sections : index === 2 ? keys : {};

@@ -89,7 +89,6 @@ export const tooManyResources = (max: number): Failure =>
     `Maximum resources per stack exceeded: a stack and its nested stacks may have ${max} (orchestration.resourcesPerStack).`,
   );
 
-/** The fixed budget cost of a resource. */
 const resourceValues = 30;
 
 export const resourceKeys = (date: string): readonly string[] => [

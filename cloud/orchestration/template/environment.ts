@@ -36,7 +36,6 @@ export const noEnvironment: Environment = {
 
 const strategyNames = ['overwrite', 'merge', 'deep_merge'];
 
-/** Accepts source text or a parsed document. Missing sections are empty. */
 export const readEnvironment = (source: Value | undefined): Environment =>
   readEnvironmentFile(source, newestEdition).environment;
 

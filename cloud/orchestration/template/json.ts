@@ -17,7 +17,6 @@ export function parseJson<T = Value>(text: string): T {
   }) as T;
 }
 
-/** Returns undefined unless the text is a JSON object. */
 export function jsonMapIn(text: string): ValueMap | undefined {
   if (!/^\s*\{/.test(text)) return undefined;
   try {

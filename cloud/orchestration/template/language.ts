@@ -5,17 +5,15 @@ import { spend, spendOn } from './meter.ts';
 import { type Path, problem, withErrorPath } from './problem.ts';
 import { isList, isMap, type Value, type ValueMap } from './value.ts';
 
-/** What functions can read from their stack. A value that is not known yet throws `Unknown`. */
+/** What functions can read from their stack. A value not known yet throws `UnknownValue`. */
 export interface Scope {
   readonly edition: Edition;
   parameter(name: string): Value;
-  /** The result of `get_resource`. */
   reference(resource: string): Value;
   /** `path` is an attribute and the selectors within it. An empty path returns all attributes. */
   attribute(resource: string, path: readonly Value[]): Value;
   file(name: string): string;
   condition(name: string): boolean;
-  /** Reads the parent resource of a nested stack. */
   facade(what: string): Value;
 }
 
@@ -47,7 +45,6 @@ export const absent = Symbol('absent');
 
 const depthMax = 64;
 
-/** The fixed budget cost of a call. */
 const callValues = 8;
 
 export function evaluate(value: Value, scope: Scope, language: Language, path: Path): Value {
@@ -104,7 +101,6 @@ export function functionIn(
     : { name, given: value[name] ?? null, run };
 }
 
-/** Evaluates a condition: a name, a boolean or a condition function. */
 export function evaluateCondition(
   value: Value,
   scope: Scope,

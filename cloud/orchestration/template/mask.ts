@@ -41,7 +41,6 @@ export function maskerOf({ secrets, masksCredentials }: Masking): (value: Value)
   return (value) => masked(spendOn(value));
 }
 
-/** Keeps the structure of lists and maps, and masks every value that is not empty. */
 export function fullyMasked(value: Value): Value {
   if (isList(value)) return value.map(fullyMasked);
   if (!isMap(value)) return value === null || value === '' ? value : mask;

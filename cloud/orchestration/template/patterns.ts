@@ -1,7 +1,4 @@
-/**
- * Matches user-supplied patterns. Most run on RE2, in linear time. Those with lookaround or
- * backreferences need JavaScript's engine, which runs with a timeout.
- */
+/** Matches user patterns on RE2, or with a timeout if they use lookaround or backreferences. */
 import { type Context, createContext, Script } from 'node:vm';
 import { RE2JS, RE2JSSyntaxException } from 're2js';
 import { threadProcessorMs } from '#common';
@@ -19,7 +16,6 @@ const slowMatchValues = 500;
 
 const programs = perJob<string, RE2JS | undefined>();
 
-/** Undefined for a pattern that RE2 does not accept. */
 function compiled(pattern: string): RE2JS | undefined {
   return programs(pattern, () => {
     // Flags, Unicode classes and large counts make a short pattern slow to compile.

@@ -90,9 +90,18 @@ export function withTypingHint(error: unknown, text: Value | undefined): unknown
 const reworded = ({ code, facts }: Failure, why: string): Failure =>
   new Failure('invalid', code, why, { facts: { path: '', ...facts, why }, worded: true });
 
-/** The original message, without the paths that were added to it. */
 export function originalMessageOf(error: unknown): string {
   let first = error;
   while (first instanceof Failure && first.cause instanceof Failure) first = first.cause;
   return messageOf(first);
+}
+
+/** Undefined after a template error, other than an exceeded limit. */
+export function unlessInvalid<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (isFailure(error, 'invalid') && !isLimit(error)) return undefined;
+    throw error;
+  }
 }

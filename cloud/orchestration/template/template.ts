@@ -37,7 +37,6 @@ const sections = [
 
 const templates = { 1: perJob<Value, Template>(), 2: perJob<Value, Template>() };
 
-/** Accepts source text, or a document that the client has parsed. */
 export const readTemplate = (source: Value, edition: Edition = newestEdition): Template =>
   templates[edition](source, () => read(source, edition));
 

@@ -124,3 +124,10 @@ export function isEqual(one: Value, other: Value): boolean {
   if (one instanceof Numeral && other instanceof Numeral) return one.text === other.text;
   return isNumber(one) && isNumber(other) ? Number(one) === Number(other) : one === other;
 }
+
+/** Converts each value of a map to text. */
+export const textMapIn = (value: Value | undefined): Record<string, string> =>
+  Object.fromEntries(Object.entries(mapIn(value)).map(([name, one]) => [name, textOf(one)]));
+
+export const textListIn = (value: Value | undefined): string[] =>
+  isList(value) ? value.map(textOf) : [];

@@ -123,7 +123,6 @@ export const cfnVersion: LanguageVersion = (() => {
 export const findVersion = (named: string): LanguageVersion | undefined =>
   versions.find(({ date, names }) => date === named || names.includes(named));
 
-/** Omits the functions that the version has removed. */
 export const functionNames = (from: ReadonlyMap<string, TemplateFunction>): string[] =>
   [...from].filter(([, run]) => run !== lookup.removed).map(([name]) => name);
 

@@ -30,10 +30,7 @@ interface Size {
   bytes: number;
 }
 
-/**
- * Binds each alias to its anchor, which the library would search the whole document for, and
- * charges for its expansion. `visit` is called for each scalar.
- */
+/** Charges for each alias, and binds it to its anchor to spare the library a full search. */
 export function bindAliases(
   root: unknown,
   visit: (scalar: { value: unknown }, isKey: boolean) => void,

@@ -231,10 +231,7 @@ function plain(
   }
 }
 
-/**
- * A repeated section or resource would erase the first one, and a key indented with no-break spaces
- * would land in the wrong map.
- */
+/** A repeated key would erase the first; one indented by no-break spaces lands in the wrong map. */
 function checkKeys({ document, lines, text, wrong }: Read, what: string, depth: number): void {
   if (wrong !== undefined) return;
   const refused = (key: unknown, why: string) =>

@@ -35,9 +35,7 @@ export interface Entity {
   readonly cleared?: ValueMap;
   /** Detects drift that the body does not cover. */
   readonly drift?: (resource: Resource) => Promise<ValueMap>;
-  /** Runs before the deletion. */
   readonly leave?: (resource: Resource) => Promise<void>;
-  /** Runs before the creation. */
   readonly prepare?: (resource: Resource) => Promise<void>;
   /** Defaults to the network service. */
   readonly service?: Service;
@@ -79,10 +77,7 @@ export function entityType(declared: Entity): ResourceType {
       ? {}
       : { update: (resource: Resource) => update(declared, resource) }),
     remove: (resource) => removeEntity(resource, declared),
-    check: async (resource) => {
-      if ((await show(resource)) === undefined) throw resourceNotFoundFailure(entity);
-      return done();
-    },
+    check: checkExists(entity, show),
     drift: async (resource) => {
       const toBody = (of: ValueMap): ValueMap => {
         const all = at(of, 'tags');
@@ -159,8 +154,7 @@ function bodyOf(declared: Entity, properties: ValueMap, resource: Resource): Val
 }
 
 export function idOf(answer: ValueMap | undefined, entity: string): string {
-  const created = answer && at(answer, entity);
-  const id = isMap(created) ? at(created, 'id') : undefined;
+  const id = mapAt(answer, entity)?.id;
   if (typeof id === 'string') return id;
   throw new Error(`The response of the service contains no ${entity}. Update the stack to retry`);
 }
@@ -224,3 +218,18 @@ export function whileInUse(error: unknown, resource: Resource): Progress {
   if (!isConflict || resource.nowMs - resource.begunMs > patienceMs) throw error;
   return waiting();
 }
+
+export const checkExists =
+  (what: string, show: (resource: Resource) => Promise<unknown>) =>
+  async (resource: Resource): Promise<Progress> => {
+    if ((await show(resource)) === undefined) throw resourceNotFoundFailure(what);
+    return done();
+  };
+
+export const removeAt =
+  (service: Service, pathOf: (id: string) => string) =>
+  async (resource: Resource): Promise<Progress> => {
+    if (resource.physicalId !== undefined)
+      await resource.delete(service, pathOf(resource.physicalId));
+    return done();
+  };

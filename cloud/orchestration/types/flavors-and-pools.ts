@@ -1,5 +1,5 @@
 /** Flavors, volume types, volume type encryption and subnet pools. */
-import { at, isEqual, isList, isMap, textOf, type ValueMap } from '../template/value.ts';
+import { at, isEqual, isList, isMap, mapAt, textOf, type ValueMap } from '../template/value.ts';
 import { entityType, tags } from './entity.ts';
 import { idOf } from './identity/accounts.ts';
 import {
@@ -72,12 +72,8 @@ export const flavor = entityType({
       path: `/flavors/${resource.physicalId}`,
       version: '2.61',
     });
-    const shown = answer && at(answer, 'flavor');
-    return (
-      (isMap(shown)
-        ? at(shown, name === 'is_public' ? 'os-flavor-access:is_public' : name)
-        : undefined) ?? null
-    );
+    const field = name === 'is_public' ? 'os-flavor-access:is_public' : name;
+    return at(mapAt(answer, 'flavor') ?? {}, field) ?? null;
   },
 });
 
@@ -230,8 +226,8 @@ const encryption = async (resource: Resource): Promise<ValueMap | undefined> => 
 };
 
 const encryptionBody = ({ properties }: Resource) => {
-  const { volume_type: _, ...encryption_ } = properties;
-  return { encryption: encryption_ };
+  const { volume_type: _, ...fields } = properties;
+  return { encryption: fields };
 };
 
 /** A volume type has at most one encryption, which therefore uses the volume type's id. */

@@ -23,7 +23,6 @@ interface QuotaApi {
   readonly path: string;
   /** Relative to the project's path. Without it, the defaults are at `defaults`. */
   readonly defaultsPath?: string;
-  /** The envelope key in request and response bodies. */
   readonly entity: string;
   readonly limits: readonly string[];
 }

@@ -47,7 +47,6 @@ export interface Property {
   readonly item?: Property;
   /** The schema of a map. Without it, any keys are allowed. */
   readonly fields?: Schema;
-  /** Deprecated names of the property. */
   readonly formerly?: readonly string[];
 }
 

@@ -49,9 +49,7 @@ export interface Resource {
   /** The type's own state, stored encrypted. `progress` is cleared when an action ends. */
   readonly data: ValueMap;
   readonly progress: ValueMap;
-  /** Its `update_policy`, for types that have `policies`. */
   readonly policy: ValueMap;
-  /** When the action in progress began. */
   readonly begunMs: number;
   readonly nowMs: number;
   /** The default name, such as `stack-resource-ab12cd34ef56`. */
@@ -116,9 +114,7 @@ export type SendRequest = (request: ServiceRequest) => Promise<ValueMap | undefi
 export interface NestedStack {
   readonly template: Value;
   readonly parameters: ValueMap;
-  readonly files?: Readonly<Record<string, string>>;
-  /** Without it, the parent's registry and parameter defaults apply. */
-  readonly ownEnvironment?: true;
+
   readonly timeoutMins?: number;
   /** It deletes replaced resources without waiting for its parent to commit. */
   readonly cleansUp?: true;
@@ -136,12 +132,8 @@ export interface NestedState {
 export interface NestedStacks {
   ensure(stack: NestedStack): Promise<void>;
   remove(): Promise<void>;
-  /**
-   * After a failed change, starts to delete the resources that earlier changes replaced. Returns
-   * false if there are none, or a rollback may need them.
-   */
+  /** Starts to delete replaced resources; false if there are none, or a rollback may need them. */
   freeCapacity(): Promise<boolean>;
-  /** Undefined if it does not exist. */
   state(): Promise<NestedState | undefined>;
   /** Returns all outputs, with null for failed ones, or only the named one, which may fail. */
   outputs(only?: string): Promise<ValueMap>;
@@ -157,7 +149,6 @@ export interface NestedStacks {
 export interface Config {
   readonly name: string;
   readonly group: string;
-  /** Text, or a map for a structured config. */
   readonly config: Value;
   readonly inputs: Value;
   readonly outputs: Value;
@@ -194,7 +185,6 @@ export interface Progress {
   readonly physicalId?: string;
   readonly data?: ValueMap;
   readonly progress?: ValueMap;
-  /** The actual values of drifted properties. */
   readonly drift?: ValueMap;
   /** Becomes the resource's `undo`. */
   readonly undo?: ValueMap;
@@ -249,10 +239,7 @@ export interface ResourceType {
   readonly remove: ResourceAction;
   /** Runs before `update` when a replaced resource returns, to undo its replacement's takeovers. */
   readonly reclaim?: ResourceAction;
-  /**
-   * The resource only connects others, and `create` restores it. An `exclusive` link keeps its
-   * target from being linked elsewhere.
-   */
+  /** It only connects others, and `create` restores it. An `exclusive` link's target has one. */
   readonly link?: 'shared' | 'exclusive';
   /** Properties that a failed update with this progress has certainly not changed. */
   untouched?(progress: ValueMap): readonly string[];
@@ -260,10 +247,7 @@ export interface ResourceType {
   updateRefusal?(before: ValueMap, after: ValueMap): string | undefined;
   readonly suspend?: ResourceAction;
   readonly resume?: ResourceAction;
-  /**
-   * Fails if the resource is unhealthy. Only a failure of kind `missing` or with the code
-   * `resource-in-error` justifies replacing it.
-   */
+  /** Fails if unhealthy. Only kind `missing` or code `resource-in-error` causes a replacement. */
   readonly check?: ResourceAction;
   /** The actual values of drifted properties that `update` can repair. */
   drift?(resource: Resource): Promise<ValueMap>;
@@ -283,7 +267,6 @@ export interface ResourceType {
   nestedStack?(properties: ValueMap): NestedStack;
   /** The same for an update, if the result also depends on the resource's state. */
   nestedStackAfterUpdate?(resource: Resource): Promise<NestedStack>;
-  /** Validates the properties before anything is created. */
   validate?(properties: ValueMap, region: string): void;
   /** Charges the running job for what actions will build, such as a group's members. */
   charge?(properties: ValueMap): void;
@@ -291,7 +274,6 @@ export interface ResourceType {
   readonly adopt?: ResourceAction;
   /** The schema of its `update_policy`, which actions read as `policy`. */
   readonly policies?: Schema;
-  /** False if the type cannot be adopted. */
   readonly adopts?: false;
   /** Whether a policy requires a replacement, although the property can be updated in place. */
   replaces?(property: string, before: ValueMap, after: ValueMap): boolean;
@@ -303,9 +285,7 @@ export interface ResourceType {
   readonly isReferenceMutable?: boolean;
   /** `path` is the selector that the caller will apply to the result. */
   attribute?(resource: Resource, name: string, path: readonly Value[]): Promise<Value>;
-  /** Also accepts attributes that `attributes` does not list. */
   readonly anyAttribute?: true;
-  /** Accepts any properties without validation. */
   readonly anyProperty?: true;
   show?(resource: Resource): Promise<ValueMap | undefined>;
   /** Its signals carry a guest's result for its deployment. */
@@ -316,6 +296,5 @@ export interface ResourceType {
   asScaling?(properties: ValueMap, data: ValueMap): ValueMap;
   /** Returns the resource's data after a signal, or fails. */
   signal?(data: ValueMap, details: Value): { readonly data: ValueMap; readonly reason: string };
-  /** Why these individually valid properties conflict, if they do. */
   propertyConflict?(properties: ValueMap): string | undefined;
 }

@@ -13,6 +13,7 @@ import { obsoleteResources, removable, unused } from '../plan/order.ts';
 import { removalKey } from '../resource-runtime/live-resource.ts';
 import { authorOfApplied } from '../resource-runtime/rights.ts';
 import { type ResourceRecord, undoOf, withChange } from '../resource-runtime/state.ts';
+import { isAtRest } from '../stack-model/status.ts';
 import { normalizedStackRow, type StackView } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import { isEqual } from '../template/value.ts';
@@ -53,10 +54,7 @@ export async function cleanUp(view: StackView): Promise<Decision> {
   };
 }
 
-/**
- * Only exclusive links are deleted at once. Another nested stack may need their target in this
- * update, and a rollback can create them again.
- */
+/** Deletes only exclusive links: a sibling may need their target, and a rollback recreates them. */
 function deferred(view: StackView, all: readonly ResourceRecord[]): Decision {
   const { stack, records } = view;
   const links = unused(all).filter(({ row }) => typeOf(row)?.link === 'exclusive');
@@ -75,8 +73,6 @@ async function nestedWithLeftovers({ core, stack }: StackView): Promise<Map<stri
     .execute();
   return new Map(rows.map((row) => [row.id, normalizedStackRow(row)]));
 }
-
-const isAtRest = ({ failure, wanted, settled }: StackRow) => failure !== null || wanted === settled;
 
 const hasFailedSince = (nested: StackRow, around: StackRow): boolean =>
   nested.failure !== null && Number(nested.begun_at_us) >= Number(around.begun_at_us);
@@ -114,10 +110,7 @@ const isKnown = (resource: ResourceRecord): boolean =>
   resource.row.physical_id !== null ||
   hookOf(resource) !== undefined;
 
-/**
- * Whether two rows refer to one physical resource: a key pair recreated under its name, a renamed
- * attachment, or a volume that has become an `external_id`.
- */
+/** Whether two rows share a physical resource, such as a key pair recreated under its name. */
 function isTwin(one: ResourceRecord, other: ResourceRecord): boolean {
   const [type, otherType] = [typeOf(one.row), typeOf(other.row)];
   const isSameId = one.row.physical_id !== null && one.row.physical_id === other.row.physical_id;

@@ -19,13 +19,14 @@ import {
 } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
-import type { StackCore } from '../core.ts';
+import type { StackCore, Tx } from '../core.ts';
 import { withBudget } from '../jobs/compute.ts';
 import { tokenFor } from '../resource-runtime/rights.ts';
 import { startConverging } from '../stack-model/change.ts';
 import { discardSnapshot, snapshotsOf } from '../stack-model/snapshots.ts';
-import { findStack, normalizedStackRow, viewOf } from '../stack-model/view.ts';
-import type { StackRow, StackTables } from '../tables.ts';
+import { isAtRest } from '../stack-model/status.ts';
+import { findStack, viewOf } from '../stack-model/view.ts';
+import type { StackTables } from '../tables.ts';
 import { advanceActions } from './act.ts';
 import { decide } from './decide.ts';
 import { maskedDecision, withMaskedFailures } from './reasons.ts';
@@ -35,9 +36,6 @@ const input = Type.Object({ stackId: Type.String() });
 
 /** The stack fails after this many failed passes, so that it never stays in progress. */
 const triesMax = 10;
-
-const isAtRest = ({ failure, wanted, settled }: StackRow): boolean =>
-  failure !== null || wanted === settled;
 
 export function convergeWorkflow(core: StackCore): Workflow {
   return declareWorkflow({
@@ -67,9 +65,7 @@ export function convergeWorkflow(core: StackCore): Workflow {
     pointOfNoReturn: 'advance',
     ended: async (untyped, operation, { stackId }) => {
       const tx = tablesOf<StackTables>(untyped);
-      const row = normalizedStackRow(
-        await tx.selectFrom('stack').selectAll().where('id', '=', stackId).executeTakeFirst(),
-      );
+      const row = await findStack({ db: tx }, stackId);
       if (row === undefined || row.operation_id !== operation.id) return;
       // Only a held operation can be cancelled: the stack stays as it is, without a rollback.
       const isCancelled = operation.state === 'cancelled';
@@ -110,14 +106,8 @@ async function advance(
   };
 }
 
-async function giveUp(
-  core: StackCore,
-  tx: ReturnType<typeof tablesOf<StackTables>>,
-  stackId: string,
-  error: unknown,
-): Promise<void> {
-  const row = await tx.selectFrom('stack').selectAll().where('id', '=', stackId).executeTakeFirst();
-  const stack = normalizedStackRow(row);
+async function giveUp(core: StackCore, tx: Tx, stackId: string, error: unknown): Promise<void> {
+  const stack = await findStack({ db: tx }, stackId);
   if (stack !== undefined && !isAtRest(stack))
     await fail(core, tx, { ...stack, rollback: 0 }, messageOf(error));
 }

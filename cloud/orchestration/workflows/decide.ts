@@ -29,7 +29,6 @@ import { snapshotDataKey, snapshotKey } from '../stack-model/snapshots.ts';
 import type { StackView } from '../stack-model/view.ts';
 import type { ResourceDefinition } from '../template/definition.ts';
 import { registryOptionsFor } from '../template/environment.ts';
-import { UnknownValue } from '../template/language.ts';
 import { problem } from '../template/problem.ts';
 import { at, isEqual, isMap, textOf, type ValueMap } from '../template/value.ts';
 import { readProperties } from '../types/schema.ts';
@@ -118,34 +117,26 @@ async function begin(
     const policy = await policyOf(values, type, definition);
     const progress = { ...(restore === undefined ? {} : { restore }), ...policy };
     const data = type.visit === undefined ? {} : { [inheritedHashKey]: view.surroundings };
-    const fresh = { ...newRecord(view, definition, properties, { progress, data }), metadata };
+    const initial = newRecord(view, definition, properties, { progress, data });
+    const fresh = withChange(initial, {}, { metadata });
     const formerly = current?.state.data.external ?? null;
     if (current !== undefined && formerly !== external) throw otherExternal(definition);
     if (external !== null && current !== undefined) return [recheckedExternal(view, current)];
-    if (external !== null) return [asExternal(fresh.record, textOf(external))];
-    if (current === undefined) return [adopted(view, type, withMetadata(fresh))];
-    return await changed(view, type, definition, current, withMetadata(fresh));
+    if (external !== null) return [asExternal(initial, textOf(external))];
+    if (current === undefined) return [adopted(view, type, fresh)];
+    return await changed(view, type, definition, current, fresh);
   } catch (error) {
     // A busy service does not fail the resource.
     if (isTransientFailure(error)) throw error;
-    const why = error instanceof UnknownValue ? error.message : messageOf(error);
-    const reason = `resources.${name}: ${why}`.slice(0, 2_000);
+    const reason = `resources.${name}: ${messageOf(error)}`.slice(0, 2_000);
     const failed = { status: 'FAILED', reason, revision: view.stack.wanted } as const;
-    if (current === undefined) return [withChange(newRecord(view, definition, {}).record, failed)];
+    if (current === undefined) return [withChange(newRecord(view, definition, {}), failed)];
     // The existing resource is intact: only its update has failed.
     return [
       withChange(current, current.status === 'COMPLETE' ? { ...failed, action: 'UPDATE' } : failed),
     ];
   }
 }
-
-const withMetadata = ({
-  record,
-  metadata,
-}: {
-  record: ResourceRecord;
-  metadata: ValueMap[string];
-}) => withChange(record, {}, { metadata });
 
 /** An external resource is checked, and never deleted. */
 const asExternal = (resource: ResourceRecord, id: string): ResourceRecord =>
@@ -278,7 +269,6 @@ async function policyOf(
   return Object.keys(policy).length === 0 ? {} : { [policyKey]: policy };
 }
 
-/** For a restore: the resource's data in the snapshot. */
 function savedOf(
   { stack, content }: StackView,
   type: ResourceType,
@@ -288,7 +278,6 @@ function savedOf(
   return type.restored !== undefined && isMap(saved) ? saved : undefined;
 }
 
-/** Fails the change if the environment's `restricted_actions` forbid it. */
 function refuseRestricted({ content }: StackView, { name }: ResourceRecord, effect: string): void {
   const registry = content.environment.resource_registry;
   if (!registryOptionsFor(registry, name, 'restricted_actions').includes(effect)) return;
@@ -321,10 +310,10 @@ function newRecord(
   definition: ResourceDefinition,
   desired: ValueMap,
   more: Partial<ResourceState> = {},
-) {
+): ResourceRecord {
   const { name, type, standsFor, requires, deletionPolicy } = definition;
   const now = core.nowUs();
-  const record = recordOf(
+  return recordOf(
     {
       id: rowIdOf(stack.id, name, stack.wanted),
       stack_id: stack.id,
@@ -348,5 +337,4 @@ function newRecord(
     },
     { ...noState, wanted: desired, ...more },
   );
-  return { record };
 }

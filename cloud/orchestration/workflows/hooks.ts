@@ -55,7 +55,6 @@ export const pausedReason = (action: string, hook: string): string =>
 const hooksFor = ({ content }: StackView, name: string): string[] =>
   registryOptionsFor(content.environment.resource_registry, name, 'hooks');
 
-/** Pauses an action that is about to start, if it has a `pre-` hook. */
 export function pauseBeforeAction(view: StackView, resource: ResourceRecord): ResourceRecord {
   const { action, name } = resource;
   if (resource.status !== 'IN_PROGRESS') return resource;
@@ -75,7 +74,6 @@ export function pauseBeforeAction(view: StackView, resource: ResourceRecord): Re
   return withChange(resource, { reason: pausedReason(stop, hook) }, { progress });
 }
 
-/** Pauses a completed action, if it has a `post-` hook. */
 export function pauseAfterAction(
   view: StackView,
   { name, action }: ResourceRecord,

@@ -1,14 +1,14 @@
 /** Writes the result of a convergence pass, in the transaction of the operation's step. */
 
-import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/state';
+import { deleteRows, findRows, insertRows, updateRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { encryptedRow, type ResourceRecord } from '../resource-runtime/state.ts';
-import { canRollBack, revise, rollbackOf } from '../stack-model/change.ts';
+import { canRollBack, revise, rollbackOf, wakeStack } from '../stack-model/change.ts';
 import { contentOf, persistentContent } from '../stack-model/content.ts';
-import { type NewStackEvent, ofStack, writeEvents } from '../stack-model/events.ts';
+import { type NewStackEvent, ofResource, ofStack, writeEvents } from '../stack-model/events.ts';
 import { endSnapshot, recordSnapshotData } from '../stack-model/snapshots.ts';
 import { reasonOf, statusOf } from '../stack-model/status.ts';
-import { findStack, normalizedStackRow, type StackView } from '../stack-model/view.ts';
+import { findStack, type StackView } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import type { ResourceActionResult } from './act.ts';
 import { enforceStackLimits } from './admit.ts';
@@ -16,15 +16,8 @@ import type { Decision } from './decision.ts';
 import { startExpiry } from './expire.ts';
 import { displayedStatus, hookOf } from './hooks.ts';
 
-const eventOf = (resource: ResourceRecord, more: Partial<NewStackEvent> = {}): NewStackEvent => ({
-  stack_id: resource.row.stack_id,
-  resource_name: resource.row.name,
-  physical_id: resource.row.physical_id,
-  type: resource.row.type,
-  ...displayedStatus(resource),
-  reason: resource.row.reason,
-  ...more,
-});
+const eventOf = (resource: ResourceRecord, more: Partial<NewStackEvent> = {}): NewStackEvent =>
+  ofResource(resource.row, { ...displayedStatus(resource), reason: resource.row.reason, ...more });
 
 export async function record(
   view: StackView,
@@ -50,8 +43,7 @@ export async function record(
     tx,
     news.map(({ resource }) => resource),
   );
-  const stackRow = await findRow(tx, 'stack', { id: view.stack.id });
-  const stack = normalizedStackRow(stackRow);
+  const stack = await findStack({ db: tx }, view.stack.id);
   // The decision is stale: the stack has been revised, has failed or is gone.
   if (stack === undefined || stack.wanted !== view.stack.wanted || stack.failure !== null)
     return await writeEvents(core, tx, events);
@@ -150,8 +142,7 @@ async function giveUpWithin(
     .where('id', '=', id)
     .where('status', '=', 'IN_PROGRESS')
     .execute();
-  const stackRow = await findRow(tx, 'stack', { id });
-  const nested = normalizedStackRow(stackRow);
+  const nested = await findStack({ db: tx }, id);
   if (nested === undefined || statusOf(nested) !== 'IN_PROGRESS') return;
   const reason = `${action} aborted`;
   const under = await findRows(tx, 'stack_resource', { stack_id: id, status: 'IN_PROGRESS' }, [
@@ -194,10 +185,9 @@ async function settle(core: StackCore, tx: Tx, stack: StackRow, decision: Decisi
   await writeEvents(core, tx, [
     ofStack(stack, { action: stack.action, status: 'COMPLETE', reason: reasonOf(settled) }),
   ]);
-  await wakeParent(core, tx, stack);
+  if (stack.parent_id !== null) await wakeStack(core, tx, stack.parent_id);
 }
 
-/** Fails the stack, and starts a rollback if that is enabled and possible. */
 export async function fail(
   core: StackCore,
   tx: Tx,
@@ -213,11 +203,5 @@ export async function fail(
   }
   await updateRows(tx, 'stack', { id: stack.id }, { failure });
   await endSnapshot(tx, stack.id, 'FAILED', failure);
-  await wakeParent(core, tx, stack);
-}
-
-async function wakeParent(core: StackCore, tx: Tx, { parent_id: id }: StackRow): Promise<void> {
-  if (id === null) return;
-  const parent = await findRow(tx, 'stack', { id }, ['operation_id']);
-  if (parent?.operation_id) await core.operations.wakeOperation(parent.operation_id, tx);
+  if (stack.parent_id !== null) await wakeStack(core, tx, stack.parent_id);
 }

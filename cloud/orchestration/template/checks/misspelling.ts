@@ -1,7 +1,6 @@
 /** Detects misspelled keys. Heat often ignores them, which silently changes a request. */
 import { suggest } from '#common';
 
-/** ` (did you mean …?)` if `name` looks like one of the known keys, otherwise ''. */
 export function misspelling(name: string, known: readonly string[]): string {
   if (known.includes(name)) return '';
   // Any two short words are within a few edits of each other.

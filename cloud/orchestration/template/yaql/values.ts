@@ -116,7 +116,6 @@ export function compare(one: Item, other: Item): number {
   return compareUtf8(one, other);
 }
 
-/** YAQL's `str()`. */
 export const stringOf = (item: Item): string =>
   item === null || typeof item === 'boolean' ? String(item) : pythonStringOf(item);
 

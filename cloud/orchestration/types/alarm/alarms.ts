@@ -1,6 +1,6 @@
 /** The `OS::Aodh` alarm types. They share their action properties, and differ in the rule. */
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
-import { resourceNotFoundFailure } from '../entity.ts';
+import { checkExists } from '../entity.ts';
 import {
   boolean,
   inPlace,
@@ -53,7 +53,6 @@ interface Declared {
   readonly name: string;
   readonly type: string;
   readonly properties: Schema;
-  /** Builds the rule from the type's own properties. By default they are the rule. */
   readonly rule?: (own: ValueMap) => ValueMap;
 }
 
@@ -99,10 +98,7 @@ const alarmType = (declared: Declared): ResourceType => ({
       await resource.request({ ...alarms, method: 'DELETE', path: pathOf(resource) });
     return done();
   },
-  check: async (resource) => {
-    if ((await show(resource)) === undefined) throw resourceNotFoundFailure('alarm');
-    return done();
-  },
+  check: checkExists('alarm', show),
 });
 
 export const alarmTypes: readonly ResourceType[] = [

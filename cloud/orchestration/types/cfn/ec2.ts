@@ -10,6 +10,7 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { server } from '../compute/server.ts';
+import { removeAt } from '../entity.ts';
 import { mime, mimePart, partsOf } from '../heat/mime.ts';
 import { securityGroup } from '../network/ports.ts';
 import {
@@ -222,8 +223,8 @@ export const ec2VolumeAttachment = translatedType({
     VolumeId: lookupProperty('cinder.volume', { ...mandatory, ...fixed }),
   },
   attributes: {},
-  told: ({ Device: mountpoint, InstanceId: server_, VolumeId: id }) =>
-    withoutUndefined({ mountpoint, instance_uuid: server_, volume_id: id }),
+  told: ({ Device: mountpoint, InstanceId: instance, VolumeId: id }) =>
+    withoutUndefined({ mountpoint, instance_uuid: instance, volume_id: id }),
 });
 
 const rules = (direction: string, all: Value | undefined): ValueMap[] =>
@@ -284,7 +285,6 @@ async function first(
   return isList(all) ? all.find(isMap) : undefined;
 }
 
-/** Associates the floating IP with a port, or with a server's first port. */
 async function lead(
   resource: Resource,
   id: string,
@@ -332,11 +332,7 @@ export const ec2Address: ResourceType = {
     await lead(resource, resource.physicalId ?? '', resource.properties);
     return done();
   },
-  remove: async (resource) => {
-    if (resource.physicalId !== undefined)
-      await resource.delete('network', `/v2.0/floatingips/${resource.physicalId}`);
-    return done();
-  },
+  remove: removeAt('network', (id) => `/v2.0/floatingips/${id}`),
   reference: ({ data }) => at(data, 'address') ?? null,
   attribute: async (resource) => resource.physicalId ?? null,
 };

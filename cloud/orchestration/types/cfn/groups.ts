@@ -23,7 +23,6 @@ import { launchSpecOf, propertiesFromServer } from './launch-configuration.ts';
 interface Group {
   readonly name: string;
   readonly properties: Schema;
-  /** The key of rolling updates in its update policy. */
   readonly policy: string;
   /** Metadata keys by which alarms find the members. */
   readonly tags: readonly string[];

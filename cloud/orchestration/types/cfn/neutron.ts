@@ -68,7 +68,6 @@ export async function create(
 export const remove = (resource: Resource, entity: Entity, id: Value | undefined) =>
   resource.delete(service, pathOf(entity, id));
 
-/** Retries for a limited time while the entity is still in use. */
 export async function retryWhileInUse(
   resource: Resource,
   work: () => Promise<unknown>,

@@ -75,7 +75,6 @@ async function routerOfSubnet(
   return ports[0]?.device_id;
 }
 
-/** Moves the subnet from its current router to this one, or only detaches it. */
 async function moveSubnet(resource: Resource, subnet: ValueMap, router: Id): Promise<void> {
   const present = await routerOfSubnet(resource, subnet);
   if (present === router) return;

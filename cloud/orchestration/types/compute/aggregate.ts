@@ -1,13 +1,5 @@
 /** Host aggregates. Their numeric ids are reused, so the stack identifies its own by UUID. */
-import {
-  at,
-  isEqual,
-  isList,
-  mapIn,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isEqual, mapIn, textListIn, textOf, type ValueMap } from '../../template/value.ts';
 import { driftBetween } from '../drift.ts';
 import { resourceNotFoundFailure } from '../entity.ts';
 import { inPlace, list, mandatory, map, text } from '../schema.ts';
@@ -18,7 +10,6 @@ const compute = { service: 'compute', version: '2.41' } as const;
 
 const pathOf = ({ physicalId = '' }: Resource) =>
   `/os-aggregates/${encodeURIComponent(physicalId)}`;
-const namesIn = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
 
 async function show(resource: Resource): Promise<ValueMap | undefined> {
   if (resource.physicalId === undefined) return undefined;
@@ -44,7 +35,6 @@ async function act(resource: Resource, action: string, body: ValueMap): Promise<
   });
 }
 
-/** Includes the zone, as the compute service does. */
 function metadataOf({ metadata, availability_zone: zone }: ValueMap): ValueMap {
   const texts = Object.entries(mapIn(metadata)).map(([key, value]) => [key, textOf(value)]);
   return { ...Object.fromEntries(texts), ...(zone ? { availability_zone: zone } : {}) };
@@ -54,7 +44,7 @@ function metadataOf({ metadata, availability_zone: zone }: ValueMap): ValueMap {
 const converge: ResourceAction = async (resource) => {
   const { properties, before } = resource;
   const shown = await existing(resource);
-  const [hosts, present] = [namesIn(properties.hosts), namesIn(shown.hosts)];
+  const [hosts, present] = [textListIn(properties.hosts), textListIn(shown.hosts)];
   if ((properties.hosts ?? before.hosts) !== undefined)
     for (const host of present.filter((one) => !hosts.includes(one)))
       await act(resource, 'remove_host', { host });
@@ -104,7 +94,7 @@ export const hostAggregate: ResourceType = {
   remove: async (resource) => {
     const shown = await show(resource);
     if (shown === undefined) return done();
-    for (const host of namesIn(shown.hosts)) await act(resource, 'remove_host', { host });
+    for (const host of textListIn(shown.hosts)) await act(resource, 'remove_host', { host });
     await resource.request({ ...compute, method: 'DELETE', path: pathOf(resource) });
     return done();
   },

@@ -1,5 +1,5 @@
 /** Reads a server from the compute service, and interprets its status. */
-import { Failure } from '#common';
+import type { Failure } from '#common';
 import { at, isMap, mapAt, textOf, type ValueMap } from '../../template/value.ts';
 import { inError } from '../entity.ts';
 import type { Resource } from '../type.ts';
@@ -34,11 +34,3 @@ export function serverInError(server: ValueMap): Failure {
   const why = `Went to status ERROR due to "Message: ${faultField('message')}, Code: ${faultField('code')}"`;
   return inError(why);
 }
-
-export const serverNotFoundFailure = () =>
-  new Failure(
-    'missing',
-    'resource-gone',
-    'The server no longer exists. Update the stack with --converge to re-create it',
-    { worded: true },
-  );

@@ -1,6 +1,5 @@
-/** Key pairs and server groups. */
-import { Failure } from '#common';
-import { at, isList, isMap, mapAt, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isList, mapAt, textOf, type ValueMap } from '../../template/value.ts';
+import { checkExists, removeAt } from '../entity.ts';
 import { boolean, list, mandatory, map, number, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
@@ -46,22 +45,14 @@ export const keyPair: ResourceType = {
         },
       },
     });
-    const created = answer && at(answer, 'keypair');
-    const own = isMap(created) ? at(created, 'private_key') : undefined;
+    const own = mapAt(answer, 'keypair')?.private_key;
     return done({
       physicalId: textOf(name),
       ...(save === true && own !== undefined ? { data: { private_key: own } } : {}),
     });
   },
-  remove: async (resource) => {
-    if (resource.physicalId !== undefined)
-      await resource.delete('compute', `/os-keypairs/${encodeURIComponent(resource.physicalId)}`);
-    return done();
-  },
-  check: async (resource) => {
-    if ((await pairOf(resource)) === undefined) throw missing('key pair');
-    return done();
-  },
+  remove: removeAt('compute', (id) => `/os-keypairs/${encodeURIComponent(id)}`),
+  check: checkExists('key pair', pairOf),
   show: pairOf,
   secret: { attribute: (name) => name === 'private_key', data: 'private_key' },
   attribute: async (resource, name) =>
@@ -69,14 +60,6 @@ export const keyPair: ResourceType = {
       ? (at(resource.data, 'private_key') ?? '')
       : (at((await pairOf(resource)) ?? {}, name) ?? null),
 };
-
-const missing = (what: string) =>
-  new Failure(
-    'missing',
-    'resource-gone',
-    `The ${what} no longer exists. Update the stack with --converge to re-create it`,
-    { worded: true },
-  );
 
 async function pairOf(resource: Resource): Promise<ValueMap | undefined> {
   const name = encodeURIComponent(resource.physicalId ?? '');
@@ -124,14 +107,7 @@ export const serverGroup: ResourceType = {
     });
     return done({ physicalId: textOf(mapAt(answer, 'server_group')?.id ?? '') });
   },
-  remove: async (resource) => {
-    if (resource.physicalId !== undefined)
-      await resource.delete('compute', `/os-server-groups/${resource.physicalId}`);
-    return done();
-  },
-  check: async (resource) => {
-    if ((await groupOf(resource)) === undefined) throw missing('group');
-    return done();
-  },
+  remove: removeAt('compute', (id) => `/os-server-groups/${id}`),
+  check: checkExists('group', groupOf),
   show: groupOf,
 };

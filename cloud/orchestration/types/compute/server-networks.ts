@@ -72,8 +72,7 @@ async function ownPort(resource: Resource, spec: ValueMap, index: number): Promi
       },
     },
   });
-  const created = answer && at(answer, 'port');
-  return isMap(created) ? textOf(at(created, 'id') ?? '') : '';
+  return textOf(mapAt(answer, 'port')?.id ?? '');
 }
 
 /** Compute applies a server's security groups only to the ports that it creates itself. */
@@ -117,10 +116,7 @@ function fits(port: ValueMap, spec: ValueMap): boolean {
 /** In the progress of an update: the indexes of the networks that have been attached. */
 const pluggedKey = 'plugged';
 
-/**
- * Keeps matching ports, detaches obsolete ones, then attaches new ones. It does one at a time, as a
- * server runs only one task. Returns progress while work remains.
- */
+/** Detaches, then attaches one port per call: a server runs one task. Undefined when done. */
 export async function changeNetworks(resource: Resource): Promise<ValueMap | undefined> {
   const path = `/servers/${resource.physicalId}/os-interface`;
   const answer = await resource.get('compute', path);

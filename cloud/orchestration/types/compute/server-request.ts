@@ -105,9 +105,8 @@ function personality(properties: ValueMap): ValueMap {
 }
 
 function disksOf(properties: ValueMap): ValueMap[] {
-  const [older, disks] = ['block_device_mapping', 'block_device_mapping_v2'].map((name) => {
-    return mapsIn(at(properties, name));
-  }) as [ValueMap[], ValueMap[]];
+  const older = mapsIn(properties.block_device_mapping);
+  const disks = mapsIn(properties.block_device_mapping_v2);
   const old = older.map((disk) => ({
     ...disk,
     boot_index: String(disk.device_name).endsWith('a') ? 0 : -1,

@@ -10,24 +10,10 @@ import {
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
-import { resourceNotReady } from '../entity.ts';
-import {
-  done,
-  type Progress,
-  type Resource,
-  type ResourceType,
-  type ServiceRequest,
-  waiting,
-} from '../type.ts';
+import { resourceNotFoundFailure, resourceNotReady } from '../entity.ts';
+import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 import { createServer } from './create-server.ts';
-import {
-  compute,
-  isDeleted,
-  isReady,
-  serverInError,
-  serverNotFoundFailure,
-  serverOf,
-} from './find-server.ts';
+import { compute, isDeleted, isReady, serverInError, serverOf } from './find-server.ts';
 import { overwrittenByRebuild, rebuildServer, untouchedByRebuild } from './rebuild-server.ts';
 import { removeServer } from './remove-server.ts';
 import { driftOfServer } from './server-drift.ts';
@@ -37,26 +23,27 @@ import { metadataOf } from './server-request.ts';
 import { serverProperties } from './server-schema.ts';
 import { reclaimPorts } from './take-over-ports.ts';
 
-const act = async (resource: Resource, body: ValueMap, more: Partial<ServiceRequest> = {}) =>
+const act = async (resource: Resource, body: ValueMap) =>
   await resource.request({
     ...compute,
     method: 'POST',
     path: `/servers/${resource.physicalId}/action`,
     body,
     step: Object.keys(body)[0] ?? '',
-    ...more,
   });
 
-async function until(
-  resource: Resource,
-  statuses: readonly string[],
-  more: Omit<Progress, 'done'> = {},
-): Promise<Progress> {
-  const server = await serverOf(resource, more.physicalId ?? resource.physicalId);
-  if (server === undefined) throw serverNotFoundFailure();
-  if (at(server, 'status') === 'ERROR') throw serverInError(server);
-  return isReady(server, statuses) ? done(more) : waiting(more);
-}
+const powerAction =
+  (action: string, status: string) =>
+  async (resource: Resource): Promise<Progress> => {
+    if (at(resource.progress, 'asked') === undefined) {
+      await act(resource, { [action]: null });
+      return waiting({ progress: { asked: true } });
+    }
+    const server = await serverOf(resource);
+    if (server === undefined) throw resourceNotFoundFailure('server');
+    if (at(server, 'status') === 'ERROR') throw serverInError(server);
+    return isReady(server, [status]) ? done() : waiting();
+  };
 
 /** The steps of an update, run one at a time. A step that returns progress is called again. */
 const changes: readonly (readonly [
@@ -101,7 +88,7 @@ async function setTags(resource: Resource): Promise<void> {
 async function update(resource: Resource): Promise<Progress> {
   const step = Number(at(resource.progress, 'step') ?? 0);
   const server = await serverOf(resource);
-  if (server === undefined || isDeleted(server)) throw serverNotFoundFailure();
+  if (server === undefined || isDeleted(server)) throw resourceNotFoundFailure('server');
   const status = textOf(at(server, 'status') ?? '');
   if (status === 'ERROR') throw serverInError(server);
   if (at(server, 'OS-EXT-STS:task_state') !== null) return waiting();
@@ -110,8 +97,8 @@ async function update(resource: Resource): Promise<Progress> {
     return waiting();
   }
   if (status === 'RESIZE' || status === 'REBUILD') return waiting();
-  for (const [at_, [names, change]] of changes.entries()) {
-    if (at_ < step) continue;
+  for (const [index, [names, change]] of changes.entries()) {
+    if (index < step) continue;
     if (
       names.every((name) =>
         isEqual(at(resource.properties, name) ?? null, at(resource.before, name) ?? null),
@@ -120,7 +107,7 @@ async function update(resource: Resource): Promise<Progress> {
       continue;
     const more = await change(resource);
     const data = names.includes('networks') ? { data: networkCount(resource) } : {};
-    const next = isMap(more) ? at_ : at_ + 1;
+    const next = isMap(more) ? index : index + 1;
     return waiting({ progress: { ...(isMap(more) ? more : {}), step: next }, ...data });
   }
   if (step > changes.length) return done();
@@ -132,7 +119,7 @@ async function update(resource: Resource): Promise<Progress> {
 /** A stopped or paused server fails the check at once, but is not replaced for that. */
 async function check(resource: Resource): Promise<Progress> {
   const server = await serverOf(resource);
-  if (server === undefined || isDeleted(server)) throw serverNotFoundFailure();
+  if (server === undefined || isDeleted(server)) throw resourceNotFoundFailure('server');
   if (server.status === 'ERROR') throw serverInError(server);
   if (server['OS-EXT-STS:task_state'] !== null || server.status === 'BUILD') return waiting();
   if (server.status !== 'ACTIVE') throw resourceNotReady('server', textOf(server.status ?? ''));
@@ -185,10 +172,7 @@ export const server: ResourceType = {
     tags: 'Tags from the server.',
   },
   propertyConflict: (properties) => {
-    const disks = [
-      at(properties, 'block_device_mapping'),
-      at(properties, 'block_device_mapping_v2'),
-    ];
+    const disks = [properties.block_device_mapping, properties.block_device_mapping_v2];
     const boots = disks.some((one) => isList(one) && one.length > 0);
     return at(properties, 'image') === undefined && !boots
       ? 'Neither image nor bootable volume is specified for instance'
@@ -214,20 +198,8 @@ export const server: ResourceType = {
   drift: driftOfServer,
   snapshot: imageServer,
   restored: restoredServer,
-  suspend: async (resource) => {
-    if (at(resource.progress, 'asked') === undefined) {
-      await act(resource, { suspend: null });
-      return waiting({ progress: { asked: true } });
-    }
-    return await until(resource, ['SUSPENDED']);
-  },
-  resume: async (resource) => {
-    if (at(resource.progress, 'asked') === undefined) {
-      await act(resource, { resume: null });
-      return waiting({ progress: { asked: true } });
-    }
-    return await until(resource, ['ACTIVE']);
-  },
+  suspend: powerAction('suspend', 'SUSPENDED'),
+  resume: powerAction('resume', 'ACTIVE'),
   show: (resource) => serverOf(resource),
   attribute: async (resource, name) => {
     const shown = await serverOf(resource);

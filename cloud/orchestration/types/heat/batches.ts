@@ -4,15 +4,7 @@
  */
 import { isFailure } from '#common';
 import { resourcesMax } from '../../template/definition.ts';
-import {
-  at,
-  isEqual,
-  isList,
-  isMap,
-  textOf,
-  type Value,
-  type ValueMap,
-} from '../../template/value.ts';
+import { at, isEqual, isMap, textListIn, type Value, type ValueMap } from '../../template/value.ts';
 import { atLeast, integer, map, number, type Schema } from '../schema.ts';
 import { done, type NestedStack, type Progress, type Resource, waiting } from '../type.ts';
 import { convergeNested, nestedProgress } from './nested-actions.ts';
@@ -72,7 +64,6 @@ export function parseBatchPolicy(policy: Value | undefined): BatchPolicy | undef
   };
 }
 
-/** The batches that lead to a group of this size in which all members are up to date. */
 export function planBatches(
   first: BatchState,
   size: number,
@@ -122,7 +113,6 @@ export interface BatchedGroup {
   definition(name: string): Value;
 }
 
-/** Advances the batches. `last` is the group's final stage. */
 export async function convergeInBatches(
   resource: Resource,
   { size, pace, by, definition }: BatchedGroup,
@@ -177,7 +167,7 @@ async function settleBatch(resource: Resource, spec: NestedStack, step: number):
   }
 }
 
-/** By age, existing members change in batches, and missing ones are then added at once. */
+/** When ordered by age, existing members change in batches, then missing ones are added. */
 function wholeOf(
   first: BatchState,
   size: number,
@@ -192,11 +182,9 @@ function wholeOf(
     : [...stages, advanced(last, { size, changing: size }, by)];
 }
 
-const names = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
-
 const stageIn = (saved: ValueMap): BatchState => ({
-  members: names(at(saved, 'members')),
-  fresh: new Set(names(at(saved, 'fresh'))),
+  members: textListIn(at(saved, 'members')),
+  fresh: new Set(textListIn(at(saved, 'fresh'))),
 });
 
 /** Members that are already up to date are not changed again. */
@@ -207,13 +195,13 @@ const stageFrom = (there: ValueMap, definition: BatchedGroup['definition']): Bat
   ),
 });
 
-/** Orders by index in `candidates`. The last change first, and unlisted members are removed. */
+/** Updates from the highest index in `candidates` down, and removes unlisted members. */
 export const orderByIndex = (candidates: readonly string[], desired: number): MemberOrdering => {
   const positions = new Map(candidates.map((name, index) => [name, index]));
   const rank = (name: string, size: number): number => {
-    const at_ = positions.get(name);
-    if (at_ === undefined || at_ >= size) return -1;
-    return at_ < desired ? desired - at_ : Number.POSITIVE_INFINITY;
+    const position = positions.get(name);
+    if (position === undefined || position >= size) return -1;
+    return position < desired ? desired - position : Number.POSITIVE_INFINITY;
   };
   return {
     isByIndex: true,

@@ -1,10 +1,10 @@
 /** Software config types: scripts, structured configs, cloud-config and multipart MIME. */
 import { stringify } from 'yaml';
-import { Failure } from '#common';
 import type { Job } from '../../jobs/job.ts';
 import { limitExceeded, spendOn } from '../../template/meter.ts';
 import { at, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { numeralTag } from '../../template/yaml.ts';
+import { resourceNotFoundFailure } from '../entity.ts';
 import { anything, boolean, list, mandatory, map, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 import { mime, mimePart, splitMultipart } from './mime.ts';
@@ -49,14 +49,7 @@ function configType(
     check: async (resource) => {
       if ((await resource.configs.find(resource.physicalId ?? resource.id)) !== undefined)
         return done();
-      throw new Failure(
-        'missing',
-        'resource-gone',
-        'The software config no longer exists. Update the stack with --converge to re-create it',
-        {
-          worded: true,
-        },
-      );
+      throw resourceNotFoundFailure('software config');
     },
     remove: async (resource) => {
       await resource.configs.remove();

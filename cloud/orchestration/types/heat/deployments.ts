@@ -98,9 +98,7 @@ async function deploy(
       'invalid',
       'deployment-failed',
       `Deployment to server failed: ${state.reason}`,
-      {
-        worded: true,
-      },
+      { worded: true },
     );
   return state === undefined || state.status === 'COMPLETE' ? done({ physicalId }) : waiting();
 }

@@ -28,7 +28,6 @@ export async function convergeNested(
   return await nestedProgress(resource);
 }
 
-/** Charges for a group's template before it is built. */
 export function spendOnMembers(member: Value, count: number): void {
   if (count > resourcesMax)
     throw limitExceeded(`Maximum resources per stack exceeded (${resourcesMax}).`);
@@ -37,15 +36,7 @@ export function spendOnMembers(member: Value, count: number): void {
 
 export async function nestedProgress(resource: Resource): Promise<Progress> {
   const state = await resource.nested.state();
-  if (state === undefined)
-    throw new Failure(
-      'missing',
-      'resource-gone',
-      'The nested stack no longer exists. Mark its resource unhealthy and update the parent stack',
-      {
-        worded: true,
-      },
-    );
+  if (state === undefined) throw nestedStackMissing();
   if (state.failure !== undefined)
     throw new Failure('invalid', 'nested-failed', state.failure, { worded: true });
   return state.settled ? done({ physicalId: resource.id }) : waiting({ physicalId: resource.id });
@@ -69,13 +60,21 @@ async function visit(resource: Resource, action: string): Promise<Progress> {
   return waiting({ progress: { asked: true } });
 }
 
-export const nestedStackActions = (settle_: (resource: Resource) => Promise<Progress>) =>
+export const nestedStackActions = (converge: (resource: Resource) => Promise<Progress>) =>
   ({
-    create: settle_,
-    update: settle_,
-    adopt: settle_,
+    create: converge,
+    update: converge,
+    adopt: converge,
     remove,
     visit,
     // Each resource of the nested stack restores itself.
     restored: { properties: (properties) => properties },
   }) satisfies Partial<ResourceType>;
+
+export const nestedStackMissing = (): Failure =>
+  new Failure(
+    'missing',
+    'resource-gone',
+    'The nested stack no longer exists. Mark its resource unhealthy and update the parent stack',
+    { worded: true },
+  );

@@ -307,7 +307,6 @@ export function adjustedSize(count: number, policy: ValueMap): number {
   return count + Math.sign(delta) * (delta === 0 ? 0 : Math.max(size, step));
 }
 
-/** Whether a signal reports the state `alarm`. A signal without a state counts as one. */
 export function isAlarm(details: Value): boolean {
   const body = isMap(details) ? details : {};
   return textOf(at(body, 'current') ?? at(body, 'state') ?? 'alarm').toLowerCase() === 'alarm';

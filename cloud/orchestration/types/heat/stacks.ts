@@ -108,7 +108,6 @@ const schemaTypes = {
 
 export type TemplateInterface = Pick<ResourceType, 'properties' | 'attributes'>;
 
-/** A template's parameters become properties, and its outputs become attributes. */
 export function interfaceOf(source: string): TemplateInterface {
   const template = readInterface(source);
   const attributes = Object.entries(template.outputs).map(([output, declaration]) => [
@@ -168,9 +167,7 @@ const schemaOf = ({ parameters }: Template): Schema =>
 
 export interface Group extends Pick<ResourceType, 'name' | 'attributes' | 'properties'> {
   members(properties: ValueMap): ValueMap;
-  /** Maps an attribute of the group to the members' attribute. */
   attributeOf(name: string): string;
-  /** Whether its `update_policy` supports batches. */
   readonly isPaced?: true;
 }
 
@@ -214,7 +211,6 @@ const templateWith = (resources: ValueMap): NestedStack => ({
   parameters: {},
 });
 
-/** Returns `count` member names, skipping those that a removal policy excludes. */
 function memberNames(properties: ValueMap, removed: readonly string[]): string[] {
   const count = Math.min(Number(at(properties, 'count')), resourcesMax);
   const excluded = new Set(removed);

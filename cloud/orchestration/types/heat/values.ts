@@ -92,10 +92,10 @@ function groupsOf(properties: ValueMap): (readonly [characters: string, min: num
 function randomText(resource: Resource): string {
   const length = Number(at(resource.properties, 'length'));
   const bytes = resource.secretBytes('random-string', length * 8);
-  let at_ = 0;
+  let offset = 0;
   const pick = (count: number): number => {
-    const number = bytes.readUInt32BE(at_);
-    at_ += 4;
+    const number = bytes.readUInt32BE(offset);
+    offset += 4;
     return number % count;
   };
   const groups = groupsOf(resource.properties);

@@ -1,21 +1,13 @@
 /** Wait conditions. A handle receives signals, and a condition waits until there are enough. */
 import { Failure } from '#common';
-import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { badRequest } from '../../template/problem.ts';
+import { at, isMap, jsonOf, mapIn, textOf, type Value } from '../../template/value.ts';
 import { refused } from '../entity.ts';
 import { inPlace, integer, mandatory, number, text } from '../schema.ts';
 import { done, type ResourceType, waiting } from '../type.ts';
 
 const signalsMax = 1_000;
 const signalKeys = ['data', 'reason', 'status', 'id'];
-
-const signalsOf = (data: ValueMap): ValueMap => {
-  const signals = at(data, 'signals');
-  return isMap(signals) ? signals : {};
-};
-
-/** The API returns this error to the sender of the signal. */
-const unfit = (why: string) =>
-  new Failure('invalid', 'bad-request', why, { facts: { why }, worded: true });
 
 export const waitConditionHandle: ResourceType = {
   name: 'OS::Heat::WaitConditionHandle',
@@ -40,15 +32,15 @@ export const waitConditionHandle: ResourceType = {
     return `curl -i -X POST -H 'Content-Type: application/json' -H 'Accept: application/json' ${guestUrl}`;
   },
   signal: (data, details) => {
-    const signals = signalsOf(data);
+    const signals = mapIn(data.signals);
     const number = Object.keys(signals).length + 1;
     const body = isMap(details) ? details : {};
     const status = at(body, 'status') ?? 'SUCCESS';
     const odd = Object.keys(body).find((key) => !signalKeys.includes(key));
     if (odd !== undefined || (status !== 'SUCCESS' && status !== 'FAILURE'))
-      throw unfit('Metadata format invalid');
+      throw badRequest('Metadata format invalid');
     if (number > signalsMax)
-      throw unfit(
+      throw badRequest(
         `A wait condition handle takes at most ${signalsMax} signals. Use another handle`,
       );
     const reason = textOf(at(body, 'reason') ?? `Signal ${number} received`);
@@ -76,7 +68,7 @@ export const waitCondition: ResourceType = {
     const data = await resource.dataOf(textOf(handle ?? ''));
     if (data === undefined)
       throw refused('The handle property must refer to a wait condition handle of this stack');
-    const signals = Object.values(signalsOf(data)).filter(isMap);
+    const signals = Object.values(mapIn(data.signals)).filter(isMap);
     const failures = signals.filter((signal) => signal.status === 'FAILURE');
     if (failures.length > 0)
       throw new Failure(
@@ -99,7 +91,7 @@ export const waitCondition: ResourceType = {
   remove: async () => done(),
   attribute: async (resource) => {
     const data = await resource.dataOf(textOf(at(resource.properties, 'handle') ?? ''));
-    const all = Object.entries(signalsOf(data ?? {})).map(([id, signal]): [string, Value] => [
+    const all = Object.entries(mapIn(data?.signals)).map(([id, signal]): [string, Value] => [
       id,
       (isMap(signal) ? at(signal, 'data') : null) ?? null,
     ]);

@@ -53,7 +53,6 @@ export const role = entityType({
   body: (properties) => moved(properties, { domain: 'domain_id' }),
 });
 
-/** Grants the listed roles, and revokes those that are no longer listed. */
 export async function setRoles(
   resource: Resource,
   kind: 'users' | 'groups',
@@ -67,7 +66,6 @@ export async function setRoles(
     if (!desired.includes(path)) await resource.delete('identity', path);
 }
 
-/** Fails if a role or project does not exist. */
 export const rolePaths = (resource: Resource, kind: string, id: string, { roles }: ValueMap) =>
   Promise.all(mapsIn(roles).map((one) => rolePath(resource, kind, id, one)));
 

@@ -154,7 +154,6 @@ export const webImage = imageType('OS::Glance::WebImage', {
   }),
 });
 
-/** The older name of `OS::Glance::WebImage`. */
 export const glanceImage = imageType('OS::Glance::Image', {
   is_public: boolean({ ...inPlace, default: false }),
 });

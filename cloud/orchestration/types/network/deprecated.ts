@@ -1,5 +1,5 @@
 /** Deprecated network types that older templates still use. */
-import { at, isList, isMap, textOf, type ValueMap } from '../../template/value.ts';
+import { at, isList, isMap, mapAt, textOf, type ValueMap } from '../../template/value.ts';
 import { refused } from '../entity.ts';
 import { inPlace, lookupProperty, mandatory, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
@@ -26,8 +26,7 @@ export const routerGateway: ResourceType = {
   remove: async (resource) => {
     if (resource.physicalId === undefined) return done();
     const answer = await resource.get('network', `/v2.0/routers/${resource.properties.router_id}`);
-    const router = answer && at(answer, 'router');
-    const gateway = isMap(router) ? at(router, 'external_gateway_info') : undefined;
+    const gateway = mapAt(answer, 'router')?.external_gateway_info;
     // Its replacement may have set another gateway.
     if (isMap(gateway) && gateway.network_id === resource.properties.network)
       await setGateway(resource, null);

@@ -3,7 +3,7 @@
  * then its floating IPs follow, and only then it releases the old address. A process that resumes
  * after a crash can therefore continue at any point.
  */
-import { at, isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { at, mapAt, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import type { Resource } from '../type.ts';
 
 export async function leaveSubnet(resource: Resource): Promise<void> {
@@ -28,11 +28,10 @@ async function movePort(
   const put = async (ips: readonly Value[]) => {
     await resource.put('network', path, { port: { fixed_ips: ips } });
   };
-  const before = addressesOf(port);
+  const before = mapsIn(port.fixed_ips);
   if (!before.some((ip) => ip.subnet_id === next)) await put([...before, { subnet_id: next }]);
   const answer = await resource.get('network', path);
-  const shown = answer && at(answer, 'port');
-  const now = isMap(shown) ? addressesOf(shown) : [];
+  const now = mapsIn(mapAt(answer, 'port')?.fixed_ips);
   const fresh = now.find((ip) => ip.subnet_id === next)?.ip_address;
   const former = now.filter((ip) => ip.subnet_id === old).map((ip) => ip.ip_address ?? null);
   for (const one of await listed(resource, 'floatingips', `port_id=${textOf(port.id ?? '')}`))
@@ -41,10 +40,6 @@ async function movePort(
         floatingip: { port_id: port.id ?? null, fixed_ip_address: fresh },
       });
   await put(now.filter((ip) => ip.subnet_id !== old));
-}
-
-function addressesOf(port: ValueMap): ValueMap[] {
-  return mapsIn(at(port, 'fixed_ips'));
 }
 
 async function listed(resource: Resource, what: string, query: string): Promise<ValueMap[]> {

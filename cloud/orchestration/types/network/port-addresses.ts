@@ -2,7 +2,7 @@
 import { mapAt, mapsIn, type Value, type ValueMap } from '../../template/value.ts';
 import { done, type Progress, type Resource } from '../type.ts';
 
-async function portOf(resource: Resource, id: string | undefined): Promise<ValueMap> {
+export async function portOf(resource: Resource, id: string | undefined): Promise<ValueMap> {
   if (id === undefined) return {};
   const answer = await resource.get('network', `/v2.0/ports/${id}`);
   return mapAt(answer, 'port') ?? {};

@@ -22,7 +22,7 @@ import {
   text,
 } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
-import { reclaimAddresses, takeOverAddresses } from './port-addresses.ts';
+import { portOf, reclaimAddresses, takeOverAddresses } from './port-addresses.ts';
 
 const addressPair = map({ ip_address: text(mandatory), mac_address: text() });
 const fixedIp = map({
@@ -96,7 +96,7 @@ const portEntity = entityType({
     };
   },
   attribute: async (resource, name) => {
-    const shown = await portOf(resource);
+    const shown = await portOf(resource, resource.physicalId);
     if (name === 'network')
       return await ofNetwork(resource, 'network', at(shown, 'network_id') ?? null);
     if (name !== 'subnets') return at(shown, name) ?? null;
@@ -119,11 +119,6 @@ const fixedIpOf = (ip: Value): Value => {
   };
 };
 
-async function portOf(resource: Resource): Promise<ValueMap> {
-  const answer = await resource.get('network', `/v2.0/ports/${resource.physicalId}`);
-  return mapAt(answer, 'port') ?? {};
-}
-
 async function ofNetwork(resource: Resource, entity: string, id: Value): Promise<Value> {
   const answer = await resource.get('network', `/v2.0/${entity}s/${id}`);
   return (answer && at(answer, entity)) ?? null;
@@ -144,7 +139,6 @@ const groupRule = map({
   remote_mode: oneOf(['remote_ip_prefix', 'remote_group_id'], { default: 'remote_ip_prefix' }),
 });
 
-/** Finds the rules that the template does not declare, and those that are missing. */
 async function sortedRules(resource: Resource, id: string) {
   const answer = await resource.get(
     'network',
@@ -172,7 +166,6 @@ async function sortedRules(resource: Resource, id: string) {
   return { odd, missing: desired.filter((rule) => left.delete(ruleKey(rule))), there };
 }
 
-/** Makes the rules match the template, apart from the two default egress rules. */
 async function setRules(resource: Resource, id: string): Promise<void> {
   const { odd, missing } = await sortedRules(resource, id);
   for (const rule of odd)
@@ -311,23 +304,15 @@ export const floatingIpAssociation: ResourceType = {
   },
   attributes: {},
   create: async (resource) => {
-    const {
-      floatingip_id: ip = null,
-      port_id: to = null,
-      fixed_ip_address: address,
-    } = resource.properties;
-    await associate(resource, ip, to, address);
+    const { floatingip_id: ip = null, port_id: to = null } = resource.properties;
+    await associate(resource, ip, to, resource.properties.fixed_ip_address);
     return done({ physicalId: resource.id });
   },
   update: async (resource) => {
-    const {
-      floatingip_id: ip = null,
-      port_id: to = null,
-      fixed_ip_address: address,
-    } = resource.properties;
+    const { floatingip_id: ip = null, port_id: to = null } = resource.properties;
     const former = at(resource.before, 'floatingip_id') ?? null;
     if (former !== ip) await leave(resource, former, at(resource.before, 'port_id') ?? null);
-    await associate(resource, ip, to, address);
+    await associate(resource, ip, to, resource.properties.fixed_ip_address);
     return done();
   },
   remove: async (resource) => {

@@ -1,5 +1,5 @@
 /** Extra routes of a router. */
-import { at, isEqual, mapsIn, textOf, type ValueMap } from '../../template/value.ts';
+import { isEqual, mapsIn, textOf, type ValueMap } from '../../template/value.ts';
 import { inPlace, list, lookupProperty, mandatory, map, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
@@ -13,10 +13,6 @@ const change = async (
   await resource.put('network', `/v2.0/routers/${textOf(router ?? '')}/${verb}`, {
     router: { routes },
   });
-};
-
-const routesOf = (properties: ValueMap): ValueMap[] => {
-  return mapsIn(at(properties, 'routes'));
 };
 
 async function leave(
@@ -41,11 +37,11 @@ export const extraRouteSet: ResourceType = {
   attributes: {},
   create: async (resource) => {
     const { router } = resource.properties;
-    await change(resource, 'add_extraroutes', router, routesOf(resource.properties));
+    await change(resource, 'add_extraroutes', router, mapsIn(resource.properties.routes));
     return done({ physicalId: textOf(router ?? '') });
   },
   update: async (resource) => {
-    const [before, after] = [routesOf(resource.before), routesOf(resource.properties)];
+    const [before, after] = [mapsIn(resource.before.routes), mapsIn(resource.properties.routes)];
     const notIn = (all: readonly ValueMap[]) => (one: ValueMap) =>
       !all.some((other) => isEqual(one, other));
     const { router } = resource.properties;
@@ -55,7 +51,7 @@ export const extraRouteSet: ResourceType = {
   },
   remove: async (resource) => {
     if (resource.physicalId !== undefined)
-      await leave(resource, resource.properties.router, routesOf(resource.properties));
+      await leave(resource, resource.properties.router, mapsIn(resource.properties.routes));
     return done();
   },
 };

@@ -1,5 +1,5 @@
 /** Provider networks, address scopes, RBAC policies and trunks. */
-import { at, isEqual, isList, isMap, mapsIn, type ValueMap } from '../../template/value.ts';
+import { at, isEqual, mapsIn, type ValueMap } from '../../template/value.ts';
 import { entityType, tags } from '../entity.ts';
 import {
   boolean,
@@ -90,12 +90,8 @@ const subPort = map({
   segmentation_type: oneOf(['vlan'], mandatory),
 });
 
-const subPortsOf = (properties: ValueMap): ValueMap[] => {
-  const all = at(properties, 'sub_ports');
-  return isList(all)
-    ? all.filter(isMap).map(({ port = null, ...rest }) => ({ ...rest, port_id: port }))
-    : [];
-};
+const subPortsOf = (properties: ValueMap): ValueMap[] =>
+  mapsIn(properties.sub_ports).map(({ port = null, ...rest }) => ({ ...rest, port_id: port }));
 
 export const trunk = entityType({
   name: 'OS::Neutron::Trunk',

@@ -3,7 +3,6 @@ import { entityType } from '../entity.ts';
 import { inPlace, lookupProperty, mandatory, oneOf, type Schema, text } from '../schema.ts';
 import type { ResourceType } from '../type.ts';
 
-/** `fields` has the API's names of properties, where they differ. */
 const tapType = (
   kind: 'Service' | 'Flow',
   properties: Schema,

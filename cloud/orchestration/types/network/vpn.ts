@@ -35,7 +35,6 @@ interface VpnType {
   readonly entity: string;
   readonly path: string;
   readonly properties: Schema;
-  /** Attributes besides the properties. */
   readonly shown?: readonly string[];
 }
 

@@ -1,14 +1,21 @@
 /** Swift containers and S3 buckets. */
-import { isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { resourceNotFoundFailure } from '../entity.ts';
+import {
+  isMap,
+  mapsIn,
+  textMapIn,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../../template/value.ts';
+import { checkExists } from '../entity.ts';
 import { boolean, list, mandatory, map, oneOf, text } from '../schema.ts';
-import { done, type Resource, type ResourceAction, type ResourceType } from '../type.ts';
+import type { Resource, ResourceAction, ResourceType } from '../type.ts';
 import { adoptContainer, claim, release, sharersOf } from './ownership.ts';
-import { callSwift, type Headers, headersIn, showContainer } from './swift.ts';
+import { callSwift, type Headers, showContainer } from './swift.ts';
 
 const metadata = (prefix: string, values: Value | undefined): Headers =>
   Object.fromEntries(
-    Object.entries(headersIn(values)).map(([key, value]) => [prefix + key.toLowerCase(), value]),
+    Object.entries(textMapIn(values)).map(([key, value]) => [prefix + key.toLowerCase(), value]),
   );
 
 const stated = (headers: Readonly<Record<string, Value | undefined>>): Headers =>
@@ -32,10 +39,7 @@ const shownOf = (resource: Resource) => showContainer(resource, resource.physica
 
 const common = {
   adopt: adoptContainer,
-  check: async (resource) => {
-    if ((await shownOf(resource)) === undefined) throw resourceNotFoundFailure('container');
-    return done();
-  },
+  check: checkExists('container', shownOf),
   attribute: async (resource, name) => {
     const shown = await shownOf(resource);
     if (shown === undefined) return null;

@@ -7,17 +7,10 @@
  * 3. Otherwise it removes its mark, and restores the headers that it overwrote.
  */
 import { Failure } from '#common';
-import { textOf } from '../../template/value.ts';
+import { textMapIn, textOf } from '../../template/value.ts';
 import { resourceNotFoundFailure, whileInUse } from '../entity.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
-import {
-  callSwift,
-  type Headers,
-  headersIn,
-  listVersions,
-  purgeSome,
-  showContainer,
-} from './swift.ts';
+import { callSwift, type Headers, listVersions, purgeSome, showContainer } from './swift.ts';
 
 const markPrefix = 'x-container-meta-pileus-stack-';
 const markOf = ({ stack }: Resource): string => `${markPrefix}${stack.id}`;
@@ -33,7 +26,7 @@ const valuesIn = (headers: Headers, names: readonly string[]): Headers =>
 const overwritten = (resource: Resource, container: string): Headers =>
   Object.assign(
     {},
-    ...[resource, ...sharersOf(resource, container)].map(({ data }) => headersIn(data.overwritten)),
+    ...[resource, ...sharersOf(resource, container)].map(({ data }) => textMapIn(data.overwritten)),
   );
 
 export async function claim(
@@ -72,7 +65,6 @@ export async function adoptContainer(resource: Resource): Promise<Progress> {
 
 export interface Release {
   readonly purges: boolean;
-  /** What the user can do about a container that is not empty. */
   readonly remedy: string;
 }
 

@@ -1,5 +1,5 @@
 /** Requests to the stack's own account in the object store. */
-import { isMap, mapsIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
+import { mapsIn, textMapIn, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { refused } from '../entity.ts';
 import type { Resource, ServiceRequest } from '../type.ts';
 
@@ -19,11 +19,6 @@ export interface SwiftResponse {
   readonly accountUrl: string;
 }
 
-export const headersIn = (value: Value | undefined): Headers =>
-  Object.fromEntries(
-    Object.entries(isMap(value) ? value : {}).map(([name, one]) => [name, textOf(one)]),
-  );
-
 export const accountOf = ({ stack }: Resource): string => `AUTH_${stack.projectId}`;
 
 export async function callSwift(
@@ -39,7 +34,7 @@ export async function callSwift(
   if (answer === undefined) return undefined;
   return {
     status: Number(answer.status),
-    headers: headersIn(answer.headers),
+    headers: textMapIn(answer.headers),
     text: textOf(answer.text ?? ''),
     accountUrl: `${textOf(answer.url ?? '')}/${accountOf(resource)}`,
   };

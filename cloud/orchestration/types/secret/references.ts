@@ -1,6 +1,6 @@
 /** Requests for containers and orders, which are named by URL. Deletion leaves their secrets. */
 import { textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { resourceNotFoundFailure } from '../entity.ts';
+import { removeAt, resourceNotFoundFailure } from '../entity.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
 export const service = 'key_manager';
@@ -20,11 +20,7 @@ export async function get(
 
 export const keyManagerActions = (what: 'container' | 'order') =>
   ({
-    remove: async (resource) => {
-      if (resource.physicalId !== undefined)
-        await resource.delete(service, pathOf(`${what}s`, resource.physicalId));
-      return done();
-    },
+    remove: removeAt(service, (id) => pathOf(`${what}s`, id)),
     check: async (resource) => {
       await get(resource, what);
       return done();

@@ -1,6 +1,6 @@
 /** Secrets of the key manager. */
 import { at, textOf, type ValueMap } from '../../template/value.ts';
-import { resourceNotFoundFailure } from '../entity.ts';
+import { checkExists } from '../entity.ts';
 import { integer, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
@@ -51,10 +51,7 @@ export const secret: ResourceType = {
     if (resource.physicalId !== undefined) await resource.delete('key_manager', pathOf(resource));
     return done();
   },
-  check: async (resource) => {
-    if ((await secretOf(resource)) === undefined) throw resourceNotFoundFailure('secret');
-    return done();
-  },
+  check: checkExists('secret', secretOf),
   attribute: async (resource, name) => {
     if (name === 'status') return at((await secretOf(resource)) ?? {}, 'status') ?? null;
     const path = `${pathOf(resource)}/payload`;

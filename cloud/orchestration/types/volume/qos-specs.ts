@@ -1,16 +1,20 @@
 /** QoS specs of volumes, and their association with volume types. */
-import { at, isList, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { idOf, resourceNotFoundFailure } from '../entity.ts';
+import {
+  at,
+  isList,
+  isMap,
+  textListIn,
+  textMapIn,
+  textOf,
+  type Value,
+  type ValueMap,
+} from '../../template/value.ts';
+import { checkExists, idOf, removeAt, resourceNotFoundFailure } from '../entity.ts';
 import { inPlace, list, lookupProperty, mandatory, map, text } from '../schema.ts';
 import { done, type Resource, type ResourceAction, type ResourceType, waiting } from '../type.ts';
 
 const service = 'volume';
 const pathOf = (id: Value | undefined) => `/qos-specs/${encodeURIComponent(textOf(id ?? ''))}`;
-
-const specsOf = ({ specs }: ValueMap): Record<string, string> =>
-  Object.fromEntries(
-    Object.entries(isMap(specs) ? specs : {}).map(([key, value]) => [key, textOf(value)]),
-  );
 
 async function show(resource: Resource): Promise<ValueMap | undefined> {
   const answer = await resource.get(service, pathOf(resource.physicalId));
@@ -24,33 +28,24 @@ export const qosSpecs: ResourceType = {
   show,
   create: async (resource) => {
     const name = resource.properties.name || resource.physicalName;
-    const body = { qos_specs: { ...specsOf(resource.properties), name } };
+    const body = { qos_specs: { ...textMapIn(resource.properties.specs), name } };
     const answer = await resource.request({ service, method: 'POST', path: '/qos-specs', body });
     return done({ physicalId: idOf(answer, 'qos_specs') });
   },
   update: async (resource) => {
     const path = pathOf(resource.physicalId);
-    const specs = specsOf(resource.properties);
+    const specs = textMapIn(resource.properties.specs);
     const body = { qos_specs: { consumer: 'back-end', ...specs } };
     await resource.put(service, path, body);
-    const keys = Object.keys(specsOf((await show(resource)) ?? {})).filter(
+    const keys = Object.keys(textMapIn((await show(resource))?.specs)).filter(
       (key) => at(specs, key) === undefined,
     );
     if (keys.length > 0) await resource.put(service, `${path}/delete_keys`, { keys });
     return done();
   },
-  remove: async (resource) => {
-    if (resource.physicalId !== undefined)
-      await resource.delete(service, `${pathOf(resource.physicalId)}?force=true`);
-    return done();
-  },
-  check: async (resource) => {
-    if ((await show(resource)) === undefined) throw resourceNotFoundFailure('QoS spec');
-    return done();
-  },
+  remove: removeAt(service, (id) => `${pathOf(id)}?force=true`),
+  check: checkExists('QoS spec', show),
 };
-
-const idsIn = (value: Value | undefined): string[] => (isList(value) ? value.map(textOf) : []);
 
 const getBelow = (resource: Resource, below: string) =>
   resource.get(service, `${pathOf(resource.properties.qos_specs)}/${below}`);
@@ -65,14 +60,17 @@ async function disassociate(resource: Resource, types: readonly string[]): Promi
   const others = resource
     .othersWith(resource.physicalId ?? '')
     .filter(({ isDeleting }) => !isDeleting);
-  const retained = others.flatMap(({ data }) => idsIn(data.types));
+  const retained = others.flatMap(({ data }) => textListIn(data.types));
   for (const id of types.filter((one) => present.includes(one) && !retained.includes(one)))
     await getBelow(resource, `disassociate?vol_type_id=${id}`);
 }
 
 /** A volume type has at most one QoS spec, so a replacement takes its predecessor's types. */
 const associate: ResourceAction = async (resource) => {
-  const [desired, known] = [idsIn(resource.properties.volume_types), idsIn(resource.data.types)];
+  const [desired, known] = [
+    textListIn(resource.properties.volume_types),
+    textListIn(resource.data.types),
+  ];
   if (resource.physicalId === undefined || desired.some((id) => !known.includes(id))) {
     const physicalId = `${textOf(resource.properties.qos_specs ?? '')}:volume_types`;
     return waiting({ physicalId, data: { types: [...new Set([...known, ...desired])] } });
@@ -103,7 +101,10 @@ export const qosAssociation: ResourceType = {
   update: associate,
   remove: async (resource) => {
     if (resource.physicalId !== undefined)
-      await disassociate(resource, idsIn(resource.data.types ?? resource.properties.volume_types));
+      await disassociate(
+        resource,
+        textListIn(resource.data.types ?? resource.properties.volume_types),
+      );
     return done();
   },
 };

@@ -6,6 +6,7 @@ import {
   isList,
   isMap,
   mapAt,
+  textMapIn,
   textOf,
   type Value,
   type ValueMap,
@@ -47,24 +48,11 @@ async function until(
 const asIs = ['availability_zone', 'backup_id', 'description', 'metadata', 'multiattach', 'size'];
 const settled = ['available', 'in-use'];
 
-function metadataOf(properties: ValueMap): ValueMap {
-  const metadata = at(properties, 'metadata');
-  return Object.fromEntries(
-    Object.entries(isMap(metadata) ? metadata : {}).map(([key, value]) => [key, textOf(value)]),
-  );
-}
-
 async function create(resource: Resource): Promise<Progress> {
   if (resource.physicalId !== undefined) return await until(resource, settled);
   const { properties } = resource;
-  const {
-    image,
-    imageRef,
-    snapshot_id: snapshot,
-    source_volid: source,
-    volume_type: type,
-  } = properties;
-  const from = image ?? imageRef;
+  const { snapshot_id: snapshot, source_volid: source, volume_type: type } = properties;
+  const from = properties.image ?? properties.imageRef;
   const answer = await resource.request({
     ...volumes,
     method: 'POST',
@@ -77,7 +65,7 @@ async function create(resource: Resource): Promise<Progress> {
           ),
         ),
         name: at(properties, 'name') ?? resource.physicalName,
-        metadata: metadataOf(properties),
+        metadata: textMapIn(properties.metadata),
         ...(from === undefined ? {} : { imageRef: from }),
         ...(snapshot === undefined ? {} : { snapshot_id: snapshot }),
         ...(source === undefined ? {} : { source_volid: source }),
@@ -144,7 +132,7 @@ async function update(resource: Resource): Promise<Progress> {
           ...volumes,
           method: 'PUT',
           path: `/volumes/${id}/metadata`,
-          body: { metadata: metadataOf(properties) },
+          body: { metadata: textMapIn(properties.metadata) },
         }),
     ],
     [
@@ -251,9 +239,7 @@ export const volume: ResourceType = {
           'conflict',
           'resource-in-use',
           `The volume is ${status}. See \`openstack volume message list\` for the cause`,
-          {
-            worded: true,
-          },
+          { worded: true },
         );
       return waiting();
     }
@@ -270,7 +256,7 @@ export const volume: ResourceType = {
       (await volumeOf(resource)) ?? {},
       (properties) => ({
         ...pickProperties(properties, ['name', 'description']),
-        metadata: metadataOf(properties),
+        metadata: textMapIn(properties.metadata),
       }),
     ),
   snapshot: backUpVolume,

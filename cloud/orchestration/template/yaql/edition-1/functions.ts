@@ -15,7 +15,6 @@ import {
 
 export interface YaqlCall {
   readonly name: string;
-  /** Counts the receiver and the arguments. */
   readonly count: number;
   value(index: number): Value;
   /** Evaluates an argument with `$` bound to `item`. */
