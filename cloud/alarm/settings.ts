@@ -1,3 +1,4 @@
+/** Settings of the alarm service. */
 import { declareSettings, type SettingsOf } from '#common';
 
 export const alarmSettings = declareSettings({

@@ -3,6 +3,7 @@
 import { deleteRows } from '#cloud/state';
 import { type RunningWorker, startWorker } from '#common';
 import type { MeteringCore } from './core.ts';
+import { hasMetric } from './resources/metric-rows.ts';
 
 const pollMs = 30_000;
 
@@ -25,13 +26,8 @@ export async function purgeNextGroup(core: MeteringCore): Promise<boolean> {
     .executeTakeFirst();
   if (next === undefined) return false;
   // Earlier versions reused the series group of a recreated resource.
-  const user = await core.db
-    .selectFrom('metering_metric')
-    .select('id')
-    .where('series_group', '=', next.series_group)
-    .limit(1)
-    .executeTakeFirst();
-  if (user === undefined) await core.measures.purge(next.series_group);
+  if (!(await hasMetric(core.db, 'series_group', next.series_group)))
+    await core.measures.purge(next.series_group);
   await deleteRows(core.db, 'metering_forgotten', { series_group: next.series_group });
   return true;
 }

@@ -7,47 +7,18 @@ const reader = 'role:reader and project_id:%(project_id)s';
 const named = (names: readonly string[], rule: string): PolicyRules =>
   Object.fromEntries(names.map((name) => [name, rule]));
 
+const ofStacks = (names: readonly string[], rule: string): PolicyRules =>
+  Object.fromEntries(names.map((name) => [`stacks:${name}`, rule]));
+
 export const stackRules: PolicyRules = {
-  ...named(
-    ['index', 'detail', 'show', 'template', 'environment', 'files', 'lookup'].map(
-      (name) => `stacks:${name}`,
-    ),
-    reader,
-  ),
-  ...named(
-    [
-      ...['list_outputs', 'show_output', 'list_snapshots', 'show_snapshot', 'list_resource_types'],
-      ...[
-        'list_template_versions',
-        'list_template_functions',
-        'resource_schema',
-        'generate_template',
-      ],
-    ].map((name) => `stacks:${name}`),
-    reader,
-  ),
-  ...named(
-    [
-      ...[
-        'create',
-        'update',
-        'update_patch',
-        'delete',
-        'preview',
-        'preview_update',
-        'preview_update_patch',
-      ],
-      ...[
-        'abandon',
-        'export',
-        'validate_template',
-        'snapshot',
-        'delete_snapshot',
-        'restore_snapshot',
-      ],
-    ].map((name) => `stacks:${name}`),
-    member,
-  ),
+  ...ofStacks(['index', 'detail', 'show', 'template', 'environment', 'files', 'lookup'], reader),
+  ...ofStacks(['list_outputs', 'show_output', 'list_snapshots', 'show_snapshot'], reader),
+  ...ofStacks(['list_resource_types', 'list_template_versions', 'list_template_functions'], reader),
+  ...ofStacks(['resource_schema', 'generate_template'], reader),
+  ...ofStacks(['create', 'update', 'update_patch', 'delete'], member),
+  ...ofStacks(['preview', 'preview_update', 'preview_update_patch'], member),
+  ...ofStacks(['abandon', 'export', 'validate_template'], member),
+  ...ofStacks(['snapshot', 'delete_snapshot', 'restore_snapshot'], member),
   'stacks:global_index': 'role:admin',
   ...named(
     ['resource:index', 'resource:show', 'resource:metadata', 'events:index', 'events:show'],

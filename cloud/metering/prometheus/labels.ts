@@ -67,11 +67,11 @@ async function matchingKeys(
   for (let at = 0; at < groups.length; at += readsAtOnce) {
     const present = await Promise.all(
       groups.slice(at, at + readsAtOnce).map(async ([group, all]) => {
-        const news = all.filter(({ labels }) => keysOf(labels).some((key) => !keys.has(key)));
-        if (news.length === 0) return [];
-        const series = new Set(news.map(({ metric }) => metric.series));
+        const unseen = all.filter(({ labels }) => keysOf(labels).some((key) => !keys.has(key)));
+        if (unseen.length === 0) return [];
+        const series = new Set(unseen.map(({ metric }) => metric.series));
         const within = await finder.reader.seriesWithin(group, range, series);
-        return news.filter(({ metric }) => within.has(metric.series));
+        return unseen.filter(({ metric }) => within.has(metric.series));
       }),
     );
     present.flat().forEach(add);

@@ -15,6 +15,7 @@ import {
   unknownMethod,
 } from '../series/archive.ts';
 import { archivePolicies, findArchivePolicy } from './archive-rows.ts';
+import { hasMetric } from './metric-rows.ts';
 
 const span = Type.Union([Type.String({ maxLength: 64 }), Type.Number(), Type.Null()]);
 const definition = Type.Array(
@@ -146,20 +147,14 @@ async function changePolicy(
 async function deletePolicy(core: MeteringCore, request: Request): Promise<ApiReply> {
   const { name: policy } = await policyOf(core, request);
   await core.change(async (tx) => {
-    const metric = await tx
-      .selectFrom('metering_metric')
-      .select('id')
-      .where('archive_policy_name', '=', policy)
-      .limit(1)
-      .executeTakeFirst();
+    const isUsed = await hasMetric(tx, 'archive_policy_name', policy);
     const rule = await tx
       .selectFrom('metering_archive_rule')
       .select('name')
       .where('archive_policy_name', '=', policy)
       .limit(1)
       .executeTakeFirst();
-    if (metric !== undefined || rule !== undefined)
-      throw invalid(`Archive policy ${policy} is still in use`);
+    if (isUsed || rule !== undefined) throw invalid(`Archive policy ${policy} is still in use`);
     await deleteRows(tx, 'metering_archive_policy', { name: policy });
   });
   return { status: 204 };

@@ -187,7 +187,7 @@ async function addToResources(
   const byMetric = new Map<MetricRow, Plain[]>();
   const unknown: string[] = [];
   /** The IDs of unknown resources, with their original spelling. */
-  const nowhere = new Map<string, string>();
+  const unknownResources = new Map<string, string>();
   for (const [text, named] of Object.entries(input)) {
     const resourceId = resourceIdOf(text, creator);
     const rows = await findRows(core.db, 'metering_metric', { resource_id: resourceId });
@@ -209,15 +209,15 @@ async function addToResources(
         metric?.row ??
         (creates ? await newMetric(core, request, resourceId, name, more) : undefined);
       if (row !== undefined) byMetric.set(row, parsed);
-      else if (creates) nowhere.set(resourceId, text);
+      else if (creates) unknownResources.set(resourceId, text);
       else unknown.push(`${resourceId}/${name}`);
     }
   }
   // Clients create the resources that this error lists, and resend their measures.
-  if (nowhere.size > 0)
+  if (unknownResources.size > 0)
     throw structuredFailure('invalid', {
       cause: 'Unknown resources',
-      detail: [...nowhere].map(([resource_id, original_resource_id]) => ({
+      detail: [...unknownResources].map(([resource_id, original_resource_id]) => ({
         resource_id,
         original_resource_id,
       })),

@@ -199,17 +199,16 @@ export async function deleteMetrics(
   for (const { id, series_group } of rows) {
     await tx.deleteFrom('metering_metric').where('id', '=', id).execute();
     await core.quotas.release(tx, id);
-    const other = await tx
-      .selectFrom('metering_metric')
-      .select('id')
-      .where('series_group', '=', series_group)
-      .limit(1)
-      .executeTakeFirst();
-    if (other === undefined)
+    if (!(await hasMetric(tx, 'series_group', series_group)))
       await tx
         .insertInto('metering_forgotten')
         .values({ series_group })
         .onConflict((conflict) => conflict.column('series_group').doNothing())
         .execute();
   }
+}
+
+export async function hasMetric(db: Db | Tx, column: keyof MetricRow, value: string) {
+  const metrics = db.selectFrom('metering_metric').select('id').where(column, '=', value);
+  return (await metrics.limit(1).executeTakeFirst()) !== undefined;
 }

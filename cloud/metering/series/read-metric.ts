@@ -29,6 +29,7 @@ export async function measuresText(
   return JSON.stringify(rows);
 }
 
+/** The memory of a row, as an array and as text. */
 const rowBytes = 180;
 
 export const chargeRows = (count: number, budget: Budget): void =>

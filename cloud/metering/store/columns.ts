@@ -19,7 +19,7 @@ export interface Points {
 
 /** Values with at most this many decimal places are delta-encoded; others are stored raw. */
 const digitsMax = 6;
-const asTheyAre = 255;
+const rawEncoding = 255;
 
 export function writeTimes(out: ByteWriter, times: readonly number[], originUs: number): void {
   let before = originUs;
@@ -47,7 +47,7 @@ export function writeValues(out: ByteWriter, values: readonly Value[]): void {
   const areFinite = values.every((value): value is number => Number.isFinite(value));
   const digits = areFinite ? digitsOf(values) : undefined;
   if (!areFinite || digits === undefined) {
-    out.whole(asTheyAre);
+    out.whole(rawEncoding);
     out.append(planesOf(values));
     return;
   }
@@ -65,7 +65,7 @@ export function writeValues(out: ByteWriter, values: readonly Value[]): void {
 
 export function readValues(from: ByteReader, count: number): Value[] {
   const digits = from.whole();
-  if (digits === asTheyAre) return valuesOf(from.take(count * 8), count);
+  if (digits === rawEncoding) return valuesOf(from.take(count * 8), count);
   if (digits > digitsMax) throw damaged('unknown value encoding');
   const scale = 10 ** digits;
   const values: number[] = [];
@@ -78,7 +78,7 @@ export function readValues(from: ByteReader, count: number): Value[] {
 }
 
 export function skipValues(from: ByteReader, count: number): void {
-  if (from.whole() === asTheyAre) from.take(count * 8);
+  if (from.whole() === rawEncoding) from.take(count * 8);
   else if (count > 0) {
     from.take(8);
     from.skipWholes(count - 1);

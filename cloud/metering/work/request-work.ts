@@ -54,6 +54,7 @@ export class RequestWork {
     return runInlineFirst(this.watched, task, input, { ...options, ...(host && { host }) });
   }
 
+  // Stops tasks when the client disconnects or the timeout expires.
   private readonly watched: TaskPool = {
     run: async (task, input, options) => {
       const { clock, pool } = this.core;

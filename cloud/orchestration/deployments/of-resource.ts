@@ -1,3 +1,4 @@
+/** The deployment of a stack resource. It has the resource's id and its own derived config. */
 import { deleteRows, insertRows } from '#cloud/state';
 import type { StackCore } from '../core.ts';
 import { configRow } from '../resource-runtime/configs.ts';

@@ -1,3 +1,4 @@
+/** Expands nested stacks as far as they are known, to count and preview resources. Pure. */
 import { dependentsOf } from '../plan/order.ts';
 import { type KnownProperties, knownPropertiesOf } from '../resource-runtime/properties.ts';
 import { typeOf } from '../resource-runtime/types.ts';

@@ -1,4 +1,4 @@
-/** Passes values between threads. A clone would make a `Numeral` a map, so it goes as a `String`. */
+/** Passes values to threads. A clone would make a `Numeral` a map, so it goes as a `String`. */
 import { depthMax, tooDeep } from '../template/meter.ts';
 import { Numeral } from '../template/value.ts';
 

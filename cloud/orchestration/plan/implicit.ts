@@ -10,14 +10,17 @@ type Definitions = ReadonlyMap<string, ResourceDefinition>;
 
 export function withImplicitDependencies(resources: Definitions): Definitions {
   const subnets = [...resources.values()].filter((one) => one.standsFor === 'OS::Neutron::Subnet');
-  const ways = [...resources.values()].filter(
+  const interfaces = [...resources.values()].filter(
     (one) => one.standsFor === 'OS::Neutron::RouterInterface',
   );
-  if (subnets.length === 0 && ways.length === 0) return resources;
+  if (subnets.length === 0 && interfaces.length === 0) return resources;
   const all = new Map(resources);
   const users = dependentsOf(resources);
   for (const one of resources.values()) {
-    const implied = [...subnetsFor(one, subnets), ...(needsWay.has(one.standsFor) ? ways : [])];
+    const implied = [
+      ...subnetsFor(one, subnets),
+      ...(needsRouter.has(one.standsFor) ? interfaces : []),
+    ];
     if (implied.length === 0) continue;
     // A dependency on one of these would create a cycle.
     const later = dependents(users, one.name);
@@ -30,7 +33,7 @@ export function withImplicitDependencies(resources: Definitions): Definitions {
   return all;
 }
 
-const needsWay = new Set([
+const needsRouter = new Set([
   ...['OS::Neutron::FloatingIP', 'OS::Neutron::FloatingIPAssociation'],
   ...['OS::Neutron::ExtraRoute', 'OS::Neutron::ExtraRouteSet'],
   'OS::Neutron::FloatingIPPortForward',

@@ -74,8 +74,8 @@ interface Moment {
   readonly isScheduled: boolean;
 }
 
-export function simulateScaling(played: ScalingScenario): ScalingOutcome {
-  const { group, policies, watched, memberPrice, fromUs, toUs } = played;
+export function simulateScaling(scenario: ScalingScenario): ScalingOutcome {
+  const { group, policies, watched, memberPrice, fromUs, toUs } = scenario;
   const moments = [
     ...watched.flatMap(momentsOf),
     ...policies.flatMap((policy) => timesOf(policy, fromUs, toUs)),
@@ -83,7 +83,7 @@ export function simulateScaling(played: ScalingScenario): ScalingOutcome {
   const changes: ScalingOutcome['changes'][number][] = [];
   const scaledUs = new Map<string, number>();
   let groupScaledUs = Number.NEGATIVE_INFINITY;
-  let count = played.count;
+  let count = scenario.count;
   let sinceUs = fromUs;
   let memberUs = 0;
   for (const { atUs, policy: name, acts, isScheduled } of moments) {

@@ -117,6 +117,10 @@ export class LiveResource implements Resource {
     return this.request({ service, method: 'GET', path });
   }
 
+  post(service: Service, path: string, body: unknown, step = '') {
+    return this.request({ service, method: 'POST', path, body, step });
+  }
+
   put(service: Service, path: string, body: unknown) {
     return this.request({ service, method: 'PUT', path, body });
   }
@@ -223,20 +227,12 @@ export class LiveResource implements Resource {
   }
 
   signalling(): Signalling {
-    const { core, stack } = this.around;
-    const path = [
-      stack.project_id,
-      'stacks',
-      stack.name,
-      stack.id,
-      'resources',
-      this.name,
-      'signal',
-    ];
+    const { id, name, projectId } = this.stack;
+    const path = [projectId, 'stacks', name, id, 'resources', this.name, 'signal'];
     const proof = createHmac('sha256', this.secret).update(`signal/${this.id}`).digest('base64url');
-    const token = `${signalPrefix}${stack.id}.${this.id}.${proof}`;
+    const token = `${signalPrefix}${id}.${this.id}.${proof}`;
     return {
-      url: `${core.url}/v1/${path.map(encodeURIComponent).join('/')}`,
+      url: `${this.around.core.url}/v1/${path.map(encodeURIComponent).join('/')}`,
       guestUrl: `${metadataAddress}/signals/${token}`,
       token,
     };

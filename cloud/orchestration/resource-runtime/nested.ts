@@ -143,7 +143,9 @@ export function nestedStacks(
       for (const { name: output, value } of view.definition.outputs.values()) {
         if (only !== undefined && only !== output) continue;
         const resolved = all.resolve(value, ['outputs', output, 'value']);
-        outputs[output] = await (only === undefined ? resolved.catch(nullUnlessPassing) : resolved);
+        outputs[output] = await (only === undefined
+          ? resolved.catch(nullUnlessTransient)
+          : resolved);
       }
       return outputs;
     },
@@ -162,7 +164,7 @@ export function nestedStacks(
 }
 
 /** As in Heat, an output that cannot be computed is null. */
-function nullUnlessPassing(error: unknown): null {
+function nullUnlessTransient(error: unknown): null {
   if (isTransientFailure(error) || isLimit(error)) throw error;
   return null;
 }

@@ -35,9 +35,7 @@ export async function sendServiceRequest(
       'invalid',
       'stack-validation',
       `The path ${path} contains an invalid id. Correct the property that supplies it`,
-      {
-        worded: true,
-      },
+      { worded: true },
     );
   const header = version === undefined || version.includes(' ') ? version : `${service} ${version}`;
   const reply = await core.call({

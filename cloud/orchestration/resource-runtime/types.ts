@@ -17,11 +17,11 @@ interface Unreadable {
 export type Interfaces = ReadonlyMap<string, TemplateInterface | Unreadable>;
 
 /** Jobs parse the templates, and cache here the interfaces that `typeOf` needs. */
-const learnt = new WeakMap<Files, Map<string, TemplateInterface | Unreadable>>();
+const interfaceCache = new WeakMap<Files, Map<string, TemplateInterface | Unreadable>>();
 
 function interfacesIn(files: Files) {
-  const known = learnt.get(files) ?? new Map<string, TemplateInterface | Unreadable>();
-  learnt.set(files, known);
+  const known = interfaceCache.get(files) ?? new Map<string, TemplateInterface | Unreadable>();
+  interfaceCache.set(files, known);
   return known;
 }
 

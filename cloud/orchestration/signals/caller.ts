@@ -24,8 +24,7 @@ export async function findSignalTarget(
   const view = await viewOf(core, stack);
   const resource = view.records.find(({ id }) => id === resourceId);
   if (resource === undefined) return undefined;
-  const around = { core, stack, siblings: view.records, content: view.content };
-  const expected = Buffer.from(new LiveResource(resource, around, {}).signalling().token);
+  const expected = Buffer.from(tokenOf({ view, resource }));
   const actual = Buffer.from(token);
   if (expected.length !== actual.length || !timingSafeEqual(expected, actual)) return undefined;
   return { view, resource };
@@ -46,13 +45,7 @@ export function signalUrls(core: StackCore): (resourceId: string) => Promise<str
     const view = await loading;
     const resource = view?.records.find(({ id }) => id === resourceId);
     if (view === undefined || resource === undefined) return undefined;
-    const { stack, records: siblings, content } = view;
-    const { token } = new LiveResource(
-      resource,
-      { core, stack, siblings, content },
-      {},
-    ).signalling();
-    return `${core.url}/v1/${stack.project_id}/signals/${token}`;
+    return `${core.url}/v1/${view.stack.project_id}/signals/${tokenOf({ view, resource })}`;
   };
 }
 
@@ -75,3 +68,6 @@ export async function signalCaller(
     signals: { stackId, resourceId },
   };
 }
+
+const tokenOf = ({ view, resource }: SignalTarget): string =>
+  new LiveResource(resource, { ...view, siblings: view.records }, {}).signalling().token;

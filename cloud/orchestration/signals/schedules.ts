@@ -61,7 +61,7 @@ export function scheduleWork(core: StackCore): BackgroundWork {
         if ((await act(core, one)) && before !== undefined)
           known.set(one.id, { ...before, doneMs: one.timeMs });
       }
-      await dismissAll(core);
+      await removeAllDrained(core);
       return 'idle';
     },
   };
@@ -78,7 +78,7 @@ const policies = (core: StackCore) =>
   settled(core, scalingPolicy.name).select(['id', 'stack_id', 'updated_at_us']).execute();
 
 /** A group's data changes without any other column changing, so every row is decrypted. */
-async function dismissAll(core: StackCore): Promise<void> {
+async function removeAllDrained(core: StackCore): Promise<void> {
   const nowMs = core.nowUs() / 1_000;
   for (const row of await settled(core, autoScalingGroup.name).selectAll().execute()) {
     const { names, untilMs } = drainingIn(openResource(core.sealer, row).state.data);

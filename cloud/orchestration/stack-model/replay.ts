@@ -37,7 +37,7 @@ export interface ReplayQuery {
 
 const dayUs = 86_400_000_000;
 /** The limit on the group's policies, and on the alarms that signal them. */
-const playedMax = 10;
+const simulatedMax = 10;
 const valuesMax = 200_000;
 const watchedType = 'OS::Aodh::GnocchiAggregationByResourcesAlarm';
 
@@ -71,9 +71,9 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
         .filter((policy) => names.includes(policy.name))
         .map((policy) => ({ policy: policy.name, rule }));
     });
-  if (policies.length > playedMax || alarms.length > playedMax)
+  if (policies.length > simulatedMax || alarms.length > simulatedMax)
     throw badRequest(
-      `A replay supports at most ${playedMax} policies and alarms per group. Remove some`,
+      `A replay supports at most ${simulatedMax} policies and alarms per group. Remove some`,
     );
   const watched: SimulatedAlarm[] = [];
   let values = 0;
@@ -91,14 +91,14 @@ export async function replay(view: StackView, query: ReplayQuery): Promise<Repla
   const group = propertiesOf(groupDefinition);
   const first = watched.find(({ load }) => load.length > 0);
   const count = first?.load[0]?.count ?? members ?? clampGroupSize(0, group);
-  const played = { group, policies, watched, count, memberPrice: price?.amount, fromUs, toUs };
+  const scenario = { group, policies, watched, count, memberPrice: price?.amount, fromUs, toUs };
   return {
     group: name,
     fromUs,
     toUs,
     price,
     wasMemberHours: first && memberHoursOf(first),
-    ...simulateScaling(played),
+    ...simulateScaling(scenario),
   };
 }
 

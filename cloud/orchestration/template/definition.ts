@@ -262,7 +262,7 @@ class Definer {
             'template-reference',
             ['resources', name],
           );
-    refuseCircles(all);
+    refuseCycles(all);
     return all;
   }
 
@@ -408,21 +408,21 @@ class Definer {
   }
 }
 
-function refuseCircles(all: ReadonlyMap<string, Pick<ResourceDefinition, 'requires'>>): void {
+function refuseCycles(all: ReadonlyMap<string, Pick<ResourceDefinition, 'requires'>>): void {
   const done = new Set<string>();
-  const onTheWay: string[] = [];
+  const ancestors: string[] = [];
   const visit = (name: string): void => {
     if (done.has(name)) return;
-    const from = onTheWay.indexOf(name);
+    const from = ancestors.indexOf(name);
     if (from >= 0)
       throw problem(
-        `Circular Dependency Found: ${[...onTheWay.slice(from), name].join(' -> ')}`,
+        `Circular Dependency Found: ${[...ancestors.slice(from), name].join(' -> ')}`,
         'dependency-circle',
         ['resources', name],
       );
-    onTheWay.push(name);
+    ancestors.push(name);
     for (const other of all.get(name)?.requires ?? []) visit(other);
-    onTheWay.pop();
+    ancestors.pop();
     done.add(name);
   };
   for (const name of all.keys()) visit(name);

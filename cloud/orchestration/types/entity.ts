@@ -109,11 +109,10 @@ export const resourceNotReady = (what: string, status: string): Failure =>
     { worded: true },
   );
 
-export const refused = (why: string): Failure =>
-  new Failure('invalid', 'stack-validation', why, { worded: true });
-
-export const inError = (why: string): Failure =>
-  new Failure('invalid', 'resource-in-error', why, { worded: true });
+export const actionFailure = (code: string, why: string): Failure =>
+  new Failure('invalid', code, why, { worded: true });
+export const refused = (why: string): Failure => actionFailure('stack-validation', why);
+export const inError = (why: string): Failure => actionFailure('resource-in-error', why);
 
 export const resourceNotFoundFailure = (what: string): Failure =>
   new Failure(

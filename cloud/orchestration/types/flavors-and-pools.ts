@@ -46,7 +46,7 @@ export const flavor = entityType({
     ...(flavorid === undefined ? {} : { id: flavorid }),
   }),
   after: async (resource, id) => {
-    await lend(resource, {
+    await setAccess(resource, {
       service: 'compute',
       path: `/flavors/${id}/action`,
       property: 'tenants',
@@ -54,16 +54,11 @@ export const flavor = entityType({
       whenNone: [resource.stack.projectId],
     });
     const specs = at(resource.properties, 'extra_specs');
+    const path = `/flavors/${id}/os-extra_specs`;
     if (isMap(specs) && Object.keys(specs).length > 0)
-      await resource.request({
-        service: 'compute',
-        method: 'POST',
-        path: `/flavors/${id}/os-extra_specs`,
-        step: 'specs',
-        body: { extra_specs: specs },
-      });
+      await resource.post('compute', path, { extra_specs: specs }, 'specs');
     for (const name of removedKeys(resource, 'extra_specs', specs))
-      await resource.delete('compute', `/flavors/${id}/os-extra_specs/${encodeURIComponent(name)}`);
+      await resource.delete('compute', `${path}/${encodeURIComponent(name)}`);
   },
   attribute: async (resource, name) => {
     const answer = await resource.request({
@@ -77,7 +72,7 @@ export const flavor = entityType({
   },
 });
 
-interface Lending {
+interface AccessApi {
   readonly service: 'compute' | 'volume';
   readonly path: string;
   readonly property: string;
@@ -87,8 +82,8 @@ interface Lending {
 }
 
 /** Sets which projects may use a private flavor or volume type. */
-async function lend(resource: Resource, lending: Lending): Promise<void> {
-  const { service, path, property, word, whenNone } = lending;
+async function setAccess(resource: Resource, api: AccessApi): Promise<void> {
+  const { service, path, property, word, whenNone } = api;
   const projectsOf = async (from: ValueMap): Promise<readonly string[]> => {
     const named = at(from, property);
     if (at(from, 'is_public') !== false) return [];
@@ -100,13 +95,12 @@ async function lend(resource: Resource, lending: Lending): Promise<void> {
     await projectsOf(resource.properties),
   ];
   const changeAccess = async (verb: string, project: string) =>
-    await resource.request({
+    await resource.post(
       service,
-      method: 'POST',
       path,
-      step: `${verb}-${project}`,
-      body: { [`${verb}${word === 'tenant' ? 'Tenant' : 'Project'}Access`]: { [word]: project } },
-    });
+      { [`${verb}${word === 'tenant' ? 'Tenant' : 'Project'}Access`]: { [word]: project } },
+      `${verb}-${project}`,
+    );
   for (const one of after) if (!before.includes(one)) await changeAccess('add', one);
   for (const one of before) if (!after.includes(one)) await changeAccess('remove', one);
 }
@@ -136,7 +130,7 @@ const volumeTypeEntity = entityType({
   },
   attributes: {},
   after: async (resource, id) => {
-    await lend(resource, {
+    await setAccess(resource, {
       service: 'volume',
       path: `/types/${id}/action`,
       property: 'projects',
@@ -160,20 +154,10 @@ const volumeTypeEntity = entityType({
 async function changeSpecs(resource: Resource, id: string): Promise<void> {
   const { metadata: specs = {} } = resource.properties;
   if (isEqual(specs, resource.before.metadata ?? {})) return;
-  const endpoint = { service: 'volume', path: `/types/${id}/extra_specs` } as const;
-  if (!isEqual(specs, {}))
-    await resource.request({
-      ...endpoint,
-      method: 'POST',
-      step: 'specs',
-      body: { extra_specs: specs },
-    });
+  const path = `/types/${id}/extra_specs`;
+  if (!isEqual(specs, {})) await resource.post('volume', path, { extra_specs: specs }, 'specs');
   for (const name of removedKeys(resource, 'metadata', specs))
-    await resource.request({
-      ...endpoint,
-      method: 'DELETE',
-      path: `${endpoint.path}/${encodeURIComponent(name)}`,
-    });
+    await resource.delete('volume', `${path}/${encodeURIComponent(name)}`);
 }
 
 export const volumeType: ResourceType = {
@@ -243,12 +227,7 @@ export const encryptedVolumeType: ResourceType = {
   attributes: {},
   create: async (resource) => {
     if ((await encryption(resource)) === undefined)
-      await resource.request({
-        service: 'volume',
-        method: 'POST',
-        path: ofType(resource),
-        body: encryptionBody(resource),
-      });
+      await resource.post('volume', ofType(resource), encryptionBody(resource));
     return done({ physicalId: textOf(at(resource.properties, 'volume_type') ?? '') });
   },
   update: async (resource) => {

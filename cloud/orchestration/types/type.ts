@@ -62,6 +62,7 @@ export interface Resource {
    */
   request(request: ServiceRequest): Promise<ValueMap | undefined>;
   get(service: Service, path: string): Promise<ValueMap | undefined>;
+  post(service: Service, path: string, body: unknown, step?: string): Promise<ValueMap | undefined>;
   put(service: Service, path: string, body: unknown): Promise<ValueMap | undefined>;
   delete(service: Service, path: string): Promise<ValueMap | undefined>;
   /** Reads from the stack's files, or from any URL that `template_url` allows. */

@@ -182,8 +182,12 @@ export async function runAction(
   const isRemoval = row.action === 'DELETE';
   const reclaim = type.reclaim ?? (type.link === undefined ? undefined : type.create);
   if (reclaim !== undefined && at(state.progress, returningKey) === true) {
-    const news = await reclaim(resource);
-    return { ...news, done: false, progress: { ...news.progress, [returningKey]: !news.done } };
+    const result = await reclaim(resource);
+    return {
+      ...result,
+      done: false,
+      progress: { ...result.progress, [returningKey]: !result.done },
+    };
   }
   if (isRemoval && row.deletion_policy === 'Snapshot' && state.applied !== null) {
     const last = await keepLast(type, resource);
@@ -197,10 +201,10 @@ export async function runAction(
     isForeign(await type.show?.(resource), resource.stack.projectId)
   )
     return { done: true };
-  const news = (await actionOf(type, row.action)?.(resource)) ?? { done: true };
-  return row.action === 'CHECK' && news.done && isOwn
-    ? { ...news, drift: await drifted(type, resource) }
-    : news;
+  const result = (await actionOf(type, row.action)?.(resource)) ?? { done: true };
+  return row.action === 'CHECK' && result.done && isOwn
+    ? { ...result, drift: await drifted(type, resource) }
+    : result;
 }
 
 /** Omits drift that only a replacement could repair, so that a check never destroys a resource. */
@@ -218,8 +222,8 @@ async function drifted(type: ResourceType, resource: LiveResource): Promise<Valu
 async function keepLast(type: ResourceType, resource: LiveResource): Promise<Progress | undefined> {
   if (at(resource.progress, 'isKept') === true) return undefined;
   try {
-    const news: Progress = (await type.snapshot?.(resource, true)) ?? { done: true };
-    return { ...news, done: false, progress: { ...news.progress, isKept: news.done } };
+    const result: Progress = (await type.snapshot?.(resource, true)) ?? { done: true };
+    return { ...result, done: false, progress: { ...result.progress, isKept: result.done } };
   } catch (error) {
     // The physical resource no longer exists.
     if (isFailure(error, 'missing')) return undefined;

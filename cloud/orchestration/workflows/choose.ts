@@ -37,10 +37,11 @@ export async function choose(
       isUndoing: isRollback && isCommitted(stack, resource),
     }),
   });
-  const own = await judged(await asItIs(view, current, target));
+  const own = await judged(await withActualState(view, current, target));
   const choices: Choice[] = [];
   for (const resource of candidates(view, current)) {
-    const choice = resource === current ? own : await judged(await asItIs(view, resource, target));
+    const choice =
+      resource === current ? own : await judged(await withActualState(view, resource, target));
     if (choice.judged.effect !== 'replace' && choice.judged.refusal === undefined) return choice;
     choices.push(choice);
   }
@@ -63,7 +64,7 @@ function candidates({ stack, records }: StackView, current: ResourceRecord): Res
  * broken now, and a replaced resource may have been deleted by hand, so these are inspected first.
  * With `converge`, every resource is.
  */
-async function asItIs(
+async function withActualState(
   view: StackView,
   resource: ResourceRecord,
   {

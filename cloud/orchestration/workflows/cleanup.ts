@@ -19,7 +19,7 @@ import type { StackRow } from '../tables.ts';
 import { isEqual } from '../template/value.ts';
 import { resourceTypes } from '../types/all.ts';
 import type { Removal } from '../types/type.ts';
-import { type Decision, emptyDecision } from './decision.ts';
+import { actionStart, type Decision, emptyDecision } from './decision.ts';
 import { hookOf, pauseBeforeAction } from './hooks.ts';
 
 export async function cleanUp(view: StackView): Promise<Decision> {
@@ -132,14 +132,7 @@ function removalOf({ stack, content }: StackView, { row, state }: ResourceRecord
 const removing = (view: StackView, resource: ResourceRecord): ResourceRecord =>
   withChange(
     resource,
-    {
-      action: 'DELETE',
-      status: 'IN_PROGRESS',
-      reason: 'state changed',
-      revision: view.stack.wanted,
-      begun_at_us: view.core.nowUs(),
-      delegation: authorOfApplied(resource),
-    },
+    { ...actionStart(view, 'DELETE'), delegation: authorOfApplied(resource) },
     {
       progress: { [removalKey]: removalOf(view, resource) },
       // The deletion uses the properties that were applied.

@@ -36,7 +36,7 @@ import type { ResourceType } from '../types/type.ts';
 import { passiveActions, returningKey } from './act.ts';
 import { choose } from './choose.ts';
 import { cleanUp } from './cleanup.ts';
-import { type Decision, emptyDecision } from './decision.ts';
+import { actionStart, type Decision, emptyDecision } from './decision.ts';
 import { hookOf, idleKey, pauseBeforeAction, pausesBeforeUpdate } from './hooks.ts';
 
 export async function decide(view: StackView): Promise<Decision> {
@@ -51,7 +51,7 @@ export async function decide(view: StackView): Promise<Decision> {
   const [first] = failed;
   if (first !== undefined) {
     // Actions in progress end first, so that the state of every resource is known.
-    if (busy.some((one) => one.action !== 'DELETE' && !isPatient(one))) return emptyDecision;
+    if (busy.some((one) => one.action !== 'DELETE' && !awaitsSignal(one))) return emptyDecision;
     return {
       ...emptyDecision,
       failure: `Resource ${first.action} failed: ${first.row.reason}`,
@@ -59,7 +59,7 @@ export async function decide(view: StackView): Promise<Decision> {
     };
   }
   // A rollback does not wait for a signal or a hook of the update that it undoes.
-  const stalled = busy.filter((one) => one.revision < stack.wanted && isPatient(one));
+  const stalled = busy.filter((one) => one.revision < stack.wanted && awaitsSignal(one));
   if (view.content.rollback !== undefined && stalled.length > 0)
     return { ...emptyDecision, records: stalled.map(aborted) };
   if (view.content.isCleanup === true) return await cleanUp(view);
@@ -88,7 +88,7 @@ export async function decide(view: StackView): Promise<Decision> {
 }
 
 /** Whether it waits for a signal or a hook, which may never come. */
-const isPatient = (resource: ResourceRecord) =>
+const awaitsSignal = (resource: ResourceRecord) =>
   /::(WaitCondition|SwiftSignal)$/.test(resource.row.stands_for) || hookOf(resource) !== undefined;
 
 const aborted = (resource: ResourceRecord): ResourceRecord =>
@@ -146,16 +146,10 @@ const asExternal = (resource: ResourceRecord, id: string): ResourceRecord =>
     { data: { external: id } },
   );
 
-const recheckedExternal = ({ stack, core }: StackView, resource: ResourceRecord): ResourceRecord =>
+const recheckedExternal = (view: StackView, resource: ResourceRecord): ResourceRecord =>
   resource.status === 'COMPLETE'
-    ? withChange(resource, { revision: stack.wanted })
-    : withChange(resource, {
-        revision: stack.wanted,
-        action: 'CHECK',
-        status: 'IN_PROGRESS',
-        reason: 'state changed',
-        begun_at_us: core.nowUs(),
-      });
+    ? withChange(resource, { revision: view.stack.wanted })
+    : withChange(resource, actionStart(view, 'CHECK'));
 
 /** The managed resource would be deleted, and it may be the one that `external_id` names. */
 const otherExternal = ({ name, type }: ResourceDefinition): Failure =>
@@ -163,9 +157,7 @@ const otherExternal = ({ name, type }: ResourceDefinition): Failure =>
     'invalid',
     'not-supported',
     `Update to property external_id of ${name} (${type}) is not supported.`,
-    {
-      worded: true,
-    },
+    { worded: true },
   );
 
 async function changed(
@@ -212,7 +204,7 @@ async function changed(
   const isSameMetadata = isEqual(metadata, resource.state.metadata);
   if (isIdle && !pausesBeforeUpdate(view, resource.name))
     return [withChange(resource, same, isSameMetadata ? undefined : { metadata })];
-  const under = { action: 'UPDATE', status: 'IN_PROGRESS', reason: 'state changed' } as const;
+
   const isReturning = !resource.isCurrent || at(resource.state.progress, returningKey) === true;
   const update: Partial<ResourceState> = {
     wanted,
@@ -224,7 +216,7 @@ async function changed(
   };
   const updating = withChange(
     resource,
-    { ...same, ...under, begun_at_us: view.core.nowUs() },
+    { ...same, ...actionStart(view, 'UPDATE') },
     isIdle ? { progress: { [idleKey]: true }, metadata } : update,
   );
   return resource.isCurrent ? [updating] : [updating, former];
@@ -285,7 +277,8 @@ function refuseRestricted({ content }: StackView, { name }: ResourceRecord, effe
   throw new Failure('denied', 'action-restricted', why, { worded: true });
 }
 
-const visited = ({ stack, core, content }: StackView, resource: ResourceRecord): ResourceRecord => {
+const visited = (view: StackView, resource: ResourceRecord): ResourceRecord => {
+  const { stack, content } = view;
   const { [snapshotDataKey]: _, ...data } = resource.state.data;
   const progress = {
     ...(content.snapshot === undefined ? {} : { [snapshotKey]: content.snapshot }),
@@ -293,14 +286,7 @@ const visited = ({ stack, core, content }: StackView, resource: ResourceRecord):
   };
   return withChange(
     resource,
-    {
-      action: stack.action,
-      status: 'IN_PROGRESS',
-      reason: 'state changed',
-      revision: stack.wanted,
-      begun_at_us: core.nowUs(),
-      delegation: authorOfApplied(resource),
-    },
+    { ...actionStart(view, stack.action), delegation: authorOfApplied(resource) },
     { progress, wanted: resource.state.applied ?? resource.state.wanted, data },
   );
 };

@@ -1,7 +1,8 @@
 /** The result of one convergence pass, which `record.ts` writes. */
 
 import type { ResourceRecord } from '../resource-runtime/state.ts';
-import type { StackRow } from '../tables.ts';
+import type { StackView } from '../stack-model/view.ts';
+import type { ResourceRow, StackRow } from '../tables.ts';
 
 export interface Decision {
   readonly records: readonly ResourceRecord[];
@@ -25,3 +26,12 @@ export const emptyDecision: Decision = {
   settled: false,
   failure: undefined,
 };
+
+/** The columns of a resource whose action starts now. */
+export const actionStart = ({ stack, core }: StackView, action: string): Partial<ResourceRow> => ({
+  action,
+  status: 'IN_PROGRESS',
+  reason: 'state changed',
+  revision: stack.wanted,
+  begun_at_us: core.nowUs(),
+});

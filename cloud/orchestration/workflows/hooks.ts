@@ -77,14 +77,14 @@ export function pauseBeforeAction(view: StackView, resource: ResourceRecord): Re
 export function pauseAfterAction(
   view: StackView,
   { name, action }: ResourceRecord,
-  news: Progress,
+  result: Progress,
 ): Progress {
   const hook = `post-${action.toLowerCase()}`;
-  if (!news.done || !hooksFor(view, name).includes(hook)) return news;
+  if (!result.done || !hooksFor(view, name).includes(hook)) return result;
   const former = { action, status: 'COMPLETE' };
   return {
-    ...news,
+    ...result,
     done: false,
-    progress: { ...news.progress, [hookKey]: hook, [pastKey]: true, [formerKey]: former },
+    progress: { ...result.progress, [hookKey]: hook, [pastKey]: true, [formerKey]: former },
   };
 }

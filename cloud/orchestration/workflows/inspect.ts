@@ -22,8 +22,8 @@ export async function inspectResource(
     { progress: {}, wanted: resource.state.applied ?? resource.state.wanted },
   );
   try {
-    const news = await runAction(view, checking, await liveOf(view, checking, lookupsFor(view)));
-    const { resource: checked } = applyProgress(checking, news);
+    const result = await runAction(view, checking, await liveOf(view, checking, lookupsFor(view)));
+    const { resource: checked } = applyProgress(checking, result);
     return checked.status === 'FAILED' ? checked : undefined;
   } catch (error) {
     if (!isFailure(error)) throw error;

@@ -9,8 +9,8 @@ import type { ResourceActionResult } from './act.ts';
 import type { Decision } from './decision.ts';
 
 export async function withMaskedFailures(view: StackView, acted: readonly ResourceActionResult[]) {
-  const news = acted.filter(({ changed }) => changed).map(({ resource }) => resource);
-  const shown = await maskedReasons(view, failuresOf(news));
+  const changes = acted.filter(({ changed }) => changed).map(({ resource }) => resource);
+  const shown = await maskedReasons(view, failuresOf(changes));
   return acted.map((one) =>
     one.changed ? { ...one, resource: reworded(one.resource, shown) } : one,
   );

@@ -26,14 +26,14 @@ export async function record(
   tx: Tx,
 ): Promise<void> {
   const { core } = view;
-  const news = acted.filter(({ changed }) => changed);
-  const events = news
+  const changes = acted.filter(({ changed }) => changed);
+  const events = changes
     .filter(({ resource }) => resource.status !== 'IN_PROGRESS' || hookOf(resource) !== undefined)
     .map(({ resource }) => eventOf(resource));
-  for (const { resource, isDeleted } of news)
+  for (const { resource, isDeleted } of changes)
     if (isDeleted) await deleteRows(tx, 'stack_resource', { id: resource.id });
     else await save(core, tx, resource);
-  for (const { resource, expiry } of news)
+  for (const { resource, expiry } of changes)
     if (expiry !== undefined) {
       const { delegation, adopted_by: adopter } = resource.row;
       await startExpiry(core, tx, view.stack, { ...expiry, author: adopter ?? delegation });
@@ -41,7 +41,7 @@ export async function record(
   await recordSnapshotData(
     core,
     tx,
-    news.map(({ resource }) => resource),
+    changes.map(({ resource }) => resource),
   );
   const stack = await findStack({ db: tx }, view.stack.id);
   // The decision is stale: the stack has been revised, has failed or is gone.

@@ -12,15 +12,15 @@ const nameAndPath = ({ given, resolve, name }: Call): readonly [string, readonly
   return [first, path];
 };
 
-/** Follows a path within a value. Returns `nowhere` if the path does not exist. */
-export function select(value: Value, path: readonly Value[], nowhere: Value): Value {
+/** Follows a path within a value. Returns `fallback` if the path does not exist. */
+export function select(value: Value, path: readonly Value[], fallback: Value): Value {
   let selected: Value = value;
   for (const step of path) {
     let next: Value | undefined;
     if (isList(selected))
       next = /^-?\d+$/.test(String(step)) ? selected.at(Number(step)) : undefined;
     else if (isMap(selected)) next = at(selected, String(step));
-    if (next === undefined) return nowhere;
+    if (next === undefined) return fallback;
     selected = next;
   }
   return selected;

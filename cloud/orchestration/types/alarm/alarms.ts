@@ -1,6 +1,6 @@
 /** The `OS::Aodh` alarm types. They share their action properties, and differ in the rule. */
 import { at, isMap, textOf, type ValueMap } from '../../template/value.ts';
-import { checkExists } from '../entity.ts';
+import { checkExists, removeAt } from '../entity.ts';
 import {
   boolean,
   inPlace,
@@ -73,7 +73,7 @@ const pathOf = ({ physicalId = '' }: Resource) => `${alarms.path}/${physicalId}`
 const show = async (resource: Resource): Promise<ValueMap | undefined> =>
   resource.physicalId === undefined
     ? undefined
-    : await resource.request({ ...alarms, method: 'GET', path: pathOf(resource) });
+    : await resource.get(alarms.service, pathOf(resource));
 
 const alarmType = (declared: Declared): ResourceType => ({
   name: declared.name,
@@ -81,23 +81,14 @@ const alarmType = (declared: Declared): ResourceType => ({
   attributes: {},
   show,
   create: async (resource) => {
-    const response = await resource.request({
-      ...alarms,
-      method: 'POST',
-      body: bodyOf(declared, resource),
-    });
+    const response = await resource.post(alarms.service, alarms.path, bodyOf(declared, resource));
     return done({ physicalId: textOf((response && at(response, 'alarm_id')) ?? '') });
   },
   update: async (resource) => {
-    const body = bodyOf(declared, resource);
-    await resource.request({ ...alarms, method: 'PUT', path: pathOf(resource), body });
+    await resource.put(alarms.service, pathOf(resource), bodyOf(declared, resource));
     return done();
   },
-  remove: async (resource) => {
-    if (resource.physicalId !== undefined)
-      await resource.request({ ...alarms, method: 'DELETE', path: pathOf(resource) });
-    return done();
-  },
+  remove: removeAt(alarms.service, (id) => `${alarms.path}/${id}`),
   check: checkExists('alarm', show),
 });
 

@@ -4,6 +4,7 @@ import {
   at,
   isList,
   isMap,
+  mapAt,
   mapsIn,
   textOf,
   type Value,
@@ -273,8 +274,6 @@ export const ec2SecurityGroup = translatedType({
   }),
 });
 
-const network = { service: 'network' } as const;
-
 async function first(
   resource: Resource,
   what: string,
@@ -285,7 +284,7 @@ async function first(
   return isList(all) ? all.find(isMap) : undefined;
 }
 
-async function lead(
+async function setPort(
   resource: Resource,
   id: string,
   { InstanceId: instance, NetworkInterfaceId: port }: ValueMap,
@@ -312,24 +311,18 @@ export const ec2Address: ResourceType = {
         'There is no external network. Ask an administrator to create one',
         { worded: true },
       );
-    const answer = await resource.request({
-      ...network,
-      method: 'POST',
-      path: '/v2.0/floatingips',
-      body: { floatingip: { floating_network_id: outside.id ?? null } },
+    const answer = await resource.post('network', '/v2.0/floatingips', {
+      floatingip: { floating_network_id: outside.id ?? null },
     });
-    const created = answer && at(answer, 'floatingip');
-    const id = textOf((isMap(created) ? created.id : undefined) ?? '');
+    const created = mapAt(answer, 'floatingip');
+    const id = textOf(created?.id ?? '');
     resource.created(id);
     if (at(resource.properties, 'InstanceId') !== undefined)
-      await lead(resource, id, resource.properties);
-    return done({
-      physicalId: id,
-      data: { address: (isMap(created) && created.floating_ip_address) || '' },
-    });
+      await setPort(resource, id, resource.properties);
+    return done({ physicalId: id, data: { address: created?.floating_ip_address || '' } });
   },
   update: async (resource) => {
-    await lead(resource, resource.physicalId ?? '', resource.properties);
+    await setPort(resource, resource.physicalId ?? '', resource.properties);
     return done();
   },
   remove: removeAt('network', (id) => `/v2.0/floatingips/${id}`),
@@ -351,7 +344,7 @@ export const ec2AddressAssociation: ResourceType = {
   update: associate,
   remove: async (resource) => {
     const id = resource.physicalId === undefined ? undefined : await addressOf(resource);
-    if (id !== undefined) await lead(resource, id, {});
+    if (id !== undefined) await setPort(resource, id, {});
     return done();
   },
 };
@@ -372,6 +365,6 @@ async function associate(resource: Resource) {
       'The floating IP was not found. Check EIP or AllocationId',
       { worded: true },
     );
-  await lead(resource, id, resource.properties);
+  await setPort(resource, id, resource.properties);
   return done({ physicalId: resource.physicalName });
 }

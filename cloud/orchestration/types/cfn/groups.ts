@@ -116,9 +116,9 @@ async function settleGroup(group: Group, resource: Resource): Promise<Progress> 
   if (resource.data.origin === undefined)
     return waiting({ data: { origin: await originOf(resource) } });
   const scaling = asScalingGroup(group, resource);
-  const news = await autoScalingGroup.create(scaling);
+  const result = await autoScalingGroup.create(scaling);
   const member = scaling.properties.resource ?? null;
-  return news.done ? { ...news, data: { ...news.data, resource: member } } : news;
+  return result.done ? { ...result, data: { ...result.data, resource: member } } : result;
 }
 
 const groupType = (group: Group): ResourceType => ({

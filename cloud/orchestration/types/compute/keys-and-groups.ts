@@ -1,3 +1,4 @@
+/** Key pairs and server groups. */
 import { at, isList, mapAt, textOf, type ValueMap } from '../../template/value.ts';
 import { checkExists, removeAt } from '../entity.ts';
 import { boolean, list, mandatory, map, number, oneOf, text } from '../schema.ts';

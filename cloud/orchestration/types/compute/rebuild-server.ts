@@ -57,10 +57,10 @@ export async function rebuildServer(resource: Resource): Promise<Progress> {
 
 async function saveDisk(resource: Resource): Promise<Progress> {
   const name = `${resource.physicalName.slice(0, 230)}-before-rebuild`;
-  const { data: _, ...news } = await imageServer(resource, false, name);
-  const id = news.progress?.image;
-  if (id === undefined) return news;
-  return { ...news, expiry: { service: 'image', path: `/v2/images/${textOf(id)}`, name } };
+  const { data: _, ...result } = await imageServer(resource, false, name);
+  const id = result.progress?.image;
+  if (id === undefined) return result;
+  return { ...result, expiry: { service: 'image', path: `/v2/images/${textOf(id)}`, name } };
 }
 
 async function rebuild(resource: Resource): Promise<Progress> {

@@ -12,8 +12,6 @@ import {
 } from '../../template/value.ts';
 import type { Resource } from '../type.ts';
 
-const compute = { service: 'compute' } as const;
-const network = { service: 'network' } as const;
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
 
 const listIn = (answer: ValueMap | undefined, name: string): ValueMap[] => {
@@ -57,21 +55,14 @@ async function ownPort(resource: Resource, spec: ValueMap, index: number): Promi
     ...(address === undefined ? {} : { ip_address: address }),
   };
   const groups = await groupsOf(resource);
-  const answer = await resource.request({
-    ...network,
-    method: 'POST',
-    path: '/v2.0/ports',
-    step: `port-${index}`,
-    body: {
-      port: {
-        name: portName(resource, index),
-        network_id: networkId,
-        ...(Object.keys(ip).length === 0 ? {} : { fixed_ips: [ip] }),
-        ...(groups.length === 0 ? {} : { security_groups: groups }),
-        ...(isMap(extra) ? extra : {}),
-      },
-    },
-  });
+  const port = {
+    name: portName(resource, index),
+    network_id: networkId,
+    ...(Object.keys(ip).length === 0 ? {} : { fixed_ips: [ip] }),
+    ...(groups.length === 0 ? {} : { security_groups: groups }),
+    ...(isMap(extra) ? extra : {}),
+  };
+  const answer = await resource.post('network', '/v2.0/ports', { port }, `port-${index}`);
   return textOf(mapAt(answer, 'port')?.id ?? '');
 }
 
@@ -153,13 +144,7 @@ export async function changeNetworks(resource: Resource): Promise<ValueMap | und
     ...(port === undefined ? { net_id: id ?? null } : { port_id: port }),
     ...(address === undefined ? {} : { fixed_ips: [{ ip_address: address }] }),
   };
-  await resource.request({
-    ...compute,
-    method: 'POST',
-    path,
-    body: { interfaceAttachment },
-    step: `plug-${index}`,
-  });
+  await resource.post('compute', path, { interfaceAttachment }, `plug-${index}`);
   return { [pluggedKey]: [...plugged, index] };
 }
 

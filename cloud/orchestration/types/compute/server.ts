@@ -24,13 +24,12 @@ import { serverProperties } from './server-schema.ts';
 import { reclaimPorts } from './take-over-ports.ts';
 
 const act = async (resource: Resource, body: ValueMap) =>
-  await resource.request({
-    ...compute,
-    method: 'POST',
-    path: `/servers/${resource.physicalId}/action`,
+  await resource.post(
+    'compute',
+    `/servers/${resource.physicalId}/action`,
     body,
-    step: Object.keys(body)[0] ?? '',
-  });
+    Object.keys(body)[0] ?? '',
+  );
 
 const powerAction =
   (action: string, status: string) =>

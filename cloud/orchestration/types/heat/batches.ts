@@ -136,9 +136,9 @@ export async function convergeInBatches(
   );
   const template = { heat_template_version: '2015-04-30', resources };
   const keepsDefinitions = stage.members.some((name) => !stage.fresh.has(name));
-  const news = await settleBatch(resource, { template, parameters: {}, keepsDefinitions }, step);
-  const more = { ...news, last, progress: { ...saved, ...news.progress } };
-  if (!news.done) return more;
+  const result = await settleBatch(resource, { template, parameters: {}, keepsDefinitions }, step);
+  const more = { ...result, last, progress: { ...saved, ...result.progress } };
+  if (!result.done) return more;
   if (step + 1 >= stages.length) return { ...done({ physicalId: resource.id }), last };
   const next = { ...saved, batch: step + 1, restsUntilMs: nowMs + pace.pauseMs };
   return { ...waiting({ physicalId: resource.id, progress: next }), last };

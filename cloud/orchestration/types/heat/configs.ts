@@ -23,6 +23,7 @@ const output = map({
   name: text(mandatory),
   type: oneOf(types, { default: 'String' }),
 });
+const common = { inputs: list(input), options: map(), outputs: list(output) };
 const group = text({ default: 'Heat::Ungrouped' });
 
 function configType(
@@ -61,30 +62,12 @@ function configType(
 }
 
 export const softwareConfig = configType(
-  {
-    name: 'OS::Heat::SoftwareConfig',
-    properties: {
-      config: text(),
-      group,
-      inputs: list(input),
-      options: map(),
-      outputs: list(output),
-    },
-  },
+  { name: 'OS::Heat::SoftwareConfig', properties: { config: text(), group, ...common } },
   ({ properties }) => textOf(at(properties, 'config') ?? ''),
 );
 
 export const structuredConfig = configType(
-  {
-    name: 'OS::Heat::StructuredConfig',
-    properties: {
-      config: map(),
-      group,
-      inputs: list(input),
-      options: map(),
-      outputs: list(output),
-    },
-  },
+  { name: 'OS::Heat::StructuredConfig', properties: { config: map(), group, ...common } },
   ({ properties }) => at(properties, 'config') ?? {},
 );
 
@@ -102,9 +85,7 @@ export const softwareComponent = configType(
         }),
         mandatory,
       ),
-      inputs: list(input),
-      options: map(),
-      outputs: list(output),
+      ...common,
     },
   },
   ({ properties }) => ({ configs: at(properties, 'configs') ?? [] }),

@@ -1,5 +1,4 @@
 /** Software deployment types. The guest applies a config and signals the result. */
-import { Failure } from '#common';
 import { configForAction, noSignal } from '../../deployments/inputs.ts';
 import type { Job } from '../../jobs/job.ts';
 import { spendOn } from '../../template/meter.ts';
@@ -13,7 +12,7 @@ import {
   type Value,
   type ValueMap,
 } from '../../template/value.ts';
-import { refused } from '../entity.ts';
+import { actionFailure, refused } from '../entity.ts';
 import { inPlace, list, mandatory, map, oneOf, type Schema, text } from '../schema.ts';
 import {
   type Config,
@@ -94,12 +93,7 @@ async function deploy(
   }
   const state = await resource.deployments.state();
   if (state?.status === 'FAILED')
-    throw new Failure(
-      'invalid',
-      'deployment-failed',
-      `Deployment to server failed: ${state.reason}`,
-      { worded: true },
-    );
+    throw actionFailure('deployment-failed', `Deployment to server failed: ${state.reason}`);
   return state === undefined || state.status === 'COMPLETE' ? done({ physicalId }) : waiting();
 }
 

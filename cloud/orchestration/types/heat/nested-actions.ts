@@ -4,6 +4,7 @@ import { Failure } from '#common';
 import { resourcesMax } from '../../template/definition.ts';
 import { limitExceeded, spendOn } from '../../template/meter.ts';
 import { at, type Value } from '../../template/value.ts';
+import { actionFailure } from '../entity.ts';
 import {
   done,
   type NestedStack,
@@ -37,8 +38,7 @@ export function spendOnMembers(member: Value, count: number): void {
 export async function nestedProgress(resource: Resource): Promise<Progress> {
   const state = await resource.nested.state();
   if (state === undefined) throw nestedStackMissing();
-  if (state.failure !== undefined)
-    throw new Failure('invalid', 'nested-failed', state.failure, { worded: true });
+  if (state.failure !== undefined) throw actionFailure('nested-failed', state.failure);
   return state.settled ? done({ physicalId: resource.id }) : waiting({ physicalId: resource.id });
 }
 
@@ -49,8 +49,7 @@ async function remove(resource: Resource): Promise<Progress> {
     await resource.nested.remove();
     return waiting({ progress: { asked: true } });
   }
-  if (state.failure !== undefined)
-    throw new Failure('invalid', 'nested-failed', state.failure, { worded: true });
+  if (state.failure !== undefined) throw actionFailure('nested-failed', state.failure);
   return waiting();
 }
 

@@ -137,22 +137,22 @@ async function settleScaling(resource: Resource): Promise<Progress> {
     (isReturning && !isEqual(members.names, known?.names ?? []));
   if (known === undefined || pace === undefined || isAtOnce) {
     const template = templateOf(properties, members);
-    const news = await convergeNested(resource, { template, parameters: {} });
-    return { ...news, data: membersData(members) };
+    const outcome = await convergeNested(resource, { template, parameters: {} });
+    return { ...outcome, data: membersData(members) };
   }
   const size = members.names.length;
   const spare = Array.from({ length: pace.batchMax }, (_, index) => String(known.next + index));
   const by = isReturning
     ? orderByIndex([...members.names, ...spare], size)
     : orderByAge(known.next);
-  const { last, ...news } = await convergeInBatches(resource, {
+  const { last, ...outcome } = await convergeInBatches(resource, {
     size,
     pace,
     by,
     definition: () => member,
   });
   const next = Math.max(known.next, ...last.members.map((name) => Number(name) + 1));
-  return { ...news, ...(news.done ? { data: membersData({ names: last.members, next }) } : {}) };
+  return outcome.done ? { ...outcome, data: membersData({ names: last.members, next }) } : outcome;
 }
 
 export const autoScalingGroup: ResourceType = {

@@ -180,13 +180,13 @@ export function groupOf({ members, attributeOf, isPaced, ...declared }: Group): 
     const names = Object.keys(all);
     const by = orderByIndex(names, names.length);
     const definition = (name: string) => all[name] ?? {};
-    const { last: _, ...news } = await convergeInBatches(resource, {
+    const { last: _, ...result } = await convergeInBatches(resource, {
       size: names.length,
       pace,
       by,
       definition,
     });
-    return news;
+    return result;
   };
   return {
     ...declared,
@@ -283,11 +283,11 @@ async function settleGroup(resource: Resource): Promise<Progress> {
   const former = at(resource.data, 'removed') ?? removed;
   const isFirst = resource.undo === undefined && !isEqual(former, removed);
   const undo = isFirst ? { undo: { removed: former } } : {};
-  const news =
+  const result =
     pace === undefined || (names.length === 0 && resource.physicalId === undefined)
       ? await convergeNested(resource, spec)
       : await inBatches(resource, { names, removed, pace, member });
-  return { ...news, ...undo, progress: { ...news.progress, removed }, data: { removed } };
+  return { ...result, ...undo, progress: { ...result.progress, removed }, data: { removed } };
 }
 
 interface Batched {
@@ -301,13 +301,13 @@ interface Batched {
 async function inBatches(resource: Resource, { names, removed, pace, member }: Batched) {
   const size = names.length;
   const by = orderByIndex(memberNames({ count: size + pace.batchMax }, removed), size);
-  const { last: _, ...news } = await convergeInBatches(resource, {
+  const { last: _, ...result } = await convergeInBatches(resource, {
     size,
     pace,
     by,
     definition: member,
   });
-  return news;
+  return result;
 }
 
 export const resourceGroup: ResourceType = {

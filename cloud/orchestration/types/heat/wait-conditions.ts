@@ -1,8 +1,7 @@
 /** Wait conditions. A handle receives signals, and a condition waits until there are enough. */
-import { Failure } from '#common';
 import { badRequest } from '../../template/problem.ts';
 import { at, isMap, jsonOf, mapIn, textOf, type Value } from '../../template/value.ts';
-import { refused } from '../entity.ts';
+import { actionFailure, refused } from '../entity.ts';
 import { inPlace, integer, mandatory, number, text } from '../schema.ts';
 import { done, type ResourceType, waiting } from '../type.ts';
 
@@ -71,19 +70,15 @@ export const waitCondition: ResourceType = {
     const signals = Object.values(mapIn(data.signals)).filter(isMap);
     const failures = signals.filter((signal) => signal.status === 'FAILURE');
     if (failures.length > 0)
-      throw new Failure(
-        'invalid',
+      throw actionFailure(
         'wait-condition-failed',
         failures.map((one) => textOf(one.reason ?? '')).join(';'),
-        { worded: true },
       );
     if (signals.length >= Number(count)) return done({ physicalId: resource.physicalName });
     if (resource.nowMs - resource.begunMs > Number(timeout) * 1000)
-      throw new Failure(
-        'invalid',
+      throw actionFailure(
         'wait-condition-timeout',
         `${signals.length} of ${textOf(count ?? 1)} received`,
-        { worded: true },
       );
     return waiting({ physicalId: resource.physicalName });
   },

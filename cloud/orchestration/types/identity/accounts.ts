@@ -1,3 +1,4 @@
+/** Projects, roles, groups and users. */
 import {
   at,
   isList,

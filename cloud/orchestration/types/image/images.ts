@@ -1,3 +1,4 @@
+/** Images that the image service downloads from a URL. */
 import { at, isEqual, isMap, textOf, type Value, type ValueMap } from '../../template/value.ts';
 import { inError, resourceNotFoundFailure, resourceNotReady } from '../entity.ts';
 import {
@@ -47,13 +48,12 @@ async function create(resource: Resource): Promise<Progress> {
     return waiting({ physicalId: textOf((created && at(created, 'id')) ?? '') });
   }
   if (at(resource.progress, 'asked') === undefined) {
-    await resource.request({
-      ...image,
-      method: 'POST',
-      path: `/v2/images/${physicalId}/import`,
-      step: 'import',
-      body: { method: { name: 'web-download', uri: at(properties, 'location') ?? '' } },
-    });
+    await resource.post(
+      'image',
+      `/v2/images/${physicalId}/import`,
+      { method: { name: 'web-download', uri: at(properties, 'location') ?? '' } },
+      'import',
+    );
     return waiting({ progress: { asked: true } });
   }
   const shown = await imageOf(resource);

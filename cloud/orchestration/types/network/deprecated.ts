@@ -50,7 +50,7 @@ export const novaFloatingIp: ResourceType = {
   },
 };
 
-const lead = async (resource: Resource, ip: string, port: string | null) =>
+const setPort = async (resource: Resource, ip: string, port: string | null) =>
   await resource.put('network', `/v2.0/floatingips/${ip}`, { floatingip: { port_id: port } });
 
 export const novaFloatingIpAssociation: ResourceType = {
@@ -67,7 +67,7 @@ export const novaFloatingIpAssociation: ResourceType = {
     if (resource.physicalId === undefined) return done();
     const ip = textOf(resource.properties.floating_ip ?? '');
     const there = await resource.get('network', `/v2.0/floatingips/${ip}`);
-    if (there !== undefined) await lead(resource, ip, null);
+    if (there !== undefined) await setPort(resource, ip, null);
     return done();
   },
 };
@@ -78,6 +78,6 @@ async function associate(resource: Resource) {
   const ports = answer && at(answer, 'ports');
   const first = isList(ports) ? ports[0] : undefined;
   if (!isMap(first)) throw refused('The server has no port. Attach it to a network first');
-  await lead(resource, textOf(ip ?? ''), textOf(first.id ?? ''));
+  await setPort(resource, textOf(ip ?? ''), textOf(first.id ?? ''));
   return done({ physicalId: resource.physicalName });
 }

@@ -124,7 +124,8 @@ async function ofNetwork(resource: Resource, entity: string, id: Value): Promise
   return (answer && at(answer, entity)) ?? null;
 }
 
-const wayThrough = {
+const rulesPath = '/v2.0/security-group-rules';
+const ruleProperties = {
   direction: oneOf(['ingress', 'egress'], { default: 'ingress' }),
   ethertype: oneOf(['IPv4', 'IPv6'], { default: 'IPv4' }),
   port_range_max: integer({ constraints: [{ range: { min: 0, max: 65_535 } }] }),
@@ -133,17 +134,14 @@ const wayThrough = {
 };
 
 const groupRule = map({
-  ...wayThrough,
+  ...ruleProperties,
   protocol: text(),
   remote_group_id: lookupProperty('neutron.security_group'),
   remote_mode: oneOf(['remote_ip_prefix', 'remote_group_id'], { default: 'remote_ip_prefix' }),
 });
 
 async function sortedRules(resource: Resource, id: string) {
-  const answer = await resource.get(
-    'network',
-    `/v2.0/security-group-rules?security_group_id=${id}`,
-  );
+  const answer = await resource.get('network', `${rulesPath}?security_group_id=${id}`);
   const there = answer && at(answer, 'security_group_rules');
   const declared = at(resource.properties, 'rules');
   const rules = mapsIn(declared);
@@ -168,16 +166,9 @@ async function sortedRules(resource: Resource, id: string) {
 
 async function setRules(resource: Resource, id: string): Promise<void> {
   const { odd, missing } = await sortedRules(resource, id);
-  for (const rule of odd)
-    await resource.delete('network', `/v2.0/security-group-rules/${at(rule, 'id')}`);
+  for (const rule of odd) await resource.delete('network', `${rulesPath}/${at(rule, 'id')}`);
   for (const rule of missing)
-    await resource.request({
-      service: 'network',
-      method: 'POST',
-      path: '/v2.0/security-group-rules',
-      body: { security_group_rule: rule },
-      step: ruleKey(rule),
-    });
+    await resource.post('network', rulesPath, { security_group_rule: rule }, ruleKey(rule));
 }
 
 function ruleOf(rule: ValueMap, groupId: string): ValueMap {
@@ -234,11 +225,11 @@ export const securityGroup = entityType({
 export const securityGroupRule = entityType({
   name: 'OS::Neutron::SecurityGroupRule',
   entity: 'security_group_rule',
-  path: '/v2.0/security-group-rules',
+  path: rulesPath,
   named: false,
   updates: false,
   properties: {
-    ...wayThrough,
+    ...ruleProperties,
     description: text(),
     protocol: text({ default: 'tcp' }),
     remote_group: lookupProperty('neutron.security_group'),
@@ -322,18 +313,18 @@ export const floatingIpAssociation: ResourceType = {
   },
   drift: async (resource) => {
     const { floatingip_id: ip = null, port_id: to = null } = resource.properties;
-    const now = await leadsTo(resource, ip);
+    const now = await associatedPort(resource, ip);
     return now === to ? {} : { port_id: now };
   },
 };
 
-async function leadsTo(resource: Resource, ip: Value): Promise<Value> {
+async function associatedPort(resource: Resource, ip: Value): Promise<Value> {
   const answer = await resource.get('network', `/v2.0/floatingips/${ip}`);
   return mapAt(answer, 'floatingip')?.port_id ?? null;
 }
 
 /** Disassociates only from this port, since the floating IP may have moved to another. */
 async function leave(resource: Resource, ip: Value, portId: Value): Promise<void> {
-  if (portId !== null && (await leadsTo(resource, ip)) === portId)
+  if (portId !== null && (await associatedPort(resource, ip)) === portId)
     await associate(resource, ip, null);
 }

@@ -46,9 +46,7 @@ const ruleType = (name: string, kind: string, properties: Schema): ResourceType 
   });
 
 const direction = oneOf(['egress', 'ingress'], { ...inPlace, default: 'egress' });
-const marks = [
-  ...[0, 8, 10, 12, 14, 16, 18, 20, 22, 24, 26, 28, 30, 32, 34, 36, 38, 40, 46, 48, 56],
-];
+const marks = [0, 8, 10, 12, 14, 16, 18, 20, 22, 24, 26, 28, 30, 32, 34, 36, 38, 40, 46, 48, 56];
 
 export const qosRules: readonly ResourceType[] = [
   ruleType('QoSBandwidthLimitRule', 'bandwidth_limit', {

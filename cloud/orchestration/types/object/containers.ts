@@ -71,11 +71,11 @@ const accountHeaders = (properties: ValueMap): Headers =>
 const createContainer: ResourceAction = async (resource) => {
   const { properties, physicalId, physicalName } = resource;
   const name = physicalId ?? (textOf(properties.name ?? '') || physicalName.replaceAll('/', '-'));
-  const news = await claim(resource, name, containerHeaders(properties));
+  const result = await claim(resource, name, containerHeaders(properties));
   const headers = accountHeaders(properties);
-  if (news.done && Object.keys(headers).length > 0)
+  if (result.done && Object.keys(headers).length > 0)
     await callSwift(resource, { method: 'POST', headers });
-  return news;
+  return result;
 };
 
 export const container: ResourceType = {

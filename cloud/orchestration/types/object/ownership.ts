@@ -6,9 +6,8 @@
  * 2. A stack deletes a container only if its own mark is `created`, and no other stack has a mark.
  * 3. Otherwise it removes its mark, and restores the headers that it overwrote.
  */
-import { Failure } from '#common';
 import { textMapIn, textOf } from '../../template/value.ts';
-import { resourceNotFoundFailure, whileInUse } from '../entity.ts';
+import { actionFailure, resourceNotFoundFailure, whileInUse } from '../entity.ts';
 import { done, type Progress, type Resource, waiting } from '../type.ts';
 import { callSwift, type Headers, listVersions, purgeSome, showContainer } from './swift.ts';
 
@@ -83,7 +82,7 @@ export async function release(resource: Resource, { purges, remedy }: Release): 
   }
   if (!purges && (await listVersions(resource, container, 1)).length > 0) {
     const why = `The container ${container} is not empty, and was not deleted. ${remedy}`;
-    throw new Failure('invalid', 'not-supported', why, { worded: true });
+    throw actionFailure('not-supported', why);
   }
   const count = purges ? await purgeSome(resource, container, shown) : 0;
   if (count > 0)

@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { Failure } from '#common';
 import { at, isMap, jsonOf, textOf, type Value, type ValueMap } from '../../template/value.ts';
-import { refused, resourceNotFoundFailure } from '../entity.ts';
+import { actionFailure, refused, resourceNotFoundFailure } from '../entity.ts';
 import { integer, mandatory, number, text } from '../schema.ts';
 import { done, type Resource, type ResourceType, waiting } from '../type.ts';
 import { claim, release } from './ownership.ts';
@@ -27,11 +27,11 @@ export const swiftSignalHandle: ResourceType = {
   create: async (resource) => {
     const container = `signals-${resource.id}`;
     const key = resource.secretBytes('temp-url', 32).toString('hex');
-    const news = await claim(resource, container, {
+    const result = await claim(resource, container, {
       'x-container-meta-temp-url-key': key,
       'x-versions-enabled': 'true',
     });
-    if (!news.done) return news;
+    if (!result.done) return result;
     const shown = await showContainer(resource, container);
     if (shown === undefined) throw resourceNotFoundFailure('container');
     const signed = `PUT\n${expires}\n/v1/${accountOf(resource)}/${container}/${object}`;
@@ -111,8 +111,6 @@ function signalsIn(bodies: Readonly<Record<string, string>>) {
   return new Map(signals);
 }
 
-const failed = (code: string, why: string) => new Failure('invalid', code, why, { worded: true });
-
 export const swiftSignal: ResourceType = {
   name: 'OS::Heat::SwiftSignal',
   properties: {
@@ -129,14 +127,14 @@ export const swiftSignal: ResourceType = {
     const reasons = (status: string) =>
       signals.flatMap((one) => (one.status === status ? [one.reason] : [])).join(';');
     const odd = signals.find(({ status }) => status !== 'SUCCESS');
-    if (odd?.status === 'FAILURE') throw failed('wait-condition-failed', reasons('FAILURE'));
+    if (odd?.status === 'FAILURE') throw actionFailure('wait-condition-failed', reasons('FAILURE'));
     if (odd !== undefined) throw refused(`Unknown status: ${textOf(odd.status)}`);
     const physicalId = resource.physicalName;
     if (signals.length >= Number(count)) return done({ physicalId, data: { bodies } });
     if (resource.nowMs - resource.begunMs > Number(timeout) * 1_000) {
       const received = `${signals.length} of ${textOf(count)} received`;
       const why = signals.length === 0 ? received : `${received} - ${reasons('SUCCESS')}`;
-      throw failed('wait-condition-timeout', why);
+      throw actionFailure('wait-condition-timeout', why);
     }
     const isNews = jsonOf(bodies) !== jsonOf(resource.data.bodies ?? {});
     return waiting({ physicalId, ...(isNews ? { data: { bodies } } : {}) });

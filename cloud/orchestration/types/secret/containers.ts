@@ -35,12 +35,7 @@ const containerType = (name: string, type: string, members: Schema): ResourceTyp
   create: async (resource) => {
     const { properties } = resource;
     const body = { type, name: properties.name ?? null, secret_refs: membersOf(properties) };
-    const answer = await resource.request({
-      service,
-      method: 'POST',
-      path: '/v1/containers',
-      body,
-    });
+    const answer = await resource.post(service, '/v1/containers', body);
     return done({ physicalId: textOf(answer?.container_ref ?? '') });
   },
   attribute: async (resource, attribute) => {

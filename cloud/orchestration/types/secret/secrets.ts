@@ -1,19 +1,19 @@
 /** Secrets of the key manager. */
 import { at, textOf, type ValueMap } from '../../template/value.ts';
-import { checkExists } from '../entity.ts';
+import { checkExists, removeAt } from '../entity.ts';
 import { integer, oneOf, text } from '../schema.ts';
 import { done, type Resource, type ResourceType } from '../type.ts';
 
 const keys = { service: 'key_manager' } as const;
 
 /** A secret's physical id is its URL. */
-const pathOf = ({ physicalId = '' }: Resource): string =>
+const pathOf = (physicalId = ''): string =>
   `/v1/secrets/${physicalId.slice(physicalId.lastIndexOf('/') + 1)}`;
 
 const secretOf = async (resource: Resource): Promise<ValueMap | undefined> =>
   resource.physicalId === undefined
     ? undefined
-    : await resource.get('key_manager', pathOf(resource));
+    : await resource.get('key_manager', pathOf(resource.physicalId));
 
 export const secret: ResourceType = {
   name: 'OS::Barbican::Secret',
@@ -39,22 +39,18 @@ export const secret: ResourceType = {
     const { payload, payload_content_type: type, ...rest } = resource.properties;
     const payloadFields =
       payload === undefined ? {} : { payload, payload_content_type: type ?? 'text/plain' };
-    const created = await resource.request({
-      ...keys,
-      method: 'POST',
-      path: '/v1/secrets',
-      body: { name: resource.physicalName, ...rest, ...payloadFields },
+    const created = await resource.post('key_manager', '/v1/secrets', {
+      name: resource.physicalName,
+      ...rest,
+      ...payloadFields,
     });
     return done({ physicalId: textOf((created && at(created, 'secret_ref')) ?? '') });
   },
-  remove: async (resource) => {
-    if (resource.physicalId !== undefined) await resource.delete('key_manager', pathOf(resource));
-    return done();
-  },
+  remove: removeAt('key_manager', pathOf),
   check: checkExists('secret', secretOf),
   attribute: async (resource, name) => {
     if (name === 'status') return at((await secretOf(resource)) ?? {}, 'status') ?? null;
-    const path = `${pathOf(resource)}/payload`;
+    const path = `${pathOf(resource.physicalId)}/payload`;
     const answer = await resource.request({ ...keys, method: 'GET', path, accept: 'text/plain' });
     return (answer && at(answer, 'text')) ?? null;
   },

@@ -12,7 +12,7 @@ import {
   type ValueMap,
 } from '../../template/value.ts';
 import { driftBetween, pickProperties } from '../drift.ts';
-import { inError, resourceNotReady, retirementQuery } from '../entity.ts';
+import { actionFailure, inError, resourceNotReady, retirementQuery } from '../entity.ts';
 import { boolean, inPlace, integer, lookupProperty, mandatory, map, text } from '../schema.ts';
 import { done, type Progress, type Resource, type ResourceType, waiting } from '../type.ts';
 import { backUpVolume, restoredVolume } from './volume-backup.ts';
@@ -90,7 +90,7 @@ async function mustGrow(resource: Resource): Promise<boolean> {
   const desiredGib = Number(resource.properties.size ?? sizeGib);
   const why = resource.rollbackSinceMs === undefined ? shrinking(sizeGib, desiredGib) : undefined;
   if (why === undefined) return desiredGib > sizeGib;
-  throw new Failure('invalid', 'not-supported', `NotSupported: ${why}`, { worded: true });
+  throw actionFailure('not-supported', `NotSupported: ${why}`);
 }
 
 async function update(resource: Resource): Promise<Progress> {
@@ -295,15 +295,10 @@ async function attach(resource: Resource): Promise<Progress> {
       );
     return waiting();
   }
-  await resource.request({
-    service: 'compute',
-    method: 'POST',
-    path: `/servers/${server}/os-volume_attachments`,
-    body: {
-      volumeAttachment: {
-        volumeId: id,
-        ...(mountpoint === undefined ? {} : { device: mountpoint }),
-      },
+  await resource.post('compute', `/servers/${server}/os-volume_attachments`, {
+    volumeAttachment: {
+      volumeId: id,
+      ...(mountpoint === undefined ? {} : { device: mountpoint }),
     },
   });
   return waiting({ progress: { asked: true } });
