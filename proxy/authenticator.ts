@@ -64,7 +64,7 @@ export interface Authenticator {
   validateToken(token: string, line?: RequestLine): Promise<Identity | undefined>;
   /** Undefined for an unknown access key. A cached key is returned synchronously. */
   s3Secret(accessKey: string): AccessKey | undefined | Promise<AccessKey | undefined>;
-  /** Finds a project by its ID or a user's email address. Absent without a project directory. */
+  /** Finds a project by its ID. Absent without a project directory. */
   findOwner?(query: OwnerQuery): Promise<Owner | undefined>;
   /** Whether the project and its ancestors exist and are enabled. IAM keys are valid only then. */
   isProjectOpen(id: string): Promise<boolean>;

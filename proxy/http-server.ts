@@ -266,10 +266,9 @@ function createAnswer(options: HttpServerOptions, closing: AbortSignal): Answer 
     // A request with a prefix came to another listener.
     const balance = prefix === undefined ? options.balance : undefined;
     balance?.begin(channel.socket);
-    let reply: Reply | undefined;
     try {
-      const given = await handler(exchange);
-      reply = prefix === undefined ? given : sandboxed(given);
+      const handled = await handler(exchange);
+      const reply = prefix === undefined ? handled : sandboxed(handled);
       const isLast = closing.aborted || balance?.sheds(channel.socket) === true;
       await channel.send(reply, isLast);
     } catch (error) {

@@ -4,8 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { noDevice } from './limits.ts';
-import type { RebalanceState } from './rebalance-state.ts';
-import { locked, untouched } from './rebalance-state.ts';
+import { locked, type RebalanceState, untouched } from './rebalance-state.ts';
 
 /**
  * Places added replicas and those of removed devices. A partition that only gains a replica does

@@ -28,7 +28,7 @@ export interface ParsedRequest extends Omit<Exchange, 'transactionId' | 'started
   readonly body: WireBody;
 }
 
-/** The destination of its response. */
+/** The destination of a request's response. */
 export interface ResponseChannel {
   readonly socket: Socket;
   /** `isLast` closes the connection afterwards. */

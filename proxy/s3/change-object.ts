@@ -6,7 +6,7 @@ import type { ObjectLookup } from './find-object.ts';
 
 export interface ChangeTarget {
   readonly container: Container;
-  readonly wanted: ObjectLookup;
+  readonly lookup: ObjectLookup;
   /** Lets full devices accept the change, because a deletion may depend on it. */
   readonly frees?: boolean;
   readonly changesLock?: boolean;
@@ -15,10 +15,10 @@ export interface ChangeTarget {
 /** `change` may run again, and may throw to refuse. */
 export async function changeObject(
   services: S3Services,
-  { container, wanted, frees = false, changesLock = false }: ChangeTarget,
+  { container, lookup, frees = false, changesLock = false }: ChangeTarget,
   change: (present: ObjectInfo) => Readonly<Record<string, string | undefined>>,
 ): Promise<ObjectInfo> {
-  const { key, versionId } = wanted;
+  const { key, versionId } = lookup;
   return await services.objects.objects.update(
     { container, name: key },
     (present) => ({ ...present, system: withChanges(present.system, change(present)) }),

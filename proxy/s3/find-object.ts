@@ -47,7 +47,7 @@ export async function openObject(
     const ref = { container, name: lookup.key };
     object = await services.objects.objects.get(ref, choiceOf(lookup));
   } catch (error) {
-    throw seenBy(error, { request, container, wanted: lookup });
+    throw seenBy(error, { request, container, lookup });
   }
   checkMayDo(request, container, action, { key: lookup.key, info: object.info });
   if (!isManifest(object.info)) return { container, object };
@@ -59,22 +59,13 @@ export async function describeObject(
   request: S3Request,
   services: S3Services,
 ): Promise<FoundObject<ObjectInfo>> {
-  const found = await find(lookup, request, services, async (info) => {
+  const found = await describeStored(lookup, request, services, async (info) => {
     // The metadata of an SSE-C object also requires its key.
     await services.objects.encryption.keyOf(info.system, lookup.customerKey);
   });
   if (!isManifest(found.object)) return found;
   const whole = await openObject(lookup, request, services);
   return { container: found.container, object: whole.object.info };
-}
-
-/** Does not assemble large objects. For tags, ACLs and locks. */
-export async function describeStored(
-  lookup: ObjectLookup,
-  request: S3Request,
-  services: S3Services,
-): Promise<FoundObject<ObjectInfo>> {
-  return await find(lookup, request, services);
 }
 
 export function readLookupOf(
@@ -127,8 +118,8 @@ function bucketOf(
   return cachedBucket(bucket, request, services) ?? findBucket(bucket, request, services);
 }
 
-/** `check` may reject the object before authorization. */
-async function find(
+/** Does not assemble large objects. `check` may reject the object before authorization. */
+export async function describeStored(
   lookup: ObjectLookup,
   request: S3Request,
   services: S3Services,
@@ -142,7 +133,7 @@ async function find(
     info = await services.objects.objects.head(ref, choiceOf(lookup));
     await check?.(info);
   } catch (error) {
-    throw seenBy(error, { request, container, wanted: lookup });
+    throw seenBy(error, { request, container, lookup });
   }
   checkMayDo(request, container, action, { key: lookup.key, info });
   return { container, object: info };
@@ -151,7 +142,7 @@ async function find(
 interface Miss {
   readonly request: S3Request;
   readonly container: Container;
-  readonly wanted: ObjectLookup;
+  readonly lookup: ObjectLookup;
 }
 
 /** Whether the caller could list this key. A policy may allow only some prefixes. */
@@ -161,9 +152,9 @@ function mayListName(request: S3Request, container: Container, key: string): boo
 }
 
 /** A caller who cannot list the key must not learn that it is missing. */
-function seenBy(error: unknown, { request, container, wanted }: Miss): unknown {
+function seenBy(error: unknown, { request, container, lookup }: Miss): unknown {
   if (!isFailure(error, 'missing')) return error;
-  const { key, versionId } = wanted;
+  const { key, versionId } = lookup;
   if (!mayListName(request, container, key)) return new S3Failure('AccessDenied', { cause: error });
   const marker = error.facts.deleteMarker === true ? { 'x-amz-delete-marker': 'true' } : {};
   const id = error.facts.versionId;

@@ -40,8 +40,8 @@ import {
   refuseEventStream,
 } from './operations/service/minio.ts';
 import type { ForeignStores } from './replication/foreign-stores.ts';
-import { crossOrigin, isCrossOrigin, preflight } from './reply/cross-origin.ts';
-import { errorDocument, renderedError } from './reply/render-error.ts';
+import { crossOrigin, preflight } from './reply/cross-origin.ts';
+import { errorDocument, renderedError, type S3ErrorContext } from './reply/render-error.ts';
 import { S3Failure } from './reply/s3-failure.ts';
 import { serveWebsite } from './reply/serve-website.ts';
 import {
@@ -141,9 +141,10 @@ export function createS3Handler(options: S3Options): Handler {
     count(operation, reply.status);
     if (options.accessLog !== undefined)
       note(options.accessLog, exchange, { progress, reply, clock });
-    const cors = isCrossOrigin(exchange)
-      ? await crossOrigin(exchange, progress.bucket, services)
-      : undefined;
+    const cors =
+      exchange.headers.origin !== undefined
+        ? await crossOrigin(exchange, progress.bucket, services)
+        : undefined;
     const headers = {
       ...reply.headers,
       ...cors,
@@ -324,15 +325,14 @@ function levelOf({ bucket, key }: S3Address): Level {
   return key === '' ? 'bucket' : 'object';
 }
 
-interface Identification {
-  readonly requestId: string;
-  readonly hostId: string;
-}
-
 const hasCondition = ({ headers }: Exchange): boolean =>
   headers['if-match'] !== undefined || headers['if-none-match'] !== undefined;
 
-function refuse(error: unknown, exchange: Exchange, ids: Identification): S3Reply {
+function refuse(
+  error: unknown,
+  exchange: Exchange,
+  ids: Omit<S3ErrorContext, 'resource'>,
+): S3Reply {
   const rendered = renderedError(error, hasCondition(exchange));
   const headers = { 'content-type': 'application/xml', ...rendered.headers };
   if (exchange.method === 'HEAD' || rendered.status === 304)

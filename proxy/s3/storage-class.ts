@@ -1,7 +1,6 @@
 /** Storage classes. `proxy.classPolicies` maps them to policies; the default is the container's. */
 
-import type { Fields } from '#objects';
-import { storageClassField } from '#objects';
+import { type Fields, storageClassField } from '#objects';
 import { S3Failure } from './reply/s3-failure.ts';
 import type { S3Settings } from './settings.ts';
 

@@ -103,8 +103,7 @@ export function mayDo(
   const question = { request, container, action, object, effort: matchBudgetOf(request.head) };
   const verdict = policyVerdict(rights.policy, question);
   if (verdict === 'deny') return mayUnlock(caller, container, action);
-  const own = caller === undefined ? [] : identityPolicies(caller);
-  const ownVerdicts = own.map((policy) => policyVerdict(policy, question));
+  const ownVerdicts = identityPolicies(caller).map((policy) => policyVerdict(policy, question));
   if (ownVerdicts.includes('deny')) return false;
   if (!withinSession(caller, question)) return false;
   const isOurs = caller !== undefined && caller.account === container.account;
@@ -141,17 +140,9 @@ export function mayTagNew(request: S3Request, container: Container, key: string)
   if (mayDo(request, container, action, { key })) return true;
   const { caller } = request;
   if (caller?.identity.policies !== undefined) return false;
-  const question = {
-    request,
-    container,
-    action,
-    object: { key },
-    effort: matchBudgetOf(request.head),
-  };
-  const lists = [
-    rightsOf(container).policy,
-    ...(caller === undefined ? [] : identityPolicies(caller)),
-  ];
+  const effort = matchBudgetOf(request.head);
+  const question = { request, container, action, object: { key }, effort };
+  const lists = [rightsOf(container).policy, ...identityPolicies(caller)];
   return lists.every((policy) => policyVerdict(policy, question) !== 'deny');
 }
 
@@ -167,7 +158,7 @@ export function isDenied(
   const question = { request, container, action, object, effort: matchBudgetOf(request.head) };
   return [
     rightsOf(container).policy,
-    ...(caller === undefined ? [] : identityPolicies(caller)),
+    ...identityPolicies(caller),
     session === undefined ? [] : parsePolicy(session, {}),
   ].some((policy) => policyVerdict(policy, question) === 'deny');
 }
@@ -215,8 +206,9 @@ function policyVerdict(
 
 const parsed = new WeakMap<readonly string[], readonly (readonly Statement[])[]>();
 
-function identityPolicies({ identity }: Caller): readonly (readonly Statement[])[] {
-  if (identity.policies === undefined) return [];
+function identityPolicies(caller: Caller | undefined): readonly (readonly Statement[])[] {
+  const identity = caller?.identity;
+  if (identity?.policies === undefined) return [];
   let known = parsed.get(identity.policies);
   if (known === undefined) {
     known = identity.policies.map((text) => parsePolicy(text, {}));

@@ -2,7 +2,8 @@
 
 import { readDocument } from '../body/read-document.ts';
 import type { S3Services } from '../context.ts';
-import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
+import { renderOwner } from '../reply/owner-element.ts';
+import { invalidArgument, invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
 import { xmlSchemas } from '../xml/documents.ts';
 import { parseXml, type XmlNode } from '../xml/parse.ts';
@@ -40,9 +41,7 @@ export async function aclOfHeaders(
   const name = request.head.headers.get('x-amz-acl');
   const granted = await grantHeaders(request, services);
   if (name !== undefined && granted.length > 0)
-    throw new S3Failure('InvalidRequest', {
-      message: 'Specifying both Canned ACLs and Header Grants is not allowed',
-    });
+    throw invalidRequest('Specifying both Canned ACLs and Header Grants is not allowed');
   if (granted.length > 0) return { owner, grants: granted };
   if (name === undefined) return undefined;
   const acl = cannedAcl(name, owner, bucketOwner);
@@ -150,18 +149,14 @@ const malformedAcl = (cause: string) => malformedXml(cause, 'MalformedACLError')
 const instance = 'xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"';
 
 export async function renderAcl(acl: Acl, services: S3Services): Promise<string> {
-  const person = async (id: string): Promise<string> => {
-    const known = await services.findOwner({ id });
-    return element('ID', id) + element('DisplayName', known?.displayName ?? '');
-  };
   let grants = '';
   for (const { grantee, permission } of acl.grants) {
     const inner =
       grantee.id === undefined
         ? `<Grantee ${instance} xsi:type="Group">${element('URI', groupUris[grantee.group])}</Grantee>`
-        : `<Grantee ${instance} xsi:type="CanonicalUser">${await person(grantee.id)}</Grantee>`;
+        : `<Grantee ${instance} xsi:type="CanonicalUser">${await renderOwner(grantee.id, services)}</Grantee>`;
     grants += wrap('Grant', inner + element('Permission', permission));
   }
-  const owner = wrap('Owner', await person(acl.owner));
+  const owner = wrap('Owner', await renderOwner(acl.owner, services));
   return s3Document('AccessControlPolicy', owner + wrap('AccessControlList', grants));
 }

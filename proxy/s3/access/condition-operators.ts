@@ -41,7 +41,6 @@ function inNetwork(actual: string, expected: string): boolean {
 const equals: Compare = (a, b) => a === b;
 const sameLetters: Compare = (a, b) => a.toLowerCase() === b.toLowerCase();
 const like: Compare = (a, b, effort) => matchesGlob(b, a, effort);
-const patterns: ReadonlySet<Compare> = new Set([like]);
 
 interface Operator {
   readonly compare: Compare;
@@ -97,8 +96,7 @@ function operatorOf(name: string): Operator | undefined {
 }
 
 export function takesPatterns(operator: string): boolean {
-  const known = operatorOf(form.exec(operator)?.[2] ?? '');
-  return known !== undefined && patterns.has(known.compare);
+  return operatorOf(form.exec(operator)?.[2] ?? '')?.compare === like;
 }
 
 function isNetwork(text: string): boolean {

@@ -49,7 +49,8 @@ function applies(statement: Statement, question: Evaluation): boolean {
   const { action, effort } = question;
   const { actions, notActions, resources, notResources, principals, conditions } = statement;
   if (actions.some((pattern) => matchesGlob(pattern, action, effort)) === notActions) return false;
-  if (principals !== undefined && !includes(principals, question.principal)) return false;
+  if (principals !== undefined && isNamed(principals, question.principal) === principals.inverted)
+    return false;
   const { resource, isPrefix = false } = question;
   const matchesPrefix = statement.allows === notResources ? overlapsPrefix : coversPrefix;
   const matches = isPrefix ? matchesPrefix : matchesGlob;
@@ -73,10 +74,6 @@ const accountKeys = /^(aws:principal(arn|account)|(aws|s3):resourceaccount)$/;
 function inOwnTerms(values: readonly string[], question: PolicyRequest): readonly string[] {
   const projects = [question.principal?.accountId, question.context('aws:resourceaccount')?.[0]];
   return values.map((value) => withProjectId(value, projects));
-}
-
-function includes(set: PrincipalSet, who: PrincipalNames | undefined): boolean {
-  return isNamed(set, who) !== set.inverted;
 }
 
 function isNamed(set: PrincipalSet, who: PrincipalNames | undefined): boolean {

@@ -35,7 +35,7 @@ interface Fit {
 }
 
 /** The resource types of an action, which may have wildcards; none for an unknown action. */
-export function resourceTypesOfAction(action: string): Fit {
+function resourceTypesOfAction(action: string): Fit {
   const pattern = action.toLowerCase().replace(/^s3(-object-lambda)?:/, '');
   const fits = (name: string): boolean => matchesGlob(pattern, name);
   return { objects: onObjects.some(fits), buckets: onBuckets.some(fits) };

@@ -1,8 +1,10 @@
 /** The values of policy condition keys for a request. */
-import type { Container, ObjectInfo } from '#objects';
+
+import type { Container, ObjectInfo, TagList } from '#objects';
 import { parseTagQuery, tagsOf } from '../config/tags.ts';
 import type { Caller, S3Request } from '../request/request.ts';
 import type { PrincipalNames } from './evaluate-policy.ts';
+import { ownerId } from './owner-id.ts';
 
 export interface AddressedObject {
   readonly key: string;
@@ -49,8 +51,7 @@ export function contextOf(
   container: Pick<Container, 'account'>,
   object: AddressedObject | undefined,
 ): (key: string) => Values {
-  const { caller } = request;
-  const nowMs = request.nowMs;
+  const { caller, nowMs } = request;
   const fixed: Readonly<Record<string, () => Values>> = {
     'aws:sourceip': () => one(request.clientIp),
     'aws:securetransport': () => [String(request.secure)],
@@ -65,8 +66,8 @@ export function contextOf(
     'aws:principalarn': () => one(caller && principalOf(caller).arns[0]),
     'aws:principalisawsservice': () => one(caller && 'false'),
     'aws:viaawsservice': () => one(caller && 'false'),
-    'aws:resourceaccount': () => [container.account.replace(/^AUTH_/, '')],
-    's3:resourceaccount': () => [container.account.replace(/^AUTH_/, '')],
+    'aws:resourceaccount': () => [ownerId(container.account)],
+    's3:resourceaccount': () => [ownerId(container.account)],
     's3:authtype': () => one(request.signature?.kind),
     's3:signatureversion': () => one(request.signature?.version),
     's3:signatureage': () => one(request.signature && String(request.signature.ageMs)),
@@ -87,8 +88,7 @@ export function contextOf(
     if (key.startsWith('s3:existingobjecttag/'))
       return tagValue(object?.info && tagsOf(object.info.system), key);
     if (key.startsWith('s3:requestobjecttag/')) return tagValue(requestTags(request), key);
-    if (key.startsWith('s3:x-amz-')) return one(request.head.headers.get(key.slice(3)));
-    if (key === 's3:if-match' || key === 's3:if-none-match')
+    if (key.startsWith('s3:x-amz-') || key === 's3:if-match' || key === 's3:if-none-match')
       return one(request.head.headers.get(key.slice(3)));
     return undefined;
   };
@@ -115,15 +115,13 @@ function remainingDays(request: ConditionSource): string | undefined {
   return Number.isNaN(ms) ? undefined : String(Math.ceil((ms - request.nowMs) / 86_400_000));
 }
 
-type Tags = readonly (readonly [string, string])[];
-
 /** Condition keys are lowercased, but tag keys are not. */
-function tagValue(tags: Tags | undefined, key: string): Values {
+function tagValue(tags: TagList | undefined, key: string): Values {
   const tagKey = key.slice(key.indexOf('/') + 1);
   return one(tags?.find(([name]) => name.toLowerCase() === tagKey)?.[1]);
 }
 
-function requestTags(request: ConditionSource): Tags | undefined {
+function requestTags(request: ConditionSource): TagList | undefined {
   if (request.requestTags !== undefined) return request.requestTags;
   const header = request.head.headers.get('x-amz-tagging');
   return header === undefined ? undefined : parseTagQuery(header);

@@ -1,6 +1,6 @@
 /** The additional checksum that a request declares in a header or announces as a trailer. */
 
-import { S3Failure } from '../reply/s3-failure.ts';
+import { invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import type { RequestHead } from '../request/request-head.ts';
 import {
   type ChecksumAlgorithm,
@@ -28,10 +28,9 @@ export function declaredChecksum(
   const inHeader = sumHeaders.filter(({ header }) => head.headers.has(header));
   const trailer = trailerAlgorithm(head, hasTrailers);
   if (inHeader.length + (trailer === undefined ? 0 : 1) > 1)
-    throw new S3Failure('InvalidRequest', {
-      message:
-        'Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.',
-    });
+    throw invalidRequest(
+      'Expecting a single x-amz-checksum- header. Multiple checksum Types are not allowed.',
+    );
   const algorithm = inHeader[0]?.name ?? trailer;
   if (algorithm === undefined) refuseUnknown(head);
   checkNamed(head, algorithm);
@@ -48,9 +47,9 @@ const otherHeaders: ReadonlySet<string> = new Set([
 function refuseUnknown({ headers }: RequestHead): void {
   for (const name of headers.keys())
     if (name.startsWith('x-amz-checksum-') && !otherHeaders.has(name))
-      throw new S3Failure('InvalidRequest', {
-        message: 'The algorithm type you specified in x-amz-checksum- header is invalid.',
-      });
+      throw invalidRequest(
+        'The algorithm type you specified in x-amz-checksum- header is invalid.',
+      );
 }
 
 export function checkedValue(
@@ -60,9 +59,7 @@ export function checkedValue(
 ): string {
   const raw = Buffer.from(value, 'base64');
   if (raw.length !== checksumBytes[algorithm] || raw.toString('base64') !== value)
-    throw new S3Failure('InvalidRequest', {
-      message: `Value for ${headerOf(algorithm)} ${where} is invalid.`,
-    });
+    throw invalidRequest(`Value for ${headerOf(algorithm)} ${where} is invalid.`);
   return value;
 }
 
@@ -71,9 +68,9 @@ export function namedAlgorithm(token: string | undefined): ChecksumAlgorithm | u
   if (token === undefined) return undefined;
   const name = token.toLowerCase();
   if (isChecksumAlgorithm(name)) return name;
-  throw new S3Failure('InvalidRequest', {
-    message: `Checksum algorithm provided is unsupported. Please try again with any of the valid types: [${checksumAlgorithms.join(', ').toUpperCase()}]`,
-  });
+  throw invalidRequest(
+    `Checksum algorithm provided is unsupported. Please try again with any of the valid types: [${checksumAlgorithms.join(', ').toUpperCase()}]`,
+  );
 }
 
 function trailerAlgorithm(head: RequestHead, hasTrailers: boolean): ChecksumAlgorithm | undefined {
@@ -83,9 +80,7 @@ function trailerAlgorithm(head: RequestHead, hasTrailers: boolean): ChecksumAlgo
   const name = names.trim().toLowerCase();
   const algorithm = name.startsWith(prefix) ? name.slice(prefix.length) : '';
   if (!hasTrailers || !isChecksumAlgorithm(algorithm))
-    throw new S3Failure('InvalidRequest', {
-      message: 'The value specified in the x-amz-trailer header is not supported',
-    });
+    throw invalidRequest('The value specified in the x-amz-trailer header is not supported');
   return algorithm;
 }
 

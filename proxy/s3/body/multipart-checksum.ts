@@ -1,7 +1,7 @@
 /** Multipart checksums: of the data (`FULL_OBJECT`) or of the part checksums (`COMPOSITE`). */
 import type { Fields, UploadedPart } from '#objects';
 import { type ChecksumType, checksumType, storedAlgorithm } from '../reply/checksum-headers.ts';
-import { S3Failure } from '../reply/s3-failure.ts';
+import { invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import {
   type ChecksumAlgorithm,
   checksumAlgorithms,
@@ -27,24 +27,21 @@ export function checksumPlan(
 ): ChecksumPlan | undefined {
   const token = type?.toUpperCase();
   if (token !== undefined && token !== 'FULL_OBJECT' && token !== 'COMPOSITE')
-    throw new S3Failure('InvalidRequest', {
-      message: 'Value for x-amz-checksum-type header is invalid.',
-    });
+    throw invalidRequest('Value for x-amz-checksum-type header is invalid.');
   if (algorithm === undefined) {
     if (token === undefined) return undefined;
-    throw new S3Failure('InvalidRequest', {
-      message:
-        'The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm header.',
-    });
+    throw invalidRequest(
+      'The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm header.',
+    );
   }
   const chosen = token ?? (algorithm === 'crc64nvme' ? 'FULL_OBJECT' : 'COMPOSITE');
   const possible =
     (chosen === 'FULL_OBJECT' && isCrc(algorithm)) ||
     (chosen === 'COMPOSITE' && algorithm !== 'crc64nvme');
   if (!possible)
-    throw new S3Failure('InvalidRequest', {
-      message: `The ${chosen} checksum type cannot be used with the ${algorithm} checksum algorithm.`,
-    });
+    throw invalidRequest(
+      `The ${chosen} checksum type cannot be used with the ${algorithm} checksum algorithm.`,
+    );
   return { algorithm, type: chosen };
 }
 
@@ -85,18 +82,21 @@ export function checkPartChecksum(
 ): void {
   if (plan === undefined || declared === plan.algorithm) return;
   if (declared === undefined && plan.type === 'FULL_OBJECT') return;
-  throw new S3Failure('InvalidRequest', {
-    message: `Checksum Type mismatch occurred, expected checksum Type: ${plan.algorithm}, actual checksum Type: ${declared ?? 'null'}`,
-  });
+  throw invalidRequest(
+    `Checksum Type mismatch occurred, expected checksum Type: ${plan.algorithm}, actual checksum Type: ${declared ?? 'null'}`,
+  );
 }
 
 /** Verifies the declared part checksums. If a part has no checksum, neither has the object. */
 export function combineParts(
   plan: ChecksumPlan | undefined,
   stored: readonly UploadedPart[],
-  { told, start }: { readonly told: readonly CompletedPart[]; readonly start: StartChecksum },
+  {
+    declared,
+    start,
+  }: { readonly declared: readonly CompletedPart[]; readonly start: StartChecksum },
 ): Fields {
-  const declaredByNumber = new Map(told.map((part) => [part.number, part]));
+  const declaredByNumber = new Map(declared.map((part) => [part.number, part]));
   for (const part of stored) comparePart(part, declaredByNumber.get(part.number));
   if (plan === undefined || stored.some((part) => part.checksums[plan.algorithm] === undefined))
     return {};

@@ -5,9 +5,10 @@
  * 2. Pass the data on as it arrives, and hash it.
  * 3. Compare at the end. A mismatch throws inside the stream, so that nothing becomes visible.
  */
+
 import { createHash, type Hash, hash } from 'node:crypto';
 import type { BodySource } from '#objects';
-import { S3Failure } from '../reply/s3-failure.ts';
+import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
 import type { RequestHead } from '../request/request-head.ts';
 import { AwsChunkedDecoder, decodeAwsChunked } from './aws-chunked.ts';
@@ -23,6 +24,7 @@ import {
   declaredChecksum,
   headerOf,
 } from './declared-checksum.ts';
+import type { PayloadPlan } from './payload.ts';
 
 export interface OpenedBody {
   readonly body: BodySource;
@@ -43,7 +45,7 @@ export async function openBody(
   fallback?: ChecksumAlgorithm,
 ): Promise<OpenedBody> {
   const { head, payload } = request;
-  const decoder = payload.kind === 'chunked' ? chunkedDecoder(request) : undefined;
+  const decoder = payload.kind === 'chunked' ? chunkedDecoder(request, payload) : undefined;
   const length = decoder === undefined ? contentLength(request) : decodedLength(request);
   if (length !== undefined && length > bodyBytesMax)
     throw new S3Failure('EntityTooLarge', {
@@ -166,9 +168,10 @@ function compareChecksum(
   return { [algorithm]: computed };
 }
 
-function chunkedDecoder(request: S3Request): AwsChunkedDecoder {
-  const { payload } = request;
-  if (payload.kind !== 'chunked') throw new S3Failure('InternalError');
+function chunkedDecoder(
+  request: S3Request,
+  payload: Extract<PayloadPlan, { kind: 'chunked' }>,
+): AwsChunkedDecoder {
   return new AwsChunkedDecoder({
     decodedLength: decodedLength(request),
     hasTrailers: payload.trailers,
@@ -195,10 +198,7 @@ function contentLength(request: S3Request): number | undefined {
 
 function wholeNumber(name: string, text: string): number {
   if (!/^\d{1,15}$/.test(text))
-    throw new S3Failure('InvalidArgument', {
-      message: `The header ${name} must be a non-negative integer.`,
-      details: { ArgumentName: name, ArgumentValue: text },
-    });
+    throw invalidArgument(name, text, `The header ${name} must be a non-negative integer.`);
   return Number(text);
 }
 

@@ -1,7 +1,7 @@
 /** A bucket's CORS configuration. */
 
 import { MatchBudget, matchesGlob } from '../access/glob.ts';
-import { S3Failure } from '../reply/s3-failure.ts';
+import { invalidRequest, type S3Failure } from '../reply/s3-failure.ts';
 import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml } from '../xml/schema.ts';
@@ -39,9 +39,7 @@ export const corsDocument: BucketDocument<readonly CorsRule[]> = {
 
 function checkHeaderName(name: string): void {
   if (!/^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/.test(name))
-    throw new S3Failure('InvalidRequest', {
-      message: `AllowedHeader "${name}" contains invalid character.`,
-    });
+    throw invalidRequest(`AllowedHeader "${name}" contains invalid character.`);
 }
 
 function parseRule(node: XmlNode): CorsRule {
@@ -58,16 +56,16 @@ function parseRule(node: XmlNode): CorsRule {
   for (const method of rule.methods) if (!methods.has(method)) throw unsupportedMethod(method);
   for (const word of [...rule.origins, ...rule.headers])
     if (word.split('*').length > 2)
-      throw new S3Failure('InvalidRequest', {
-        message: `AllowedOrigin or AllowedHeader "${word}" can not have more than one wildcard.`,
-      });
+      throw invalidRequest(
+        `AllowedOrigin or AllowedHeader "${word}" can not have more than one wildcard.`,
+      );
   return rule;
 }
 
 function unsupportedMethod(method: string): S3Failure {
-  return new S3Failure('InvalidRequest', {
-    message: `Found unsupported HTTP method in CORS config. Unsupported method is ${method}`,
-  });
+  return invalidRequest(
+    `Found unsupported HTTP method in CORS config. Unsupported method is ${method}`,
+  );
 }
 
 function renderRule(rule: CorsRule): string {

@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import type { TagList } from '#objects';
-import { S3Failure } from '../reply/s3-failure.ts';
+import { invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import { parseIsoTime } from '../request/iso-time.ts';
 import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
@@ -94,35 +94,28 @@ export const lifecycleDocument: BucketDocument<readonly LifecycleRule[]> = {
   },
 };
 
-function invalid(code: 'InvalidArgument' | 'InvalidRequest', message: string): S3Failure {
-  return new S3Failure(code, { message });
-}
-
 /** Rejects well-formed rules that have no effect or contradict themselves. */
 function checkSense({ filter, expiration, expiredMarkers, transitions }: LifecycleRule): void {
   const about = `for filter '(prefix=${filter.prefix})'`;
   if (expiredMarkers && filter.tags.length > 0)
-    throw invalid('InvalidRequest', 'ExpiredObjectDeleteMarker cannot be specified with Tags.');
+    throw invalidRequest('ExpiredObjectDeleteMarker cannot be specified with Tags.');
   const { sizeAbove, sizeBelow } = filter;
   if (sizeAbove !== undefined && sizeBelow !== undefined && sizeAbove >= sizeBelow)
-    throw invalid(
-      'InvalidRequest',
+    throw invalidRequest(
       "'ObjectSizeLessThan' has to be a value greater than 'ObjectSizeGreaterThan'.",
     );
   const all: readonly LifecycleSchedule[] =
     expiration === undefined ? transitions : [...transitions, expiration];
   const dated = all.filter(({ dateMs }) => dateMs !== undefined).length;
   if (dated > 0 && dated < all.length)
-    throw invalid(
-      'InvalidRequest',
+    throw invalidRequest(
       `Found mixed 'Date' and 'Days' based Expiration and Transition actions in lifecycle rule ${about}`,
     );
   for (const { days, dateMs } of transitions)
     if ((days ?? dateMs ?? 0) >= (expiration?.days ?? expiration?.dateMs ?? Infinity))
-      throw invalid(
-        'InvalidArgument',
-        `'${days === undefined ? 'Date' : 'Days'}' in the Expiration action ${about} must be greater than '${days === undefined ? 'Date' : 'Days'}' in the Transition action`,
-      );
+      throw new S3Failure('InvalidArgument', {
+        message: `'${days === undefined ? 'Date' : 'Days'}' in the Expiration action ${about} must be greater than '${days === undefined ? 'Date' : 'Days'}' in the Transition action`,
+      });
 }
 
 function checkTransition(
@@ -189,14 +182,9 @@ function checkActions(rule: LifecycleRule): void {
     rule.abortDays !== undefined ||
     rule.transitions.length > 0 ||
     rule.noncurrentTransitions.length > 0;
-  if (!acts)
-    throw new S3Failure('InvalidRequest', {
-      message: 'At least one action needs to be specified in a rule.',
-    });
+  if (!acts) throw invalidRequest('At least one action needs to be specified in a rule.');
   if (rule.abortDays !== undefined && rule.filter.tags.length > 0)
-    throw new S3Failure('InvalidRequest', {
-      message: 'AbortIncompleteMultipartUpload cannot be specified with Tags.',
-    });
+    throw invalidRequest('AbortIncompleteMultipartUpload cannot be specified with Tags.');
 }
 
 function prefixOnly(prefix: string): LifecycleFilter {

@@ -78,10 +78,7 @@ function parseRule(kind: keyof typeof kinds, node: XmlNode): NotificationRule {
   const requested = node.children('Event').map(({ text }) => text.trim());
   for (const event of requested)
     if (!events.has(event))
-      throw new S3Failure('InvalidArgument', {
-        message: 'The event is not supported for notifications',
-        details: { ArgumentName: event, ArgumentValue: 'null' },
-      });
+      throw invalidArgument(event, 'null', 'The event is not supported for notifications');
   const rule = { kind, target, events: requested, ...parseFilter(node) };
   return { ...rule, id: node.childText('Id')?.trim() || hash('md5', JSON.stringify(rule)) };
 }

@@ -1,7 +1,7 @@
 /** Object Lock: a bucket's default retention, and the lock headers of writes. */
 
-import type { Container } from '#objects';
 import {
+  type Container,
   containerLockField,
   type Fields,
   keepsLocks,
@@ -9,7 +9,7 @@ import {
   lockModeField,
   lockUntilField,
 } from '#objects';
-import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
+import { invalidArgument, invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import { parseIsoTime } from '../request/iso-time.ts';
 import type { S3Request } from '../request/request.ts';
 import { xmlSchemas } from '../xml/documents.ts';
@@ -82,15 +82,9 @@ function renderLock({ retention }: ObjectLock): string {
   return lockWithoutDefault + wrap('Rule', wrap('DefaultRetention', inner));
 }
 
-export function hasLock(container: Container): boolean {
-  return keepsLocks(container.system);
-}
-
 export function checkHasLock(container: Container): void {
-  if (!hasLock(container))
-    throw new S3Failure('InvalidRequest', {
-      message: 'Bucket is missing Object Lock Configuration',
-    });
+  if (!keepsLocks(container.system))
+    throw invalidRequest('Bucket is missing Object Lock Configuration');
 }
 
 /** The lock fields of a new version, from the request or the bucket's default. */
@@ -101,8 +95,8 @@ export function lockOfWrite(request: S3Request, container: Container): Fields {
   const hold = headers.get('x-amz-object-lock-legal-hold');
   const fields: Record<string, string> = {};
   checkBoth(mode, until);
-  if ((mode ?? hold) !== undefined && !hasLock(container))
-    throw new S3Failure('InvalidRequest', { message: 'Bucket is missing ObjectLockConfiguration' });
+  if ((mode ?? hold) !== undefined && !keepsLocks(container.system))
+    throw invalidRequest('Bucket is missing ObjectLockConfiguration');
   if (hold !== undefined) {
     if (hold !== 'ON' && hold !== 'OFF')
       throw invalidArgument(

@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import type { TagList } from '#objects';
-import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
+import { invalidArgument, invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import { isBucketName } from '../request/bucket-name.ts';
 import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
@@ -63,9 +63,6 @@ export const replicationDocument: BucketDocument<ReplicationRules> = {
   },
   render: ({ role, shown }) => element('Role', role) + shown,
 };
-
-export const invalidRequest = (message: string): S3Failure =>
-  new S3Failure('InvalidRequest', { message });
 
 const isOn = (node: XmlNode | undefined): boolean =>
   node !== undefined && enumText(node, 'Status', ['Enabled', 'Disabled']) === 'Enabled';

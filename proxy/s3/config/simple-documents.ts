@@ -68,14 +68,9 @@ export function renderPublicAccess(stored: string): string {
   return publicAccessFlags.map((name) => element(name, on.includes(name))).join('');
 }
 
-export const ownershipDocument: BucketDocument<Ownership> = {
-  field: 's3-ownership-document',
-  schema: xmlSchemas.ownership,
-  actions: { get: 's3:GetBucketOwnershipControls', put: 's3:PutBucketOwnershipControls' },
-  absent: { error: 'OwnershipControlsNotFoundError' },
-  parse: (root) => enumText(root.child('Rule'), 'ObjectOwnership', ownerships),
-  render: renderOwnership,
-};
+export function parseOwnership(root: XmlNode): Ownership {
+  return enumText(root.child('Rule'), 'ObjectOwnership', ownerships);
+}
 
 export function renderOwnership(ownership: Ownership): string {
   return wrap('Rule', element('ObjectOwnership', ownership));

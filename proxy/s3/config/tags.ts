@@ -1,7 +1,6 @@
 /** Object and bucket tags, stored as a query string in a system field. */
 
-import type { Fields } from '#objects';
-import { type TagList, tagsField } from '#objects';
+import { type Fields, type TagList, tagsField } from '#objects';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml } from '../xml/schema.ts';
@@ -79,7 +78,6 @@ function isTagText(text: string): boolean {
   return /^[\p{L}\p{Z}\p{N}_.:/=+\-@]*$/u.test(text);
 }
 
-/** `<TagSet><Tag>…` under the root. */
 export function parseTagSet(root: XmlNode, max: number): TagList {
   return parseTags(root.child('TagSet'), max);
 }

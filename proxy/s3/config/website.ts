@@ -1,6 +1,6 @@
 /** A bucket's website configuration: index and error documents, redirects and routing rules. */
 
-import { S3Failure } from '../reply/s3-failure.ts';
+import { invalidArgument, invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import { xmlSchemas } from '../xml/documents.ts';
 import type { XmlNode } from '../xml/parse.ts';
 import { malformedXml, shortened } from '../xml/schema.ts';
@@ -70,15 +70,12 @@ function parseWebsite(root: XmlNode): Website {
     });
   const rules = (root.child('RoutingRules')?.children('RoutingRule') ?? []).map(parseRule);
   if (rules.length > rulesMax)
-    throw invalid(
+    throw invalidRequest(
       `${rules.length} routing rules provided, the number of routing rules in a website configuration is limited to ${rulesMax}.`,
     );
   const errorKey = root.child('ErrorDocument')?.childText('Key');
   if (errorKey === '')
-    throw new S3Failure('InvalidArgument', {
-      message: 'The ErrorDocument Key is not well formed',
-      details: { ArgumentName: 'ErrorDocument', ArgumentValue: '' },
-    });
+    throw invalidArgument('ErrorDocument', '', 'The ErrorDocument Key is not well formed');
   return {
     indexSuffix: suffix,
     errorKey,
@@ -87,15 +84,11 @@ function parseWebsite(root: XmlNode): Website {
   };
 }
 
-function invalid(message: string): S3Failure {
-  return new S3Failure('InvalidRequest', { message });
-}
-
 function protocolOf(node: XmlNode): string | undefined {
   const text = node.childText('Protocol')?.trim();
   if (text === undefined || text === '') return undefined;
   if (text === 'http' || text === 'https') return text;
-  throw invalid(
+  throw invalidRequest(
     'Invalid protocol, protocol can be http or https. If not defined the protocol will be selected automatically.',
   );
 }
@@ -116,17 +109,17 @@ function parseRule(node: XmlNode): RoutingRule {
   const errorCode = numberOf(condition?.childText('HttpErrorCodeReturnedEquals'));
   const code = numberOf(redirect.childText('HttpRedirectCode'));
   if (code !== undefined && !redirectCodes.has(code))
-    throw invalid(
+    throw invalidRequest(
       `The provided HTTP redirect code (${code}) is not valid. Valid codes are 3XX except 300.`,
     );
   if (errorCode !== undefined && !isErrorCode(errorCode))
-    throw invalid(
+    throw invalidRequest(
       `The provided HTTP error code (${errorCode}) is not valid. Valid codes are 4XX or 5XX.`,
     );
   const replacePrefix = redirect.childText('ReplaceKeyPrefixWith');
   const replaceKey = redirect.childText('ReplaceKeyWith');
   if (replacePrefix !== undefined && replaceKey !== undefined)
-    throw invalid('You can only define ReplaceKeyPrefix or ReplaceKey but not both.');
+    throw invalidRequest('You can only define ReplaceKeyPrefix or ReplaceKey but not both.');
   return {
     prefix: condition?.childText('KeyPrefixEquals'),
     errorCode,

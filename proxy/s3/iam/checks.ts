@@ -48,14 +48,14 @@ async function resourceOf({ accounts, caller, find }: Query, action: string): Pr
   const own = /AccessKey|(Get|List)User/.test(action) ? userNameOf(caller) : undefined;
   const { users, groups, roles } = accounts.store;
   const named = [
-    { kind: 'group', shelf: groups, name: find('GroupName') },
-    { kind: 'role', shelf: roles, name: find('RoleName') },
-    { kind: 'user', shelf: users, name: find('UserName') ?? own },
+    { kind: 'group', store: groups, name: find('GroupName') },
+    { kind: 'role', store: roles, name: find('RoleName') },
+    { kind: 'user', store: users, name: find('UserName') ?? own },
   ];
   const prefix = `arn:aws:iam::${identity.projectId}:`;
-  for (const { kind, shelf, name } of named) {
+  for (const { kind, store, name } of named) {
     if (name === undefined) continue;
-    const entity = await shelf.find(account, name);
+    const entity = await store.find(account, name);
     return `${prefix}${kind}${entity?.path ?? find('Path') ?? '/'}${entity?.name ?? name}`;
   }
   return find('PolicyArn') ?? `${prefix}*`;

@@ -25,7 +25,7 @@ export function policyActions<T extends HasPolicies>(
   holder: PolicyHolder<T>,
 ): Readonly<Record<string, Action>> {
   const { word, nameOf } = holder;
-  const found = async (query: Query): Promise<string> => {
+  const getInlinePolicy = async (query: Query): Promise<string> => {
     const { policies } = await holder.get(query, nameOf(query));
     const text = policies[query.get('PolicyName')];
     if (text === undefined)
@@ -62,7 +62,7 @@ export function policyActions<T extends HasPolicies>(
       return '';
     },
     [`Get${word}Policy`]: async (query) => {
-      const text = await found(query);
+      const text = await getInlinePolicy(query);
       return (
         element(`${word}Name`, nameOf(query)) +
         element('PolicyName', query.get('PolicyName')) +
@@ -77,7 +77,7 @@ export function policyActions<T extends HasPolicies>(
       return wrap('PolicyNames', names.join('')) + element('IsTruncated', false);
     },
     [`Delete${word}Policy`]: async (query) => {
-      await found(query);
+      await getInlinePolicy(query);
       await holder.change(query, nameOf(query), (present) => {
         const { [query.get('PolicyName')]: _, ...policies } = present.policies;
         return { ...present, policies };
@@ -86,9 +86,9 @@ export function policyActions<T extends HasPolicies>(
     },
     [`Attach${word}Policy`]: async (query) => {
       const { accounts, caller } = query;
-      const wanted = query.get('PolicyArn');
-      const text = await findPolicyText(accounts.store, caller.account, wanted);
-      if (text === undefined) throw noSuchPolicy(wanted);
+      const policyArn = query.get('PolicyArn');
+      const text = await findPolicyText(accounts.store, caller.account, policyArn);
+      if (text === undefined) throw noSuchPolicy(policyArn);
       return attach(query, (arns, arn) => {
         const next = [...arns.filter((each) => each !== arn), arn];
         if (next.length > attachedMax)

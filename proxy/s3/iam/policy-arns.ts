@@ -1,7 +1,9 @@
 /** Resolves a policy ARN to an AWS managed or a customer managed policy. */
+
 import { ownerId } from '../access/owner-id.ts';
 import { IamFailure } from './iam-failure.ts';
 import { managedPolicy } from './managed-policies.ts';
+import type { Query } from './query.ts';
 import type { IamStore, Policy } from './store.ts';
 
 export function policyArn(account: string, { path, name }: Pick<Policy, 'path' | 'name'>): string {
@@ -12,7 +14,7 @@ export function nameOfArn(arn: string): string {
   return arn.slice(arn.lastIndexOf('/') + 1);
 }
 
-export async function findOwnPolicy(
+async function findOwnPolicy(
   store: IamStore,
   account: string,
   arn: string,
@@ -22,20 +24,22 @@ export async function findOwnPolicy(
   return policy !== undefined && policyArn(account, policy) === arn ? policy : undefined;
 }
 
-export function defaultVersionText({ versions, used }: Policy): string {
-  return versions.find(({ number }) => number === used)?.text ?? '';
-}
-
 /** The text of the default version; undefined if there is no such policy. */
 export async function findPolicyText(
   store: IamStore,
   account: string,
   arn: string,
 ): Promise<string | undefined> {
-  const everybodys = managedPolicy(arn);
-  if (everybodys !== undefined) return everybodys;
+  const managed = managedPolicy(arn);
+  if (managed !== undefined) return managed;
   const own = await findOwnPolicy(store, account, arn);
-  return own && defaultVersionText(own);
+  return own && (own.versions.find(({ number }) => number === own.used)?.text ?? '');
+}
+
+export async function getOwnPolicy({ accounts, caller }: Query, arn: string): Promise<Policy> {
+  const policy = await findOwnPolicy(accounts.store, caller.account, arn);
+  if (policy === undefined) throw noSuchPolicy(arn);
+  return policy;
 }
 
 export function noSuchPolicy(arn: string): IamFailure {

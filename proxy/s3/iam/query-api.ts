@@ -56,28 +56,21 @@ export const queryApi: Operation = async (request, { accounts }) => {
     if (accounts === undefined || family === undefined)
       throw new IamFailure('InvalidAction', `Could not find operation ${action.slice(0, 100)}`);
     ({ namespace } = family);
+    const actions: Readonly<Record<string, Action>> = family.actions;
     const query = queryOf(request, accounts, form);
     refuseRestrictions(form);
     // Clients send ARNs back with the account number.
     await accounts.noteNumber(query.caller.account);
-    const inner = await run(family.actions, action, query);
+    const inner = (await actions[action]?.(query)) ?? '';
     const meta = wrap('ResponseMetadata', element('RequestId', request.requestId));
     // Clients expect the result element even if it is empty.
     const result = wrap(`${action}Result`, inner);
     return xmlReply(200, rendered(`${action}Response`, namespace, result + meta));
   } catch (error) {
     if (!(error instanceof Failure) || isMethodRefusal(error)) throw error;
-    return refusal(error, namespace, request);
+    return refusal(error, namespace, request.requestId);
   }
 };
-
-async function run(
-  actions: Readonly<Record<string, Action>>,
-  name: string,
-  query: Query,
-): Promise<string> {
-  return (await actions[name]?.(query)) ?? '';
-}
 
 function queryOf(request: S3Request, accounts: Accounts, form: URLSearchParams): Query {
   const { caller, nowMs } = request;
@@ -134,14 +127,10 @@ export function isQueryRequest({ method, url }: { readonly method: string; reado
 }
 
 export function refuseQuery(error: unknown, requestId: string): S3Reply {
-  return refusal(error, families[0].namespace, { requestId });
+  return refusal(error, families[0].namespace, requestId);
 }
 
-function refusal(
-  error: unknown,
-  namespace: string,
-  { requestId }: Pick<S3Request, 'requestId'>,
-): S3Reply {
+function refusal(error: unknown, namespace: string, requestId: string): S3Reply {
   const { code, status, message } =
     error instanceof IamFailure
       ? { code: error.iamCode, status: error.status, message: error.message }

@@ -8,7 +8,7 @@ import { principalOf } from '../access/request-context.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { element, wrap } from '../xml/write.ts';
 import type { SessionKeys } from './accounts.ts';
-import { checkPolicy, mayAssume } from './checks.ts';
+import { checkPolicy, mayAssume, timeText } from './checks.ts';
 import { IamFailure } from './iam-failure.ts';
 import type { Action, Query } from './query.ts';
 
@@ -119,6 +119,6 @@ function renderKeys({ accessKey, secret, token, untilMs }: SessionKeys): string 
     element('AccessKeyId', accessKey) +
       element('SecretAccessKey', secret) +
       element('SessionToken', token) +
-      element('Expiration', `${new Date(untilMs).toISOString().slice(0, 19)}Z`),
+      element('Expiration', timeText(untilMs)),
   );
 }

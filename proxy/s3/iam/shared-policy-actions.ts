@@ -6,21 +6,15 @@ import { IamFailure } from './iam-failure.ts';
 import { pageOf } from './list-entities.ts';
 import { managedArns, managedPolicy, managedSinceMs } from './managed-policies.ts';
 import { guarded } from './policy-actions.ts';
-import { findOwnPolicy, nameOfArn, noSuchPolicy, policyArn } from './policy-arns.ts';
+import { getOwnPolicy, nameOfArn, policyArn } from './policy-arns.ts';
 import type { Action, Query } from './query.ts';
 import type { Policy } from './store.ts';
 import { renderTags, tagsOfForm } from './tag-actions.ts';
 
 const versionsMax = 5;
 
-async function getPolicy({ accounts, caller }: Query, arn: string): Promise<Policy> {
-  const policy = await findOwnPolicy(accounts.store, caller.account, arn);
-  if (policy === undefined) throw noSuchPolicy(arn);
-  return policy;
-}
-
 /** An AWS managed policy is readable as a policy with one version. */
-function everybodys(arn: string): Policy | undefined {
+function awsManagedPolicy(arn: string): Policy | undefined {
   const text = managedPolicy(arn);
   if (text === undefined) return undefined;
   const createdMs = managedSinceMs;
@@ -38,13 +32,13 @@ function everybodys(arn: string): Policy | undefined {
 }
 
 const readPolicy = async (query: Query, arn: string): Promise<Policy> =>
-  everybodys(arn) ?? (await getPolicy(query, arn));
+  awsManagedPolicy(arn) ?? (await getOwnPolicy(query, arn));
 
 async function countAttachments({ accounts, caller }: Query): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>();
   const { users, groups, roles } = accounts.store;
-  for (const shelf of [users, groups, roles])
-    for await (const { attached } of shelf.all(caller.account))
+  for (const store of [users, groups, roles])
+    for await (const { attached } of store.all(caller.account))
       for (const arn of attached) counts.set(arn, (counts.get(arn) ?? 0) + 1);
   return counts;
 }
@@ -101,7 +95,7 @@ async function listPolicies(query: Query): Promise<string> {
   const shared = scope === 'Local' || !isFirst ? [] : managedArns;
   const all = [
     ...shared
-      .flatMap((arn) => everybodys(arn) ?? [])
+      .flatMap((arn) => awsManagedPolicy(arn) ?? [])
       .map((policy, at) => ({ policy, arn: shared[at] ?? '' })),
     ...page.entries.map((policy) => ({ policy, arn: policyArn(caller.account, policy) })),
   ];
@@ -122,14 +116,14 @@ async function listHolders(query: Query): Promise<string> {
   await readPolicy(query, arn);
   const { users, groups, roles } = accounts.store;
   const kinds = [
-    { shelf: groups, word: 'Group' },
-    { shelf: users, word: 'User' },
-    { shelf: roles, word: 'Role' },
+    { store: groups, word: 'Group' },
+    { store: users, word: 'User' },
+    { store: roles, word: 'Role' },
   ];
   let inner = '';
-  for (const { shelf, word } of kinds) {
+  for (const { store, word } of kinds) {
     let members = '';
-    for await (const { name, id, attached } of shelf.all(caller.account))
+    for await (const { name, id, attached } of store.all(caller.account))
       if (attached.includes(arn))
         members += wrap('member', element(`${word}Name`, name) + element(`${word}Id`, id));
     inner += wrap(`Policy${word}s`, members);
@@ -171,7 +165,7 @@ const actions: Readonly<Record<string, Action>> = {
   DeletePolicy: async (query) => {
     const { accounts, caller } = query;
     const arn = query.get('PolicyArn');
-    const policy = await getPolicy(query, arn);
+    const policy = await getOwnPolicy(query, arn);
     if ((await countAttachments(query)).has(arn))
       throw new IamFailure('DeleteConflict', 'Cannot delete a policy attached to entities.');
     await accounts.store.policies.remove(caller.account, policy.name, ({ versions }) => {
@@ -184,7 +178,7 @@ const actions: Readonly<Record<string, Action>> = {
     return '';
   },
   CreatePolicyVersion: async (query) => {
-    const policy = await getPolicy(query, query.get('PolicyArn'));
+    const policy = await getOwnPolicy(query, query.get('PolicyArn'));
     const text = query.get('PolicyDocument');
     checkPolicy(text);
     const isUsed = query.find('SetAsDefault') === 'true';
@@ -215,7 +209,7 @@ const actions: Readonly<Record<string, Action>> = {
     return wrap('Versions', members.join('')) + element('IsTruncated', false);
   },
   SetDefaultPolicyVersion: async (query) => {
-    const policy = await getPolicy(query, query.get('PolicyArn'));
+    const policy = await getOwnPolicy(query, query.get('PolicyArn'));
     await change(query, policy, (present) => ({
       ...present,
       used: versionOf(query, present).number,
@@ -224,7 +218,7 @@ const actions: Readonly<Record<string, Action>> = {
     return '';
   },
   DeletePolicyVersion: async (query) => {
-    const policy = await getPolicy(query, query.get('PolicyArn'));
+    const policy = await getOwnPolicy(query, query.get('PolicyArn'));
     await change(query, policy, (present) => {
       const { number } = versionOf(query, present);
       if (number === present.used)

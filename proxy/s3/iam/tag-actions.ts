@@ -2,7 +2,7 @@
 import { element, wrap } from '../xml/write.ts';
 import { IamFailure } from './iam-failure.ts';
 import { guarded } from './policy-actions.ts';
-import { findOwnPolicy, noSuchPolicy } from './policy-arns.ts';
+import { getOwnPolicy } from './policy-arns.ts';
 import type { Action, Query } from './query.ts';
 
 const tagsMax = 50;
@@ -99,18 +99,11 @@ const ofRoles: Tagged = {
     })),
 };
 
-async function ownPolicy({ accounts, caller, get }: Query) {
-  const arn = get('PolicyArn');
-  const policy = await findOwnPolicy(accounts.store, caller.account, arn);
-  if (policy === undefined) throw noSuchPolicy(arn);
-  return policy;
-}
-
 const ofPolicies: Tagged = {
   word: 'Policy',
-  read: async (query) => (await ownPolicy(query)).tags ?? {},
+  read: async (query) => (await getOwnPolicy(query, query.get('PolicyArn'))).tags ?? {},
   change: async (query, next) => {
-    const { name } = await ownPolicy(query);
+    const { name } = await getOwnPolicy(query, query.get('PolicyArn'));
     await query.accounts.store.policies.change(query.caller.account, name, (present) => ({
       ...present,
       tags: next(present.tags ?? {}),

@@ -2,8 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { type BackgroundWork, isFailure, type Logger, messageOf, type StepOutcome } from '#common';
-import type { Container, ContainerName } from '#objects';
-import { isAtHome } from '#objects';
+import { type Container, type ContainerName, isAtHome } from '#objects';
 import {
   type Inventory,
   inventoriesOf,

@@ -40,12 +40,16 @@ function mayBeDue(
   const untagged = { ...rule.filter, tags: [] };
   if (!matchesObject(untagged, { name: entry.name, size: entry.size, system: {} })) return false;
   return (
-    isExpired(context, rule, entry.modifiedUs) ||
+    isPastExpiration(context, rule, entry.modifiedUs) ||
     transitionOf(context, { container, rules: [rule] }, entry) !== undefined
   );
 }
 
-function isExpired(context: LifecycleContext, rule: LifecycleRule, modifiedUs: number): boolean {
+export function isPastExpiration(
+  context: LifecycleContext,
+  rule: LifecycleRule,
+  modifiedUs: number,
+): boolean {
   const { expiration } = rule;
   if (expiration === undefined) return false;
   return dueMs(expiration, modifiedUs / 1000, dayMsOf(context)) <= nowMsOf(context);
@@ -90,7 +94,7 @@ async function actOn(
   const ref = { container, name: entry.name };
   const fitting = (info: ObjectInfo) => rules.filter(({ filter }) => matchesObject(filter, info));
   const isDue = (info: ObjectInfo) =>
-    fitting(info).some((rule) => isExpired(context, rule, info.modifiedUs));
+    fitting(info).some((rule) => isPastExpiration(context, rule, info.modifiedUs));
   const classFor = (info: ObjectInfo) =>
     transitionOf(
       context,

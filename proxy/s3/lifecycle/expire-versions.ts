@@ -1,4 +1,5 @@
 /** Expires and transitions noncurrent versions, and removes expired delete markers. */
+
 import { inParallel } from '#common';
 import {
   type Container,
@@ -11,6 +12,7 @@ import type { LifecycleRule } from '../config/lifecycle.ts';
 import { standardClass } from '../storage-class.ts';
 import { expire, transition } from './actions.ts';
 import { dayMsOf, inFlightMax, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
+import { isPastExpiration } from './expire-objects.ts';
 import { commonPrefix, dueMs, matchesObject, mayTransition } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
 
@@ -80,7 +82,7 @@ async function visit(
   { entry, rules, before, isLast }: Visit,
 ): Promise<void> {
   const { name, versionId, modifiedUs, isLatest, isDeleteMarker } = entry;
-  const nominee = { container, name, versionId };
+  const candidate = { container, name, versionId };
   // A listing has no tags.
   const fitting = rules.filter(({ filter }) =>
     matchesObject({ ...filter, tags: [] }, { name, size: entry.size, system: {} }),
@@ -89,17 +91,17 @@ async function visit(
     rules.some((rule) => isExpired(context, rule, now));
   if (isLatest) {
     if (isDeleteMarker && isLast && fitting.some((rule) => endsMarker(context, rule, modifiedUs)))
-      await expire(context, nominee, isJustified);
+      await expire(context, candidate, isJustified);
     return;
   }
   const age = { sinceMs: before.supersededUs / 1000, newer: before.older };
   const newerMax = Math.max(0, ...rules.map((rule) => rule.newerNoncurrent ?? 0));
   const isDeleted =
     fitting.some((rule) => isDue(context, rule, age)) &&
-    (await expire(context, nominee, isJustified, newerMax));
+    (await expire(context, candidate, isJustified, newerMax));
   const listed = { container, rules: fitting, ...age };
   if (!isDeleted && !isDeleteMarker && classOf(context, listed, entry) !== undefined)
-    await transition(context, nominee, (info) => {
+    await transition(context, candidate, (info) => {
       // The id `null` may belong to a newer version by now.
       if (info.modifiedUs !== modifiedUs) return undefined;
       const tagged = rules.filter(({ filter }) => matchesObject(filter, info));
@@ -124,10 +126,7 @@ function isExpired(
 
 function endsMarker(context: LifecycleContext, rule: LifecycleRule, modifiedUs: number): boolean {
   if (rule.filter.tags.length > 0) return false;
-  if (rule.expiredMarkers) return true;
-  const { expiration } = rule;
-  if (expiration === undefined) return false;
-  return dueMs(expiration, modifiedUs / 1000, dayMsOf(context)) <= nowMsOf(context);
+  return rule.expiredMarkers || isPastExpiration(context, rule, modifiedUs);
 }
 
 function isDue(

@@ -6,8 +6,7 @@
  */
 
 import { type BackgroundWork, Gate, isFailure, messageOf, type RoundProgress } from '#common';
-import type { Container, ContainerName } from '#objects';
-import { isAtHome, isImporting } from '#objects';
+import { type Container, type ContainerName, isAtHome, isImporting } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
 import { type LifecycleRule, lifecycleDocument } from '../config/lifecycle.ts';
 import { inFlightMax, type LifecycleContext, type LifecycleParts } from './context.ts';

@@ -13,10 +13,9 @@ export interface BucketEvent {
 }
 
 export interface Notifier {
-  /** Whether a target of this name is configured. */
   hasTarget(target: string): boolean;
   /** Returns immediately. If the queue is full, the event is dropped and counted. */
-  notify(request: S3Request | undefined, happened: BucketEvent): void;
+  notify(request: S3Request | undefined, event: BucketEvent): void;
   close(): Promise<void>;
 }
 

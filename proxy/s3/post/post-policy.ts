@@ -1,5 +1,7 @@
 /** The signed policy of a POST upload: its expiry, and the conditions on its fields. */
+
 import { repeatedKey } from '../../repeated-key.ts';
+import { isObject } from '../access/policy-document.ts';
 import { textOf } from '../body/read-document.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { parseIsoTime } from '../request/iso-time.ts';
@@ -20,10 +22,6 @@ const conditionsMax = 200;
 
 function invalid(message: string): S3Failure {
   return new S3Failure('InvalidPolicyDocument', { message: `Invalid Policy: ${message}` });
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 export function parsePostPolicy(base64: string): PostPolicy {

@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream';
 import type { BusboyHeaders } from '@fastify/busboy';
 import { Failure } from '#common';
-import { S3Failure } from '../reply/s3-failure.ts';
+import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
 
 export interface UploadForm {
@@ -79,12 +79,7 @@ export async function readForm(request: S3Request): Promise<UploadForm> {
       resolve({ fields, filename: filename ?? '', contentType: mimetype, file: whole(file) });
     });
     parser.on('finish', () =>
-      fail(
-        new S3Failure('InvalidArgument', {
-          message: 'POST requires exactly one file upload per request.',
-          details: { ArgumentName: 'file', ArgumentValue: '0' },
-        }),
-      ),
+      fail(invalidArgument('file', '0', 'POST requires exactly one file upload per request.')),
     );
     parser.on('error', fail);
     source.on('error', fail);

@@ -15,8 +15,8 @@ import { accountNumber } from '../access/account-number.ts';
 import type { Action } from '../access/actions.ts';
 import type { AddressedObject } from '../access/request-context.ts';
 import { lockHeaders } from '../config/object-lock.ts';
-import { invalidRequest, type ReplicationRule } from '../config/replication.ts';
-import { S3Failure } from '../reply/s3-failure.ts';
+import type { ReplicationRule } from '../config/replication.ts';
+import { invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
 
 interface Replicating {
@@ -57,9 +57,9 @@ export async function getDestination(
 }
 
 /** A lock binds the destination's owner, so it needs the same permission as setting one. */
-export function checkMayLock(asked: Replicating, target: Container, system: Fields): void {
-  const { key, nowMs } = asked;
-  const request = { ...requestOfOwner(asked), requestLock: lockHeaders(system) };
+export function checkMayLock(replicating: Replicating, target: Container, system: Fields): void {
+  const { key, nowMs } = replicating;
+  const request = { ...requestOfOwner(replicating), requestLock: lockHeaders(system) };
   if (Number(system[lockUntilField] ?? 0) * 1000 > nowMs)
     checkMayReplicate(request, target, 's3:PutObjectRetention', { key });
   if (system[legalHoldField] === 'ON')

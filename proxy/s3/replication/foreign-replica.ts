@@ -8,11 +8,11 @@ import {
   legalHoldField,
   lockInForce,
   lockUntilField,
-  type ObjectInfo,
   redirectField,
   type StoredObject,
   tagsField,
 } from '#objects';
+import { untilDate } from '../config/object-lock.ts';
 import { renderTagSet, tagsOf } from '../config/tags.ts';
 import { renderFields } from '../object-fields.ts';
 import { element, s3Document, wrap } from '../xml/write.ts';
@@ -82,9 +82,6 @@ function senderTo(store: ForeignStore, { ref, rule, signal }: ReplicaSource): Se
   };
 }
 
-const retainUntil = ({ system }: ObjectInfo) =>
-  new Date(Number(system[lockUntilField]) * 1000).toISOString();
-
 function headersOf({ info, rule }: ReplicaSource, nowUs: number): Headers {
   const { etag: _, ...fields } = renderFields(info);
   const { system } = info;
@@ -97,7 +94,7 @@ function headersOf({ info, rule }: ReplicaSource, nowUs: number): Headers {
     'x-amz-server-side-encryption-aws-kms-key-id':
       system[encryptionField] === 'aws:kms' ? rule.kmsKey : undefined,
     'x-amz-object-lock-mode': mode,
-    'x-amz-object-lock-retain-until-date': mode && retainUntil(info),
+    'x-amz-object-lock-retain-until-date': mode && untilDate(info.system[lockUntilField] ?? ''),
     'x-amz-object-lock-legal-hold': system[legalHoldField],
   };
   for (const [name, value] of Object.entries(optional)) if (value) fields[name] = value;
@@ -176,6 +173,7 @@ async function updateReplica(
     await put(
       'retention',
       'Retention',
-      element('Mode', mode) + element('RetainUntilDate', retainUntil(info)),
+      element('Mode', mode) +
+        element('RetainUntilDate', untilDate(info.system[lockUntilField] ?? '')),
     );
 }

@@ -41,10 +41,6 @@ export async function preflight(
   return emptyReply(200, corsHeaders(rule, question));
 }
 
-export function isCrossOrigin({ headers }: Exchange): boolean {
-  return headers.origin !== undefined;
-}
-
 export async function crossOrigin(
   exchange: Exchange,
   bucket: string | undefined,

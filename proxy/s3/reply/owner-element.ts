@@ -4,7 +4,7 @@ import { ownerId } from '../access/owner-id.ts';
 import type { S3Services } from '../context.ts';
 import { element, wrap } from '../xml/write.ts';
 
-async function innerOf(id: string, { findOwner }: S3Services): Promise<string> {
+export async function renderOwner(id: string, { findOwner }: S3Services): Promise<string> {
   const owner = await findOwner({ id });
   return element('ID', id) + element('DisplayName', owner?.displayName ?? '');
 }
@@ -19,8 +19,8 @@ export async function ownersOf(
 ): Promise<OwnerOf> {
   const others = new Set(entries.flatMap(({ owner }) => (owner === undefined ? [] : [owner])));
   const known = new Map<string, string>();
-  for (const id of others) known.set(id, await innerOf(id, services));
-  const own = await innerOf(ownerId(account), services);
+  for (const id of others) known.set(id, await renderOwner(id, services));
+  const own = await renderOwner(ownerId(account), services);
   return ({ owner }) => (owner === undefined ? own : (known.get(owner) ?? own));
 }
 

@@ -85,8 +85,7 @@ export const retryLater = { 'retry-after': '1' };
  */
 export function renderedError(thrown: unknown, hasCondition = false): RenderedError {
   if (thrown instanceof S3Failure) {
-    const message = thrown.message;
-    const { s3Code: code, details, headers } = thrown;
+    const { s3Code: code, message, details, headers } = thrown;
     return { code, status: errorTable[code].status, message, details, headers };
   }
   const found = codeOf(thrown);

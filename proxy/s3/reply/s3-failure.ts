@@ -36,3 +36,7 @@ export function invalidArgument(name: string, value: string, message: string): S
     details: { ArgumentName: name, ArgumentValue: value },
   });
 }
+
+export function invalidRequest(message: string): S3Failure {
+  return new S3Failure('InvalidRequest', { message });
+}

@@ -1,8 +1,7 @@
 /** Range selection and response headers for GetObject and HeadObject. */
 
 import { type ByteRange, parseSingleRange } from '#common';
-import type { Container, Fields, ObjectInfo } from '#objects';
-import { redirectField } from '#objects';
+import { type Container, type Fields, type ObjectInfo, redirectField } from '#objects';
 import { checksumOfPart } from '../body/multipart-checksum.ts';
 import { lockHeaders } from '../config/object-lock.ts';
 import { tagsOf } from '../config/tags.ts';
@@ -20,7 +19,7 @@ import type { S3Request } from '../request/request.ts';
 import { encryptionHeaders } from '../sse.ts';
 import { standardClass, storageClassOf } from '../storage-class.ts';
 import { checksumHeaders, checksumType } from './checksum-headers.ts';
-import { invalidArgument, S3Failure } from './s3-failure.ts';
+import { invalidArgument, invalidRequest, S3Failure } from './s3-failure.ts';
 
 export interface ReadResponsePlan {
   readonly status: 200 | 206 | 304;
@@ -126,9 +125,7 @@ function partRange(request: S3Request, info: ObjectInfo): ByteRange | undefined 
   const number = numberParameter(request.query, { name: 'partNumber', min: 1, max: 10_000 });
   if (number === undefined) return undefined;
   if (request.head.headers.has('range'))
-    throw new S3Failure('InvalidRequest', {
-      message: 'Cannot specify both Range header and partNumber query parameter',
-    });
+    throw invalidRequest('Cannot specify both Range header and partNumber query parameter');
   const parts = info.parts ?? [{ size: info.size }];
   const part = parts[number - 1];
   if (part === undefined)
@@ -155,9 +152,9 @@ function override(headers: Record<string, string>, request: S3Request): void {
     const value = request.query.get(`response-${name}`);
     if (value === undefined) continue;
     if (request.caller === undefined)
-      throw new S3Failure('InvalidRequest', {
-        message: 'Request specific response headers cannot be used for anonymous GET requests.',
-      });
+      throw invalidRequest(
+        'Request specific response headers cannot be used for anonymous GET requests.',
+      );
     if (/[\r\n\0]/.test(value))
       throw invalidArgument(`response-${name}`, value, 'Header value cannot contain line breaks.');
     headers[name] = bytesOf(value);

@@ -2,8 +2,7 @@
 
 import { isFailure } from '#common';
 import { uriEncode } from '#common/http/uri-encode';
-import type { Container } from '#objects';
-import { redirectField } from '#objects';
+import { type Container, redirectField } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
 import { type RoutingRule, type Website, websiteDocument } from '../config/website.ts';
 import type { S3Services } from '../context.ts';

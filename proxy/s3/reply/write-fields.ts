@@ -8,7 +8,7 @@ import {
   tagsField,
 } from '#objects';
 import { mayTagNew, ownerId } from '../access/access.ts';
-import { aclField, encodeAcl, isPublicAcl } from '../access/acl.ts';
+import { aclField, encodeAcl, isPublicAcl, privateAcl } from '../access/acl.ts';
 import { aclOfHeaders, hasAclHeaders } from '../access/acl-document.ts';
 import { areAclsEnabled, rightsOf } from '../access/bucket-rights.ts';
 import { lockOfWrite } from '../config/object-lock.ts';
@@ -96,11 +96,5 @@ async function aclOfWrite(
     };
   }
   if (owner === bucketOwner) return {};
-  return {
-    [ownerField]: owner,
-    [aclField]: encodeAcl({
-      owner,
-      grants: [{ grantee: { id: owner }, permission: 'FULL_CONTROL' }],
-    }),
-  };
+  return { [ownerField]: owner, [aclField]: encodeAcl(privateAcl(owner)) };
 }

@@ -103,7 +103,6 @@ function isoMs(text: string): number | undefined {
   return Number.isNaN(ms) ? undefined : ms;
 }
 
-/** The conditions of a deletion; undefined when it has none. */
 export function deleteConditions(head: RequestHead): WriteConditions | undefined {
   const ifMatch = parseStored(head.headers.get('if-match'));
   const size = head.headers.get('x-amz-if-match-size');
@@ -129,7 +128,6 @@ export function deleteConditions(head: RequestHead): WriteConditions | undefined
   };
 }
 
-/** The conditions of a write; undefined when it has none. */
 export function writeConditions(head: RequestHead): WriteConditions | undefined {
   const ifMatch = parseStored(head.headers.get('if-match'));
   const ifNoneMatch = parseStored(head.headers.get('if-none-match'));

@@ -11,7 +11,7 @@ interface QueryCondition {
 
 interface Candidate {
   readonly route: Route;
-  readonly asked: readonly QueryCondition[];
+  readonly conditions: readonly QueryCondition[];
 }
 
 const candidates: Readonly<Record<Level, Map<string, Candidate[]>>> = {
@@ -29,7 +29,7 @@ for (const route of routes) {
   for (const { name } of conditions) subjects.add(name);
   const ofLevel = candidates[route.on];
   const list = ofLevel.get(route.method) ?? [];
-  list.push({ route, asked: conditions });
+  list.push({ route, conditions });
   ofLevel.set(route.method, list);
 }
 
@@ -49,8 +49,8 @@ export function findRoute(
   level: Level,
   query: ReadonlyMap<string, string>,
 ): Route | undefined {
-  for (const { route, asked } of candidates[level].get(head.method) ?? []) {
-    if (asked.length > 0 && (query.size === 0 || !matchesQuery(asked, query))) continue;
+  for (const { route, conditions } of candidates[level].get(head.method) ?? []) {
+    if (conditions.length > 0 && (query.size === 0 || !matchesQuery(conditions, query))) continue;
     if (route.header === undefined || head.headers.has(route.header)) return route;
   }
   return undefined;

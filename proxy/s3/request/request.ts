@@ -2,6 +2,7 @@
 
 import type { BodySource, Container } from '#objects';
 import type { Identity } from '../../authenticator.ts';
+import type { Reply } from '../../exchange.ts';
 import type { PayloadPlan } from '../body/payload.ts';
 import type { RequestHead } from './request-head.ts';
 
@@ -52,9 +53,6 @@ export interface SignatureDetails {
 
 export type Headers = Readonly<Record<string, string>>;
 
-export interface S3Reply {
-  readonly status: number;
+export interface S3Reply extends Reply {
   readonly headers: Headers;
-  /** A stream's length is in `headers`. */
-  readonly body?: string | Buffer | AsyncIterable<Buffer>;
 }

@@ -11,18 +11,19 @@ import type { Clock } from '#common';
 import { accountOf } from '../../authenticator.ts';
 import { equalSignatures } from '../body/chunk-signature.ts';
 import { type PayloadPlan, planPayload } from '../body/payload.ts';
-import { S3Failure } from '../reply/s3-failure.ts';
+import { invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 import { withHoistedHeaders } from '../request/hoisted-headers.ts';
 import type { Caller, SignatureDetails } from '../request/request.ts';
 import type { RequestHead } from '../request/request-head.ts';
 import { authenticateV2, authenticateV2Header } from '../sigv2/authenticate-v2.ts';
 import { canonicalRequest } from './canonical-request.ts';
 import { anonymousPayload, checkSkew, signatureDetailsOf } from './claims.ts';
-import type { PresignedClaim, SignatureClaim } from './credential.ts';
 import {
   type CredentialScope,
+  type PresignedClaim,
   parseAuthorization,
   parsePresigned,
+  type SignatureClaim,
   splitAuthorization,
 } from './credential.ts';
 import { findKey, type KeySources } from './find-key.ts';
@@ -88,9 +89,7 @@ async function authenticateHeader(
   const { claim, proven, beginning } = readClaim(authorization, options.keys);
   const contentSha256 = head.headers.get('x-amz-content-sha256');
   if (contentSha256 === undefined)
-    throw new S3Failure('InvalidRequest', {
-      message: 'Missing required header for this request: x-amz-content-sha256',
-    });
+    throw invalidRequest('Missing required header for this request: x-amz-content-sha256');
   const { ms, amzDate } = headerTime(head);
   const nowMs = options.clock.nowUs() / 1000;
   checkSkew({ requestMs: ms, nowMs, clockSkewMaxS: options.clockSkewMaxS });

@@ -1,5 +1,5 @@
 /** Parses the signature parameters of an `Authorization` header or a presigned query. */
-import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
+import { invalidArgument, invalidRequest, S3Failure } from '../reply/s3-failure.ts';
 
 export interface CredentialScope {
   readonly accessKey: string;
@@ -43,9 +43,9 @@ export function parseAuthorization(header: string): SignatureClaim {
         message:
           'Signature version 4A is not implemented. Configure the client to use Signature Version 4.',
       });
-    throw new S3Failure('InvalidRequest', {
-      message: `The authorization mechanism you have provided is not supported. Please use ${algorithm}.`,
-    });
+    throw invalidRequest(
+      `The authorization mechanism you have provided is not supported. Please use ${algorithm}.`,
+    );
   }
   const fields = new Map<string, string>();
   const pieces = header.slice(algorithm.length + 1).split(',');

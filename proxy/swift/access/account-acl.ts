@@ -1,8 +1,14 @@
 /** Validates and evaluates account ACLs (`X-Account-Access-Control`). */
 
 import type { Account } from '#objects';
-import type { AccountRight } from '../../access/caller.ts';
-import { type Caller, isOwnAccount, isOwner, projectOf, rulesOf } from '../../access/caller.ts';
+import {
+  type AccountRight,
+  type Caller,
+  isOwnAccount,
+  isOwner,
+  projectOf,
+  rulesOf,
+} from '../../access/caller.ts';
 import { aclName, namesAreDefault } from '../../access/entries.ts';
 import { repeatedKey } from '../../repeated-key.ts';
 import { refusal } from '../refusal.ts';

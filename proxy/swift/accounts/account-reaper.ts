@@ -14,8 +14,13 @@ import {
   type StepOutcome,
   startWorker,
 } from '#common';
-import type { Account, Container, ObjectSummary, VersionSummary } from '#objects';
-import { versioningOf } from '#objects';
+import {
+  type Account,
+  type Container,
+  type ObjectSummary,
+  type VersionSummary,
+  versioningOf,
+} from '#objects';
 import { allNotes, finishNote, writeNote } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
 

@@ -1,8 +1,7 @@
 /** Containers: GET, HEAD, PUT, POST, DELETE. */
 
 import { isFailure } from '#common';
-import type { Container, ObjectListEntry } from '#objects';
-import { regionsOf } from '#objects';
+import { type Container, type ObjectListEntry, regionsOf } from '#objects';
 import { isOwner } from '../../access/caller.ts';
 import type { Exchange, Reply } from '../../exchange.ts';
 import { authorize, privilegedHeaders } from '../access/access.ts';

@@ -9,8 +9,7 @@ import {
   type StepOutcome,
   startWorker,
 } from '#common';
-import type { Container, FeedDestination, ScanPage } from '#objects';
-import { isAtHome } from '#objects';
+import { type Container, type FeedDestination, isAtHome, type ScanPage } from '#objects';
 import { allNotes, finishNote, listNotes } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
 import { syncKeyField, syncToField } from './container-fields.ts';

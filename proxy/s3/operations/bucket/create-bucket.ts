@@ -1,7 +1,7 @@
 /** CreateBucket: creates a container, and reserves its name across all projects. */
 
 import { isFailure } from '#common';
-import { type CreateContainer, type Fields, regionsOf } from '#objects';
+import { type CreateContainer, type Fields, keepsLocks, regionsOf } from '#objects';
 import { mayDo, mayInProject, ownerId, signedCaller } from '../../access/access.ts';
 import { aclField, decodeAcl, encodeAcl, isPublicAcl } from '../../access/acl.ts';
 import { aclOfHeaders } from '../../access/acl-document.ts';
@@ -13,7 +13,7 @@ import {
 } from '../../access/bucket-rights.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { changeSystem } from '../../config/bucket-document.ts';
-import { hasLock, lockWithoutDefault, objectLockDocument } from '../../config/object-lock.ts';
+import { lockWithoutDefault, objectLockDocument } from '../../config/object-lock.ts';
 import { taggingDocument } from '../../config/simple-documents.ts';
 import { bucketTagsMax, parseTags, renderTagSet } from '../../config/tags.ts';
 import type { Operation, S3Services } from '../../context.ts';
@@ -71,7 +71,8 @@ async function isRecreated(
     (policy === undefined || policy === (regionsOf(present) ?? present).policy) &&
     Object.entries(others).every(
       ([field, value]) =>
-        present.system[field] === value || (field === objectLockDocument.field && hasLock(present)),
+        present.system[field] === value ||
+        (field === objectLockDocument.field && keepsLocks(present.system)),
     );
   if (!isSame) return false;
   if (acl === present.system[aclField]) return true;

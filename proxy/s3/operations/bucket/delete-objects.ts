@@ -1,6 +1,6 @@
 /** DeleteObjects: up to 1,000 at once, each with its own outcome. */
 
-import { Pacer } from '#common';
+import { inParallel, Pacer } from '#common';
 import type { Container, DeleteOutcome, WriteConditions } from '#objects';
 import { findBucket, mayDo } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
@@ -90,16 +90,13 @@ async function deleteAll(
 ): Promise<readonly Outcome[]> {
   const { victims } = deletion;
   const outcomes: Outcome[] = new Array(victims.length);
-  let next = 0;
-  const work = async (): Promise<void> => {
-    for (let at = next++; at < victims.length; at = next++) {
-      const victim = victims[at];
-      if (victim !== undefined)
-        outcomes[at] = await deleteOne(request, services, { ...deletion, victim });
-    }
-  };
-  const workers = Math.min(services.settings.deletesInFlightMax, victims.length);
-  await Promise.all(Array.from({ length: workers }, work));
+  await inParallel(
+    [...victims.entries()],
+    services.settings.deletesInFlightMax,
+    async ([at, victim]) => {
+      outcomes[at] = await deleteOne(request, services, { ...deletion, victim });
+    },
+  );
   return outcomes;
 }
 

@@ -6,8 +6,7 @@
  * 3. Respond as the form requests: with no body, a document or a redirect.
  */
 
-import type { ObjectInfo } from '#objects';
-import { encodeTags } from '#objects';
+import { encodeTags, type ObjectInfo } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
 import { verifyChecksums } from '../../body/open-body.ts';

@@ -10,7 +10,7 @@ import { expirationHeaders } from '../../lifecycle/expiration-header.ts';
 import { parseFields } from '../../object-fields.ts';
 import { checksumElements, storedAlgorithm } from '../../reply/checksum-headers.ts';
 import { xmlReply } from '../../reply/reply.ts';
-import { invalidArgument, S3Failure } from '../../reply/s3-failure.ts';
+import { invalidArgument, invalidRequest } from '../../reply/s3-failure.ts';
 import { writtenVersion } from '../../reply/serve-object.ts';
 import { systemOfWrite } from '../../reply/write-fields.ts';
 import { conditionally, writeConditions } from '../../request/conditions.ts';
@@ -117,12 +117,11 @@ function checkSource(request: S3Request, source: OpenedSource): void {
     directiveOf(request, 'x-amz-tagging-directive') === 'REPLACE' ||
     changing.some((name) => head.headers.has(name));
   if (isSame && !changes)
-    throw new S3Failure('InvalidRequest', {
-      message:
-        "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.",
-    });
+    throw invalidRequest(
+      "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, storage class, website redirect location or encryption attributes.",
+    );
   if (source.object.info.size > bodyBytesMax)
-    throw new S3Failure('InvalidRequest', {
-      message: `The specified copy source is larger than the maximum allowable size for a copy source: ${bodyBytesMax}`,
-    });
+    throw invalidRequest(
+      `The specified copy source is larger than the maximum allowable size for a copy source: ${bodyBytesMax}`,
+    );
 }

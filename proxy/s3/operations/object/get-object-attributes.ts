@@ -5,7 +5,7 @@ import type { Operation } from '../../context.ts';
 import { describeObject, readLookupOf } from '../../find-object.ts';
 import { checksumElements } from '../../reply/checksum-headers.ts';
 import { xmlReply } from '../../reply/reply.ts';
-import { invalidArgument, S3Failure } from '../../reply/s3-failure.ts';
+import { invalidArgument, invalidRequest, S3Failure } from '../../reply/s3-failure.ts';
 import { versionHeader } from '../../reply/serve-object.ts';
 import { evaluateReadConditions, readConditions } from '../../request/conditions.ts';
 import { httpDate } from '../../request/http-date.ts';
@@ -31,10 +31,9 @@ export const getObjectAttributes: Operation = async (request, services) => {
 function parseAttributes(request: S3Request): readonly Attribute[] {
   const header = request.head.headers.get('x-amz-object-attributes') ?? '';
   if (header === '')
-    throw new S3Failure('InvalidRequest', {
-      message:
-        'The x-amz-object-attributes header specifying the attributes to be retrieved is either missing or empty',
-    });
+    throw invalidRequest(
+      'The x-amz-object-attributes header specifying the attributes to be retrieved is either missing or empty',
+    );
   const names = header.split(',').map((name) => name.trim());
   for (const word of names)
     if (!knownAttributes.some((name) => name === word))

@@ -9,13 +9,13 @@ import type { Operation } from '../../context.ts';
 import { describeStored, objectLookupOf } from '../../find-object.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
 import { S3Failure } from '../../reply/s3-failure.ts';
+import { versionHeader } from '../../reply/serve-object.ts';
 
 export const getObjectAcl: Operation = async (request, services) => {
   const lookup = objectLookupOf(request, 's3:GetObjectAcl', 's3:GetObjectVersionAcl');
   const { container, object } = await describeStored(lookup, request, services);
   const acl = decodeAcl(object.system[aclField], ownerId(container.account));
-  const version = object.versionId === undefined ? {} : { 'x-amz-version-id': object.versionId };
-  return xmlReply(200, await renderAcl(acl, services), version);
+  return xmlReply(200, await renderAcl(acl, services), versionHeader(object));
 };
 
 export const putObjectAcl: Operation = async (request, services) => {
@@ -27,10 +27,9 @@ export const putObjectAcl: Operation = async (request, services) => {
   const acl = await aclOfRequest(request, services, { owner, bucketOwner });
   if (!areAclsEnabled(rights)) throw new S3Failure('AccessControlListNotSupported');
   if (rights.publicAccess.blockPublicAcls && isPublicAcl(acl)) throw new S3Failure('AccessDenied');
-  const changed = await changeObject(services, { container, wanted: lookup }, () => ({
+  const changed = await changeObject(services, { container, lookup }, () => ({
     [aclField]: encodeAcl(acl),
   }));
   services.notifier.notify(request, { event: 'ObjectAcl:Put', container, key: request.key });
-  const version = changed.versionId === undefined ? {} : { 'x-amz-version-id': changed.versionId };
-  return emptyReply(200, version);
+  return emptyReply(200, versionHeader(changed));
 };

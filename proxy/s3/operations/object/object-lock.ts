@@ -49,7 +49,7 @@ export const putObjectRetention: Operation = async (request, services) => {
   const bypass = bypassesGovernance(request, container, request.key);
   await changeObject(
     services,
-    { container, wanted: lookup, changesLock: true, frees: bypass },
+    { container, lookup, changesLock: true, frees: bypass },
     (present) => {
       checkRetention(present, next, { nowMs: request.nowMs, bypass });
       return { [lockModeField]: next?.mode, [lockUntilField]: next?.until };
@@ -112,10 +112,8 @@ export const putObjectLegalHold: Operation = async (request, services) => {
   checkHasLock(container);
   await changeObject(
     services,
-    { container, wanted: lookup, changesLock: true, frees: status === 'OFF' },
-    () => ({
-      [legalHoldField]: status,
-    }),
+    { container, lookup, changesLock: true, frees: status === 'OFF' },
+    () => ({ [legalHoldField]: status }),
   );
   return emptyReply(200);
 };

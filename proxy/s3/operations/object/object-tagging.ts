@@ -1,6 +1,5 @@
 /** GetObjectTagging, PutObjectTagging, DeleteObjectTagging. */
 
-import type { ObjectInfo } from '#objects';
 import { encodeTags, tagsField } from '#objects';
 import { checkMayDo } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
@@ -9,13 +8,10 @@ import { objectTagsMax, parseTagSet, renderTagSet, tagsOf } from '../../config/t
 import type { Operation } from '../../context.ts';
 import { describeStored, objectLookupOf } from '../../find-object.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
+import { versionHeader } from '../../reply/serve-object.ts';
 import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
 import { s3Document } from '../../xml/write.ts';
-
-function versionHeader({ versionId }: ObjectInfo): Record<string, string> {
-  return versionId === undefined ? {} : { 'x-amz-version-id': versionId };
-}
 
 export const getObjectTagging: Operation = async (request, services) => {
   const lookup = objectLookupOf(request, 's3:GetObjectTagging', 's3:GetObjectVersionTagging');
@@ -31,7 +27,7 @@ export const putObjectTagging: Operation = async (request, services) => {
   const requestTags = parseTagSet(root, objectTagsMax);
   const tagged = { ...request, requestTags };
   const { container } = await describeStored(lookup, tagged, services);
-  const changed = await changeObject(services, { container, wanted: lookup }, (present) => {
+  const changed = await changeObject(services, { container, lookup }, (present) => {
     const action = lookup.versionId === undefined ? lookup.action : lookup.versionAction;
     checkMayDo(tagged, container, action, { key: request.key, info: present });
     return { [tagsField]: requestTags.length === 0 ? undefined : encodeTags(requestTags) };
@@ -43,7 +39,7 @@ export const putObjectTagging: Operation = async (request, services) => {
 export const deleteObjectTagging: Operation = async (request, services) => {
   const lookup = objectLookupOf(request, 's3:DeleteObjectTagging', 's3:DeleteObjectVersionTagging');
   const { container } = await describeStored(lookup, request, services);
-  const changed = await changeObject(services, { container, wanted: lookup }, () => ({
+  const changed = await changeObject(services, { container, lookup }, () => ({
     [tagsField]: undefined,
   }));
   services.notifier.notify(request, { event: 'ObjectTagging:Delete', container, key: request.key });

@@ -6,7 +6,7 @@ import { ownershipField, publicAccessField, rightsOf } from '../../access/bucket
 import { readDocument } from '../../body/read-document.ts';
 import { changeSystem } from '../../config/bucket-document.ts';
 import {
-  ownershipDocument,
+  parseOwnership,
   parsePublicAccess,
   renderOwnership,
   renderPublicAccess,
@@ -57,7 +57,7 @@ export const getOwnershipControls: Operation = async (request, services) => {
 export const putOwnershipControls: Operation = async (request, services) => {
   const container = await openBucket(request, services, 's3:PutBucketOwnershipControls');
   const document = await readDocument(request, services.settings.documentBytesMax);
-  const ownership = ownershipDocument.parse(parseXml(document, xmlSchemas.ownership));
+  const ownership = parseOwnership(parseXml(document, xmlSchemas.ownership));
   if (ownership === 'BucketOwnerEnforced' && isPublicAcl(rightsOf(container).acl))
     throw new S3Failure('InvalidBucketAclWithObjectOwnership');
   await changeSystem(container, services, { [ownershipField]: ownership });

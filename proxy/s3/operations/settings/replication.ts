@@ -2,16 +2,12 @@
 import { type Container, containerNameOf, versioningOf } from '#objects';
 import { isDenied, mayDo, openBucket } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
-import {
-  invalidRequest,
-  type ReplicationRule,
-  replicationDocument,
-} from '../../config/replication.ts';
+import { type ReplicationRule, replicationDocument } from '../../config/replication.ts';
 import type { Operation, S3Services } from '../../context.ts';
 import { checkMayReplicate, getDestination } from '../../replication/destination-bucket.ts';
 import { startTimes } from '../../replication/status.ts';
 import { emptyReply } from '../../reply/reply.ts';
-import { S3Failure } from '../../reply/s3-failure.ts';
+import { invalidRequest, S3Failure } from '../../reply/s3-failure.ts';
 import type { S3Request } from '../../request/request.ts';
 import { checkStorageClass } from '../../storage-class.ts';
 import { parseXml } from '../../xml/parse.ts';

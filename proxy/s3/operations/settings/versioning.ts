@@ -1,10 +1,9 @@
 /** GetBucketVersioning and PutBucketVersioning. */
 
-import { versioningOf, withVersioning } from '#objects';
+import { keepsLocks, versioningOf, withVersioning } from '#objects';
 import { openBucket } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
 import { enumText } from '../../config/bucket-document.ts';
-import { hasLock } from '../../config/object-lock.ts';
 import { replicationDocument } from '../../config/replication.ts';
 import type { Operation } from '../../context.ts';
 import { emptyReply, xmlReply } from '../../reply/reply.ts';
@@ -32,7 +31,7 @@ export const putBucketVersioning: Operation = async (request, services) => {
   if (!root.childText('Status')?.trim())
     throw new S3Failure('IllegalVersioningConfigurationException');
   const status = enumText(root, 'Status', ['Enabled', 'Suspended']);
-  if (status === 'Suspended' && hasLock(container))
+  if (status === 'Suspended' && keepsLocks(container.system))
     throw new S3Failure('InvalidBucketState', {
       message:
         'An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.',

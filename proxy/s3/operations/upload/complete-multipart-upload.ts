@@ -52,7 +52,7 @@ export const completeMultipartUpload: Operation = async (request, services) => {
     onParts: (stored) => {
       const size = stored.reduce((sum, part) => sum + part.size, 0);
       checkSize(request.head, size);
-      const checksums = combineParts(plan ?? fallback, stored, { told: parts, start });
+      const checksums = combineParts(plan ?? fallback, stored, { declared: parts, start });
       checkObjectChecksum(request.head, plan, checksums);
       return { checksums: { ...checksums, ...partChecksums(plan, stored) } };
     },

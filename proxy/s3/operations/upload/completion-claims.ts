@@ -7,10 +7,8 @@ import {
 } from '../../body/checksum-algorithms.ts';
 import { headerOf } from '../../body/declared-checksum.ts';
 import type { ChecksumPlan, CompletedPart } from '../../body/multipart-checksum.ts';
-import { invalidArgument, S3Failure } from '../../reply/s3-failure.ts';
+import { invalidArgument, invalidRequest, S3Failure } from '../../reply/s3-failure.ts';
 import type { RequestHead } from '../../request/request-head.ts';
-
-const invalidRequest = (message: string) => new S3Failure('InvalidRequest', { message });
 
 /** Runs before parts are read. `plan` is absent if the upload is missing or has no checksum. */
 export function checkClaims(
