@@ -53,3 +53,7 @@ export interface Reply {
 export type Handler = (exchange: Exchange) => Promise<Reply>;
 
 export type Stage = (exchange: Exchange, next: Handler) => Promise<Reply>;
+
+export async function* singleChunk(chunk: Buffer): AsyncGenerator<Buffer, void, undefined> {
+  if (chunk.length > 0) yield chunk;
+}

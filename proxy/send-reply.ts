@@ -1,8 +1,10 @@
 /** Sends a response: a buffered body in one write, and a stream with backpressure. */
+
 import { Buffer } from 'node:buffer';
 import type { ServerResponse } from 'node:http';
 import type { Clock } from '#common';
 import type { Reply } from './exchange.ts';
+import { isBodiless } from './plain/whole-reply.ts';
 import { sendStream, writeLent } from './send-stream.ts';
 import type { WireBody } from './wire-body.ts';
 
@@ -35,7 +37,7 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
   // must be explicit: without it, Node forgets that a half-close made this the last response.
   const ends = unread || body.isAwaited || Reflect.get(response, '_last') === true;
   if (ends) response.setHeader('connection', 'close');
-  const headers = { ...reply.headers, ...(ends ? {} : isImplicitKeepAlive(options)) };
+  const headers = { ...reply.headers, ...(ends ? {} : implicitKeepAlive(options)) };
   const content = reply.body ?? '';
   if (typeof content === 'string' || Buffer.isBuffer(content)) {
     const bytes = typeof content === 'string' ? Buffer.byteLength(content) : content.length;
@@ -64,7 +66,7 @@ export async function sendReply(options: SendOptions, reply: Reply): Promise<num
 }
 
 /** Persistence is the default (RFC 9112 §9.3), so only its timeout has to be advertised. */
-function isImplicitKeepAlive({
+function implicitKeepAlive({
   connection,
   response,
   keepAliveMs,
@@ -76,10 +78,6 @@ function isImplicitKeepAlive({
 
 function hasLength({ headers }: Reply): boolean {
   return headers['Content-Length'] !== undefined || headers['content-length'] !== undefined;
-}
-
-function isBodiless(status: number): boolean {
-  return status === 204 || status === 304 || status < 200;
 }
 
 /** Drains a client that is still sending, since a reset on close would lose the response. */

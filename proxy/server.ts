@@ -114,10 +114,8 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
     name: 's3',
     refuse: createS3Refusal(random),
     create: (authenticator) => {
-      const {
-        secret,
-        objects: { records },
-      } = options;
+      const { secret } = options;
+      const { records } = objects;
       const changes = options.workers?.iamChanges;
       accounts = secret && new Accounts({ authenticator, records, secret, clock, random, changes });
       return createS3Handler({ ...s3, authenticator, ...(accounts && { accounts }) });
@@ -141,7 +139,7 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
 
 const writing = new Set(['PUT', 'POST', 'DELETE', 'COPY']);
 
-function telling({ stored }: ObjectListenerOptions, handler: Handler): Handler {
+function notifyingStored({ stored }: ObjectListenerOptions, handler: Handler): Handler {
   if (stored === undefined) return handler;
   return async (exchange) => {
     const reply = await handler(exchange);
@@ -163,40 +161,17 @@ async function openListener(
   dialect: Dialect,
 ): Promise<ListeningServer> {
   const authenticator = cacheAuthenticator(options.authenticator, options.clock, options.settings);
-  const handler = createPipeline(
-    {
-      dialect: dialect.name,
-      clock: options.clock,
-      log: options.log,
-      metrics: options.metrics,
-      settings: options.settings,
-      refuse: dialect.refuse,
-    },
+  const { clock, traffic, workers } = options;
+  const { name, refuse } = dialect;
+  const pipeline = createPipeline(
+    { ...options, dialect: name, refuse },
     dialect.create(authenticator),
   );
-  const { clock, random, log, settings, proxies, isNodeOnly = false } = options;
-  const tls = options.tls === undefined ? {} : { tls: options.tls };
-  const observed = telling(options, handler);
-  const { traffic } = options;
-  const served = {
-    handler: traffic === undefined ? observed : counted(traffic, observed),
-    refuse: dialect.refuse,
-  };
-  const { workers } = options;
+  const observed = notifyingStored(options, pipeline);
+  const handler = traffic === undefined ? observed : counted(traffic, observed);
   const balance =
     workers && new ConnectionBalance({ ...workers, self: workers.threads.self, clock });
-  const listener = {
-    balance,
-    clock,
-    random,
-    log,
-    settings,
-    proxies,
-    isNodeOnly,
-    ...served,
-    ...tls,
-  };
-  const server = await listenHttp(listener, options.address);
+  const server = await listenHttp({ ...options, handler, refuse, balance }, options.address);
   return {
     ...server,
     close: async () => {

@@ -9,7 +9,8 @@
  */
 
 import { noDevice } from './limits.ts';
-import { addAlongPath, locked, type RebalanceState, untouched } from './rebalance-state.ts';
+import { locked, type RebalanceState, untouched } from './rebalance-state.ts';
+import { addAlongPath } from './tree.ts';
 
 const roundsMax = 12;
 /** Longer chains cost more moves than the balance they bring is worth. */
@@ -20,7 +21,7 @@ export const noExtraMoves = 0;
 export const oneExtraMove = 1;
 export const anyExtraMoves = linksMax;
 
-/** Tries the cheapest chains first. `paidMax` is `free`, `oneExtraMove` or `anyExtraMoves`. */
+/** Cheapest chains first. `paidMax` is `noExtraMoves`, `oneExtraMove` or `anyExtraMoves`. */
 export function balanceByChains(board: RebalanceState, paidMax: number): void {
   for (const paid of [noExtraMoves, oneExtraMove, anyExtraMoves]) {
     if (paid > paidMax) return;

@@ -20,9 +20,8 @@ export interface RingMeasures {
 
 export function measureRing(ring: Ring): RingMeasures {
   const devices = ring.devices.filter((device) => device !== undefined);
-  const held = new Uint32Array(ring.devices.length);
-  for (const row of ring.rows) for (const id of row) held[id] = (held[id] as number) + 1;
-  const slots = ring.rows.reduce((sum, row) => sum + row.length, 0);
+  const held = countHeldByDevice(ring, ring.devices.length);
+  const slots = countSlots(ring);
   const weight = devices.reduce((sum, device) => sum + device.weight, 0);
   const balances = new Float64Array(ring.devices.length);
   for (const device of devices) {
@@ -34,6 +33,16 @@ export function measureRing(ring: Ring): RingMeasures {
     held,
     balances,
   };
+}
+
+export function countSlots(ring: Ring): number {
+  return ring.rows.reduce((sum, row) => sum + row.length, 0);
+}
+
+export function countHeldByDevice(ring: Ring, ids: number): Uint32Array {
+  const held = new Uint32Array(ids);
+  for (const row of ring.rows) for (const id of row) held[id] = (held[id] as number) + 1;
+  return held;
 }
 
 function deviation(device: RingDevice, held: number, perWeight: number): number {

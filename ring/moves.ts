@@ -1,6 +1,8 @@
 /** The replica moves between two rings. */
+
 import { Failure } from '#common';
 import type { RingDevice } from './device.ts';
+import { countHeldByDevice, countSlots } from './measure.ts';
 import type { Ring } from './placement.ts';
 
 export interface DeviceMoves {
@@ -91,21 +93,21 @@ class Tally {
       partitionsTouched: this.touched,
       worstPartitionMoves: this.worst,
       partitionsWithoutStayer: this.withoutStayer,
-      shareMoved: this.to.length / slotsOf(this.after),
+      shareMoved: this.to.length / countSlots(this.after),
     };
   }
 
   private deviceMoves(): DeviceMoves[] {
-    const heldBefore = countHolders(this.before, this.arriving.length);
-    const heldAfter = countHolders(this.after, this.arriving.length);
+    const heldBefore = countHeldByDevice(this.before, this.arriving.length);
+    const heldAfter = countHeldByDevice(this.after, this.arriving.length);
     const moves: DeviceMoves[] = [];
     for (let id = 0; id < this.arriving.length; id++) {
       const device = this.after.devices[id] ?? this.before.devices[id];
       const arriving = this.arriving[id] as number;
       const leaving = this.leaving[id] as number;
       if (device === undefined || arriving + leaving === 0) continue;
-      const shareBefore = (heldBefore[id] as number) / slotsOf(this.before);
-      const shareAfter = (heldAfter[id] as number) / slotsOf(this.after);
+      const shareBefore = (heldBefore[id] as number) / countSlots(this.before);
+      const shareAfter = (heldAfter[id] as number) / countSlots(this.after);
       moves.push({ id, device, arriving, leaving, shareBefore, shareAfter });
     }
     return moves;
@@ -119,14 +121,4 @@ function holders(ring: Ring, partition: number): number[] {
     if (id !== undefined && !ids.includes(id)) ids.push(id);
   }
   return ids;
-}
-
-function countHolders(ring: Ring, ids: number): Uint32Array {
-  const held = new Uint32Array(ids);
-  for (const row of ring.rows) for (const id of row) held[id] = (held[id] as number) + 1;
-  return held;
-}
-
-function slotsOf(ring: Ring): number {
-  return ring.rows.reduce((sum, row) => sum + row.length, 0);
 }

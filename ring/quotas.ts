@@ -8,7 +8,7 @@
 import assert from 'node:assert/strict';
 import { weightedChildren } from './targets.ts';
 import { deviationMax, isTolerable, tradeQuotas } from './trades.ts';
-import { sumUp, type Tree } from './tree.ts';
+import { addAlongPath, sumUp, type Tree } from './tree.ts';
 
 const epsilon = 1e-6;
 
@@ -104,11 +104,7 @@ function planFrom(input: QuotaInput): Plan {
   const order = choices.toSorted((a, b) => rank(a) - rank(b) || byWorstFirst(a, b));
   const taken = extras.take(order);
   assert(taken !== undefined, 'every rounding up found a device');
-  for (const domain of taken) {
-    for (let at = domain; at >= 0; at = tree.parent[at] as number) {
-      quotas[at] = (quotas[at] as number) + 1;
-    }
-  }
+  for (const domain of taken) addAlongPath(tree, quotas, domain, 1);
   const fair = (leaf: number): number => fairShare(input, leaf);
   tradeQuotas({ ...input, quotas, tolerated, fairShare: fair });
   assert(quotas[0] === input.slots, 'quotas add up to all replicas');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Random } from '#common';
 import { noDevice } from './limits.ts';
-import { depthMax, type Tree } from './tree.ts';
+import { addAlongPath, depthMax, type Tree } from './tree.ts';
 
 /** The state of a partition in this build. */
 export const untouched = 0;
@@ -270,12 +270,6 @@ export class RebalanceState {
     }
     return best;
   }
-}
-
-/** Adds to a leaf and to all domains above it. */
-export function addAlongPath(tree: Tree, sums: Int32Array, leaf: number, change: number): void {
-  for (let at = leaf; at >= 0; at = tree.parent[at] as number)
-    sums[at] = (sums[at] as number) + change;
 }
 
 export function countHeld(tree: Tree, rows: readonly Uint16Array[]): Int32Array {

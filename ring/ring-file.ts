@@ -5,12 +5,7 @@ import { Failure } from '#common';
 import { asRecord, integerField, parseDevice, type RingDevice } from './device.ts';
 import { deviceIdMax, headerBytesMax, partPowerMax, replicasMax, slotsMax } from './limits.ts';
 import { Ring } from './placement.ts';
-import {
-  badRingFile as corrupt,
-  narrowDeviceIds,
-  parseJson,
-  readSections,
-} from './ring-sections.ts';
+import { badRingFile, narrowDeviceIds, parseJson, readSections } from './ring-sections.ts';
 
 const magic = 'R1NG';
 const formatVersion = 1;
@@ -37,7 +32,7 @@ export function encodeRingFile(ring: Ring, byteOrder: ByteOrder = machineOrder):
 export function decodeRingFile(file: Uint8Array): Ring {
   const raw = unpack(file);
   if (raw.length < preambleBytes || raw.toString('latin1', 0, 4) !== magic) {
-    throw corrupt('This is not a ring file: it does not begin with R1NG');
+    throw badRingFile('This is not a ring file: it does not begin with R1NG');
   }
   const version = raw.readUInt16BE(4);
   if (version === 2) return decodeSections(raw);
@@ -50,7 +45,7 @@ export function decodeRingFile(file: Uint8Array): Ring {
   const headerBytes = raw.readUInt32BE(6);
   const rowsStart = preambleBytes + headerBytes;
   if (headerBytes > headerBytesMax || rowsStart > raw.length) {
-    throw corrupt('The header of the ring file is truncated', { headerBytes });
+    throw badRingFile('The header of the ring file is truncated', { headerBytes });
   }
   const header = readHeader(parseJson(raw.subarray(preambleBytes, rowsStart)));
   return readRows(header, raw.subarray(rowsStart));
@@ -96,10 +91,10 @@ function readHeader(document: unknown): Header {
   const row = asRecord(document, 'header');
   const byteOrder = row.byteorder ?? machineOrder;
   if (byteOrder !== 'little' && byteOrder !== 'big')
-    throw corrupt('The ring file has an unknown byte order');
+    throw badRingFile('The ring file has an unknown byte order');
   const partShift = integerField(row, 'part_shift', 'header', 32);
   if (partShift < 32 - partPowerMax)
-    throw corrupt('The part power of the ring file is too large', { partShift });
+    throw badRingFile('The part power of the ring file is too large', { partShift });
   return {
     devices: parseDevices(row.devs),
     partPower: 32 - partShift,
@@ -115,8 +110,8 @@ function optional(row: Readonly<Record<string, unknown>>, name: string, max: num
 }
 
 function parseDevices(value: unknown): (RingDevice | undefined)[] {
-  if (!Array.isArray(value)) throw corrupt('The ring file has no list of devices');
-  if (value.length > deviceIdMax + 1) throw corrupt('The ring file has too many devices');
+  if (!Array.isArray(value)) throw badRingFile('The ring file has no list of devices');
+  if (value.length > deviceIdMax + 1) throw badRingFile('The ring file has too many devices');
   return value.map((entry, index) =>
     entry === null ? undefined : parseDevice(entry, `devs[${index}]`),
   );
@@ -128,7 +123,7 @@ function readRows(header: Header, bytes: Buffer): Ring {
   const longest = rowBytes * header.rowCount;
   const shortest = longest - rowBytes;
   if (bytes.length <= shortest || bytes.length > longest || bytes.length % 2 === 1) {
-    throw corrupt('The number of assignments in the ring file does not match its header', {
+    throw badRingFile('The number of assignments in the ring file does not match its header', {
       bytes: bytes.length,
       expected: longest,
     });

@@ -8,7 +8,7 @@
  */
 import assert from 'node:assert/strict';
 import { Failure } from '#common';
-import type { Tree } from './tree.ts';
+import { sumUp, type Tree, weightedLeaves } from './tree.ts';
 
 /** Slack for sums of fractions that should be whole. */
 const epsilon = 1e-9;
@@ -33,11 +33,7 @@ export function planTargets(tree: Tree, replicas: number, overload: number): Flo
 }
 
 /** The smallest overload that allows the best dispersion. */
-export function requiredOverload(
-  tree: Tree,
-  byWeight: Float64Array,
-  bySpread: Float64Array,
-): number {
+function requiredOverload(tree: Tree, byWeight: Float64Array, bySpread: Float64Array): number {
   let needed = 0;
   for (let domain = 0; domain < tree.domains; domain++) {
     if (tree.deviceAt[domain] === -1 || tree.weighted[domain] === 0) continue;
@@ -47,25 +43,19 @@ export function requiredOverload(
   return needed;
 }
 
-export function weightTargets(tree: Tree, replicas: number): Float64Array {
-  const leaves: number[] = [];
-  for (let domain = 0; domain < tree.domains; domain++) {
-    if (tree.deviceAt[domain] !== -1 && tree.weighted[domain] === 1) leaves.push(domain);
-  }
+function weightTargets(tree: Tree, replicas: number): Float64Array {
+  const leaves = weightedLeaves(tree);
   const shares = splitByWeight(
     leaves.map((domain) => ({ weight: tree.weight[domain] as number, least: 0, most: 1 })),
     replicas,
   );
   const targets = new Float64Array(tree.domains);
   for (const [index, domain] of leaves.entries()) targets[domain] = shares[index] as number;
-  for (let domain = tree.domains - 1; domain > 0; domain--) {
-    const parent = tree.parent[domain] as number;
-    targets[parent] = (targets[parent] as number) + (targets[domain] as number);
-  }
+  sumUp(tree, targets);
   return targets;
 }
 
-export function spreadTargets(tree: Tree, replicas: number, byWeight: Float64Array): Float64Array {
+function spreadTargets(tree: Tree, replicas: number, byWeight: Float64Array): Float64Array {
   const even = evenSplit(tree, replicas);
   const targets = new Float64Array(tree.domains);
   targets[0] = replicas;

@@ -1,6 +1,6 @@
 /** Shifts single partitions between quotas where that saves a move or improves dispersion. */
 import type { QuotaInput } from './quotas.ts';
-import { depthMax, type Tree } from './tree.ts';
+import { addAlongPath, depthMax, type Tree, weightedLeaves } from './tree.ts';
 
 /** A quota differs from its exact target by less than this many partitions. */
 export const deviationMax = 2;
@@ -15,7 +15,7 @@ export interface TradeInput extends QuotaInput {
 
 export function tradeQuotas(input: TradeInput): void {
   const trader = new QuotaTrader(input);
-  const leaves = trader.leaves();
+  const leaves = weightedLeaves(input.tree);
   for (const saving of [true, false]) {
     const buyers = leaves.filter((leaf) => trader.mayBuy(leaf, saving));
     for (const seller of leaves) {
@@ -60,16 +60,6 @@ class QuotaTrader {
     );
   }
 
-  leaves(): number[] {
-    const { tree } = this;
-    const leaves: number[] = [];
-    for (let domain = 0; domain < tree.domains; domain++) {
-      if (tree.deviceAt[domain] !== -1 && (tree.weighted[domain] as number) > 0)
-        leaves.push(domain);
-    }
-    return leaves;
-  }
-
   /** Only a device that would otherwise receive a replica gives up quota. */
   maySell(leaf: number): boolean {
     const quota = this.input.quotas[leaf] as number;
@@ -107,11 +97,7 @@ class QuotaTrader {
 
   trade(seller: number, buyer: number): void {
     const { quotas } = this.input;
-    for (let at = seller; at >= 0; at = this.tree.parent[at] as number) {
-      quotas[at] = (quotas[at] as number) - 1;
-    }
-    for (let at = buyer; at >= 0; at = this.tree.parent[at] as number) {
-      quotas[at] = (quotas[at] as number) + 1;
-    }
+    addAlongPath(this.tree, quotas, seller, -1);
+    addAlongPath(this.tree, quotas, buyer, 1);
   }
 }

@@ -25,13 +25,12 @@ export interface Tree {
 }
 
 interface Branch {
-  readonly key: string;
   readonly parent: number;
   readonly devices: RingDevice[];
 }
 
 export function buildTree(devices: readonly RingDevice[]): Tree {
-  const levels: Branch[][] = [[{ key: '', parent: -1, devices: [...devices] }]];
+  const levels: Branch[][] = [[{ parent: -1, devices: [...devices] }]];
   let total = 1;
   let levelStart = 0;
   for (let depth = 1; depth <= depthMax; depth++) {
@@ -54,14 +53,7 @@ const keyAt: readonly ((device: RingDevice) => string)[] = [
 
 function split(branch: Branch, depth: number, parent: number): Branch[] {
   const keyOf = keyAt[depth] ?? (() => '');
-  const byKey = new Map<string, Branch>();
-  for (const device of branch.devices) {
-    const key = keyOf(device);
-    const child = byKey.get(key) ?? { key, parent, devices: [] };
-    child.devices.push(device);
-    byKey.set(key, child);
-  }
-  return [...byKey.values()];
+  return [...Map.groupBy(branch.devices, keyOf).values()].map((devices) => ({ parent, devices }));
 }
 
 function fillTree(
@@ -117,4 +109,18 @@ export function sumUp(tree: Tree, values: Int32Array | Float64Array): void {
     const parent = tree.parent[domain] as number;
     values[parent] = (values[parent] as number) + (values[domain] as number);
   }
+}
+
+/** Adds to a leaf and to all domains above it. */
+export function addAlongPath(tree: Tree, sums: Int32Array, leaf: number, change: number): void {
+  for (let at = leaf; at >= 0; at = tree.parent[at] as number)
+    sums[at] = (sums[at] as number) + change;
+}
+
+export function weightedLeaves(tree: Tree): number[] {
+  const leaves: number[] = [];
+  for (let domain = 0; domain < tree.domains; domain++) {
+    if (tree.deviceAt[domain] !== -1 && tree.weighted[domain] === 1) leaves.push(domain);
+  }
+  return leaves;
 }

@@ -2,10 +2,12 @@
  * Splits a ring change into waves, each of which moves one replica of some partitions. A wave
  * depends only on the current and the target ring, so a change can be paused or reversed.
  */
+
 import assert from 'node:assert/strict';
 import { Failure } from '#common';
 import { replicasMax } from './limits.ts';
 import { largestGroup, machineOf } from './machines.ts';
+import { countSlots } from './measure.ts';
 import { Ring } from './placement.ts';
 
 export interface WaveOptions {
@@ -25,7 +27,7 @@ export function nextWave(current: Ring, target: Ring, options: WaveOptions): Rin
   const size = waveSizeOf(target, options);
   const rows: readonly Uint16Array[] | undefined =
     replaced(current, target, size) ??
-    (slotsOf(target) < slotsOf(current)
+    (countSlots(target) < countSlots(current)
       ? shrunk(current, target, size)
       : grown(current, target, size)) ??
     // Erasure-coded fragments are placed by weight alone, so new weights need a wave too.
@@ -198,10 +200,6 @@ function without(ids: readonly number[], others: readonly number[]): number[] {
     if (at >= 0) left.splice(at, 1);
   }
   return left;
-}
-
-function slotsOf(ring: Ring): number {
-  return ring.rows.reduce((sum, row) => sum + row.length, 0);
 }
 
 /** Removed devices stay in the ring with weight 0 until the change ends. */

@@ -3,7 +3,7 @@
 import { Collection, type Named, refreshWatched } from '../live/collection.ts';
 import { type PageRequest, pageQuery } from '../live/use-loaded.ts';
 import { saveAs } from '../transfers/save.ts';
-import { type Call, call, type Method, Problem } from './http.ts';
+import { type Call, call, type Method, unless } from './http.ts';
 import { unlessStorageOnly } from './session.ts';
 
 const headers = { 'OpenStack-API-Version': 'compute 2.93' };
@@ -203,15 +203,10 @@ export async function runServerAction<T = undefined>(
 
 export const logOf = async (id: string, lines: number): Promise<string> => {
   const body = { 'os-getConsoleOutput': { length: lines } };
-  try {
-    const path = `/servers/${id}/action`;
-    return (await callCompute<{ output: string }>('POST', path, body, { mayBeRefused: true }))
-      .output;
-  } catch (error) {
-    // A server that never ran has no log.
-    if (error instanceof Problem && error.status === 409) return '';
-    throw error;
-  }
+  const path = `/servers/${id}/action`;
+  const request = callCompute<{ output: string }>('POST', path, body, { mayBeRefused: true });
+  // A server that never ran has no log.
+  return (await unless(409, request))?.output ?? '';
 };
 
 export interface Attachment {

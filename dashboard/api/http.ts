@@ -106,14 +106,14 @@ export function fetchChecked(path: string, options: Call = {}): Promise<Response
     onCapture({ method, path: path.replace(/^\/api/, ''), body });
     return Promise.reject(new Problem('', { status: 0, code: 'told' }));
   }
-  const answer = ask(path, options).finally(() => inFlight.delete(answer));
+  const answer = sendChecked(path, options).finally(() => inFlight.delete(answer));
   inFlight.add(answer);
   return answer;
 }
 
 const refusal = 'X-Pileus-Refusal';
 
-async function ask(path: string, options: Call): Promise<Response> {
+async function sendChecked(path: string, options: Call): Promise<Response> {
   const { method = 'GET', body, headers, keepalive = false, mayBeRefused = false } = options;
   // An idempotency key makes it safe to retry a creation.
   const isKeyed = method === 'POST' && !mayBeRefused && !path.endsWith('/action');

@@ -35,7 +35,7 @@ const secretOf = (record: ApiRecord): Secret => ({
   users: record.consumers.map(({ resource_type: kind, resource_id: id }) => ({ kind, id })),
 });
 
-const ask = <T>(path: string, options: Call = {}): Promise<T> =>
+const callSecrets = <T>(path: string, options: Call = {}): Promise<T> =>
   call<T>(`${root}${path}`, { ...options, headers });
 
 const pageMax = 100;
@@ -46,7 +46,7 @@ export const secrets = new Collection<Secret>(async () => {
   for (let offset = 0; all.length === offset; offset += pageMax)
     all.push(
       ...(
-        await ask<{ secrets: readonly ApiRecord[] }>(
+        await callSecrets<{ secrets: readonly ApiRecord[] }>(
           `?limit=${pageMax}&offset=${offset}&sort=created:desc`,
         )
       ).secrets.map(secretOf),
@@ -55,7 +55,7 @@ export const secrets = new Collection<Secret>(async () => {
 });
 
 export const findSecret = async (id: string): Promise<Secret> =>
-  secretOf(await ask<ApiRecord>(`/${encodeURIComponent(id)}`));
+  secretOf(await callSecrets<ApiRecord>(`/${encodeURIComponent(id)}`));
 
 export interface SecretSpec {
   readonly name: string;
@@ -73,12 +73,12 @@ export async function storeSecret({ name, text, type, ends }: SecretSpec): Promi
     payload_content_type: 'text/plain',
     ...(ends === '' ? {} : { expiration: ends }),
   };
-  await ask('', { method: 'POST', body });
+  await callSecrets('', { method: 'POST', body });
   secrets.touch();
 }
 
 export async function deleteSecret(id: string, keepalive = false): Promise<void> {
-  await ask(`/${id}`, { method: 'DELETE', keepalive });
+  await callSecrets(`/${id}`, { method: 'DELETE', keepalive });
   await secrets.refresh();
 }
 

@@ -3,12 +3,8 @@
 import { signal } from '@preact/signals';
 import { sleep } from '../backoff.ts';
 import { w } from '../i18n/index.ts';
+import type { Named } from '../live/collection.ts';
 import { call, isLocked, Problem, requestsSettled } from './http.ts';
-
-interface Named {
-  readonly id: string;
-  readonly name: string;
-}
 
 export interface Session {
   readonly user: Named;
@@ -45,7 +41,7 @@ export const unlessStorageOnly =
 const remembered = 'project';
 
 /** All windows share one session. After single sign-on, returns to the last project. */
-async function present(): Promise<Session | null> {
+async function loadSession(): Promise<Session | null> {
   const session = await call<Session | null>('/session');
   const last = localStorage.getItem(remembered);
   const isThere = session?.project?.id === last || !session?.projects.some(({ id }) => id === last);
@@ -61,7 +57,7 @@ const outageRetryMs = 2_000;
 export async function findSession(): Promise<void> {
   for (;;) {
     try {
-      currentSession.value = await present();
+      currentSession.value = await loadSession();
       return;
     } catch (error) {
       if (!(error instanceof Problem) || ![502, 503].includes(error.status)) throw error;
@@ -82,7 +78,7 @@ addEventListener('storage', ({ key, newValue }) => {
 /** The user may have logged in again in another window. */
 addEventListener('focus', () => {
   if (!isLocked.value) return;
-  present()
+  loadSession()
     .then((session) => {
       if (session !== null && session.user.id === currentSession.value?.user.id) enter(session);
     })

@@ -75,8 +75,11 @@ export async function createNetwork({ name, cidr, dns, outer }: NetworkSpec): Pr
     const external_gateway_info = { network_id: outer };
     const body = { router: { name: `${name}-out`, external_gateway_info } };
     router = (await post<{ router: Named }>('routers', body)).router;
-    const leg = { subnet_id: created.subnet.id };
-    await call(`${root}/routers/${router.id}/add_router_interface`, { method: 'PUT', body: leg });
+    const routerPort = { subnet_id: created.subnet.id };
+    await call(`${root}/routers/${router.id}/add_router_interface`, {
+      method: 'PUT',
+      body: routerPort,
+    });
   } catch (error) {
     if (router !== undefined) await call(`${root}/routers/${router.id}`, { method: 'DELETE' });
     await call(`${root}/networks/${network.id}`, { method: 'DELETE' });
@@ -94,11 +97,15 @@ export async function deleteNetwork(network: Network): Promise<void> {
     throw new Error(p.networks.inUse(network.name));
   const all = await routerInterfaces.get();
   try {
-    for (const { id, device_id } of all.filter((leg) => leg.network_id === network.id)) {
+    for (const { id, device_id } of all.filter(
+      (routerPort) => routerPort.network_id === network.id,
+    )) {
       const body = { port_id: id };
       const router = `${root}/routers/${device_id}`;
       await call(`${router}/remove_router_interface`, { method: 'PUT', body });
-      const isShared = all.some((leg) => leg.device_id === device_id && leg.id !== id);
+      const isShared = all.some(
+        (routerPort) => routerPort.device_id === device_id && routerPort.id !== id,
+      );
       if (!isShared) await call(router, { method: 'DELETE' });
     }
     await call(`${root}/networks/${network.id}`, { method: 'DELETE' });

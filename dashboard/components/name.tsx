@@ -30,10 +30,9 @@ export function ResourceName({ of, icon, href }: ResourceNameProps) {
   );
 }
 
-export const displayName = ({
-  id,
-  name,
-}: {
+export interface OptionallyNamed {
   readonly id: string;
   readonly name?: string | null;
-}): string => name || id;
+}
+
+export const displayName = ({ id, name }: OptionallyNamed): string => name || id;

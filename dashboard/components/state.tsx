@@ -82,3 +82,13 @@ export const KnownState = ({ of, words }: KnownProps) => (
 export const EnabledState = ({ isEnabled }: { readonly isEnabled: boolean }) => (
   <State word={isEnabled ? w.enabled : w.disabled} kind={isEnabled ? 'good' : 'off'} />
 );
+
+export const StateWithReason = ({
+  reason,
+  ...state
+}: StateProps & { readonly reason: string | null | undefined }) => (
+  <>
+    <State {...state} />
+    {reason && <p class="muted">{reason}</p>}
+  </>
+);

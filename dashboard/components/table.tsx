@@ -15,7 +15,7 @@ import { Filter, matchesFilter } from './fields.tsx';
 import { confirmedDelete } from './form.tsx';
 import { Icon, type IconName } from './icon.tsx';
 import { Empty } from './layout.tsx';
-import { displayName, ResourceName } from './name.tsx';
+import { displayName, type OptionallyNamed, ResourceName } from './name.tsx';
 import { LoadProblem } from './problem.tsx';
 import { KnownState } from './state.tsx';
 
@@ -26,11 +26,6 @@ export interface Column<T> {
   readonly sort?: (row: T) => string | number;
   readonly sortKey?: string;
   readonly kind?: 'number' | 'time' | 'long';
-}
-
-interface TableRow {
-  readonly id: string;
-  readonly name?: string | null;
 }
 
 interface TableProps<T> {
@@ -56,7 +51,7 @@ const collator = new Intl.Collator(language, { numeric: true });
 const compare = (a: string | number, b: string | number): number =>
   typeof a === 'number' && typeof b === 'number' ? a - b : collator.compare(String(a), String(b));
 
-export const nameColumn = <T extends TableRow>(
+export const nameColumn = <T extends OptionallyNamed>(
   icon: IconName,
   hrefOf?: (row: T) => string,
 ): Column<T> => ({
@@ -118,7 +113,7 @@ export const bulkDelete =
     }),
   ];
 
-export function Table<T extends TableRow>(props: TableProps<T>) {
+export function Table<T extends OptionallyNamed>(props: TableProps<T>) {
   const { rows, source, empty, actions, bulk, hasFilter, toolbar, isPinned, paging } = props;
   const columns = props.columns.filter((column) => column !== false);
   const order = useSignal<Order | undefined>(undefined);

@@ -16,8 +16,8 @@ export const inlineName = (name: string): string =>
 /** Created once, because that takes longer than rendering a table row. */
 const tenths = new Intl.NumberFormat(language, { maximumFractionDigits: 1 });
 
-const bytesPerGib = 1024;
-export const gib = (mib: number): string => tenths.format(mib / bytesPerGib);
+const mibPerGib = 1024;
+export const gib = (mib: number): string => tenths.format(mib / mibPerGib);
 
 /** Keeps a number and its unit in order within right-to-left text. */
 const together = (text: string): string => `\u2066${text}\u2069`;

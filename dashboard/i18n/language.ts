@@ -7,10 +7,10 @@ export type Language = keyof typeof languages;
 
 const isLanguage = (name: string): name is Language => Object.hasOwn(languages, name);
 
-const wanted = [localStorage.getItem(remembered) ?? '', ...navigator.languages];
+const preferred = [localStorage.getItem(remembered) ?? '', ...navigator.languages];
 
 export const language: Language =
-  wanted.map((name) => name.split('-')[0] ?? '').find(isLanguage) ?? 'en';
+  preferred.map((name) => name.split('-')[0] ?? '').find(isLanguage) ?? 'en';
 
 export const isRightToLeft = language === 'ar';
 document.documentElement.lang = language;

@@ -11,25 +11,25 @@ export interface DebouncedResult<T> {
   readonly isAwaited: boolean;
 }
 
-/** `question` identifies the request; undefined sends none. */
+/** `key` identifies the request; undefined sends none. */
 export function useDebouncedRequest<T>(
-  question: string | undefined,
-  ask: () => Promise<T>,
+  key: string | undefined,
+  load: () => Promise<T>,
 ): DebouncedResult<T> {
-  const answer = useSignal<DebouncedResult<T>>({ isAwaited: question !== undefined });
+  const result = useSignal<DebouncedResult<T>>({ isAwaited: key !== undefined });
   useEffect(() => {
-    if (question === undefined) {
-      answer.value = { isAwaited: false };
+    if (key === undefined) {
+      result.value = { isAwaited: false };
       return;
     }
     let isOver = false;
     const settle = (next: Omit<DebouncedResult<T>, 'isAwaited'>) => {
-      if (!isOver) answer.value = { ...next, isAwaited: false };
+      if (!isOver) result.value = { ...next, isAwaited: false };
     };
-    const { found } = answer.peek();
-    answer.value = { ...(found === undefined ? {} : { found }), isAwaited: true };
+    const { found } = result.peek();
+    result.value = { ...(found === undefined ? {} : { found }), isAwaited: true };
     const timer = setTimeout(() => {
-      ask()
+      load()
         .then((next) => settle({ found: next }))
         .catch((refusal: unknown) => settle({ refusal }));
     }, restMs);
@@ -37,6 +37,6 @@ export function useDebouncedRequest<T>(
       isOver = true;
       clearTimeout(timer);
     };
-  }, [question]);
-  return answer.value;
+  }, [key]);
+  return result.value;
 }

@@ -1,3 +1,5 @@
+/** A collection that belongs to one component, and is created again when its key changes. */
+
 import { useEffect, useMemo } from 'preact/hooks';
 import type { Collection } from './collection.ts';
 

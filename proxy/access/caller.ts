@@ -1,8 +1,10 @@
 /** The caller and the accounts it owns. As in Swift, a project's operators own its accounts. */
+
 import { defaultsOf } from '#common';
 import type { Identity } from '../authenticator.ts';
 import type { Exchange } from '../exchange.ts';
 import { type SwiftSettings, swiftSettings } from '../swift/settings.ts';
+import { splitList } from '../swift/text.ts';
 
 /** Access granted by the request itself, such as by a signature. It replaces all other rights. */
 export interface Grant {
@@ -26,8 +28,6 @@ export interface Caller {
   readonly service?: Identity | undefined;
   readonly referer: string | undefined;
   readonly grant?: Grant;
-  /** The key that authenticated another cluster's container sync. */
-  readonly syncKey?: string;
   /** For bucket policies. Absent when another service checks the caller's access. */
   readonly origin?: Origin;
   /** Absent: the default rules. */
@@ -50,23 +50,19 @@ export interface AccessRules {
   readonly projectsInAcls: boolean;
 }
 
-function words(text: string): string[] {
-  return text.split(/[\s,]+/).filter((word) => word !== '');
-}
-
 function rolesOf(text: string): ReadonlySet<string> {
-  return new Set(words(text.toLowerCase()));
+  return new Set(splitList(text.toLowerCase()));
 }
 
 export function accessRules(settings: SwiftSettings): AccessRules {
   const serviceRoles = new Map<string, Set<string>>();
-  for (const pair of words(settings.serviceRoles)) {
+  for (const pair of splitList(settings.serviceRoles)) {
     const [prefix = '', role = ''] = pair.split('=');
     const roles = serviceRoles.get(`${prefix}_`) ?? new Set();
     serviceRoles.set(`${prefix}_`, roles.add(role.toLowerCase()));
   }
   return {
-    prefixes: words(settings.resellerPrefixes).map((prefix) => `${prefix}_`),
+    prefixes: splitList(settings.resellerPrefixes).map((prefix) => `${prefix}_`),
     serviceRoles,
     operators: rolesOf(settings.operatorRoles),
     readers: rolesOf(settings.readerRoles),

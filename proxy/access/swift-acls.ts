@@ -57,7 +57,6 @@ function isGranted(
   { need, ignoresPublicEntries }: AclRequest,
 ): boolean {
   if (need !== 'object' && need !== 'listing' && need !== 'write') return false;
-  if (caller.syncKey !== undefined && caller.syncKey === container.system['sync-key']) return true;
   const acl = container.system[need === 'write' ? writeAclField : readAclField];
   if (acl === undefined || acl === '') return false;
   const all = acl.split(',');

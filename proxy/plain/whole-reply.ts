@@ -76,6 +76,6 @@ function headOf({ status, headers }: Reply, frame: ReplyFrame, bytes?: number): 
   return `${head}Date: ${frame.date}\r\n${frame.connection}\r\n`;
 }
 
-function isBodiless(status: number): boolean {
-  return status === 204 || status === 304;
+export function isBodiless(status: number): boolean {
+  return status === 204 || status === 304 || status < 200;
 }

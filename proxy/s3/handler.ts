@@ -19,7 +19,7 @@ import {
 } from '#common';
 import type { BodySource, ObjectService } from '#objects';
 import type { Authenticator } from '../authenticator.ts';
-import type { Exchange, Handler } from '../exchange.ts';
+import { type Exchange, type Handler, singleChunk } from '../exchange.ts';
 import { Quotas } from './access/quota.ts';
 import type { AccessLog } from './access-log.ts';
 import type { S3Services } from './context.ts';
@@ -256,11 +256,7 @@ async function readForm(head: RequestHead, exchange: Exchange) {
   }
   const body = Buffer.concat(pieces);
   const headers = new Map(head.headers).set('x-amz-content-sha256', hash('sha256', body));
-  return { head: { ...head, headers }, wire: once(body) };
-}
-
-async function* once(body: Buffer): AsyncGenerator<Buffer, void, undefined> {
-  if (body.length > 0) yield body;
+  return { head: { ...head, headers }, wire: singleChunk(body) };
 }
 
 type Claims = Pick<

@@ -88,12 +88,12 @@ function mayHaveLostCondition({
 
 async function* ofIam(store: IamStore, account: string): AsyncGenerator<SuspectDocument> {
   const { users, groups, roles, policies } = store;
-  for (const [kind, shelf] of [
+  for (const [kind, entities] of [
     ['user', users],
     ['group', groups],
     ['role', roles],
   ] as const)
-    for await (const holder of shelf.all(account)) {
+    for await (const holder of entities.all(account)) {
       const owner = `IAM ${kind} ${holder.name}`;
       for (const [name, text] of Object.entries(holder.policies))
         yield* ofPolicy(text, {}, `policy ${name} of ${owner}`, `iam put-${kind}-policy`);

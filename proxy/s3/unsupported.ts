@@ -34,9 +34,6 @@ export function refuseUnsupported({ head, query }: S3Request): void {
     if (!header.startsWith('x-amz-')) continue;
     const entry = unserved.find((candidate) => names(candidate, header));
     if (entry !== undefined && entry.fine?.includes(value.trim()) !== true)
-      throw new S3Failure('NotImplemented', {
-        message: 'A header you provided implies functionality that is not implemented',
-        details: { Header: header },
-      });
+      throw new S3Failure('NotImplemented', { details: { Header: header } });
   }
 }

@@ -46,7 +46,6 @@ function core({ settings, swift, policies }: SwiftServices): unknown {
 /** What each stage adds, by its name in the pipeline. */
 function offered({ swift }: SwiftServices): Readonly<Record<string, object>> {
   const digests = words(swift.digests).sort();
-  const rates = (text: string) => parseRates(text).map(([size, rate]) => [size, rate]);
   return {
     'domain-remap': { domain_remap: { default_reseller_prefix: null } },
     'cname-lookup': swift.cnameLookups
@@ -66,8 +65,8 @@ function offered({ swift }: SwiftServices): Readonly<Record<string, object>> {
       ratelimit: {
         account_ratelimit: swift.accountRateMax,
         max_sleep_time_seconds: swift.rateSleepMaxMs / 1000,
-        container_ratelimits: rates(swift.containerRates),
-        container_listing_ratelimits: rates(swift.listingRates),
+        container_ratelimits: parseRates(swift.containerRates),
+        container_listing_ratelimits: parseRates(swift.listingRates),
       },
     },
     tempurl: {

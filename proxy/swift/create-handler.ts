@@ -1,5 +1,5 @@
 /** The Swift request handler: routes by path and method, and renders failures. */
-import type { Logger, Random } from '#common';
+import type { Random } from '#common';
 import { accessRules, type Caller, isOwner } from '../access/caller.ts';
 import type { Exchange, Handler, Reply } from '../exchange.ts';
 import { loadAccountRight } from './access/account-acl.ts';
@@ -68,7 +68,7 @@ export const swiftOperations: Readonly<Record<string, readonly string[]>> = {
 export type SwiftHandlerOptions = Pick<
   SwiftServices,
   'objects' | 'authenticator' | 'clock' | 'log' | 'settings' | 'swift' | 'threads' | 'isPaused'
-> & { readonly log: Logger };
+>;
 
 function servicesOf(options: SwiftHandlerOptions): SwiftServices {
   const { swift } = options;

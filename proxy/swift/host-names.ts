@@ -6,6 +6,7 @@ import { systemCodeOf } from '#common';
 import type { Exchange, Handler, Reply } from '../exchange.ts';
 import { textReply } from './refusal.ts';
 import { headerOf, type SwiftServices } from './swift-request.ts';
+import { splitList } from './text.ts';
 
 const plain = { 'Content-Type': 'text/plain' };
 
@@ -18,10 +19,9 @@ export function createHostNames(
   resolve: (name: string) => Promise<readonly string[]> = resolveCname,
 ): ((exchange: Exchange, next: Handler) => Promise<Reply>) | undefined {
   const { swift, offers } = services;
-  const domains = swift.storageDomains
-    .split(/[\s,]+/)
-    .filter((domain) => domain !== '')
-    .map((domain) => (domain.startsWith('.') ? domain : `.${domain}`));
+  const domains = splitList(swift.storageDomains).map((domain) =>
+    domain.startsWith('.') ? domain : `.${domain}`,
+  );
   if (domains.length === 0) return undefined;
   const aliases =
     offers.has('cname-lookup') && swift.cnameLookups
@@ -59,7 +59,7 @@ function isBelow(name: string, domains: readonly string[]): boolean {
   return domains.some((domain) => `.${name}`.endsWith(domain));
 }
 
-/** `/v1/account[/container]`; undefined for an invalid host name. */
+/** `/v1/account[/container]`; `bad` for too many labels; undefined if the name does not map. */
 function remap(
   name: string,
   domains: readonly string[],

@@ -4,7 +4,7 @@ import { textOfHeader } from '#common/http/header-text';
 import type { Fields } from '#objects';
 import type { Exchange } from '../exchange.ts';
 import { refusal } from './refusal.ts';
-import { fromHeader, isTrue, titleCase, toHeader } from './text.ts';
+import { fromHeader, titleCase, toHeader } from './text.ts';
 
 export const metadataMax = {
   nameLength: 128,
@@ -33,10 +33,10 @@ export function readMetadataFrom(lines: readonly string[], owner: MetadataOwner)
   const removePrefix = `x-remove-${owner}-meta-`;
   let set: Map<string, string> | undefined;
   let removed: Set<string> | undefined;
-  const names = lines;
-  for (let at = 0; at < names.length; at += 2) {
-    const raw = names[at] ?? '';
-    const value = names[at + 1] ?? '';
+
+  for (let at = 0; at < lines.length; at += 2) {
+    const raw = lines[at] ?? '';
+    const value = lines[at + 1] ?? '';
     if (value.length > metadataMax.headerLength)
       throw refusal(
         'bad-request',
@@ -114,5 +114,3 @@ export function writeMetadata(
     if (value !== undefined) headers[titleCase(`x-${owner}-meta-${name}`)] = toHeader(value);
   }
 }
-
-export { isTrue };

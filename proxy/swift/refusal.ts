@@ -8,16 +8,13 @@ export type SwiftCode =
   | 'unauthorized'
   | 'forbidden'
   | 'not-found'
-  | 'method-not-allowed'
   | 'not-acceptable'
   | 'length-required'
   | 'precondition-failed'
   | 'too-large'
-  | 'range-not-satisfiable'
   | 'unprocessable'
   | 'conflict'
   | 'not-implemented'
-  | 'bad-url'
   | 'unavailable';
 
 const statuses: Readonly<Record<SwiftCode | ObjectFailureCode | ClusterFailureCode, number>> = {
@@ -25,16 +22,13 @@ const statuses: Readonly<Record<SwiftCode | ObjectFailureCode | ClusterFailureCo
   unauthorized: 401,
   forbidden: 403,
   'not-found': 404,
-  'method-not-allowed': 405,
   'not-acceptable': 406,
   'length-required': 411,
   'precondition-failed': 412,
   'too-large': 413,
-  'range-not-satisfiable': 416,
   unprocessable: 422,
   conflict: 409,
   'not-implemented': 501,
-  'bad-url': 412,
   unavailable: 503,
   'container-missing': 404,
   'object-missing': 404,
@@ -160,6 +154,7 @@ export function statusOf(error: unknown): number {
 }
 
 export const htmlType = 'text/html; charset=UTF-8';
+export const htmlHeaders = { 'Content-Type': htmlType } as const;
 
 export function page(status: number, headers: ReplyHeaders = {}): Reply {
   const [title, text] = reasons[status] ?? ['Error', ''];

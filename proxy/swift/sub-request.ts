@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { objectFailure } from '#objects';
 import type { Caller, Grant } from '../access/caller.ts';
-import type { Exchange, ExchangeBody } from '../exchange.ts';
+import { type Exchange, type ExchangeBody, singleChunk } from '../exchange.ts';
 import type { Query, SwiftPath } from './swift-path.ts';
 import type { InternalRights, SwiftRequest } from './swift-request.ts';
 import { titleCase } from './text.ts';
@@ -71,7 +71,7 @@ class SubRequestBody implements ExchangeBody {
 
   constructor(source: Buffer | AsyncIterable<Buffer>, length: number | undefined) {
     this.length = Buffer.isBuffer(source) ? source.length : length;
-    this.source = Buffer.isBuffer(source) ? single(source) : source;
+    this.source = Buffer.isBuffer(source) ? singleChunk(source) : source;
   }
 
   get isDone(): boolean {
@@ -100,8 +100,4 @@ class SubRequestBody implements ExchangeBody {
     yield* this.source;
     this.done = true;
   }
-}
-
-async function* single(chunk: Buffer): AsyncIterable<Buffer> {
-  if (chunk.length > 0) yield chunk;
 }

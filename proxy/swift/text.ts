@@ -115,9 +115,17 @@ export function isTrue(value: string | undefined): boolean {
 const plainJson = /^[ !#-[\]-~]*$/;
 
 export function jsonText(text: string): string {
-  if (plainJson.test(text)) return `"${text}"`;
-  return JSON.stringify(text).replace(
+  return plainJson.test(text) ? `"${text}"` : jsonAscii(text);
+}
+
+export function jsonAscii(value: unknown): string {
+  return JSON.stringify(value).replace(
     /[\u007f-\uffff]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
+}
+
+/** Splits a list that is separated by commas or whitespace. */
+export function splitList(text: string): string[] {
+  return text.split(/[\s,]+/).filter((word) => word !== '');
 }

@@ -43,11 +43,13 @@ export const regions = new Collection(async () => {
   return found.regions.map((region) => ({ ...region, id: region.name }));
 }, 30_000);
 
-export const regionPolicies = async (): Promise<
-  readonly { readonly name: string; readonly regions: readonly string[] }[]
-> =>
-  (await call<{ policies: { name: string; regions: string[] }[] }>(`${root}/replication/policies`))
-    .policies;
+interface RegionPolicy {
+  readonly name: string;
+  readonly regions: readonly string[];
+}
+
+export const regionPolicies = async (): Promise<readonly RegionPolicy[]> =>
+  (await call<{ policies: readonly RegionPolicy[] }>(`${root}/replication/policies`)).policies;
 
 export interface BucketReplication {
   readonly policy: string;

@@ -1,7 +1,7 @@
 /** Alarms. */
 
 import { Collection } from '../../live/collection.ts';
-import { call, Problem } from '../http.ts';
+import { call, unless } from '../http.ts';
 import { isStorageOnly } from '../session.ts';
 
 const path = '/api/alarming/v2/alarms';
@@ -35,14 +35,12 @@ export interface Alarm extends Omit<ApiRecord, 'alarm_id'> {
 
 async function listAlarms(query: string): Promise<readonly Alarm[]> {
   if (isStorageOnly()) return [];
-  try {
-    const record = await call<readonly ApiRecord[]>(path + query, { mayBeRefused: true });
-    return record.map(({ alarm_id: id, ...alarm }) => ({ id, ...alarm }));
-  } catch (error) {
-    // The service is optional.
-    if (error instanceof Problem && error.status === 404) return [];
-    throw error;
-  }
+  // The service is optional.
+  const records = await unless(
+    404,
+    call<readonly ApiRecord[]>(path + query, { mayBeRefused: true }),
+  );
+  return (records ?? []).map(({ alarm_id: id, ...alarm }) => ({ id, ...alarm }));
 }
 
 export const alarms = new Collection<Alarm>(() => listAlarms(''));

@@ -1,6 +1,6 @@
 /** Monthly budgets. */
 import { Collection } from '../../live/collection.ts';
-import { call, Problem } from '../http.ts';
+import { call, unless } from '../http.ts';
 import { unlessStorageOnly } from '../session.ts';
 
 const path = '/api/rating/v1/budgets';
@@ -17,14 +17,12 @@ export interface Budget {
 
 export const budgets = new Collection<Budget>(
   unlessStorageOnly(async () => {
-    try {
-      const record = await call<{ budgets: readonly Budget[] }>(path, { mayBeRefused: true });
-      return record.budgets;
-    } catch (error) {
-      // The service is optional.
-      if (error instanceof Problem && error.status === 404) return [];
-      throw error;
-    }
+    // The service is optional.
+    const response = await unless(
+      404,
+      call<{ budgets: readonly Budget[] }>(path, { mayBeRefused: true }),
+    );
+    return response?.budgets ?? [];
   }),
 );
 

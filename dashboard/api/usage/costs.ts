@@ -1,6 +1,6 @@
 /** Price estimates and monthly costs. */
 import { Collection } from '../../live/collection.ts';
-import { call, fetchChecked, Problem } from '../http.ts';
+import { call, fetchChecked, unless } from '../http.ts';
 import type { MonthOfCosts, PriceBook } from './prices.ts';
 import type { UsedKind } from './spans.ts';
 
@@ -21,14 +21,9 @@ export interface Estimate {
 /** Undefined if the cloud has no prices. */
 export async function estimateOf(resources: readonly Priced[]): Promise<Estimate | undefined> {
   const options = { method: 'POST', body: { resources }, mayBeRefused: true } as const;
-  try {
-    const path = `${root}/v1/estimates`;
-    return (await call<{ estimate: Estimate | null }>(path, options)).estimate ?? undefined;
-  } catch (error) {
-    // The service is optional.
-    if (error instanceof Problem && error.status === 404) return undefined;
-    throw error;
-  }
+  const request = call<{ estimate: Estimate | null }>(`${root}/v1/estimates`, options);
+  // The service is optional.
+  return (await unless(404, request))?.estimate ?? undefined;
 }
 
 /** The latest last. */

@@ -31,7 +31,7 @@ type Rows = readonly (readonly [time: string, seconds: number, value: number])[]
 /** By resource, metric and method. */
 type Measured = Readonly<Record<string, Readonly<Record<string, Readonly<Record<string, Rows>>>>>>;
 
-interface StackInput {
+interface MetricQuery {
   readonly type: string;
   readonly by: string;
   readonly metrics: readonly string[];
@@ -40,7 +40,7 @@ interface StackInput {
 
 const noMetrics = 'Metrics not found';
 
-async function measured(id: string, span: SpanName, input: StackInput): Promise<Measured> {
+async function measured(id: string, span: SpanName, input: MetricQuery): Promise<Measured> {
   const [seconds, step] = spans[span];
   const start = Math.floor(Date.now() / 1_000) - seconds;
   const query = new URLSearchParams({ start: String(start), granularity: String(step) });

@@ -6,8 +6,7 @@ import {
   provisionNode,
   setNodeMaintenance,
 } from '../../api/cluster/bare-metal.ts';
-import { showDialog } from '../../components/dialog.tsx';
-import { FormDialog } from '../../components/form.tsx';
+import { confirmAction } from '../../components/form.tsx';
 import { Page } from '../../components/layout.tsx';
 import { State, type StateKind } from '../../components/state.tsx';
 import { nameColumn, numberColumn, Table, textColumn } from '../../components/table.tsx';
@@ -79,16 +78,8 @@ export const BareMetal = () => (
           label: p.bareMetal.provide,
           isDangerous: true,
           run: () =>
-            showDialog(
-              <FormDialog
-                title={p.bareMetal.provide}
-                button={p.bareMetal.provide}
-                kind="middle"
-                isDangerous
-                submit={() => provisionNode(id, 'provide')}
-              >
-                <p>{p.bareMetal.erases(name)}</p>
-              </FormDialog>,
+            confirmAction(p.bareMetal.provide, <p>{p.bareMetal.erases(name)}</p>, () =>
+              provisionNode(id, 'provide'),
             ),
         },
         {

@@ -15,7 +15,7 @@ import { showDialog } from '../../components/dialog.tsx';
 import { confirmedDelete } from '../../components/form.tsx';
 import { DetailList, isMissing, Page, PendingPage, Section } from '../../components/layout.tsx';
 import { displayName } from '../../components/name.tsx';
-import { State } from '../../components/state.tsx';
+import { State, StateWithReason } from '../../components/state.tsx';
 import { nameColumn, Table, textColumn } from '../../components/table.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
@@ -27,12 +27,7 @@ import { healthOf } from './health.ts';
 
 const statusColumn = {
   title: w.status,
-  cell: (row: BalancerPart) => (
-    <>
-      <State {...healthOf(row)} />
-      {row.status_reason && <p class="muted">{row.status_reason}</p>}
-    </>
-  ),
+  cell: (row: BalancerPart) => <StateWithReason {...healthOf(row)} reason={row.status_reason} />,
 };
 
 const deletion = (row: BalancerPart, path: string) =>

@@ -7,14 +7,9 @@ import { type ChartData, Metrics } from '../../components/chart.tsx';
 import { Tile } from '../../components/layout.tsx';
 import { integer, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
+import type { BucketProps } from './access.tsx';
 
-export function BucketMetrics({
-  bucket,
-  info,
-}: {
-  readonly bucket: string;
-  readonly info: BucketInfo;
-}) {
+export function BucketMetrics({ bucket, info }: BucketProps & { readonly info: BucketInfo }) {
   const load = async (span: SpanName): Promise<readonly ChartData[]> => {
     const found = await bucketMetricsOf(bucket, span);
     return [

@@ -8,14 +8,9 @@ import { textOf } from '../../components/toasts.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useDebouncedRequest } from '../../live/use-debounced-request.ts';
+import type { BucketProps } from './access.tsx';
 
-export function ObjectPreview({
-  bucket,
-  entry,
-}: {
-  readonly bucket: string;
-  readonly entry: ObjectEntry;
-}) {
+export function ObjectPreview({ bucket, entry }: BucketProps & { readonly entry: ObjectEntry }) {
   const { found, refusal } = useDebouncedRequest(entry.id, () => previewOf(bucket, entry));
   if (refusal !== undefined) return <p class="problem">{textOf(refusal)}</p>;
   if (!found)

@@ -14,14 +14,9 @@ import { moment, size, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { usePaged } from '../../live/use-loaded.ts';
 import { queryParam } from '../../routes.ts';
+import type { BucketProps } from './access.tsx';
 
-export function VersionsTab({
-  bucket,
-  status,
-}: {
-  readonly bucket: string;
-  readonly status: string;
-}) {
+export function VersionsTab({ bucket, status }: BucketProps & { readonly status: string }) {
   const isEnabled = status === 'Enabled';
   return (
     <>

@@ -1,3 +1,5 @@
+/** Renders the sentences of `pileus status`. */
+
 import { moment } from '../../i18n/index.ts';
 
 const isoTime = /\d{4}-\d\d-\d\dT[\d:.]+Z/g;

@@ -20,8 +20,8 @@ interface ByLabelProps {
 /** Renders nothing without labels. */
 export function ByLabel({ months, project, text }: ByLabelProps) {
   const labels = useCollection(useLocalCollection(() => labelsOf(project), String(project)));
-  const [wanted, want] = useState('');
-  const label = labels?.find(({ id }) => id === wanted)?.id ?? labels?.[0]?.id;
+  const [selected, select] = useState('');
+  const label = labels?.find(({ id }) => id === selected)?.id ?? labels?.[0]?.id;
   if (labels === undefined || label === undefined) return null;
   return (
     <Section title={p.usage.byLabel} hint={p.usage.labelHint}>
@@ -30,7 +30,7 @@ export function ByLabel({ months, project, text }: ByLabelProps) {
           label={p.usage.label}
           options={plainOptions(labels.map(({ id }) => id))}
           value={label}
-          set={want}
+          set={select}
         />
       </div>
       <Values key={label} label={label} months={months} project={project} text={text} />

@@ -12,7 +12,7 @@ import { Button } from '../../components/button.tsx';
 import { Card } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
 import { formatDateTime, money, w } from '../../i18n/index.ts';
-import { useCollection } from '../../live/collection.ts';
+import { type Named, useCollection } from '../../live/collection.ts';
 import { deleteLater, isDeleting } from '../../live/pending-deletes.ts';
 import { CreateAgain, whyFailed } from '../servers/failure.tsx';
 
@@ -59,12 +59,12 @@ export function Attention() {
     )),
     ...disks.map((disk) => (
       <Need key={disk.id} name={disk.name || disk.id} href="/volumes" why={w.home.diskFailed}>
-        <Delete thing={disk} by={deleteVolume} />
+        <Delete resource={disk} by={deleteVolume} />
       </Need>
     )),
     ...broken.map((image) => (
       <Need key={image.id} name={image.name} href="/images" why={w.home.imageFailed}>
-        <Delete thing={image} by={deleteImage} />
+        <Delete resource={image} by={deleteImage} />
       </Need>
     )),
     ...spent.map(({ id, name, spent: sum, amount, currency }) => {
@@ -105,19 +105,21 @@ const Need = ({ name, href, why, children }: NeedProps) => (
 const FailedServer = ({ server }: { readonly server: Server }) => (
   <Need name={server.name} href={`/servers/${server.id}`} why={whyFailed(server)}>
     <CreateAgain server={server} />
-    <Delete thing={server} by={deleteServer} />
+    <Delete resource={server} by={deleteServer} />
   </Need>
 );
 
 interface DeleteProps {
-  readonly thing: { readonly id: string; readonly name: string };
+  readonly resource: Named;
   readonly by: (id: string, isClosing: boolean) => Promise<void>;
 }
 
-const Delete = ({ thing, by }: DeleteProps) => (
+const Delete = ({ resource, by }: DeleteProps) => (
   <Button
     kind="danger"
-    do={() => deleteLater({ ...thing, isReused: true }, (isClosing) => by(thing.id, isClosing))}
+    do={() =>
+      deleteLater({ ...resource, isReused: true }, (isClosing) => by(resource.id, isClosing))
+    }
   >
     {w.delete}
   </Button>

@@ -23,11 +23,11 @@ export function FirstSteps() {
   const machines = useCollection(servers);
   const rules = useCollection(securityGroups)?.flatMap((group) => group.security_group_rules);
   const disks = useCollection(volumes);
-  const boxes = useCollection(buckets);
-  const programs = useCollection(s3Keys);
+  const allBuckets = useCollection(buckets);
+  const keys = useCollection(s3Keys);
   const remembered = `first steps ${currentSession.value?.project?.id}`;
   const isClosed = useSignal(localStorage.getItem(remembered) !== null);
-  const all = [machines, rules, disks, boxes, programs];
+  const all = [machines, rules, disks, allBuckets, keys];
   if (isClosed.value || all.includes(undefined)) return null;
 
   const server = machines?.[0];
@@ -49,8 +49,8 @@ export function FirstSteps() {
         },
       ];
   const steps: readonly Step[] = [
-    { text: texts.files, href: '/buckets?new', isDone: (boxes?.length ?? 0) > 0 },
-    { text: texts.programs, href: '/access', isDone: (programs?.length ?? 0) > 0 },
+    { text: texts.files, href: '/buckets?new', isDone: (allBuckets?.length ?? 0) > 0 },
+    { text: texts.programs, href: '/access', isDone: (keys?.length ?? 0) > 0 },
     ...withDisk,
   ];
   if (steps.every(({ isDone }) => isDone)) return null;

@@ -36,14 +36,14 @@ const { leftOf, curve, sizeOf } = drawingWith(120);
 export function Diagram() {
   const machines = useCollection(servers)?.filter(({ id }) => !isDeleting(id)) ?? [];
   const nets = useCollection(networks) ?? [];
-  const ways = useCollection(routers) ?? [];
+  const allRouters = useCollection(routers) ?? [];
   useCollection(serverPorts);
   const plan = useSignal<readonly Change[]>([]);
   const chosen = useSignal<string | undefined>(undefined);
   const present = currentConnections();
   const named = (kind: Item['kind'], { id, name }: Named): DiagramNode => ({ kind, id, name });
   const all: readonly (readonly DiagramNode[])[] = [
-    ways.map((router) => named('router', router)),
+    allRouters.map((router) => named('router', router)),
     nets.filter((net) => net['router:external']).map((net) => named('outside', net)),
     nets.filter((net) => !net['router:external']).map((net) => named('network', net)),
     machines.map((server) => named('server', server)),
@@ -51,7 +51,7 @@ export function Diagram() {
   const items = all.flatMap((kind) => kind.slice(0, drawnMax));
   const byType = applianceSources.map((source) => usePolled(source) ?? []);
   const appliances = byType.flatMap((type) => type.slice(0, drawnMax));
-  const positions = layoutOf({ things: items, appliances, wires: present });
+  const positions = layoutOf({ items, appliances, wires: present });
   const { width, height } = sizeOf(positions);
   const from = items.find(({ id }) => id === chosen.value);
   const turn = (one: Item | undefined, other: Item): void => {
@@ -83,7 +83,7 @@ export function Diagram() {
             {p.networks.delete(from.name)}
           </Button>
         )}
-        <Button do={() => createRouter(freeName(ways))}>{p.networks.newRouter}</Button>
+        <Button do={() => createRouter(freeName(allRouters))}>{p.networks.newRouter}</Button>
       </div>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard. */}
       <div class="diagram" dir="ltr" tabIndex={0}>
@@ -111,7 +111,7 @@ export function Diagram() {
           {items.map((resource) => (
             <Node
               key={resource.id}
-              {...{ thing: resource, from, turn }}
+              {...{ resource, from, turn }}
               place={positions.get(resource.id)}
               isJoined={isJoined(from, resource, drawn, planned)}
             />
@@ -124,7 +124,7 @@ export function Diagram() {
       {[...all, ...byType].some((kind) => kind.length > drawnMax) && (
         <small>{p.networks.drawn(drawnMax)}</small>
       )}
-      <PlanOf plan={plan} things={items} />
+      <PlanOf plan={plan} items={items} />
     </Card>
   );
 }
@@ -160,16 +160,16 @@ const icons = {
 } as const;
 
 interface NodeProps {
-  readonly thing: DiagramNode;
+  readonly resource: DiagramNode;
   readonly place: NodePosition | undefined;
   readonly from: DiagramNode | undefined;
   readonly isJoined: boolean | undefined;
   readonly turn: (one: Item | undefined, other: Item) => void;
 }
 
-function Node({ thing, place, from, isJoined: joined, turn }: NodeProps) {
+function Node({ resource, place, from, isJoined: joined, turn }: NodeProps) {
   if (place === undefined) return null;
-  const { id, name, kind } = thing;
+  const { id, name, kind } = resource;
   const isChosen = from?.id === id;
   const label =
     from === undefined || joined === undefined
@@ -186,15 +186,15 @@ function Node({ thing, place, from, isJoined: joined, turn }: NodeProps) {
       aria-pressed={isChosen}
       title={label}
       draggable
-      onClick={() => turn(from, thing)}
+      onClick={() => turn(from, resource)}
       onDragStart={(event) => {
         event.dataTransfer?.setData('text/plain', id);
-        if (!isChosen) turn(undefined, thing);
+        if (!isChosen) turn(undefined, resource);
       }}
       onDragOver={(event) => joined !== undefined && event.preventDefault()}
       onDrop={(event) => {
         event.preventDefault();
-        turn(from, thing);
+        turn(from, resource);
       }}
     >
       <Icon name={icons[kind]} /> <bdi>{name || id}</bdi>

@@ -6,13 +6,13 @@ import type { Item } from './plan.ts';
 const columns = { router: 0, outside: 1, network: 1, server: 2 } as const;
 
 interface Drawn {
-  readonly things: readonly Item[];
+  readonly items: readonly Item[];
   readonly appliances?: readonly { readonly id: string; readonly attachedTo: readonly string[] }[];
   readonly wires: readonly Connection[];
 }
 
 export function layoutOf({
-  things,
+  items,
   wires,
   appliances = [],
 }: Drawn): ReadonlyMap<string, NodePosition> {
@@ -28,8 +28,8 @@ export function layoutOf({
     for (const [id, y] of spaceApart(preferred)) placed.set(id, { column: column - shift, y });
   };
   // Without routers their column is omitted.
-  const shift = things.some(({ kind }) => kind === 'router') ? 0 : 1;
-  const inColumn = (column: number) => things.filter(({ kind }) => columns[kind] === column);
+  const shift = items.some(({ kind }) => kind === 'router') ? 0 : 1;
+  const inColumn = (column: number) => items.filter(({ kind }) => columns[kind] === column);
   const networks = inColumn(1);
   const rank = new Map(networks.map(({ id }, at) => [id, at]));
   const netsOf = (id: string) =>

@@ -1,6 +1,6 @@
 /** The planned topology changes, with their commands. */
 import type { Signal } from '@preact/signals';
-import { type Connection, connect, disconnect, keyOf } from '../../api/connections.ts';
+import { connect, disconnect, keyOf } from '../../api/connections.ts';
 import { subnets } from '../../api/topology.ts';
 import { operands, option } from '../../command-arguments.ts';
 import { Button } from '../../components/button.tsx';
@@ -11,13 +11,13 @@ import { type Change, inOrder } from './plan.ts';
 
 interface PlanProps {
   readonly plan: Signal<readonly Change[]>;
-  readonly things: readonly DiagramNode[];
+  readonly items: readonly DiagramNode[];
 }
 
-export function PlanOf({ plan, things }: PlanProps) {
+export function PlanOf({ plan, items }: PlanProps) {
   const changes = inOrder(plan.value);
   if (changes.length === 0) return null;
-  const nameOf = (id: string) => things.find((resource) => resource.id === id)?.name || id;
+  const nameOf = (id: string) => items.find((resource) => resource.id === id)?.name || id;
   const apply = async () => {
     for (const change of changes) {
       await (change.isWanted ? connect : disconnect)(change.wire);
@@ -46,7 +46,7 @@ export function PlanOf({ plan, things }: PlanProps) {
 }
 
 function commandOf({ wire, isWanted }: Change, nameOf: (id: string) => string): Line {
-  const { kind, of, network } = wire satisfies Connection;
+  const { kind, of, network } = wire;
   const verb = isWanted ? 'add' : 'remove';
   if (kind === 'port')
     return ['openstack', 'server', verb, 'network', ...operands(nameOf(of), nameOf(network))];

@@ -7,7 +7,7 @@ import {
   type TapService,
 } from '../../api/functions/security.ts';
 import { listNetworking, type Port } from '../../api/network.ts';
-import { State } from '../../components/state.tsx';
+import { StateWithReason } from '../../components/state.tsx';
 import { p } from '../../i18n/pages.ts';
 import { Collection } from '../../live/collection.ts';
 import type { Appliance } from '../networks/appliances.ts';
@@ -20,10 +20,7 @@ function healthOf({ status }: Monitored): Appliance['health'] {
 }
 
 export const Health = ({ of }: { readonly of: Monitored }) => (
-  <>
-    <State {...healthOf(of)} />
-    {of.status_reason && <p class="muted">{of.status_reason}</p>}
-  </>
+  <StateWithReason {...healthOf(of)} reason={of.status_reason} />
 );
 
 export const securityAppliances = new Collection<Appliance>(async () => {

@@ -18,24 +18,24 @@ interface ScreenProps {
 }
 
 export function ServerConsole({ id, status, close }: ScreenProps) {
-  const place = useRef<HTMLDivElement>(null);
-  const line = useRef<RFB>(undefined);
+  const screen = useRef<HTMLDivElement>(null);
+  const connection = useRef<RFB>(undefined);
   const state = useSignal<'connecting' | 'on' | 'off'>('connecting');
-  const turn = useSignal(0);
+  const attempt = useSignal(0);
   const connect = async (isGone: () => boolean) => {
     state.value = 'connecting';
     const address = await consoleSocketOf(id);
-    if (place.current === null || isGone()) return;
-    const opened = new RFB(place.current, address);
+    if (screen.current === null || isGone()) return;
+    const opened = new RFB(screen.current, address);
     opened.scaleViewport = true;
     opened.addEventListener('connect', () => {
       state.value = 'on';
       opened.focus();
     });
     opened.addEventListener('disconnect', () => {
-      if (line.current === opened) state.value = 'off';
+      if (connection.current === opened) state.value = 'off';
     });
-    line.current = opened;
+    connection.current = opened;
   };
   useEffect(() => {
     let isGone = false;
@@ -45,10 +45,10 @@ export function ServerConsole({ id, status, close }: ScreenProps) {
     });
     return () => {
       isGone = true;
-      line.current?.disconnect();
-      line.current = undefined;
+      connection.current?.disconnect();
+      connection.current = undefined;
     };
-  }, [id, status, turn.value]);
+  }, [id, status, attempt.value]);
   return (
     <section class="card console" aria-label={p.server.console}>
       <div class="title">
@@ -56,18 +56,18 @@ export function ServerConsole({ id, status, close }: ScreenProps) {
         <span role="status">{p.server.screenStates[state.value]}</span>
         <span class="actions">
           {state.value === 'off' && (
-            <Button do={() => void turn.value++}>{p.server.connectAgain}</Button>
+            <Button do={() => void attempt.value++}>{p.server.connectAgain}</Button>
           )}
           {state.value === 'on' && (
-            <Button do={() => line.current?.sendCtrlAltDel()}>Ctrl+Alt+Del</Button>
+            <Button do={() => connection.current?.sendCtrlAltDel()}>Ctrl+Alt+Del</Button>
           )}
-          <Button do={() => place.current?.requestFullscreen()}>{p.server.wholeScreen}</Button>
+          <Button do={() => screen.current?.requestFullscreen()}>{p.server.wholeScreen}</Button>
           <Button do={() => openWindow(id)}>{p.server.ownWindow}</Button>
           <Button do={close}>{w.close}</Button>
         </span>
       </div>
       <div
-        ref={place}
+        ref={screen}
         class="screen"
         onKeyDownCapture={({ key }) => void (keysOut.includes(key) && held.add(key))}
         onKeyUpCapture={leaveByKeys}

@@ -31,10 +31,11 @@ const generateKey = '*';
 export function NewServer() {
   const active = useCollection(images)?.filter(({ status }) => status === 'active');
   const kinds = useCollection(serverKinds) ?? [];
-  const asked = active?.filter(({ id }) => [id, ''].includes(queryParam('image')));
+  const requested = active?.filter(({ id }) => [id, ''].includes(queryParam('image')));
   const [chosen, bindKind] = useFields({
     kind:
-      (kinds.find((one) => asked?.some((image) => takesImage(one, image))) ?? kinds[0])?.id ?? '',
+      (kinds.find((one) => requested?.some((image) => takesImage(one, image))) ?? kinds[0])?.id ??
+      '',
   });
   const kind = kinds.find(({ id }) => id === chosen.kind);
   const ready = active?.filter((image) => !kind || takesImage(kind, image));

@@ -1,3 +1,5 @@
+/** The status badge of a server, a link to it, and the summary of its flavor. */
+
 import { deletedServers, type Flavor, type Server, servers } from '../../api/compute.ts';
 import { Name } from '../../components/name.tsx';
 import { kindOf, State } from '../../components/state.tsx';

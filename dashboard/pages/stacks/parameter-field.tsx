@@ -6,7 +6,7 @@ import { networks } from '../../api/network.ts';
 import type { Parameter } from '../../api/stack-input.ts';
 import { subnets } from '../../api/topology.ts';
 import { volumes } from '../../api/volumes.ts';
-import { Field, Select } from '../../components/fields.tsx';
+import { Field, plainOptions, Select } from '../../components/fields.tsx';
 import { type Collection, type Named, useCollection } from '../../live/collection.ts';
 import { textFor } from './values.tsx';
 
@@ -31,12 +31,12 @@ interface ParameterProps {
   readonly name: string;
   readonly of: Parameter;
   /** Undefined until the user edits it. */
-  readonly given: string | undefined;
+  readonly edited: string | undefined;
   readonly present: string | undefined;
   readonly set: (value: string) => void;
 }
 
-export function ParameterField({ name, of, given, present, set }: ParameterProps) {
+export function ParameterField({ name, of, edited, present, set }: ParameterProps) {
   const { Type, Label, Description, ConstraintDescription, NoEcho, AllowedValues } = of;
   const hint = [Description, ConstraintDescription].filter(Boolean).join(' ');
   const isSecret = NoEcho === 'true';
@@ -44,7 +44,7 @@ export function ParameterField({ name, of, given, present, set }: ParameterProps
   const usual = Type === 'Boolean' ? initial.toLowerCase() : initial;
   const props = {
     label: Label || name,
-    value: given ?? (isSecret ? '' : usual),
+    value: edited ?? (isSecret ? '' : usual),
     set,
     ...(hint === '' ? {} : { hint }),
     required: of.Default === undefined && of.Value === undefined && present === undefined,
@@ -62,10 +62,7 @@ export function ParameterField({ name, of, given, present, set }: ParameterProps
 
 /** Includes the current value, even if it is not among the options. */
 const OneOf = ({ names, ...field }: FieldProps & { readonly names: readonly string[] }) => (
-  <Select
-    {...field}
-    options={[...new Set([field.value, ...names])].map((name) => ({ id: name, name }))}
-  />
+  <Select {...field} options={plainOptions([...new Set([field.value, ...names])])} />
 );
 
 const Listed = ({ of, ...field }: FieldProps & { readonly of: Collection<Named> }) => (

@@ -20,7 +20,7 @@ const pages: readonly (readonly [type: RegExp, page: (id: string) => string])[] 
   [/^OS::Nova::KeyPair$/, () => '/access/key-pairs'],
 ];
 
-const placeOf = ({ within, physicalId, type }: Resource): string | undefined =>
+const pageOf = ({ within, physicalId, type }: Resource): string | undefined =>
   within === undefined
     ? physicalId === ''
       ? undefined
@@ -29,7 +29,7 @@ const placeOf = ({ within, physicalId, type }: Resource): string | undefined =>
 
 export function ResourceCard({ of }: { readonly of: Resource }) {
   const { id, type, status, reason, physicalId, needs } = of;
-  const page = placeOf(of);
+  const page = pageOf(of);
   return (
     <div class="card">
       <div class="title">

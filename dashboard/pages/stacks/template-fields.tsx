@@ -61,7 +61,7 @@ export function TemplateFields({ draft, parameters, refusal, present = {} }: Tem
       {Object.entries(parameters ?? {}).map(([name, parameter]) => (
         <ParameterField
           key={name}
-          {...{ name, of: parameter, given: values[name], present: present[name] }}
+          {...{ name, of: parameter, edited: values[name], present: present[name] }}
           set={(value) =>
             (draft.value = { ...draft.value, values: { ...draft.value.values, [name]: value } })
           }

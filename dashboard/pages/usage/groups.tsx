@@ -42,14 +42,14 @@ export function UsageGroups({ spans, period, title, groupOf, nameOf = String }: 
 }
 
 export function UsageByLabel({ spans, period }: SpansProps) {
-  const [wanted, want] = useState('');
+  const [selected, select] = useState('');
   const labels = [...new Set(spans.flatMap((span) => Object.keys(span.labels)))].sort();
-  const label = labels.find((one) => one === wanted) ?? labels[0];
+  const label = labels.find((one) => one === selected) ?? labels[0];
   if (label === undefined) return null;
   return (
     <Section title={p.usage.byLabel} hint={p.usage.labelHint}>
       <div class="inline">
-        <Select label={p.usage.label} options={plainOptions(labels)} value={label} set={want} />
+        <Select label={p.usage.label} options={plainOptions(labels)} value={label} set={select} />
       </div>
       <UsageGroups
         spans={spans}

@@ -1,5 +1,5 @@
 /** Sums of usage: hours, and quantities multiplied by hours. */
-import type { Period, Span, UsedKind } from '../../api/usage/spans.ts';
+import type { Period, Span } from '../../api/usage/spans.ts';
 
 export interface UsageTotals {
   /** Also the sort key within a resource type. */
@@ -41,6 +41,3 @@ export function sumOf(spans: readonly Span[], period: Period, nowMs: number): Us
   }
   return { ...sum, count: new Set(spans.map(({ resource_id: id }) => id)).size };
 }
-
-export const byKind = (spans: readonly Span[]): ReadonlyMap<UsedKind, readonly Span[]> =>
-  Map.groupBy(spans, ({ kind }) => kind);

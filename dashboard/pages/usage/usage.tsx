@@ -16,7 +16,6 @@ import { currentLocation, replace, withQuery } from '../../routes.ts';
 import { monthsUntil } from '../costs/sums.ts';
 import { type SpansProps, UsageByLabel, UsageGroups } from './groups.tsx';
 import { Resources } from './resources.tsx';
-import { byKind } from './sums.ts';
 
 const monthsShown = 12;
 
@@ -36,7 +35,7 @@ export function Usage() {
     `${chosen} ${isAll}`,
   );
   const found = useCollection(own)?.[0];
-  const had = found?.all.filter((span) => !isCounted(span)) ?? [];
+  const timed = found?.all.filter((span) => !isCounted(span)) ?? [];
   return (
     <Page title={w.nav.usage}>
       <div class="inline">
@@ -66,17 +65,17 @@ export function Usage() {
           <UsageGroups
             title={p.usage.what}
             groupOf={({ kind }) => p.usage.kinds[kind]}
-            spans={had}
+            spans={timed}
             period={period}
           />
           <Traffic spans={found.all.filter(isCounted)} />
-          {had.length > 0 &&
+          {timed.length > 0 &&
             (isAll ? (
-              <Projects spans={had} period={period} />
+              <Projects spans={timed} period={period} />
             ) : (
-              <Resources spans={had} period={period} />
+              <Resources spans={timed} period={period} />
             ))}
-          <UsageByLabel spans={had} period={period} />
+          <UsageByLabel spans={timed} period={period} />
         </>
       )}
     </Page>
@@ -85,7 +84,7 @@ export function Usage() {
 
 function Traffic({ spans }: Pick<SpansProps, 'spans'>) {
   if (spans.length === 0) return null;
-  const rows = [...byKind(spans)].map(([id, all]) => ({ id, all }));
+  const rows = [...Map.groupBy(spans, ({ kind }) => kind)].map(([id, all]) => ({ id, all }));
   return (
     <Table<(typeof rows)[number]>
       rows={rows}

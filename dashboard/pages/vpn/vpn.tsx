@@ -17,7 +17,7 @@ import { showDialog } from '../../components/dialog.tsx';
 import { confirmedDelete } from '../../components/form.tsx';
 import { Page, Section } from '../../components/layout.tsx';
 import { displayName } from '../../components/name.tsx';
-import { State } from '../../components/state.tsx';
+import { StateWithReason } from '../../components/state.tsx';
 import { nameColumn, Table, textColumn } from '../../components/table.tsx';
 import { w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
@@ -28,12 +28,7 @@ import { healthOf } from './health.ts';
 
 const statusColumn = {
   title: w.status,
-  cell: (row: VpnResource) => (
-    <>
-      <State {...healthOf(row)} />
-      {row.status_reason && <p class="muted">{row.status_reason}</p>}
-    </>
-  ),
+  cell: (row: VpnResource) => <StateWithReason {...healthOf(row)} reason={row.status_reason} />,
 };
 
 export function Vpn() {

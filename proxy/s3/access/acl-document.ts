@@ -104,10 +104,7 @@ export async function aclOfRequest(
   const ofHeaders = await aclOfHeaders(request, services, owners);
   const document = await readDocument(request, services.settings.documentBytesMax);
   if (ofHeaders !== undefined) {
-    if (document.length > 0)
-      throw new S3Failure('UnexpectedContent', {
-        message: 'This request does not support content',
-      });
+    if (document.length > 0) throw new S3Failure('UnexpectedContent');
     return ofHeaders;
   }
   if (document.length === 0)

@@ -87,7 +87,7 @@ describe('multipart objects', () => {
       const plan = checksumPlan(algorithm, 'FULL_OBJECT');
       const whole = (await digestOf(algorithm, ...pieces)).toString('base64');
       const combined = combineParts(plan, await partsWith(algorithm), {
-        told: [],
+        declared: [],
         start: await loadChecksum(algorithm),
       });
       expect(combined).toEqual({ [algorithm]: whole, type: 'FULL_OBJECT' });
@@ -101,17 +101,17 @@ describe('multipart objects', () => {
       const whole = (await digestOf(algorithm, ...digests)).toString('base64');
       const start = await loadChecksum(algorithm);
       const plan = checksumPlan(algorithm, undefined);
-      const combined = combineParts(plan, await partsWith(algorithm), { told: [], start });
+      const combined = combineParts(plan, await partsWith(algorithm), { declared: [], start });
       expect(combined).toEqual({ [algorithm]: `${whole}-2`, type: 'COMPOSITE' });
     },
   );
 
   test('a part listed with a different checksum is rejected', async () => {
-    const told = [{ number: 1, etag: '1', checksums: { crc32: 'AAAAAA==' } }];
+    const declared = [{ number: 1, etag: '1', checksums: { crc32: 'AAAAAA==' } }];
     const parts = await partsWith('crc32');
     const start = await loadChecksum('crc32');
     const plan = checksumPlan('crc32', undefined);
-    expect(() => combineParts(plan, parts, { told, start })).toThrow(S3Failure);
+    expect(() => combineParts(plan, parts, { declared, start })).toThrow(S3Failure);
   });
 
   test('invalid combinations of algorithm and type are rejected', () => {

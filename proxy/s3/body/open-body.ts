@@ -206,9 +206,6 @@ function contentMd5(value: string | undefined): string | undefined {
   if (value === undefined) return undefined;
   const raw = Buffer.from(value, 'base64');
   if (raw.length !== 16 || raw.toString('base64') !== value.trim())
-    throw new S3Failure('InvalidDigest', {
-      message: 'The Content-MD5 you specified was invalid.',
-      details: { 'Content-MD5': value },
-    });
+    throw new S3Failure('InvalidDigest', { details: { 'Content-MD5': value } });
   return raw.toString('hex');
 }

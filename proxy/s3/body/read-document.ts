@@ -23,9 +23,7 @@ export async function readDocument(request: S3Request, bytesMax: number): Promis
   if (opened.length !== undefined && opened.length !== size) throw new S3Failure('IncompleteBody');
   const md5 = opened.md5;
   if (md5 !== undefined && createHash('md5').update(whole).digest('hex') !== md5)
-    throw new S3Failure('BadDigest', {
-      message: 'The Content-MD5 you specified did not match what we received.',
-    });
+    throw new S3Failure('BadDigest');
   return whole;
 }
 

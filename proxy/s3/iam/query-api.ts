@@ -10,7 +10,7 @@ import { renderedError } from '../reply/render-error.ts';
 import { xmlReply } from '../reply/reply.ts';
 import { isMethodRefusal, methodNotAllowed } from '../request/misplaced.ts';
 import type { S3Reply, S3Request } from '../request/request.ts';
-import { element, wrap } from '../xml/write.ts';
+import { element, s3Document, wrap } from '../xml/write.ts';
 import { accountActions } from './account-actions.ts';
 import type { Accounts } from './accounts.ts';
 import { groupActions } from './group-actions.ts';
@@ -65,7 +65,7 @@ export const queryApi: Operation = async (request, { accounts }) => {
     const meta = wrap('ResponseMetadata', element('RequestId', request.requestId));
     // Clients expect the result element even if it is empty.
     const result = wrap(`${action}Result`, inner);
-    return xmlReply(200, rendered(`${action}Response`, namespace, result + meta));
+    return xmlReply(200, s3Document(`${action}Response`, result + meta, namespace));
   } catch (error) {
     if (!(error instanceof Failure) || isMethodRefusal(error)) throw error;
     return refusal(error, namespace, request.requestId);
@@ -111,10 +111,6 @@ const sessionKeys = new Map([
   ['sts:rolesessionname', 'RoleSessionName'],
 ]);
 
-function rendered(root: string, namespace: string, inner: string): string {
-  return `<?xml version="1.0" encoding="UTF-8"?>\n<${root} xmlns="${namespace}">${inner}</${root}>`;
-}
-
 /** The IAM and STS names of S3's authentication errors. */
 const otherNames: Readonly<Record<string, string>> = {
   InvalidAccessKeyId: 'InvalidClientTokenId',
@@ -139,7 +135,7 @@ function refusal(error: unknown, namespace: string, requestId: string): S3Reply 
   const inner =
     wrap('Error', element('Type', type) + element('Code', code) + element('Message', message)) +
     element('RequestId', requestId);
-  return xmlReply(status, rendered('ErrorResponse', namespace, inner));
+  return xmlReply(status, s3Document('ErrorResponse', inner, namespace));
 }
 
 function renderedQueryError(error: unknown) {

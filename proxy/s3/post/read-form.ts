@@ -37,7 +37,6 @@ export async function readForm(request: S3Request): Promise<UploadForm> {
   const type = request.head.headers.get('content-type') ?? '';
   if (!/^multipart\/form-data\s*;.*boundary=/i.test(type))
     throw new S3Failure('PreconditionFailed', {
-      message: 'At least one of the pre-conditions you specified did not hold',
       details: { Condition: 'Bucket POST must be of the enclosure-type multipart/form-data' },
     });
   const { Busboy } = await import('@fastify/busboy');

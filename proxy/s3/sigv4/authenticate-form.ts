@@ -1,4 +1,3 @@
-/** Authenticates a POST policy with Signature Version 4 or 2. */
 import { createHmac } from 'node:crypto';
 import { equalSignatures } from '../body/chunk-signature.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
@@ -71,7 +70,7 @@ async function proveV2(
   if (accessKey === undefined) throw missing('AWSAccessKeyId');
   if (signature === undefined) throw missing('signature');
   const known = await findKey(accessKey, fields.get('x-amz-security-token'), options);
-  const right = createHmac('sha1', known.secret).update(policy).digest('base64');
-  if (!equalSignatures(right, signature)) throw new S3Failure('SignatureDoesNotMatch');
+  const expected = createHmac('sha1', known.secret).update(policy).digest('base64');
+  if (!equalSignatures(expected, signature)) throw new S3Failure('SignatureDoesNotMatch');
   return { caller: known.caller, signature: { version: 'AWS', kind: 'POST', ageMs: 0 } };
 }

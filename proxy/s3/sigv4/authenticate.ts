@@ -107,14 +107,10 @@ async function authenticateHeader(
   prove(head, { claim, amzDate, payloadHash: contentSha256, key });
   if (proven?.key !== key && beginning !== undefined)
     options.keys.rememberProven(beginning, { claim, secret, key });
+  const signing = { key, amzDate, scope: claim.scope, seed: claim.signature };
   return {
     caller,
-    payload: planPayload(contentSha256, {
-      key,
-      amzDate,
-      scope: claim.scope,
-      seed: claim.signature,
-    }),
+    payload: planPayload(contentSha256, signing),
     head,
     signature: signatureDetailsOf('AWS4-HMAC-SHA256', 'REST-HEADER', nowMs - ms),
   };

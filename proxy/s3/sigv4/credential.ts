@@ -27,10 +27,9 @@ const signatureForm = /^[0-9a-f]{64}$/;
 const headerNameForm = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/;
 const signedHeadersMax = 200;
 
-function malformed(message: string, details?: Readonly<Record<string, string>>): S3Failure {
+function malformed(message: string): S3Failure {
   return new S3Failure('AuthorizationHeaderMalformed', {
     message: `The authorization header is malformed; ${message}`,
-    ...(details === undefined ? {} : { details }),
   });
 }
 
@@ -118,7 +117,7 @@ export function splitAuthorization(
   return signatureForm.test(signature) ? { beginning: header.slice(0, at), signature } : undefined;
 }
 
-type Refuse = (message: string, details?: Readonly<Record<string, string>>) => S3Failure;
+type Refuse = (message: string) => S3Failure;
 
 /** `ACCESSKEY/YYYYMMDD/REGION/s3/aws4_request`. */
 export function parseCredential(text: string, refuse: Refuse): CredentialScope {
@@ -156,7 +155,6 @@ export function parseSignature(text: string, refuse: Refuse): string {
   return text;
 }
 
-/** The parameters of a presigned request; undefined when the query carries no signature. */
 export interface PresignedClaim extends SignatureClaim {
   readonly amzDate: string;
   readonly expiresS: number;

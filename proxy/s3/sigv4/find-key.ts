@@ -28,10 +28,10 @@ export function findKey(
   token: string | undefined,
   sources: KeySources,
 ): ResolvedKey | Promise<ResolvedKey> {
-  if (token !== undefined) return askForKey(accessKey, token, sources);
+  if (token !== undefined) return loadKey(accessKey, token, sources);
   const known = sources.authenticator.s3Secret(accessKey);
   if (known === undefined || known instanceof Promise)
-    return askForKey(accessKey, undefined, sources, known);
+    return loadKey(accessKey, undefined, sources, known);
   let key = derived.get(known);
   if (key?.caller.accessKey !== accessKey) {
     key = { secret: known.secret, caller: callerOf(accessKey, known.identity) };
@@ -40,7 +40,7 @@ export function findKey(
   return key;
 }
 
-async function askForKey(
+async function loadKey(
   accessKey: string,
   token: string | undefined,
   sources: KeySources,
@@ -53,12 +53,9 @@ async function askForKey(
     return { secret: session.secret, caller: callerOf(accessKey, session.identity) };
   }
   const known = (await pending) ?? (await accounts?.findUserKey(accessKey));
-  if (known === undefined) throw unknownKey(accessKey);
+  if (known === undefined)
+    throw new S3Failure('InvalidAccessKeyId', { details: { AWSAccessKeyId: accessKey } });
   return { secret: known.secret, caller: callerOf(accessKey, known.identity) };
-}
-
-function unknownKey(accessKey: string): S3Failure {
-  return new S3Failure('InvalidAccessKeyId', { details: { AWSAccessKeyId: accessKey } });
 }
 
 function callerOf(accessKey: string, identity: Caller['identity']): Caller {

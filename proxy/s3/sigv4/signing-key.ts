@@ -1,15 +1,7 @@
 /** Signing keys, cached by access key, day and region because deriving one costs four HMACs. */
 import { createHmac, hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import type { SignatureClaim } from './credential.ts';
-
-export interface SigningScope {
-  readonly accessKey: string;
-  /** `YYYYMMDD`. */
-  readonly date: string;
-  readonly region: string;
-  readonly service: string;
-}
+import type { CredentialScope, SignatureClaim } from './credential.ts';
 
 interface Remembered {
   readonly secret: string;
@@ -57,7 +49,7 @@ function hmac(key: Buffer, text: string): Buffer {
 
 export function deriveSigningKey(
   secret: string,
-  scope: Omit<SigningScope, 'accessKey'>,
+  scope: Omit<CredentialScope, 'accessKey'>,
 ): SigningKey {
   const dateKey = hmac(Buffer.from(`AWS4${secret}`, 'utf8'), scope.date);
   const serviceKey = hmac(hmac(dateKey, scope.region), scope.service);
@@ -91,7 +83,7 @@ export class SigningKeys {
   }
 
   /** The secret is compared too, so that a changed one never hits the cache. */
-  get(scope: SigningScope, secret: string): SigningKey {
+  get(scope: CredentialScope, secret: string): SigningKey {
     const name = `${scope.accessKey}/${scope.date}/${scope.region}/${scope.service}`;
     const known = this.known.get(name);
     if (known !== undefined && known.secret === secret) return known.key;

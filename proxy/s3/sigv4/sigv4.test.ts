@@ -276,7 +276,7 @@ describe('signature parameters', () => {
 
   test('a changed secret bypasses the cached signing key', () => {
     const keys = new SigningKeys(2);
-    const scope = { accessKey: 'A', date: '20260304', region: 'r', service: 's3' };
+    const scope = { accessKey: 'A', date: '20260304', region: 'r', service: 's3' as const };
     const first = keys.get(scope, 'one').sign('x');
     expect(keys.get(scope, 'two').sign('x')).not.toBe(first);
     expect(keys.get(scope, 'one').sign('x')).toBe(first);

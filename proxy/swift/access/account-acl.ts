@@ -13,7 +13,7 @@ import { aclName, namesAreDefault } from '../../access/entries.ts';
 import { repeatedKey } from '../../repeated-key.ts';
 import { refusal } from '../refusal.ts';
 import type { SwiftServices } from '../swift-request.ts';
-import { jsonText } from '../text.ts';
+import { jsonAscii, jsonText } from '../text.ts';
 
 const rights: readonly AccountRight[] = ['admin', 'read-write', 'read-only'];
 
@@ -43,13 +43,6 @@ export function cleanAccountAcl(text: string): string {
   }
   const entries = Object.entries(parsed).sort(([a], [b]) => (a < b ? -1 : 1));
   return entries.length === 0 ? '' : jsonAscii(Object.fromEntries(entries));
-}
-
-function jsonAscii(value: unknown): string {
-  return JSON.stringify(value).replace(
-    /[\u007f-\uffff]/g,
-    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
 }
 
 function parseObject(text: string): Record<string, unknown> | undefined {

@@ -20,9 +20,8 @@ export function isDenied(
   container: Container,
   { action, object }: SwiftPolicyRequest,
 ): boolean {
-  // The common case.
   if (container.system[policyField] === undefined) return false;
-  const context = askingOf(caller, container, object);
+  const context = conditionSourceOf(caller, container, object);
   // The subrequests of a bulk request share its origin, and so its budget.
   const effort = caller.origin && matchBudgetOf(caller.origin);
   const verdict = evaluatePolicy(
@@ -41,7 +40,7 @@ export function isDenied(
 /** `x-amz-…` headers have no effect in Swift, so they must not satisfy a condition. */
 const sharedHeaders = ['referer', 'user-agent'] as const;
 
-function askingOf(
+function conditionSourceOf(
   { identity, grant, origin }: Caller,
   { account }: Container,
   object: string | undefined,

@@ -8,7 +8,7 @@ import { accountAclField, cleanAccountAcl, domainOf } from '../access/account-ac
 import { dropPrivilegedHeaders } from '../containers/containers.ts';
 import { listingReply, readFormat, readRange, renderContainers } from '../containers/listing.ts';
 import { applyChange, readMetadata, writeMetadata } from '../metadata.ts';
-import { htmlType, page, refusal } from '../refusal.ts';
+import { htmlHeaders, htmlType, page, refusal } from '../refusal.ts';
 import { applyQuoting, writeQuoting } from '../stages/etag-quoter.ts';
 import { readOnlyField, readOnlyHeader } from '../stages/read-only.ts';
 import {
@@ -26,9 +26,11 @@ const nameBytesMax = 256;
 function checkName({ path }: SwiftRequest): void {
   const length = Buffer.byteLength(path.account);
   if (length > nameBytesMax)
-    throw refusal('bad-request', `Account name length of ${length} longer than ${nameBytesMax}`, {
-      'Content-Type': htmlType,
-    });
+    throw refusal(
+      'bad-request',
+      `Account name length of ${length} longer than ${nameBytesMax}`,
+      htmlHeaders,
+    );
 }
 
 async function accountHeaders(
@@ -107,7 +109,7 @@ export const postAccount: Operation<SwiftRequest> = async (request, services) =>
     metadata: applyChange(account.metadata, change),
     system: accountFields(request, account, acl, services),
   }));
-  return { status: 204, headers: { 'Content-Type': htmlType } };
+  return { status: 204, headers: htmlHeaders };
 };
 
 /** The system fields after the request: its ACL, and what only resellers may set. */
@@ -160,7 +162,7 @@ export const putAccount: Operation<SwiftRequest> = async (request, services) => 
     metadata: applyChange(account.metadata, change),
   }));
   return before.createdUs === undefined
-    ? { status: 201, headers: { 'Content-Type': htmlType }, body: '' }
+    ? { status: 201, headers: htmlHeaders, body: '' }
     : page(202);
 };
 
@@ -179,5 +181,5 @@ export const deleteAccount: Operation<SwiftRequest> = async (request, services) 
   // Also when the request is repeated: the first may have failed between the two writes.
   await queueAccountForReaping(services, marked);
   if (isDeleted(before)) throw refusal('not-found');
-  return { status: 204, headers: { 'Content-Type': htmlType } };
+  return { status: 204, headers: htmlHeaders };
 };

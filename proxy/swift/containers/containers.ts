@@ -3,10 +3,10 @@
 import { isFailure } from '#common';
 import { type Container, type ObjectListEntry, regionsOf } from '#objects';
 import { isOwner } from '../../access/caller.ts';
-import type { Exchange, Reply } from '../../exchange.ts';
+import type { Exchange } from '../../exchange.ts';
 import { authorize, privilegedHeaders } from '../access/access.ts';
 import { applyChange, type MetadataChange, readMetadata, writeMetadata } from '../metadata.ts';
-import { htmlType, page, refusal } from '../refusal.ts';
+import { htmlHeaders, page, refusal } from '../refusal.ts';
 import { writeQuoting } from '../stages/etag-quoter.ts';
 import {
   type ContainerRequest,
@@ -100,25 +100,25 @@ function requestedPolicy(exchange: Exchange, { policies }: SwiftServices): strin
   const policy = policies.find(name);
   if (policy === undefined) throw refusal('bad-request', `Invalid X-Storage-Policy '${name}'`);
   if (policy.deprecated)
-    throw refusal('bad-request', `Storage Policy '${policy.name}' is deprecated`, {
-      'Content-Type': htmlType,
-    });
+    throw refusal('bad-request', `Storage Policy '${policy.name}' is deprecated`, htmlHeaders);
   return policy.name;
 }
 
 export const putContainer: Operation<ContainerRequest> = async (request, services) => {
   const { exchange, path, caller } = request;
   authorize(caller, path.account, undefined, 'container');
-  const change = readOwn(request, 'container');
+  const change = readPermittedChange(request);
   const fields = fieldsFor(request, services);
   const system = fields({});
   const metadata = applyChange({}, change);
   const policy = requestedPolicy(exchange, services);
   const length = Buffer.byteLength(path.container);
   if (length > nameBytesMax)
-    throw refusal('bad-request', `Container name length of ${length} longer than ${nameBytesMax}`, {
-      'Content-Type': htmlType,
-    });
+    throw refusal(
+      'bad-request',
+      `Container name length of ${length} longer than ${nameBytesMax}`,
+      htmlHeaders,
+    );
   await checkContainerLimit(request, services);
   const created = await services.objects.containers.create({
     account: path.account,
@@ -128,7 +128,7 @@ export const putContainer: Operation<ContainerRequest> = async (request, service
     policy: policy ?? services.policies.byDefault.name,
     mode: 'available',
   });
-  if (created.created) return { status: 201, headers: { 'Content-Type': htmlType }, body: '' };
+  if (created.created) return { status: 201, headers: htmlHeaders, body: '' };
   if (policy !== undefined && policy !== policyOf(created.container, services))
     throw refusal('conflict');
   await changeContainer(request, services, change);
@@ -147,13 +147,13 @@ async function checkContainerLimit(
     limit: 1,
   });
   if (page.entries[0]?.name === path.container) return;
-  throw refusal('forbidden', `Reached container limit of ${max}`, { 'Content-Type': htmlType });
+  throw refusal('forbidden', `Reached container limit of ${max}`, htmlHeaders);
 }
 
-function readOwn({ exchange, path, caller }: ContainerRequest, kind: 'container'): MetadataChange {
-  const change = readMetadata(exchange, kind);
+function readPermittedChange({ exchange, path, caller }: ContainerRequest): MetadataChange {
+  const change = readMetadata(exchange, 'container');
   if (isOwner(caller, path.account)) return change;
-  const open = (name: string) => !privilegedHeaders.has(`x-${kind}-meta-${name}`);
+  const open = (name: string) => !privilegedHeaders.has(`x-container-meta-${name}`);
   return {
     set: new Map([...change.set].filter(([name]) => open(name))),
     removed: new Set([...change.removed].filter(open)),
@@ -183,10 +183,10 @@ async function changeContainer(
 export const postContainer: Operation<ContainerRequest> = async (request, services) => {
   const { path } = request;
   authorize(request.caller, path.account, undefined, 'container');
-  const change = readOwn(request, 'container');
+  const change = readPermittedChange(request);
   await services.objects.containers.open(path.account, path.container);
   await changeContainer(request, services, change);
-  return { status: 204, headers: { 'Content-Type': htmlType } };
+  return { status: 204, headers: htmlHeaders };
 };
 
 export const deleteContainer: Operation<ContainerRequest> = async (request, services) => {
@@ -199,8 +199,7 @@ export const deleteContainer: Operation<ContainerRequest> = async (request, serv
       ? await notEmpty(request, services)
       : error;
   }
-  const reply: Reply = { status: 204, headers: { 'Content-Type': htmlType } };
-  return reply;
+  return { status: 204, headers: htmlHeaders };
 };
 
 /** The error distinguishes current objects from noncurrent versions. */
@@ -208,7 +207,5 @@ async function notEmpty({ path }: ContainerRequest, { objects }: SwiftServices):
   const container = await objects.containers.open(path.account, path.container);
   const usage = await objects.containers.usage(container);
   if (usage.objects > 0) return refusal('conflict');
-  return refusal('conflict', 'Delete all versions before deleting container.', {
-    'Content-Type': htmlType,
-  });
+  return refusal('conflict', 'Delete all versions before deleting container.', htmlHeaders);
 }

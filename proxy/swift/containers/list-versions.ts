@@ -3,13 +3,14 @@
 import { Buffer } from 'node:buffer';
 import {
   type Container,
+  type ListVersions,
   type ObjectListEntry,
   type VersionListEntry,
   versioningOf,
 } from '#objects';
 import type { Reply } from '../../exchange.ts';
-import { deleteMarkerType, html, isVersionId } from '../objects/version-id.ts';
-import { refusal } from '../refusal.ts';
+import { deleteMarkerType, isVersionId } from '../objects/version-id.ts';
+import { htmlHeaders, refusal } from '../refusal.ts';
 import type { ContainerRequest, SwiftServices } from '../swift-request.ts';
 import { isoTime, jsonText } from '../text.ts';
 import { type ListingRange, listingMax, negotiateType } from './listing.ts';
@@ -36,11 +37,11 @@ export async function versionsReply(
   const { container, range, headers } = listed;
   const versionMarker = request.query.get('version_marker');
   if (versionMarker !== undefined && range.marker === undefined)
-    throw refusal('bad-request', 'version_marker param requires marker', html);
+    throw refusal('bad-request', 'version_marker param requires marker', htmlHeaders);
   if (versionMarker !== undefined && !isVersionId(versionMarker, container))
-    throw refusal('bad-request', 'invalid version_marker param', html);
+    throw refusal('bad-request', 'invalid version_marker param', htmlHeaders);
   if (/[0-9.]/.test(range.delimiter ?? ''))
-    throw refusal('bad-request', 'invalid delimiter param', html);
+    throw refusal('bad-request', 'invalid delimiter param', htmlHeaders);
   const entries = await readEntries(services, container, { ...range, versionMarker });
   const body = Buffer.from(`[${entries.map(versionJson).join(', ')}]`);
   const type = 'application/json; charset=utf-8';
@@ -74,13 +75,11 @@ async function readEntries(
   return entries;
 }
 
-/** Its limit is the size of each page that is read. */
-type ForwardRange = Parameters<SwiftServices['objects']['containers']['listVersions']>[1];
-
+/** `range.limit` is the size of each page that is read. */
 async function* listForward(
   { objects }: SwiftServices,
   container: Container,
-  range: ForwardRange,
+  range: ListVersions,
 ): AsyncIterable<VersionListEntry> {
   if (versioningOf(container) === 'off') {
     yield* listUnversioned({ objects }, container, range);
@@ -104,7 +103,7 @@ async function* listForward(
 async function* listUnversioned(
   { objects }: Pick<SwiftServices, 'objects'>,
   container: Container,
-  { nameMarker, versionMarker: _, ...range }: ForwardRange,
+  { nameMarker, versionMarker: _, ...range }: ListVersions,
 ): AsyncIterable<VersionListEntry> {
   let marker = nameMarker;
   for (;;) {
@@ -141,7 +140,7 @@ async function readReversed(
       throw refusal(
         'bad-request',
         'Too many versions to list in reverse order. Narrow the listing with a prefix, or omit reverse.',
-        html,
+        htmlHeaders,
       );
   }
   all.reverse();

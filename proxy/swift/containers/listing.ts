@@ -14,7 +14,7 @@ import {
 import type { Exchange, Reply } from '../../exchange.ts';
 import { type ListingFrame, renderListing } from '../../render-listing.ts';
 import { locationOf } from '../objects/object-path.ts';
-import { htmlType, refusal } from '../refusal.ts';
+import { htmlHeaders, refusal } from '../refusal.ts';
 import type { Query } from '../swift-path.ts';
 import { isoTime, isTrue, jsonText } from '../text.ts';
 
@@ -57,9 +57,7 @@ function readLimit(text: string | undefined): number {
   if (text === undefined || !/^\d+$/.test(text)) return listingMax;
   const limit = Number(text);
   if (limit > listingMax)
-    throw refusal('precondition-failed', `Maximum limit is ${listingMax}`, {
-      'Content-Type': htmlType,
-    });
+    throw refusal('precondition-failed', `Maximum limit is ${listingMax}`, htmlHeaders);
   return limit;
 }
 
@@ -68,7 +66,7 @@ const formats: Readonly<Record<string, ListingFormat>> = {
   json: 'application/json',
   xml: 'application/xml',
 };
-const offered: readonly ListingFormat[] = [
+export const listingFormats: readonly ListingFormat[] = [
   'text/plain',
   'application/json',
   'application/xml',
@@ -79,7 +77,7 @@ export function readFormat(exchange: Exchange, query: Query): ListingFormat {
   const format = query.get('format');
   if (format !== undefined) return formats[format.toLowerCase()] ?? 'text/plain';
   const { accept } = exchange.headers;
-  const best = accept === undefined ? 'text/plain' : negotiateType(accept, offered);
+  const best = accept === undefined ? 'text/plain' : negotiateType(accept, listingFormats);
   if (best === undefined) throw refusal('not-acceptable');
   return best;
 }

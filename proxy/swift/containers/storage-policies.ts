@@ -1,6 +1,8 @@
 /** The storage policies available to new containers. */
+
 import { parseCodingPolicies } from '#objects';
 import type { SwiftSettings } from '../settings.ts';
+import { splitList } from '../text.ts';
 
 export interface StoragePolicy {
   readonly name: string;
@@ -25,14 +27,11 @@ export function parsePolicies(
   /** Multi-region policies, which can change at run time. */
   regionalNames: () => readonly string[] = () => [],
 ): StoragePolicies {
-  const named = settings.policies
-    .split(/[\s,]+/)
-    .filter((word) => word !== '')
-    .map((word): StoragePolicy => {
-      const [name = '', ...rest] = word.split('=');
-      const deprecated = rest.includes('deprecated');
-      return { name, aliases: rest.filter((alias) => alias !== 'deprecated'), deprecated };
-    });
+  const named = splitList(settings.policies).map((word): StoragePolicy => {
+    const [name = '', ...rest] = word.split('=');
+    const deprecated = rest.includes('deprecated');
+    return { name, aliases: rest.filter((alias) => alias !== 'deprecated'), deprecated };
+  });
   const all = [
     ...named,
     ...parseCodingPolicies(erasure)

@@ -3,8 +3,7 @@
 import { type Container, keepsLocks, versioningField, versioningOf } from '#objects';
 import type { Exchange } from '../../exchange.ts';
 import { toFields } from '../metadata.ts';
-import { html } from '../objects/version-id.ts';
-import { refusal } from '../refusal.ts';
+import { htmlHeaders, refusal } from '../refusal.ts';
 import { headerOf, type SwiftServices } from '../swift-request.ts';
 import { isTrue } from '../text.ts';
 import { locationField } from './versions-location.ts';
@@ -36,13 +35,13 @@ export function applyVersioning(
     throw refusal(
       'conflict',
       'The container has an Object Lock configuration, so its versioning cannot be suspended.',
-      html,
+      htmlHeaders,
     );
   if (!on && fields.has('s3-replication'))
     throw refusal(
       'conflict',
       'The container has a replication configuration, so its versioning cannot be suspended.',
-      html,
+      htmlHeaders,
     );
   return new Map([...fields, [versioningField, on ? 'enabled' : 'suspended']]);
 }
@@ -52,13 +51,13 @@ function refuseBeside(fields: ReadonlyMap<string, string>): void {
     throw refusal(
       'bad-request',
       'Cannot enable object versioning on a container that is already using the legacy versioned writes feature.',
-      html,
+      htmlHeaders,
     );
   if (fields.has('sync-to'))
     throw refusal(
       'bad-request',
       'Cannot enable object versioning on a container configured as source of container syncing.',
-      html,
+      htmlHeaders,
     );
 }
 

@@ -109,7 +109,7 @@ ${parent}${folders.join('')}${files.join('')}  </table>
 `;
 }
 
-/** `5.2Mi`: to the nearest whole of the largest unit that it reaches. */
+/** `5Mi`: to the nearest whole of the largest unit that it reaches. */
 function readableSize(bytes: number): string {
   const units = ['', 'Ki', 'Mi', 'Gi', 'Ti', 'Pi'];
   let value = bytes;

@@ -10,7 +10,7 @@ import type { Query, SwiftPath } from '../swift-path.ts';
 import type { SwiftHandler, SwiftRequest } from '../swift-request.ts';
 import { decodePercent, encodePercent } from '../text.ts';
 import { textOfBody } from '../text-of-body.ts';
-import { type ReportErrors, renderReport, reportFormat } from './bulk-report.ts';
+import { renderReport, reportFormat } from './bulk-report.ts';
 
 export const deletesMax = 10_000;
 const failuresMax = 1_000;
@@ -25,13 +25,9 @@ export async function bulkDelete(request: SwiftRequest, next: SwiftHandler): Pro
     const targets = await readNames(request);
     const isObject = ({ path }: Target) =>
       path?.replace(/^\/+|(?<!\/)\/+$/g, '').includes('/') === true;
-    for (const wanted of [true, false])
-      await deleteAll(
-        request,
-        next,
-        targets.filter((target) => isObject(target) === wanted),
-        tally,
-      );
+    await deleteAll(request, next, targets.filter(isObject), tally);
+    const containers = targets.filter((target) => !isObject(target));
+    await deleteAll(request, next, containers, tally);
     return tally.report(request);
   } catch (error) {
     return tally.stopped(request, error);
@@ -129,7 +125,6 @@ export class DeleteTally {
   }
 
   private render({ exchange }: SwiftRequest, status: number, body: string): Reply {
-    const errors: ReportErrors = this.errors;
     const fields = {
       'Response Status': statusLine(status),
       'Response Body': body,
@@ -137,7 +132,7 @@ export class DeleteTally {
       'Number Not Found': this.notFound,
     };
     const format = reportFormat(exchange);
-    const text = renderReport(format, fields, errors, 'delete');
+    const text = renderReport(format, fields, this.errors, 'delete');
     return { status: 200, headers: { 'Content-Type': format }, body: text };
   }
 }

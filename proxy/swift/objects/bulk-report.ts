@@ -1,19 +1,17 @@
 /** The report of a bulk request: text, JSON or XML, according to `Accept`. */
 import type { Exchange } from '../../exchange.ts';
-import { negotiateType, xmlText } from '../containers/listing.ts';
+import {
+  type ListingFormat,
+  listingFormats,
+  negotiateType,
+  xmlText,
+} from '../containers/listing.ts';
 
-export type ReportFormat = 'text/plain' | 'application/json' | 'application/xml' | 'text/xml';
-
-const offered: readonly ReportFormat[] = [
-  'text/plain',
-  'application/json',
-  'application/xml',
-  'text/xml',
-];
+export type ReportFormat = ListingFormat;
 
 export function reportFormat(exchange: Exchange): ReportFormat {
   const { accept } = exchange.headers;
-  return (accept === undefined ? undefined : negotiateType(accept, offered)) ?? 'text/plain';
+  return (accept === undefined ? undefined : negotiateType(accept, listingFormats)) ?? 'text/plain';
 }
 
 export type ReportFields = Readonly<Record<string, string | number>>;

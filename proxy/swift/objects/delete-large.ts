@@ -7,7 +7,7 @@ import { openContainer } from '../containers/open-container.ts';
 import { refusal, renderFailure, statusLine, statusOf } from '../refusal.ts';
 import { subRequest } from '../sub-request.ts';
 import type { ObjectRequest, SwiftHandler, SwiftServices } from '../swift-request.ts';
-import { encodePercent } from '../text.ts';
+import { encodePercent, isTrue } from '../text.ts';
 import { DeleteTally, deleteAll, inFlightMax, splitPath, type Target } from './bulk-delete.ts';
 import { queueExpiry } from './expirer.ts';
 
@@ -36,8 +36,7 @@ export async function deleteLarge(
   next: SwiftHandler,
   services: SwiftServices,
 ): Promise<Reply> {
-  if (/^(?:true|1|yes|on|t|y)$/i.test(request.query.get('async') ?? ''))
-    return await deleteLater(request, next, services);
+  if (isTrue(request.query.get('async'))) return await deleteLater(request, next, services);
   const tally = new DeleteTally();
   const { container, object } = request.path;
   const deletion: Deletion = { request, services, tally, order: [] };

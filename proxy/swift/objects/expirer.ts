@@ -8,6 +8,7 @@
  * A step handles one page of notes and stores its position, so a round survives a restart. API
  * nodes of earlier releases ignore that position.
  */
+
 import {
   type BackgroundWork,
   inParallel,
@@ -18,6 +19,7 @@ import {
   type StepOutcome,
   startWorker,
 } from '#common';
+import type { ObjectAddress } from '#objects';
 import { countNotes, finishNote, listNotes, type Note, readNote, writeNote } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
 
@@ -42,12 +44,6 @@ interface Round {
   error?: unknown;
 }
 
-export interface ExpiringObject {
-  readonly account: string;
-  readonly container: string;
-  readonly object: string;
-}
-
 function hourSet(hour: number): string {
   return `expiring/${hour}`;
 }
@@ -55,7 +51,7 @@ function hourSet(hour: number): string {
 /** Call this before the write. `frees`: the write adds no data, so full devices must accept it. */
 export async function queueExpiry(
   { objects }: Pick<SwiftServices, 'objects'>,
-  { account, container, object }: ExpiringObject,
+  { account, container, object }: ObjectAddress,
   deleteAtS: number,
   options: { readonly frees: boolean },
 ): Promise<void> {
@@ -185,7 +181,7 @@ export class Expirer implements BackgroundWork {
     }
   }
 
-  private async deleteIfDue(noted: ExpiringObject): Promise<void> {
+  private async deleteIfDue(noted: ObjectAddress): Promise<void> {
     const { containers, objects } = this.services.objects;
     const container = await containers.open(noted.account, noted.container);
     const ref = { container, name: noted.object };

@@ -65,10 +65,7 @@ export async function follow(
     return await followLinks(
       {
         service: services.objects,
-        mayRead: async (container, object) => {
-          await loadAccountRight(caller, container.account, services);
-          authorize(caller, container.account, container, 'object', { object });
-        },
+        mayRead: readCheckOf(caller, services),
         hopsMax: services.swift.symlinkHopsMax,
         onHop: (target) => {
           last = target;
@@ -97,4 +94,12 @@ function withSwiftMessage(error: Failure, { swift }: SwiftServices): Failure {
   if (error.code !== 'link-changed') return error;
   const text = `Object Etag '${etag}' does not match X-Symlink-Target-Etag header '${wanted}'`;
   return refusal('conflict', text);
+}
+
+/** Authorizes the reads of symlink targets and segments, which may be in other accounts. */
+export function readCheckOf(caller: ObjectRequest['caller'], services: SwiftServices) {
+  return async (container: Container, object: string): Promise<void> => {
+    await loadAccountRight(caller, container.account, services);
+    authorize(caller, container.account, container, 'object', { object });
+  };
 }

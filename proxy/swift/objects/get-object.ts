@@ -2,7 +2,6 @@
 import { Buffer } from 'node:buffer';
 import { hash } from 'node:crypto';
 import {
-  type AssembledObject,
   assemble,
   isDynamic,
   linkAccountField,
@@ -15,13 +14,11 @@ import {
   segmentBounds,
 } from '#objects';
 import type { Reply } from '../../exchange.ts';
-import { authorize } from '../access/access.ts';
-import { loadAccountRight } from '../access/account-acl.ts';
 import { writeMetadata } from '../metadata.ts';
 import { page, refusal } from '../refusal.ts';
 import type { ObjectRequest, Operation, SwiftServices } from '../swift-request.ts';
 import { encodePercent, httpDate, timestamp, titleCase, toHeader } from '../text.ts';
-import { type FoundObject, findObject } from './find-object.ts';
+import { type FoundObject, findObject, readCheckOf } from './find-object.ts';
 import { locationOf } from './object-path.ts';
 import {
   type HeaderMap,
@@ -110,7 +107,9 @@ async function answer(
   if (info.kind !== 'slo' && !isDynamic(info))
     return await sendObject(exchange, own(headers, stored));
   if (asManifest) return await sendManifest(request, headers, stored);
-  const whole = await assembleFor(request, services, stored, at?.account ?? path.account);
+  const account = at?.account ?? path.account;
+  const mayRead = readCheckOf(request.caller, services);
+  const whole = await assemble({ service: services.objects, account, mayRead }, stored);
   headers.Etag = `"${whole.etag}"`;
   if (info.kind === 'slo') headers['X-Manifest-Etag'] = info.etag;
   const object = { ...info, ...whole };
@@ -128,25 +127,6 @@ async function answer(
 
 function own(headers: HeaderMap, stored: StoredObject): SendOptions {
   return { headers, object: stored.info, source: stored, inline: stored.inline };
-}
-
-export async function assembleFor(
-  { caller }: Pick<ObjectRequest, 'caller'>,
-  services: SwiftServices,
-  stored: StoredObject,
-  account: string,
-): Promise<AssembledObject> {
-  return await assemble(
-    {
-      service: services.objects,
-      account,
-      mayRead: async (container, object) => {
-        await loadAccountRight(caller, container.account, services);
-        authorize(caller, container.account, container, 'object', { object });
-      },
-    },
-    stored,
-  );
 }
 
 async function sendManifest(

@@ -1,6 +1,6 @@
 /** `container/object` paths in headers: percent-encoded, with an optional leading slash. */
 import type { ObjectAddress } from '#objects';
-import { htmlType, refusal } from '../refusal.ts';
+import { htmlHeaders, refusal } from '../refusal.ts';
 import { decodePercent, encodePercent } from '../text.ts';
 
 export interface ContainerPath {
@@ -15,7 +15,7 @@ export function parseObjectPath(header: string, value: string): ContainerPath {
     throw refusal(
       'precondition-failed',
       `${header} header must be of the form <container name>/<object name>`,
-      { 'Content-Type': htmlType },
+      htmlHeaders,
     );
   return { container: path.slice(0, cut), object: path.slice(cut + 1) };
 }

@@ -43,7 +43,7 @@ export async function putManifest(
   checkObjectName(path.object);
   const body = await exchange.body.whole(manifestBytesMax);
   const declared = parseManifest(body, `${path.container}/${path.object}`);
-  const store = () => storeManifest(request, services, { container, wanted: declared });
+  const store = () => storeManifest(request, services, container, declared);
   if (!isTrue(query.get('heartbeat'))) return await store();
   const format = reportFormat(exchange);
   return {
@@ -53,18 +53,14 @@ export async function putManifest(
   };
 }
 
-interface CheckedManifest {
-  readonly container: Container;
-  readonly wanted: readonly DeclaredSegment[];
-}
-
 async function storeManifest(
   request: ObjectRequest,
   services: SwiftServices,
-  { container, wanted }: CheckedManifest,
+  container: Container,
+  declared: readonly DeclaredSegment[],
 ): Promise<Reply> {
   const { exchange, path } = request;
-  const resolved = await findSegments(request, services, wanted);
+  const resolved = await findSegments(request, services, declared);
   const problems = resolved.flatMap(({ problems: each }) => each);
   if (problems.length > 0) throw new ManifestProblems(problems, reportFormat(exchange));
   const segments = resolved.map(({ segment }) => segment);
@@ -157,7 +153,7 @@ async function findSegment(
     const length = Buffer.byteLength(declared.data, 'base64');
     return { segment: { data: declared.data }, length, problems: [] };
   }
-  const name = encodePercent(declared.given);
+  const name = encodePercent(declared.rawPath);
   try {
     const info = await headSegment(request, services, declared.path);
     return checkSegment(declared, info, isLast);
@@ -188,7 +184,7 @@ function checkSegment(
   isLast: boolean,
 ): ResolvedSegment {
   const problems: (readonly [string, string])[] = [];
-  const name = encodePercent(declared.given);
+  const name = encodePercent(declared.rawPath);
   const size = info.kind === 'slo' ? Number(info.system['slo-size'] ?? 0) : info.size;
   const etag = publicEtag(info);
   let length = size;

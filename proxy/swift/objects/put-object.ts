@@ -7,7 +7,7 @@ import { authorize } from '../access/access.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { refuseOlder, writtenAt, writtenUs } from '../containers/synced-writes.ts';
 import { readMetadataFrom, toFields } from '../metadata.ts';
-import { refusal } from '../refusal.ts';
+import { htmlHeaders, refusal } from '../refusal.ts';
 import {
   headerOf,
   type ObjectRequest,
@@ -26,7 +26,7 @@ import {
 } from './object-fields.ts';
 import { putManifest } from './put-manifest.ts';
 import { putSymlink } from './put-symlink.ts';
-import { html, readVersionId } from './version-id.ts';
+import { readVersionId } from './version-id.ts';
 
 const reservedHeader =
   'X-Static-Large-Object is a reserved header. To create a static large object add query param multipart-manifest=put.';
@@ -37,7 +37,7 @@ export const putObject: Operation<ObjectRequest> = async (request, services) => 
   const container = await openContainer(request, services, path.account, path.container);
   authorize(caller, path.account, container, 'write', path);
   if (headerOf(exchange, 'x-static-large-object') !== undefined)
-    throw refusal('bad-request', reservedHeader, html);
+    throw refusal('bad-request', reservedHeader, htmlHeaders);
   const timeUs = writtenUs(request);
   if (timeUs !== undefined) {
     const older = await refuseOlder(services, { container, name: path.object }, timeUs);

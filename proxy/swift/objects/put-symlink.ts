@@ -15,7 +15,7 @@ import { authorize } from '../access/access.ts';
 import { loadAccountRight } from '../access/account-acl.ts';
 import { openContainer } from '../containers/open-container.ts';
 import { writtenAt } from '../containers/synced-writes.ts';
-import { htmlType, refusal } from '../refusal.ts';
+import { htmlHeaders, refusal } from '../refusal.ts';
 import { headerOf, type ObjectRequest, type SwiftServices } from '../swift-request.ts';
 import { decodePercent } from '../text.ts';
 import { stripQuotes } from './conditional.ts';
@@ -90,10 +90,9 @@ function readTarget({ exchange }: ObjectRequest) {
 }
 
 export function checkAccount(name: string | undefined): string {
-  const html = { 'Content-Type': htmlType };
-  if (!name) throw refusal('precondition-failed', 'Account name cannot be empty', html);
+  if (!name) throw refusal('precondition-failed', 'Account name cannot be empty', htmlHeaders);
   if (name.includes('/'))
-    throw refusal('precondition-failed', 'Account name cannot contain slashes', html);
+    throw refusal('precondition-failed', 'Account name cannot contain slashes', htmlHeaders);
   return name;
 }
 

@@ -3,16 +3,13 @@ import { Buffer } from 'node:buffer';
 import type { Exchange, Reply } from '../../exchange.ts';
 import { page } from '../refusal.ts';
 import { headerOf } from '../swift-request.ts';
-import { evaluateConditions, rangeApplies } from './conditional.ts';
+import { evaluateConditions, type ObjectState, rangeApplies } from './conditional.ts';
 import { type ByteRange, parseRange } from './range.ts';
 
 export type HeaderMap = Record<string, string | number>;
 
-export interface Sendable {
+export interface Sendable extends ObjectState {
   readonly size: number;
-  /** Without quotes. */
-  readonly etag: string;
-  readonly modifiedUs: number;
 }
 
 export interface Readable {

@@ -3,8 +3,9 @@
 import { Buffer } from 'node:buffer';
 import type { ManifestSegment } from '#objects';
 import { repeatedKey } from '../../repeated-key.ts';
-import { htmlType, refusal } from '../refusal.ts';
+import { htmlHeaders, refusal } from '../refusal.ts';
 import { textOfBody } from '../text-of-body.ts';
+import type { ByteRange } from './range.ts';
 
 export const segmentsMax = 1_000;
 
@@ -13,7 +14,7 @@ export type DeclaredSegment =
       /** `container/object`. */
       readonly path: string;
       /** The path as the client wrote it, for error reports. */
-      readonly given: string;
+      readonly rawPath: string;
       readonly etag: string | undefined;
       readonly sizeBytes: number | undefined;
       readonly range: string | undefined;
@@ -21,7 +22,6 @@ export type DeclaredSegment =
     }
   | { readonly data: string; readonly path?: never };
 
-const html = { 'Content-Type': htmlType };
 const pathKeys = new Set(['path', 'etag', 'size_bytes', 'range']);
 const dataKeys = new Set(['data']);
 const base64Form = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}={0,2}|[A-Za-z0-9+/]{3}=?)?$/;
@@ -34,9 +34,10 @@ export function parseManifest(body: Buffer, own: string): readonly DeclaredSegme
   try {
     parsed = JSON.parse(text);
   } catch {
-    throw refusal('bad-request', 'Manifest must be valid JSON.\n', html);
+    throw refusal('bad-request', 'Manifest must be valid JSON.\n', htmlHeaders);
   }
-  if (!Array.isArray(parsed)) throw refusal('bad-request', 'Manifest must be a list.\n', html);
+  if (!Array.isArray(parsed))
+    throw refusal('bad-request', 'Manifest must be a list.\n', htmlHeaders);
   const repeated = repeatedKey(text);
   if (repeated !== undefined)
     throw refusal(
@@ -56,7 +57,11 @@ export function parseManifest(body: Buffer, own: string): readonly DeclaredSegme
     throw refusal('bad-request', problems.map((problem) => `${problem}\n`).join(''));
   const backed = segments.filter((segment) => segment.path !== undefined).length;
   if (backed > segmentsMax)
-    throw refusal('too-large', `Number of object-backed segments must be <= ${segmentsMax}`, html);
+    throw refusal(
+      'too-large',
+      `Number of object-backed segments must be <= ${segmentsMax}`,
+      htmlHeaders,
+    );
   return segments;
 }
 
@@ -109,7 +114,7 @@ function parseReference(
   }
   return {
     path: name,
-    given: path,
+    rawPath: path,
     etag: etag === null ? undefined : etag,
     sizeBytes: size,
     range: typeof range === 'string' && range !== '' ? range : undefined,
@@ -123,10 +128,7 @@ function parseSize(value: unknown): number | undefined | 'invalid' {
 }
 
 /** Resolves a range against a size; undefined if it is unsatisfiable. */
-export function resolveRange(
-  range: string,
-  size: number,
-): { readonly first: number; readonly last: number } | undefined {
+export function resolveRange(range: string, size: number): ByteRange | undefined {
   const [, first, last, suffix] = segmentRangeForm.exec(range) ?? [];
   if (suffix !== undefined) {
     const count = Math.min(Number(suffix), size);

@@ -1,10 +1,11 @@
 /** The `?version-id=` parameter, and the version headers of responses. */
+
 import { isFailure } from '#common';
 import { type Container, hasImport, type ObjectInfo, versioningOf } from '#objects';
 import { authorize } from '../access/access.ts';
-import { page, RenderedFailure, refusal } from '../refusal.ts';
+import { htmlHeaders, page, RenderedFailure, refusal } from '../refusal.ts';
 import type { ObjectRequest } from '../swift-request.ts';
-import { encodePercent } from '../text.ts';
+import { locationOf } from './object-path.ts';
 import type { HeaderMap } from './send-object.ts';
 
 export const deleteMarkerType = 'application/x-deleted;swift_versions_deleted=1';
@@ -24,20 +25,23 @@ export function readVersionId(
     throw refusal(
       'bad-request',
       'version-aware operations require that the container is versioned',
-      html,
+      htmlHeaders,
     );
-  if (!isVersionId(id, container)) throw refusal('bad-request', 'Invalid version parameter', html);
+  if (!isVersionId(id, container))
+    throw refusal('bad-request', 'Invalid version parameter', htmlHeaders);
   // Container ACLs cover current objects only. Older versions need access to the account.
   if (id !== 'null') authorize(caller, path.account, undefined, need);
   return id;
 }
 
-export const html = { 'Content-Type': 'text/html; charset=UTF-8' };
-
 /** Metadata belongs to the current version alone. */
 export function refuseVersion({ query, exchange }: ObjectRequest): void {
   if (query.has('version-id'))
-    throw refusal('bad-request', `${exchange.method} to a specific version is not allowed`, html);
+    throw refusal(
+      'bad-request',
+      `${exchange.method} to a specific version is not allowed`,
+      htmlHeaders,
+    );
 }
 
 export function writeVersion(
@@ -51,8 +55,7 @@ export function writeVersion(
   // The expiry applies to the current object, not to a named version.
   if (versionId !== 'null' && query.has('version-id')) delete headers['X-Delete-At'];
   if (versionId === 'null' || query.has('version-id')) return;
-  const location = `/v1/${encodePercent(`${path.account}/${path.container}/${path.object}`)}`;
-  headers['Content-Location'] ??= `${location}?version-id=${versionId}`;
+  headers['Content-Location'] ??= `${locationOf(path)}?version-id=${versionId}`;
 }
 
 /** Reports a delete marker as not found, with headers that identify it. */

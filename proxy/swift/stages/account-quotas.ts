@@ -5,7 +5,7 @@ import { fitsQuota, quotasOf } from '../../access/quotas.ts';
 import { authorize } from '../access/access.ts';
 import { quotaHeaders } from '../accounts/quota-headers.ts';
 import { openContainer } from '../containers/open-container.ts';
-import { htmlType, page, refusal } from '../refusal.ts';
+import { htmlHeaders, page, refusal } from '../refusal.ts';
 import {
   isObjectRequest,
   type ObjectRequest,
@@ -42,5 +42,5 @@ async function checkQuotas(request: ObjectRequest, services: SwiftServices): Pro
   if (quotas.every((quota) => fitsQuota(quota, usage, object))) return;
   // A caller without write access gets that error, and learns nothing about the quota.
   authorize(caller, path.account, container, 'write', path);
-  throw refusal('too-large', 'Upload exceeds quota.', { 'Content-Type': htmlType });
+  throw refusal('too-large', 'Upload exceeds quota.', htmlHeaders);
 }

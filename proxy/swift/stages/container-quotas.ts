@@ -1,9 +1,8 @@
 /** Quotas of containers: `X-Container-Meta-Quota-Bytes` and `-Count`. */
 
-import type { Container } from '#objects';
 import { authorize } from '../access/access.ts';
 import { openContainer } from '../containers/open-container.ts';
-import { htmlType, refusal } from '../refusal.ts';
+import { htmlHeaders, refusal } from '../refusal.ts';
 import {
   headerOf,
   isContainerRequest,
@@ -15,7 +14,6 @@ import {
 } from '../swift-request.ts';
 
 const digits = /^\d+$/;
-const html = { 'Content-Type': htmlType };
 
 export function createContainerQuotas(services: SwiftServices): SwiftStage {
   const checked: SwiftStage = async (request, next) => {
@@ -35,7 +33,8 @@ export function createContainerQuotas(services: SwiftServices): SwiftStage {
 function checkHeaders({ exchange }: SwiftRequest): void {
   for (const kind of ['bytes', 'count']) {
     const value = headerOf(exchange, `x-container-meta-quota-${kind}`);
-    if (value && !digits.test(value)) throw refusal('bad-request', `Invalid ${kind} quota.`, html);
+    if (value && !digits.test(value))
+      throw refusal('bad-request', `Invalid ${kind} quota.`, htmlHeaders);
   }
 }
 
@@ -50,17 +49,11 @@ async function checkQuota(request: ObjectRequest, services: SwiftServices): Prom
     [bytes, usage.bytes + (usage.versionBytes ?? 0) + (exchange.body.length ?? 0)],
     [count, usage.objects + 1],
   ];
-  for (const [limit, after] of used)
-    if (limit !== undefined && digits.test(limit) && after > Number(limit))
-      refuse(caller, path, container);
-}
-
-/** A caller without write access gets that error, and learns nothing about the quota. */
-function refuse(
-  caller: SwiftRequest['caller'],
-  path: ObjectRequest['path'],
-  container: Container,
-): never {
+  const isExceeded = used.some(
+    ([limit, after]) => limit !== undefined && digits.test(limit) && after > Number(limit),
+  );
+  if (!isExceeded) return;
+  // A caller without write access gets that error, and learns nothing about the quota.
   authorize(caller, path.account, container, 'write', path);
-  throw refusal('too-large', 'Upload exceeds quota.', html);
+  throw refusal('too-large', 'Upload exceeds quota.', htmlHeaders);
 }

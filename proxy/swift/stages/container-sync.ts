@@ -11,6 +11,7 @@ import { removeNote, writeNote } from '../notes.ts';
 import { isSuccess, page, refusal } from '../refusal.ts';
 import { granted } from '../sub-request.ts';
 import {
+  type ContainerRequest,
   headerOf,
   isContainerRequest,
   isObjectRequest,
@@ -79,7 +80,7 @@ function createAdmit(services: SwiftServices) {
 }
 
 async function noteContainer(
-  request: SwiftRequest & { readonly path: { readonly container: string } },
+  request: ContainerRequest,
   next: SwiftHandler,
   { objects }: SwiftServices,
 ): Promise<Reply> {

@@ -1,5 +1,7 @@
 /** COPY and `X-Copy-From`, as GET and PUT subrequests so that quotas and versioning apply. */
+
 import { Buffer } from 'node:buffer';
+import type { ObjectAddress } from '#objects';
 import type { Reply } from '../../exchange.ts';
 import { loadAccountRight } from '../access/account-acl.ts';
 import { withHeartbeat } from '../heartbeat.ts';
@@ -7,7 +9,7 @@ import { renderReport, reportFormat } from '../objects/bulk-report.ts';
 import { parseObjectPath } from '../objects/object-path.ts';
 import { checkAccount } from '../objects/put-symlink.ts';
 import {
-  htmlType,
+  htmlHeaders,
   isSuccess,
   page,
   reasonOf,
@@ -26,12 +28,6 @@ import {
   type SwiftStage,
 } from '../swift-request.ts';
 import { decodePercent, encodePercent, isTrue, titleCase } from '../text.ts';
-
-interface CopyPath {
-  readonly account: string;
-  readonly container: string;
-  readonly object: string;
-}
 
 export function createCopy(services: SwiftServices): SwiftStage {
   return (request, next) => {
@@ -52,9 +48,7 @@ async function copyTo(
   const { exchange, path } = request;
   const destination = headerOf(exchange, 'destination');
   if (!destination)
-    throw refusal('precondition-failed', 'Destination header required', {
-      'Content-Type': htmlType,
-    });
+    throw refusal('precondition-failed', 'Destination header required', htmlHeaders);
   const header = headerOf(exchange, 'destination-account');
   const account = header === undefined ? path.account : checkAccount(decodePercent(header));
   const target = { account, ...parseObjectPath('Destination', destination) };
@@ -81,7 +75,11 @@ interface CopyContext {
   readonly services: SwiftServices;
 }
 
-async function copy(context: CopyContext, source: CopyPath, target: CopyPath): Promise<Reply> {
+async function copy(
+  context: CopyContext,
+  source: ObjectAddress,
+  target: ObjectAddress,
+): Promise<Reply> {
   const { request, next, services } = context;
   for (const { account } of [source, target])
     await loadAccountRight(request.caller, account, services);
@@ -104,13 +102,13 @@ async function copy(context: CopyContext, source: CopyPath, target: CopyPath): P
   });
   const copiedFrom = copiedFromHeaders(source, sourceReply, headers);
   if (isTrue(request.query.get('heartbeat')))
-    return withBlanks(request, services, copiedFrom, () => renderingFailures(() => next(sink)));
+    return heartbeatReply(request, services, copiedFrom, () => renderingFailures(() => next(sink)));
   const stored = await next(sink);
   if (!isSuccess(stored)) return stored;
   return { ...stored, headers: { ...stored.headers, ...copiedFrom } };
 }
 
-function withBlanks(
+function heartbeatReply(
   { exchange }: ObjectRequest,
   { clock }: SwiftServices,
   copiedFrom: Readonly<Record<string, string | number>>,
@@ -139,7 +137,7 @@ interface Source {
   readonly isManifest: boolean;
 }
 
-async function readSource({ request, next }: CopyContext, source: CopyPath): Promise<Source> {
+async function readSource({ request, next }: CopyContext, source: ObjectAddress): Promise<Source> {
   const headers = headersOf(request.exchange);
   for (const name of copyHeaders) delete headers[name];
   const read = (query: SwiftRequest['query']) =>
@@ -210,7 +208,7 @@ function sinkHeaders(
 }
 
 function copiedFromHeaders(
-  source: CopyPath,
+  source: ObjectAddress,
   sourceReply: Reply,
   sent: Readonly<Record<string, string>>,
 ): Record<string, string | number> {

@@ -9,7 +9,7 @@ import {
   type SwiftServices,
   type SwiftStage,
 } from '../swift-request.ts';
-import { fromHeader, toHeader } from '../text.ts';
+import { fromHeader, splitList, toHeader } from '../text.ts';
 
 const exposedAlways = [
   'cache-control',
@@ -30,13 +30,9 @@ interface Rules {
   readonly maxAge: string | undefined;
 }
 
-function words(text: string): string[] {
-  return text.split(/[\s,]+/).filter((word) => word !== '');
-}
-
 export function createCors(services: SwiftServices): SwiftStage {
   const { corsAllowOrigin, corsExposeHeaders, corsStrict } = services.swift;
-  const everywhere = words(corsAllowOrigin);
+  const everywhere = splitList(corsAllowOrigin);
   const isAllowed = ({ origin }: Rules, requestOrigin: string) => {
     const allowed = [...everywhere, ...origin.split(/\s+/)];
     return allowed.includes('*') || allowed.includes(requestOrigin);
@@ -53,7 +49,7 @@ export function createCors(services: SwiftServices): SwiftStage {
     if (rules === undefined) return { status: 200, headers: { Allow: allow }, body: '' };
     const known = method !== undefined && allow.split(', ').includes(method);
     if (!isAllowed(rules, requestOrigin) || !known) return page(401, { Allow: allow });
-    const requestedHeaders = words(
+    const requestedHeaders = splitList(
       headerOf(request.exchange, 'access-control-request-headers') ?? '',
     );
     const headers: Record<string, string | number> = {
@@ -70,13 +66,17 @@ export function createCors(services: SwiftServices): SwiftStage {
     return { status: 200, headers, body: '' };
   };
 
-  const dress = (reply: Reply, rules: Rules, requestOrigin: string): Reply => {
+  const withCorsHeaders = (reply: Reply, rules: Rules, requestOrigin: string): Reply => {
     if (corsStrict && !isAllowed(rules, requestOrigin)) return reply;
     const granted = grant(rules, requestOrigin);
     const metadata = Object.keys(reply.headers).filter((name) =>
       /^x-(?:container|object)-meta/i.test(name),
     );
-    const exposed = [...exposedAlways, ...words(corsExposeHeaders), ...words(rules.exposed)];
+    const exposed = [
+      ...exposedAlways,
+      ...splitList(corsExposeHeaders),
+      ...splitList(rules.exposed),
+    ];
     const names = new Set([...exposed, ...metadata].map((name) => name.toLowerCase()));
     const vary = [reply.headers.Vary, granted.Vary].filter((each) => each !== undefined).join(', ');
     const headers = {
@@ -96,7 +96,7 @@ export function createCors(services: SwiftServices): SwiftStage {
     if (request.exchange.method === 'OPTIONS') return await preflight(request, requestOrigin);
     const reply = await renderingFailures(answer);
     const rules = await rulesOf(request, services);
-    return rules === undefined ? reply : dress(reply, rules, requestOrigin);
+    return rules === undefined ? reply : withCorsHeaders(reply, rules, requestOrigin);
   };
   return (request, next) => {
     const origin = headerOf(request.exchange, 'origin');

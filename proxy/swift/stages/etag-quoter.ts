@@ -48,18 +48,14 @@ async function wantsQuotes(request: ObjectRequest, services: SwiftServices): Pro
 type Owner = 'Account' | 'Container';
 
 export function applyQuoting(exchange: Exchange, owner: Owner, present: Fields): Fields {
-  const { given, removed } = quotingHeaders(exchange, owner);
-  if (given === undefined && !removed) return present;
-  const next = new Map(Object.entries(present));
-  if (given && !removed) next.set(quotedField, isTrue(given) ? 'True' : 'False');
-  else next.delete(quotedField);
-  return toFields(next);
-}
-
-function quotingHeaders(exchange: Exchange, owner: Owner) {
   const name = `${owner.toLowerCase()}-rfc-compliant-etags`;
   const removed = Boolean(headerOf(exchange, `x-remove-${name}`));
-  return { given: headerOf(exchange, `x-${name}`), removed };
+  const value = headerOf(exchange, `x-${name}`);
+  if (value === undefined && !removed) return present;
+  const next = new Map(Object.entries(present));
+  if (value && !removed) next.set(quotedField, isTrue(value) ? 'True' : 'False');
+  else next.delete(quotedField);
+  return toFields(next);
 }
 
 export function writeQuoting(

@@ -1,11 +1,10 @@
 /** Rejects names by forbidden character, length or pattern. */
 import { Failure } from '#common';
-import { refusal } from '../refusal.ts';
+import { htmlHeaders, refusal } from '../refusal.ts';
 import type { SwiftRequest, SwiftServices, SwiftStage } from '../swift-request.ts';
 import { decodePercent } from '../text.ts';
 
 const about = 'Object/Container/Account name';
-const plain = { 'Content-Type': 'text/html; charset=UTF-8' };
 
 export function createNameCheck({ swift }: SwiftServices): SwiftStage {
   const { nameForbiddenChars, nameBytesMax, nameForbiddenPattern } = swift;
@@ -21,7 +20,7 @@ export function createNameCheck({ swift }: SwiftServices): SwiftStage {
   };
   return async (request, next) => {
     const problem = problemOf(pathOf(request));
-    if (problem !== undefined) throw refusal('bad-request', `${about} ${problem}`, plain);
+    if (problem !== undefined) throw refusal('bad-request', `${about} ${problem}`, htmlHeaders);
     return await next(request);
   };
 }

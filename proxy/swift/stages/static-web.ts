@@ -50,7 +50,7 @@ function siteOf(metadata: Fields): Site {
 
 interface Context {
   readonly services: SwiftServices;
-  readonly request: SwiftRequest & { readonly path: { readonly container: string } };
+  readonly request: ContainerRequest;
   readonly next: SwiftHandler;
   readonly site: Site;
 }
@@ -68,10 +68,7 @@ export function createStaticWeb(services: SwiftServices): SwiftStage {
   };
 }
 
-async function findSite(
-  request: SwiftRequest & { readonly path: { readonly container: string } },
-  services: SwiftServices,
-): Promise<Site> {
+async function findSite(request: ContainerRequest, services: SwiftServices): Promise<Site> {
   try {
     const { account, container } = request.path;
     return siteOf((await services.objects.containers.open(account, container)).metadata);
@@ -213,10 +210,7 @@ async function listing(context: Context, prefix: string): Promise<Reply> {
   const label = site.label === '' ? path : `${site.label}/${prefix}`;
   const about = { label, prefix, css: site.css, index: site.index };
   if (!site.listings)
-    return await errorReply(context, {
-      ...page(404),
-      body: refusedListingPage(about),
-    });
+    return await errorReply(context, { ...page(404), body: refusedListingPage(about) });
   const query = new Map<string, string>(folderQuery);
   if (prefix !== '') query.set('prefix', prefix);
   const reply = await list(context, query);

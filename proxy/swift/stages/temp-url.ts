@@ -10,7 +10,7 @@ import type { Reply, ReplyHeaders } from '../../exchange.ts';
 import { digestProblem, isSignature, readSignature, type Signature } from '../access/signatures.ts';
 import { signingKeys } from '../access/signing-keys.ts';
 import { headerFilter } from '../header-filter.ts';
-import { htmlType, isSuccess, page, refusal, renderingFailures, textReply } from '../refusal.ts';
+import { htmlHeaders, isSuccess, page, refusal, renderingFailures, textReply } from '../refusal.ts';
 import { granted, headersOf, subRequest } from '../sub-request.ts';
 import {
   type ContainerRequest,
@@ -23,7 +23,7 @@ import {
   type SwiftServices,
   type SwiftStage,
 } from '../swift-request.ts';
-import { encodePercent } from '../text.ts';
+import { encodePercent, titleCase } from '../text.ts';
 import { folderPageHeader } from './static-web.ts';
 
 /** They would let the bearer reach objects that the signature does not name. */
@@ -59,7 +59,7 @@ export function createTempUrl(services: SwiftServices): SwiftStage {
     // The signature does not grant the container's own listing.
     if (!isObjectRequest(request) && isSuccess(reply) && !isFolderPage(reply))
       return invalid(request);
-    return dressed(request, signed, clean(reply, dropOutgoing));
+    return withDownloadHeaders(request, signed, clean(reply, dropOutgoing));
   };
   return (request, next) => {
     const { query, exchange } = request;
@@ -157,12 +157,12 @@ function sign(
 
 function refuseDisallowed({ exchange }: SwiftRequest): void {
   for (const name of disallowed)
-    if (headerOf(exchange, name) !== undefined) {
-      const shown = name.replace(/(^|-)[a-z]/g, (text) => text.toUpperCase());
-      throw refusal('bad-request', `The header '${shown}' is not allowed in this tempurl`, {
-        'Content-Type': htmlType,
-      });
-    }
+    if (headerOf(exchange, name) !== undefined)
+      throw refusal(
+        'bad-request',
+        `The header '${titleCase(name)}' is not allowed in this tempurl`,
+        htmlHeaders,
+      );
 }
 
 /** The parameters that a folder page repeats in its links, and the file name. */
@@ -195,7 +195,11 @@ function clean(reply: Reply, drops: (name: string) => boolean): Reply {
   return { ...reply, headers: Object.fromEntries(headers) };
 }
 
-function dressed({ exchange, path, query }: TempUrlRequest, signed: Signed, reply: Reply): Reply {
+function withDownloadHeaders(
+  { exchange, path, query }: TempUrlRequest,
+  signed: Signed,
+  reply: Reply,
+): Reply {
   if ((exchange.method !== 'GET' && exchange.method !== 'HEAD') || !isSuccess(reply)) return reply;
   const { [folderPageHeader]: folderPage, ...own } = reply.headers;
   const filename = query.get('filename');

@@ -129,13 +129,12 @@ class VersionKeeper {
   /** Restores the latest archived version, or deletes the object if there is none. */
   async pop(): Promise<Reply> {
     const { request, next } = this.options;
-    const { path } = request;
     for await (const version of this.newestFirst()) {
       if (version.contentType === deleteMarkerType) return await this.popMarker(version);
       if (!(await this.restore(version.name))) continue;
       return await this.send({ method: 'DELETE', path: this.versionPath(version.name) });
     }
-    return await next({ ...request, path });
+    return await next(request);
   }
 
   /** The latest entry is a delete marker. Undoes that deletion, unless a write followed it. */
