@@ -43,7 +43,7 @@ function requiredOverload(tree: Tree, byWeight: Float64Array, bySpread: Float64A
   return needed;
 }
 
-function weightTargets(tree: Tree, replicas: number): Float64Array {
+export function weightTargets(tree: Tree, replicas: number): Float64Array {
   const leaves = weightedLeaves(tree);
   const shares = splitByWeight(
     leaves.map((domain) => ({ weight: tree.weight[domain] as number, least: 0, most: 1 })),
