@@ -63,7 +63,7 @@ test.each([
   ['39 physical address bits', hostWith({ addressBits: 39 })],
   ['machine type pc-q35-7.2', { ...hostWith(), machineTypes: ['pc-q35-6.2'] }],
   ['CPU model host', { ...hostWith(), cpuModels: [] }],
-  ['both hosts are upgraded', undefined],
+  ['does not report its CPU features', undefined],
 ])('refuses a live migration and a drain: %s', async (reason, capabilities) => {
   await equip('two', capabilities);
   for (const host of ['two', null])

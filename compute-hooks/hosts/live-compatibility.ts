@@ -33,14 +33,14 @@ export async function destinationCheck(
       return `its hypervisor is ${destination.type}, and the server's is ${source.type}`;
     if (cpu !== undefined && capabilities !== undefined)
       return incompatibility(hardware, capabilities);
-    // A guest started by release 0.2 or earlier has no recorded CPU, and uses host passthrough.
+    // Only a host whose first driver is QEMU describes its CPU. Others need identical processors.
     const isPassedThrough = cpu === undefined || cpu.pmu;
     if (
       !isPassedThrough ||
       its.model !== sourceCpu.model ||
       its.accelerator !== sourceCpu.accelerator
     )
-      return 'the CPUs cannot be compared until both hosts are upgraded';
+      return 'the CPUs cannot be compared, because a host does not report its CPU features';
     return capabilities && incompatibility(hardware, capabilities);
   };
 }
