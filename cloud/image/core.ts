@@ -1,9 +1,10 @@
 /** The image service's shared state and dependencies. */
+
 import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
+import type { Events } from '#cloud/journal';
 import type { Operations } from '#cloud/operations';
 import type { Quotas } from '#cloud/quotas';
-import type { AnyTransaction } from '#cloud/state';
 import { Digests } from './content/digests.ts';
 import type { ContentStore, ImageVolumes, UserObjects } from './content/interfaces.ts';
 import type { ImageSettings } from './settings.ts';
@@ -12,27 +13,12 @@ import type { ImageTables } from './tables.ts';
 export type Db = Kysely<ImageTables>;
 export type Tx = Transaction<ImageTables>;
 
-/** The image service's interface to the event feed. */
-export interface EventSink {
-  emit(
-    transaction: AnyTransaction,
-    event: {
-      readonly type: string;
-      readonly resource: { readonly type: string; readonly id: string };
-      readonly projectId?: string | undefined;
-      readonly userId?: string | undefined;
-      readonly requestId?: string | undefined;
-      readonly payload?: Readonly<Record<string, unknown>>;
-    },
-  ): Promise<void>;
-}
-
 export interface CoreOptions extends ServiceParts {
   readonly operations: Operations;
   readonly quotas: Quotas;
   readonly settings: ImageSettings;
   /** Receives image events in the transaction that causes them. */
-  readonly events?: EventSink;
+  readonly events?: Pick<Events, 'emit'>;
   readonly store: ContentStore;
   /** Without it, images get no volumes. */
   readonly volumes?: ImageVolumes;
@@ -42,7 +28,6 @@ export interface CoreOptions extends ServiceParts {
   readonly holder: string;
   /** The folder for conversions. No other process may use it. */
   readonly scratch: string;
-  /** Installs the programs that container images need. */
   readonly prepareContainers?: () => Promise<void>;
 }
 
@@ -57,7 +42,7 @@ export class ImageCore extends ServiceCore<ImageTables> {
   readonly scratch: string;
   readonly prepareContainers: CoreOptions['prepareContainers'];
   readonly digests = new Digests();
-  private readonly events: EventSink | undefined;
+  private readonly events: Pick<Events, 'emit'> | undefined;
 
   constructor(options: CoreOptions) {
     super(options);
@@ -73,7 +58,6 @@ export class ImageCore extends ServiceCore<ImageTables> {
     this.prepareContainers = options.prepareContainers;
   }
 
-  /** Writes an image event to the event feed. */
   async emitEvent(
     tx: Tx,
     verb: 'create' | 'update' | 'upload' | 'delete',

@@ -8,10 +8,11 @@ import { Failure } from '#common';
 import { type FillOptions, fillFromVolume, type VolumeSnapshot } from './content/from-volume.ts';
 import { type Converter, qemuFormats } from './content/qemu-img.ts';
 import type { ImageCore } from './core.ts';
-import { imageFailure, imageMissing } from './failures.ts';
+import { imageFailure, imageMissing, invalid } from './failures.ts';
+import { targetOf } from './images/access.ts';
 import { checkCounts, insertImage, writeParts } from './images/changing.ts';
 import { reserve } from './images/quotas.ts';
-import { findImage, type ImageRecord } from './images/records.ts';
+import { findImage, type ImageRecord, requireImage } from './images/records.ts';
 import type { Authenticate } from './service.ts';
 import type { ContentRow } from './tables.ts';
 import { requestImageVolume } from './tasks/volume-operation.ts';
@@ -60,12 +61,7 @@ export function imagesForVolumes(
     const caller = await callerOf(token, 'GET', `/v2/images/${imageId}`);
     const { projectId } = caller;
     const image = await findImage(core, imageId, { projectId });
-    const target = image && {
-      project_id: image.owner,
-      owner: image.owner,
-      visibility: image.visibility,
-      member_id: image.isMember ? projectId : undefined,
-    };
+    const target = image && targetOf({ caller }, image);
     if (image === undefined || !policy.allows('get_image', caller.credentials, target ?? {}))
       throw imageMissing(imageId);
     // A disk created from the image reveals its data, like a download.
@@ -96,8 +92,7 @@ export function imagesForVolumes(
       return await createQueued(core, spec, projectId);
     },
     volumeOf: async (imageId, options) => {
-      const image = await findImage(core, imageId, { projectId: undefined });
-      if (image === undefined) throw imageMissing(imageId);
+      const image = await requireImage(core, imageId);
       const content = await contentOf(core, image);
       // The ID may have been reused for a raw image while the server waited.
       if (options?.isContainer === true && content.format !== 'container')
@@ -160,18 +155,14 @@ async function createQueued(
   owner: string | undefined,
 ): Promise<string> {
   if (spec.containerFormat !== 'bare')
-    throw imageFailure('invalid', {
-      why: 'An image of a volume must have the container format bare.',
-    });
+    throw invalid('An image of a volume must have the container format bare.');
   const formats = ['raw', ...Object.keys(qemuFormats)];
   if (!formats.includes(spec.diskFormat))
-    throw imageFailure('invalid', {
-      why: `An image of a volume must have one of these disk formats: ${formats.join(', ')}.`,
-    });
+    throw invalid(
+      `An image of a volume must have one of these disk formats: ${formats.join(', ')}.`,
+    );
   if (owner === undefined)
-    throw imageFailure('invalid', {
-      why: 'An image must belong to a project. Use a project-scoped token.',
-    });
+    throw invalid('An image must belong to a project. Use a project-scoped token.');
   const id = core.newId();
   const parts = { tags: [], properties: new Map(Object.entries(spec.properties)) };
   checkCounts(parts, core.settings);

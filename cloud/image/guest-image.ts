@@ -18,7 +18,6 @@ export const guestName = 'pileus-guest';
 /** Fixed, so that registration is idempotent. */
 export const guestId = '70696c65-7573-4775-8573-740000000002';
 
-/** The resource of the operation that builds the image. */
 export const guestResource = { type: 'guest-image', id: guestName } as const;
 
 const folder = join(import.meta.dirname, '../../tools/guest-image');
@@ -97,7 +96,6 @@ export async function registerGuest(parts: {
   await operations.start({ workflow: 'image.guest', input: {}, resource: guestResource });
 }
 
-/** The remedy on machines that cannot build the image. */
 export const guestAdvice =
   distribution.installer !== 'apt'
     ? `upload another image, or run tools/guest-image/build.sh on Debian and copy the result to ${file}`
@@ -137,7 +135,6 @@ async function build(signal: AbortSignal): Promise<undefined> {
   throw new Failure('invalid', 'guest-image-failed', message);
 }
 
-/** Whether the image is newer than all its sources. */
 function isFresh(): boolean {
   const builtMs = fs.statSync(file).mtimeMs;
   const sources = fs.readdirSync(folder, { recursive: true, encoding: 'utf8' });

@@ -16,7 +16,6 @@ import { volumeWorkflow } from './tasks/volume-operation.ts';
 
 export interface ImagesOptions extends CoreOptions {
   readonly authenticate: Authenticate;
-  /** Policy rules that replace the defaults. */
   readonly policy?: PolicyRules;
 }
 

@@ -11,11 +11,16 @@ import {
   transferLeaseRenewer,
 } from './content/transfers.ts';
 import type { ImageCore } from './core.ts';
-import { imageMissing } from './failures.ts';
 import type { ContentFormat } from './formats/inspection.ts';
 import { insertImage, writeParts } from './images/changing.ts';
 import { quotaLeft, reserve } from './images/quotas.ts';
-import { findImage, type ImageRecord, selectImages, withParts } from './images/records.ts';
+import {
+  findImage,
+  type ImageRecord,
+  requireImage,
+  selectImages,
+  withParts,
+} from './images/records.ts';
 import { startTask } from './tasks/task-rows.ts';
 import { recordImageUsage } from './usage.ts';
 
@@ -100,7 +105,7 @@ export function localImages(core: ImageCore): LocalImages {
           source: { method: 'web-download', uri },
         }),
       );
-      return viewOf(await getImage(core, id));
+      return viewOf(await requireImage(core, id));
     },
   };
 }
@@ -149,12 +154,6 @@ function viewOf(image: ImageRecord): LocalImage {
   };
 }
 
-async function getImage(core: ImageCore, id: string): Promise<ImageRecord> {
-  const image = await findImage(core, id, { projectId: undefined });
-  if (image === undefined) throw imageMissing(id);
-  return image;
-}
-
 async function ensureImage(
   core: ImageCore,
   image: NewLocalImage,
@@ -170,10 +169,9 @@ async function ensureImage(
     await insertImage(core, tx, id, columns);
     await writeParts(tx, id, { tags: [], properties: image.properties ?? new Map() });
   });
-  return await getImage(core, id);
+  return await requireImage(core, id);
 }
 
-/** Maps a detected format to its `disk_format`. */
 const declaredAs = (format: ContentFormat) =>
   format === 'ova' || format === 'ovf'
     ? { disk_format: 'vmdk', container_format: format }
@@ -202,5 +200,5 @@ async function createLocal(
       await updateRows(tx, 'image_image', { id: image.id }, declaredAs(taken.inspection.format));
     });
   });
-  return viewOf(await getImage(core, image.id));
+  return viewOf(await requireImage(core, image.id));
 }

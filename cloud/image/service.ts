@@ -10,7 +10,9 @@ import {
 import type { ImageCaller } from './caller.ts';
 import type { ImageCore } from './core.ts';
 import { imageFailures } from './failures.ts';
-import { metadefRoutes } from './metadefs/routes.ts';
+import { itemRoutes } from './metadefs/item-routes.ts';
+import { namespaceRoutes } from './metadefs/namespace-routes.ts';
+import { resourceTypeRoutes } from './metadefs/resource-type-routes.ts';
 import { actionRoutes } from './resources/actions.ts';
 import { cacheRoutes } from './resources/cache.ts';
 import { dataRoutes } from './resources/data.ts';
@@ -37,7 +39,9 @@ export function imageApiRoutes(core: ImageCore): Route<ImageCaller>[] {
     ...locationRoutes(core),
     ...taskRoutes(core),
     ...cacheRoutes(),
-    ...metadefRoutes(core),
+    ...namespaceRoutes(core),
+    ...itemRoutes(core),
+    ...resourceTypeRoutes(core),
     ...schemaRoutes(),
   ];
 }

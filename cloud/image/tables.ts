@@ -50,7 +50,6 @@ export type ContentRow = {
   size: number | null;
   md5: string | null;
   sha512: string | null;
-  /** The detected format and the virtual size. */
   format: string | null;
   virtual_size: number | null;
   /** `wanted` while an operation creates the volume. `volume_reason` explains `failed`. */

@@ -19,7 +19,6 @@ export async function recordImageUsage(core: ImageCore, tx: Tx, id: string): Pro
   }
 }
 
-/** Lists the existing images when usage recording first starts. */
 export const currentImageUsage: ListExistingResources = async (db, afterId) => {
   const images = stored(db.$extendTables<ImageTables>());
   const rows = await images.where('id', '>', afterId).orderBy('id').limit(500).execute();

@@ -1,5 +1,5 @@
 /** The content types and encodings in which payloads are stored and returned. */
-import { Buffer } from 'node:buffer';
+import { Buffer, isUtf8 } from 'node:buffer';
 import { invalid, secretFailure } from './failures.ts';
 
 const text = 'text/plain';
@@ -57,7 +57,6 @@ export function payloadOfBody(input: PayloadFields, bytesMax: number): Payload |
   return { bytes: fromBase64(trimmed), contentType };
 }
 
-/** The payload of a PUT. */
 export function payloadOfBytes(
   body: Buffer,
   headers: { readonly type: string; readonly encoding: string | undefined },
@@ -109,7 +108,3 @@ const notAcceptable = () =>
   secretFailure('not-acceptable', {
     why: 'Secret payload retrieval issue seen - Wrong payload content-type.',
   });
-
-function isUtf8(bytes: Buffer): boolean {
-  return Buffer.from(bytes.toString('utf8'), 'utf8').equals(bytes);
-}

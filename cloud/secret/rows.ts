@@ -71,7 +71,6 @@ async function accessOf(
 const noSecret = () => missing('Secret not found.');
 export const noContainer = () => missing('Secrets container not found.');
 
-/** The `target` of routes under `/v1/secrets/:secret_id`. */
 export function secretTarget(core: SecretCore) {
   return async (request: Request): Promise<PolicyTarget> => {
     const row = await secretOf(core, request);

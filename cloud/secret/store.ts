@@ -78,7 +78,6 @@ export async function deleteSecret(core: SecretCore, tx: Tx, row: SecretRow): Pr
   await markCopyStale(core, tx, row.id);
 }
 
-/** Deletes the ACL and the consumers of a secret or container. */
 export async function deleteAclAndConsumers(
   core: SecretCore,
   tx: Tx,

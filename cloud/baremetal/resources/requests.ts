@@ -39,7 +39,7 @@ export function requesterOf(request: Request): Requester {
 }
 
 export const timeOf = (us: number | null): string | null =>
-  us === null ? null : `${isoSeconds(us).slice(0, 19)}+00:00`;
+  us === null ? null : isoSeconds(us, '+00:00');
 
 export const linksTo = (request: Request, path: string) => [
   { rel: 'self', href: `${request.baseUrl}/v1/${path}` },
@@ -115,7 +115,7 @@ export async function list<DB, TB extends keyof DB, Row extends object>(
   return { body: { [listing.name]: views, next: nextLinks(request, page.next)[0]?.href } };
 }
 
-/** Its entries are checked by `patched`, because a schema error would quote them. */
+/** Its entries are checked by `applyNodePatch`, because a schema error would quote them. */
 export const Patch = Type.Array(Type.Record(Type.String(), Type.Unknown()));
 export const patchTypes = ['application/json', 'application/json-patch+json'];
 

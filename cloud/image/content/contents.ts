@@ -5,13 +5,13 @@
  * that state after locking the row and finding that no image or transfer refers to it.
  */
 
+import { unlessMissing } from '#cloud/operations';
 import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
-import { isFailure, reportFailure, reportSuccess } from '#common';
+import { reportFailure, reportSuccess } from '#common';
 import type { ImageCore, Tx } from '../core.ts';
 import type { ContentRow } from '../tables.ts';
 import type { StoredContent } from './interfaces.ts';
 
-/** Opens a content's data, which is either an object or a volume. */
 export async function openContent(core: ImageCore, contentId: string): Promise<StoredContent> {
   const row = await findRow(core.db, 'image_content', { id: contentId }, ['source']);
   if (row?.source === null || row === undefined || core.volumes === undefined)
@@ -20,13 +20,7 @@ export async function openContent(core: ImageCore, contentId: string): Promise<S
 }
 
 export async function hasObject(core: ImageCore, contentId: string): Promise<boolean> {
-  try {
-    await core.store.open(contentId);
-    return true;
-  } catch (error) {
-    if (!isFailure(error, 'missing')) throw error;
-    return false;
-  }
+  return (await unlessMissing(core.store.open(contentId))) !== undefined;
 }
 
 /** Call this after removing a reference. It drops the content if that was the last one. */
@@ -112,10 +106,9 @@ export async function insertFilling(core: ImageCore, tx: Tx): Promise<string> {
   return id;
 }
 
-/** Deletes the data of dropped contents, and then their rows. */
-export async function deleteDropped(core: ImageCore): Promise<number> {
+export async function deleteDropped(core: ImageCore): Promise<void> {
   const { restore } = core.operations;
-  if (!restore.isChecked) return 0;
+  if (!restore.isChecked) return;
   const restoredUs = (await restore.recovery())?.sinceUs ?? 0;
   const rows = await core.db
     .selectFrom('image_content')
@@ -140,7 +133,6 @@ export async function deleteDropped(core: ImageCore): Promise<number> {
       core.log.warn({ err: error, contentId: row.id }, 'could not delete image data; will retry');
     }
   }
-  return rows.length;
 }
 
 async function deleteOne(

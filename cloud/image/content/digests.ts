@@ -13,7 +13,6 @@ export type Algorithm = 'md5' | 'sha512';
 export type ImageHashes = Readonly<Record<Algorithm, string>>;
 export type Bytes = Uint8Array<ArrayBuffer>;
 
-/** One hashing job. The data arrives on the port. */
 export interface HashJob {
   readonly algorithms: readonly Algorithm[];
   readonly port: MessagePort;

@@ -9,9 +9,8 @@ import { updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import { type SparseBytes, withoutHoles, withProgress } from '#common/system/sparse';
 import type { ImageCore } from '../core.ts';
-import { imageMissing } from '../failures.ts';
 import { quotaLeft } from '../images/quotas.ts';
-import { findImage } from '../images/records.ts';
+import { requireImage } from '../images/records.ts';
 import { storeOrDeduplicate } from './contents.ts';
 import type { ImageHashes } from './digests.ts';
 import { ingestImageData } from './ingest.ts';
@@ -41,16 +40,10 @@ export interface FillOptions {
 export async function fillFromVolume(
   core: ImageCore,
   converter: Converter,
-  {
-    imageId,
-    source,
-    checksums,
-    isContainer,
-    progress,
-  }: FillOptions & { readonly imageId: string; readonly source: VolumeSnapshot },
+  options: FillOptions & { readonly imageId: string; readonly source: VolumeSnapshot },
 ): Promise<void> {
-  const image = await findImage(core, imageId, { projectId: undefined });
-  if (image === undefined) throw imageMissing(imageId);
+  const { imageId, source, checksums, isContainer, progress } = options;
+  const image = await requireImage(core, imageId);
   if (image.content_id !== null) return;
   const { volumes } = core;
   if (volumes === undefined)

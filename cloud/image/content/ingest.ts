@@ -1,7 +1,7 @@
 /** Hashes, inspects and stores image data in one pass. The caller then adds the reference. */
 import { createHash } from 'node:crypto';
 import type { ImageCore } from '../core.ts';
-import { imageFailure } from '../failures.ts';
+import { imageFailure, invalid } from '../failures.ts';
 import { findFormatMismatch } from '../formats/declared.ts';
 import type { Inspection } from '../formats/inspection.ts';
 import { ImageInspector } from '../formats/inspector.ts';
@@ -55,13 +55,10 @@ export async function ingestImageData(
   };
   const { md5 } = await core.store.put(intake.contentId, pass(), intake.lengthBytes);
   if (inspection === undefined)
-    throw imageFailure('invalid', {
-      why: 'The image upload ended before its format was checked. Upload the data again.',
-    });
+    throw invalid('The image upload ended before its format was checked. Upload the data again.');
   return { size, md5, sha512: sha512.digest('hex'), inspection };
 }
 
-/** Hashes and inspects data that is already stored, in one pass. */
 export async function inspectStoredData(
   core: ImageCore,
   intake: Omit<IngestOptions, 'body' | 'lengthBytes'>,

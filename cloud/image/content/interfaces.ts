@@ -1,6 +1,8 @@
 /** The image service's interfaces to storage. `server/` supplies them. */
+
 import type { SourceObject, SourceReader } from '#cloud/api';
 import type { SparseBytes } from '#common/system/sparse';
+import type { VolumeSnapshot } from './from-volume.ts';
 
 export interface StoredContent {
   readonly sizeBytes: number;
@@ -37,10 +39,7 @@ export interface ImageVolumes {
   /** Creates the volume unless an earlier attempt did, and returns its ID. */
   ensure(volume: NewImageVolume): Promise<string>;
   /** Creates a read-only clone of a snapshot unless it exists, and returns the volume's ID. */
-  clone(
-    id: string,
-    source: { readonly volume: string; readonly snapshot: string },
-  ): Promise<string>;
+  clone(id: string, source: VolumeSnapshot): Promise<string>;
   open(id: string): Promise<VolumeContent>;
   /** Deletes the volume that `ensure` or `clone` created for this ID. Idempotent. */
   delete(id: string): Promise<void>;

@@ -24,7 +24,6 @@ export type ConverterSettings = Pick<
 
 export type QemuFormat = 'qcow2' | 'vdi' | 'vpc' | 'vhdx' | 'vmdk';
 
-/** Maps Glance's disk formats to `qemu-img`'s names for them. */
 export const qemuFormats: Readonly<Partial<Record<string, QemuFormat>>> = {
   qcow2: 'qcow2',
   vdi: 'vdi',
@@ -55,9 +54,7 @@ export interface Conversion {
 type Use<T, Result = AsyncIterable<Buffer>> = (result: Result) => Promise<T>;
 
 export interface Converter {
-  /** Converts an image to a raw disk. */
   convert<T>(conversion: Conversion, use: Use<T, SparseBytes>): Promise<T>;
-  /** Converts a raw disk to an image. */
   wrap<T>(conversion: Conversion, use: Use<T>): Promise<T>;
 }
 

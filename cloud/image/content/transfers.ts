@@ -14,6 +14,8 @@ import { conflict, imageFailure } from '../failures.ts';
 import { quotaLeft, reserve } from '../images/quotas.ts';
 import type { ImageRecord } from '../images/records.ts';
 import type { ImageRow, TransferRow } from '../tables.ts';
+import { declaredFormatsOf } from '../tasks/import-progress.ts';
+import { hasActiveTask } from '../tasks/task-rows.ts';
 import { requestImageVolume } from '../tasks/volume-operation.ts';
 import { recordImageUsage } from '../usage.ts';
 import { insertFilling, releaseContent, storeOrDeduplicate } from './contents.ts';
@@ -37,7 +39,9 @@ export async function beginTransfer(
 ): Promise<Transfer> {
   return await core.change(async (tx) => {
     await endTransfers(core, tx, { imageId: image.id, alive: again });
-    if (!again) await refuseImporting(tx, image, kind);
+    // Checked again in the transaction, because an import may have begun since.
+    if (!again && (await hasActiveTask(tx, image.id)))
+      throw conflict(`Image status transition from importing to ${kind} is not allowed`);
     await reserve(core, tx, image, { count_uploading: 1 });
     const contentId = await insertFilling(core, tx);
     const { numInsertedOrUpdatedRows } = await tx
@@ -55,18 +59,6 @@ export async function beginTransfer(
       throw conflict(`Image status transition from ${image.status} to ${kind} is not allowed`);
     return { imageId: image.id, contentId, kind };
   });
-}
-
-/** Checked again in the transaction, because an import may have begun since. */
-async function refuseImporting(tx: Tx, image: ImageRecord, kind: string): Promise<void> {
-  const task = await tx
-    .selectFrom('image_task')
-    .select('id')
-    .where('image_id', '=', image.id)
-    .where('status', 'in', ['pending', 'processing'])
-    .executeTakeFirst();
-  if (task !== undefined)
-    throw conflict(`Image status transition from importing to ${kind} is not allowed`);
 }
 
 const leaseEnd = (core: ImageCore) => core.nowUs() + core.settings.transferLeaseMs * 1000;
@@ -91,7 +83,6 @@ export interface ReceivedImageData {
   readonly lengthBytes?: number;
 }
 
-/** Receives the data and makes the image `active`. */
 export async function receiveData(
   core: ImageCore,
   image: ImageRecord,
@@ -102,10 +93,7 @@ export async function receiveData(
     const taken = await ingestImageData(core, {
       ...received,
       contentId: transfer.contentId,
-      declared: {
-        diskFormat: image.disk_format ?? 'raw',
-        containerFormat: image.container_format ?? 'bare',
-      },
+      declared: declaredFormatsOf(image),
       onProgress: transferLeaseRenewer(core, transfer),
       bytesMax: await quotaLeft(core, image.owner, 'size_total'),
     });
@@ -116,7 +104,6 @@ export async function receiveData(
   });
 }
 
-/** Receives the data and stages it for a later import. */
 export async function stageData(
   core: ImageCore,
   image: ImageRecord,
@@ -133,11 +120,13 @@ export async function stageData(
     await core.change(async (tx) => {
       await completeTransfer(core, tx, transfer);
       const contentId = await markContentStored(tx, transfer.contentId, taken);
-      await tx
-        .updateTable('image_image')
-        .set({ staged_id: contentId, size: taken.size, updated_at_us: core.nowUs(), reason: '' })
-        .where('id', '=', image.id)
-        .execute();
+      const changes = {
+        staged_id: contentId,
+        size: taken.size,
+        updated_at_us: core.nowUs(),
+        reason: '',
+      };
+      await updateRows(tx, 'image_image', { id: image.id }, changes);
       await reserve(core, tx, image, { stage_total: taken.size });
     });
   });
@@ -229,7 +218,6 @@ export async function markContentStored(
   });
 }
 
-/** Assigns the data to the image and makes it `active`. */
 export async function activate(
   core: ImageCore,
   tx: Tx,
@@ -247,7 +235,6 @@ export async function activate(
 /** Whether the volume is created at once, so that servers need not wait, or at first use. */
 export type VolumeTiming = 'now' | 'later';
 
-/** Makes the image refer to a stored content. */
 export async function attachContent(
   core: ImageCore,
   tx: Tx,
@@ -290,14 +277,13 @@ export async function endTransfers(
   core: ImageCore,
   tx: Tx,
   which: { readonly imageId?: string; readonly heldBefore?: boolean; readonly alive?: boolean },
-): Promise<number> {
+): Promise<void> {
   let ended = tx.selectFrom('image_transfer').select('content_id as contentId');
   if (which.heldBefore === true) ended = ended.where('holder', '=', core.holder);
   else if (which.alive !== true) ended = ended.where('lease_until_us', '<=', core.nowUs());
   if (which.imageId !== undefined) ended = ended.where('image_id', '=', which.imageId);
   const rows = await ended.limit(1_000).execute();
   for (const row of rows) await abandonTransfer(core, tx, row);
-  return rows.length;
 }
 
 /** Drops `filling` contents whose transfer was deleted with its image. */

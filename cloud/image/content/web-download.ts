@@ -52,6 +52,12 @@ const listed = (list: string, value: string): boolean =>
     .split(',')
     .some((one) => one.trim() === '*' || one.trim().toLowerCase() === value.toLowerCase());
 
+const agentOptions = (settings: WebSettings) => ({
+  connect: { ...systemTrust(), lookup: guardedLookup(settings), timeout: 10_000 },
+  headersTimeout: settings.uploadIdleMs,
+  bodyTimeout: settings.uploadIdleMs,
+});
+
 export async function download(
   settings: WebSettings,
   uri: string,
@@ -59,12 +65,7 @@ export async function download(
 ): Promise<Download> {
   // Loaded lazily, because most clouds never download an image.
   const undici = await import('undici');
-  const agent = new undici.Agent({
-    connect: { ...systemTrust(), lookup: guardedLookup(settings), timeout: 10_000 },
-    headersTimeout: settings.uploadIdleMs,
-    bodyTimeout: settings.uploadIdleMs,
-    maxHeaderSize: 32_768,
-  });
+  const agent = new undici.Agent({ ...agentOptions(settings), maxHeaderSize: 32_768 });
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(settings.webDownloadTimeoutMs)]);
   try {
     const response = await follow(settings, { uri, agent, signal: bounded });
@@ -83,11 +84,7 @@ export async function postToAllowedHost(
 ): Promise<PostResult> {
   const { href } = checkUri(settings, uri);
   const undici = await import('undici');
-  const agent = new undici.Agent({
-    connect: { ...systemTrust(), lookup: guardedLookup(settings), timeout: 10_000 },
-    headersTimeout: settings.uploadIdleMs,
-    bodyTimeout: settings.uploadIdleMs,
-  });
+  const agent = new undici.Agent(agentOptions(settings));
   try {
     const headers = { 'content-type': 'application/json', 'user-agent': 'pileus' };
     const options = { method: 'POST', dispatcher: agent, signal, headers, body } as const;
@@ -123,13 +120,11 @@ async function follow(
       throw transient(`${at.host} answered ${statusCode}.`, parseRetryAfterMs(answer.headers));
     const { location } = answer.headers;
     if (![301, 302, 303, 307, 308].includes(statusCode) || typeof location !== 'string')
-      throw imageFailure('invalid', { why: `${at.host} answered ${statusCode}. Check the URL.` });
+      throw invalid(`${at.host} answered ${statusCode}. Check the URL.`);
     if (redirects >= redirectsMax)
-      throw imageFailure('invalid', { why: `${at.host} redirects too often. Use the final URL.` });
+      throw invalid(`${at.host} redirects too often. Use the final URL.`);
     if (!URL.canParse(location, at.href))
-      throw imageFailure('invalid', {
-        why: `${at.host} redirects to an invalid URL. Use the final URL.`,
-      });
+      throw invalid(`${at.host} redirects to an invalid URL. Use the final URL.`);
     at = checkUri(settings, new URL(location, at.href).href);
   }
 }

@@ -15,7 +15,6 @@ const allowed: Readonly<Record<string, readonly ContentFormat[]>> = {
   vmdk: ['vmdk'],
 };
 
-/** Returns why the content does not match the declaration, or undefined. */
 export function findFormatMismatch(
   declared: { readonly diskFormat: string; readonly containerFormat: string },
   inspection: Inspection,

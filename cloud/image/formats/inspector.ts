@@ -9,6 +9,7 @@
 import type { Checker } from './checker.ts';
 import {
   type ContentFormat,
+  fieldText,
   type Inspection,
   type InspectionLimits,
   refuse,
@@ -20,7 +21,7 @@ import { qcow2Checker, qcow2Magic } from './qcow2.ts';
 import { vdiChecker, vdiSignature } from './vdi.ts';
 import { fixedVhd, vhdChecker, vhdCookie } from './vhd.ts';
 import { vhdxChecker, vhdxSignature } from './vhdx.ts';
-import { vmdkChecker, vmdkMagic, vmdkText } from './vmdk.ts';
+import { isVmdkText, vmdkChecker, vmdkMagic } from './vmdk.ts';
 
 const headBytes = descriptorAt + 2048;
 const tailBytes = 2048;
@@ -83,11 +84,7 @@ export function formatsOf(head: Buffer): ContentFormat[] {
   const uint32At = (at: number) => (head.length >= at + 4 ? head.readUInt32BE(at) : 0);
   const formats: ContentFormat[] = [];
   if (uint32At(0) === qcow2Magic) formats.push('qcow2');
-  if (
-    starts(vmdkMagic) ||
-    head.toString('latin1', 0, vmdkText.length).toLowerCase() === vmdkText.toLowerCase()
-  )
-    formats.push('vmdk');
+  if (starts(vmdkMagic) || isVmdkText(head)) formats.push('vmdk');
   if (starts(vhdxSignature)) formats.push('vhdx');
   if (starts(vhdCookie)) formats.push('vhd');
   if (head.length >= 0x44 && head.readUInt32LE(0x40) === vdiSignature) formats.push('vdi');
@@ -108,11 +105,7 @@ export function formatsOf(head: Buffer): ContentFormat[] {
 /** An OVA is a tar file whose first member is an OVF description. Other tar files are raw. */
 function isOva(head: Buffer): boolean {
   if (head.toString('latin1', 257, 262) !== 'ustar') return false;
-  const end = head.indexOf(0);
-  return head
-    .toString('latin1', 0, Math.min(end < 0 ? 100 : end, 100))
-    .toLowerCase()
-    .endsWith('.ovf');
+  return fieldText(head.subarray(0, 100)).toLowerCase().endsWith('.ovf');
 }
 
 /** tar, gzip, xz or zstd. */

@@ -17,7 +17,6 @@ export interface OvaMember {
   readonly bytes: number;
 }
 
-/** Reads the tar headers as they stream past. */
 export class OvaChecker implements Checker {
   readonly members: OvaMember[] = [];
   private readonly limits: InspectionLimits;

@@ -58,7 +58,6 @@ function parse(text: string, format: ContentFormat): unknown {
   }
 }
 
-/** Inspects an OVF description that comes without its disks. */
 export function inspectOvf(bytes: Buffer, limits: InspectionLimits): Inspection {
   const disks = readOvf(bytes, 'ovf', limits);
   const virtualBytes = disks.reduce((sum, disk) => sum + disk.virtualBytes, 0);

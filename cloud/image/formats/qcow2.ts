@@ -3,7 +3,7 @@
  * data files, encryption, unknown feature bits and tables outside the file.
  */
 import type { Checker } from './checker.ts';
-import { checkedSize, type Inspection, type InspectionLimits, refuse } from './inspection.ts';
+import { checkedSize, type InspectionLimits, refuse } from './inspection.ts';
 import { Regions } from './regions.ts';
 
 export const qcow2Magic = 0x514649fb;
@@ -16,7 +16,6 @@ const corrupt = 2n;
 const extensionsBytes = 64 * 1024;
 
 interface Header {
-  readonly version: number;
   readonly virtualBytes: number;
   readonly headerBytes: number;
 }
@@ -32,8 +31,7 @@ export function qcow2Checker(limits: InspectionLimits): Checker {
       if (head === undefined) throw refuse('qcow2', 'its header is truncated');
       const header = checkHeader(head, totalBytes, limits);
       checkExtensions(regions.soFar('extensions'), header);
-      const inspection: Inspection = { format: 'qcow2', virtualBytes: header.virtualBytes };
-      return inspection;
+      return { format: 'qcow2', virtualBytes: header.virtualBytes };
     },
   };
 }
@@ -53,7 +51,7 @@ function checkHeader(head: Buffer, totalBytes: number, limits: InspectionLimits)
   const headerBytes = version === 3 ? head.readUInt32BE(100) : 72;
   if (headerBytes < 72 || headerBytes > 4096 || headerBytes % 8 !== 0)
     throw refuse('qcow2', 'its header has an invalid length');
-  return { version, virtualBytes, headerBytes };
+  return { virtualBytes, headerBytes };
 }
 
 function checkFeatures(head: Buffer): void {

@@ -47,7 +47,6 @@ export class Regions {
     return region !== undefined && region.filled === region.bytes.length ? region.bytes : undefined;
   }
 
-  /** The part of the region that has been captured so far. */
   soFar(name: string): Buffer {
     const region = this.regions.get(name);
     return region === undefined ? Buffer.alloc(0) : region.bytes.subarray(0, region.filled);

@@ -3,11 +3,17 @@
  * file's own sparse one, because a tool would open any other file that the descriptor lists.
  */
 import type { Checker } from './checker.ts';
-import { checkedSize, type Inspection, type InspectionLimits, refuse } from './inspection.ts';
+import {
+  checkedSize,
+  fieldText,
+  type Inspection,
+  type InspectionLimits,
+  refuse,
+} from './inspection.ts';
 import { Regions } from './regions.ts';
 
 export const vmdkMagic = 'KDMV';
-export const vmdkText = '# Disk DescriptorFile';
+const vmdkText = '# Disk DescriptorFile';
 
 const sector = 512;
 const descriptorBytesMax = 64 * 1024;
@@ -22,7 +28,7 @@ export function vmdkChecker(limits: InspectionLimits): Checker {
       // The descriptor closely follows the header, so it may begin in the first chunk.
       retained ??= chunk;
       regions.feed(chunk);
-      if (isText(regions.soFar('head')))
+      if (isVmdkText(regions.soFar('head')))
         throw refuse('vmdk', 'it is only a descriptor, and its extents are other files');
       const head = regions.find('head');
       if (head === undefined || regions.has('descriptor')) return;
@@ -41,7 +47,7 @@ export function vmdkChecker(limits: InspectionLimits): Checker {
   };
 }
 
-const isText = (head: Buffer): boolean =>
+export const isVmdkText = (head: Buffer): boolean =>
   head.toString('latin1', 0, vmdkText.length).toLowerCase() === vmdkText.toLowerCase();
 
 function descriptorOf(head: Buffer): { at: number; length: number } {
@@ -80,8 +86,7 @@ function checkStreamFooter(head: Buffer, tail: Buffer): void {
 
 /** The descriptor is text: `key=value` lines, and extents `RW 131072 SPARSE "name.vmdk"`. */
 function checkDescriptor(bytes: Buffer, capacity: bigint): string {
-  const end = bytes.indexOf(0);
-  const text = bytes.toString('latin1', 0, end < 0 ? bytes.length : end);
+  const text = fieldText(bytes);
   if (!/^# Disk DescriptorFile/i.test(text)) throw refuse('vmdk', 'its descriptor is damaged');
   const lines = text.split(/\r?\n/).map((line) => line.trim());
   const type = /^createType\s*=\s*"?([A-Za-z]{1,32})"?$/im.exec(lines.join('\n'))?.[1];

@@ -5,7 +5,7 @@ import type { Db, ImageCore } from '../core.ts';
 import { imageFailure, imageMissing } from '../failures.ts';
 import { findImage, type ImageRecord } from './records.ts';
 
-export function targetOf(request: Request, image: ImageRecord): PolicyTarget {
+export function targetOf(request: Pick<Request, 'caller'>, image: ImageRecord): PolicyTarget {
   return {
     project_id: image.owner,
     owner: image.owner,
@@ -21,7 +21,6 @@ export function enforce(request: Request, image: ImageRecord, rule: string): voi
   if (!request.may(rule, target)) throw imageFailure('forbidden-action', { action: rule });
 }
 
-/** Returns the image in the request's path, after checking the policy `rule`. */
 export async function getImage(
   core: ImageCore,
   request: Request,

@@ -99,7 +99,7 @@ export async function insertImage(
   if (taken.numInsertedOrUpdatedRows === 0n) throw conflict(`Image ID ${id} already exists!`);
 }
 
-/** Rejects an invalid virtual size or minimum. */
+/** Rejects a negative `min_disk` or `min_ram`. */
 export function checkNumbers(base: Readonly<Record<string, unknown>>): void {
   for (const name of ['min_disk', 'min_ram'])
     if (name in base && Number(base[name]) < 0) throw invalid('Cannot be a negative value');

@@ -7,7 +7,6 @@ import { visibilities } from './schema.ts';
 
 type Condition = RawBuilder<boolean>;
 
-/** Query parameters that are not filters. */
 const others = new Set(['limit', 'marker', 'sort', 'sort_key', 'sort_dir', 'member_status', 'tag']);
 
 const textColumns = new Set(['name', 'id', 'container_format', 'disk_format', 'status']);

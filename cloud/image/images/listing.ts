@@ -1,10 +1,12 @@
 /** A page of the images that a caller may see. */
+
 import { type RawBuilder, sql } from 'kysely';
 import { type Page, readPage } from '#cloud/api';
 import { callerOf, isAdmin, type Request } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { invalid } from '../failures.ts';
 import { limitOf, orderOf, unknownMarker } from '../paging.ts';
+import { targetOf } from './access.ts';
 import { filtersOf } from './filters.ts';
 import { findImage, type ImageRecord, selectImages, statusOf, withParts } from './records.ts';
 
@@ -60,13 +62,7 @@ async function visibleMarker(core: ImageCore, request: Request): Promise<string 
   if (marker === null) return null;
   const { projectId } = callerOf(request);
   const image = await findImage(core, marker, { projectId });
-  const unseen =
-    image === undefined ||
-    !request.may('get_image', {
-      project_id: image.owner,
-      visibility: image.visibility,
-      member_id: image.isMember ? projectId : undefined,
-    });
-  if (unseen) throw unknownMarker(marker);
+  if (image === undefined || !request.may('get_image', targetOf(request, image)))
+    throw unknownMarker(marker);
   return image.id;
 }

@@ -89,7 +89,6 @@ function checkChange({ op, name, value }: Change): void {
     checkImage({ [name]: name === 'locations' && op === 'add' ? [value] : value });
 }
 
-/** The changeable parts of an image. */
 export interface Draft {
   base: Record<string, unknown>;
   tags: readonly string[];

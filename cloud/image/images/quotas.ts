@@ -1,7 +1,6 @@
 /** Image quotas, reserved under each image's ID in the transaction that changes the image. */
 import type { ImageCore, Tx } from '../core.ts';
 import { imageFailure } from '../failures.ts';
-import type { ImageSettings } from '../settings.ts';
 
 const MiB = 1024 * 1024;
 const unlimited = -1;
@@ -55,7 +54,7 @@ export async function quotaLeft(
   owner: string | null,
   counted: 'size_total' | 'stage_total',
 ): Promise<number> {
-  const { imageBytesMax }: ImageSettings = core.settings;
+  const { imageBytesMax } = core.settings;
   if (owner === null) return imageBytesMax;
   const usage = (await core.quotas.usage(owner, 'image'))[nameOf(counted)];
   if (usage === undefined || usage.limit === unlimited) return imageBytesMax;

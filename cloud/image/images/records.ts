@@ -1,13 +1,14 @@
 /** Reads images with their tags, properties and computed status. */
+
 import { type RawBuilder, sql } from 'kysely';
 import type { Db, ImageCore } from '../core.ts';
+import { imageMissing } from '../failures.ts';
 import type { ImageRow } from '../tables.ts';
 
 export type Status = ImageRow['state'] | 'saving' | 'uploading' | 'importing';
 
 export interface ImageRecord extends ImageRow {
   readonly status: Status;
-  /** Whether an import was ever requested. */
   readonly wasImported: boolean;
   /** Whether the caller's project is a member of the (shared) image. */
   readonly isMember: boolean;
@@ -27,7 +28,7 @@ export function statusOf(nowUs: number): RawBuilder<Status> {
     else image_image.state end`;
 }
 
-export function memberOf(projectId: string | undefined): RawBuilder<number> {
+function memberOf(projectId: string | undefined): RawBuilder<number> {
   return sql<number>`case when image_image.visibility = 'shared' and exists (select 1 from image_member
     where image_member.image_id = image_image.id and image_member.member_id = ${projectId ?? ''})
     then 1 else 0 end`;
@@ -58,6 +59,13 @@ export async function findImage(
     .executeTakeFirst();
   if (row === undefined) return undefined;
   const [image] = await withParts(db, [row]);
+  return image;
+}
+
+/** Ignores the caller's project. */
+export async function requireImage(core: ImageCore, id: string): Promise<ImageRecord> {
+  const image = await findImage(core, id, { projectId: undefined });
+  if (image === undefined) throw imageMissing(id);
   return image;
 }
 

@@ -8,6 +8,9 @@ export const diskFormats = [
   ...['ami', 'ari', 'aki', 'vhd', 'vhdx', 'vmdk', 'raw', 'qcow2', 'vdi', 'iso', 'ploop'],
 ];
 export const visibilities = ['community', 'public', 'private', 'shared'];
+export const memberStatuses = ['pending', 'accepted', 'rejected'];
+export const imageIdPattern =
+  '^([0-9a-fA-F]){8}-([0-9a-fA-F]){4}-([0-9a-fA-F]){4}-([0-9a-fA-F]){4}-([0-9a-fA-F]){12}$';
 export const statuses = [
   ...['queued', 'saving', 'active', 'killed', 'deleted', 'uploading', 'importing'],
   ...['pending_delete', 'deactivated'],
@@ -28,10 +31,7 @@ const nullable = (description: string, more: Property = {}): Property => ({
 const readOnly = { readOnly: true };
 
 export const imageProperties: Readonly<Record<string, Property>> = {
-  id: text('An identifier for the image', {
-    pattern:
-      '^([0-9a-fA-F]){8}-([0-9a-fA-F]){4}-([0-9a-fA-F]){4}-([0-9a-fA-F]){4}-([0-9a-fA-F]){12}$',
-  }),
+  id: text('An identifier for the image', { pattern: imageIdPattern }),
   name: nullable('Descriptive name for the image', { maxLength: 255 }),
   status: text('Status of the image', { ...readOnly, enum: statuses }),
   visibility: text('Scope of image accessibility', { enum: visibilities }),

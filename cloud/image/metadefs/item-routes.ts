@@ -18,7 +18,6 @@ import { bodies } from './schemas.ts';
 
 interface Kind {
   readonly kind: 'object' | 'property' | 'tag';
-  /** The path segment. */
   readonly plural: 'objects' | 'properties' | 'tags';
   readonly removeRule: string;
 }

@@ -1,4 +1,4 @@
-/** Access checks, views and rows of metadata definition namespaces. */
+/** Namespaces of metadata definitions, which describe properties of images, volumes and flavors. */
 import { sql } from 'kysely';
 import { readPage } from '#cloud/api';
 import { findRow } from '#cloud/state';
@@ -60,7 +60,6 @@ export function itemView(row: MetadefRow, namespace: string): Body {
   return { ...document, ...at, self, schema: '/v2/schemas/metadefs/object' };
 }
 
-/** Adds a resource type's prefix to the properties of an object or a namespace. */
 const prefixed = (prefix: string, properties: unknown): Body =>
   Object.fromEntries(
     Object.entries((properties ?? {}) as Body).map(([name, value]) => [prefix + name, value]),
@@ -148,7 +147,6 @@ export function rowOf(core: ImageCore, body: Body, owner: string): NamespaceRow 
   };
 }
 
-/** Inserts the items that are nested in the request that creates a namespace. */
 export async function insertNested(
   core: ImageCore,
   tx: Tx,

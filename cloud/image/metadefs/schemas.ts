@@ -1,5 +1,7 @@
 /** The JSON schemas of metadata definitions, served to clients and used to validate bodies. */
+
 import Type, { type TSchema } from 'typebox';
+import type { Body } from './namespaces.ts';
 
 const text = { type: 'string' };
 const times = { created_at: { ...text, readOnly: true }, updated_at: { ...text, readOnly: true } };
@@ -84,7 +86,7 @@ const property = single('property', { name, ...propertyFields }, ['name', 'title
 const tag = single('tag', { name }, ['name']);
 const association = single('resource_type_association', associationFields, ['name']);
 
-const collection = (called: string, of: object, asObject = false) => ({
+export const collection = (called: string, of: object, asObject = false) => ({
   name: called,
   properties: {
     [called]: asObject
@@ -114,8 +116,6 @@ export const metadefSchemas: Readonly<Record<string, unknown>> = {
   'metadefs/resource_type': association,
   'metadefs/resource_types': collection('resource_type_associations', association),
 };
-
-type Body = Readonly<Record<string, unknown>>;
 
 const body = (fields: object, required: readonly string[]) =>
   Type.Unsafe<Body>({ type: 'object', properties: fields, required } as unknown as TSchema);

@@ -1,5 +1,7 @@
 /** Deactivating and reactivating an image, and deleting its data from a store. */
+
 import type { Route } from '#cloud/api';
+import { updateRows } from '#cloud/state';
 import { type ImageCaller, parameter, route } from '../caller.ts';
 import type { ImageCore } from '../core.ts';
 import { conflict, forbidden, invalid } from '../failures.ts';
@@ -19,12 +21,8 @@ export function actionRoutes(core: ImageCore): Route<ImageCaller>[] {
           const image = await getImage(core, request, name, tx);
           if (image.status !== from && image.status !== to)
             throw invalid(`Not allowed to ${name} image in status '${image.status}'`);
-          await tx
-            .updateTable('image_image')
-            .set({ state: to, updated_at_us: core.nowUs() })
-            .where('id', '=', image.id)
-            .where('state', '=', from)
-            .execute();
+          const changes = { state: to, updated_at_us: core.nowUs() };
+          await updateRows(tx, 'image_image', { id: image.id, state: from }, changes);
           return { status: 204 };
         }),
     });

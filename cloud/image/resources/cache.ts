@@ -1,7 +1,7 @@
 /** Glance's image cache API. There is no cache, because images are in the cloud's own store. */
 import type { Route } from '#cloud/api';
 import { type ImageCaller, route } from '../caller.ts';
-import { imageFailure } from '../failures.ts';
+import { missing } from '../failures.ts';
 
 export function cacheRoutes(): Route<ImageCaller>[] {
   const refused = (method: 'GET' | 'PUT' | 'DELETE', path: string, policy: string) =>
@@ -10,7 +10,7 @@ export function cacheRoutes(): Route<ImageCaller>[] {
       path,
       policy,
       handle: () => {
-        throw imageFailure('missing', { why: 'Caching via API is not supported at this site.' });
+        throw missing('Caching via API is not supported at this site.');
       },
     });
   return [

@@ -7,28 +7,11 @@ import { storeId } from '../images/view.ts';
 import { importMethods } from '../tasks/methods.ts';
 
 /** 2.14 and 2.16 are omitted, because they add only the image cache API. */
-const minors = [
-  ...[
-    '2.17',
-    '2.15',
-    '2.13',
-    '2.12',
-    '2.11',
-    '2.10',
-    '2.9',
-    '2.8',
-    '2.7',
-    '2.6',
-    '2.5',
-    '2.4',
-    '2.3',
-  ],
-  ...['2.2', '2.1', '2.0'],
-];
+const minors = [17, 15, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0];
 
 const versions = (request: Request) =>
-  minors.map((id, at) => ({
-    id: `v${id}`,
+  minors.map((minor, at) => ({
+    id: `v2.${minor}`,
     status: at === 0 ? 'CURRENT' : 'SUPPORTED',
     links: [{ rel: 'self', href: `${request.baseUrl}/v2/` }],
   }));

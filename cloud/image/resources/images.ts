@@ -4,7 +4,7 @@ import type { Route } from '#cloud/api';
 import { callerOf, type ImageCaller, isAdmin, projectOf, type Request, route } from '../caller.ts';
 import { releaseContent } from '../content/contents.ts';
 import type { ImageCore, Tx } from '../core.ts';
-import { forbidden, imageFailure, imageMissing } from '../failures.ts';
+import { forbidden, imageFailure, imageMissing, invalid } from '../failures.ts';
 import { enforce, getImage } from '../images/access.ts';
 import {
   checkCounts,
@@ -115,9 +115,7 @@ function draftOf(body: Document): Pick<Draft, 'tags' | 'properties'> {
   for (const [name, value] of Object.entries(body)) {
     if (baseNames.has(name) || value === null) continue;
     if (name.length === 0 || name.length > 255)
-      throw imageFailure('invalid', {
-        why: 'Custom property should not be greater than 255 characters.',
-      });
+      throw invalid('Custom property should not be greater than 255 characters.');
     if (isReservedProperty(name)) throw forbidden(`Attribute '${name}' is reserved.`);
     properties.set(name, String(value));
   }
@@ -202,11 +200,9 @@ async function moveQuota(
 
 function mayChange(request: Request, image: ImageRecord, { name, op, value }: Change): void {
   if (name === 'locations') throw forbidden(locationsHidden);
-  if (name === 'owner' && op !== 'remove' && !isAdmin(request)) {
-    enforce(request, image, 'modify_image');
-    throw forbidden("Owner can't be updated by non admin.");
-  }
   enforce(request, image, 'modify_image');
+  if (name === 'owner' && op !== 'remove' && !isAdmin(request))
+    throw forbidden("Owner can't be updated by non admin.");
   if (name === 'visibility')
     mayShow(request, value, { project_id: image.owner, visibility: value });
 }

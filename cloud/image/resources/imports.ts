@@ -1,5 +1,6 @@
 /** Importing data into an image, and the tasks that do it. */
 
+import type { Static } from 'typebox';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
@@ -7,7 +8,7 @@ import { isRegistryUri, parseReference } from '../containers/registry.ts';
 import { objectAt } from '../content/user-objects.ts';
 import { checkUri } from '../content/web-download.ts';
 import type { ImageCore } from '../core.ts';
-import { conflict, imageFailure, invalid } from '../failures.ts';
+import { conflict, invalid } from '../failures.ts';
 import { getImage } from '../images/access.ts';
 import { quotaLeft } from '../images/quotas.ts';
 import type { ImageRecord } from '../images/records.ts';
@@ -104,11 +105,7 @@ async function sourceOf(
   return { method, uri };
 }
 
-function parseImportRequest(body: {
-  readonly method?: { readonly name?: string; readonly uri?: string };
-  readonly all_stores?: unknown;
-  readonly all_stores_must_succeed?: unknown;
-}): ImportRequest {
+function parseImportRequest(body: Static<typeof importBody>): ImportRequest {
   const { method } = body;
   if (method === undefined) throw invalid("Import request requires a 'method' field.");
   if (method.name === undefined) throw invalid("Import request requires a 'name' field.");
@@ -147,5 +144,5 @@ function checkStores(
     if (store !== storeId) throw conflict(`Unknown scheme '${store.slice(0, 64)}' found in URI`);
   // With one store there is nothing to copy, which is no error with `all_stores`.
   if (method === 'copy-image' && all_stores !== true)
-    throw imageFailure('invalid', { why: `Image is already present at store '${storeId}'` });
+    throw invalid(`Image is already present at store '${storeId}'`);
 }

@@ -1,4 +1,5 @@
 /** Image locations: adding an object as image data, and showing the location to services. */
+import type { Static } from 'typebox';
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { callerOf, type ImageCaller, projectOf, type Request, route } from '../caller.ts';
@@ -21,10 +22,7 @@ const locationBody = closedObject({
   ),
 });
 
-interface ValidationData {
-  readonly os_hash_algo?: string;
-  readonly os_hash_value?: string;
-}
+type LocationBody = Static<typeof locationBody>;
 
 export function locationRoutes(core: ImageCore): Route<ImageCaller>[] {
   return [
@@ -50,10 +48,7 @@ export function locationRoutes(core: ImageCore): Route<ImageCaller>[] {
 const locationsOf = ({ content_id: contentId }: ImageRecord) =>
   contentId === null ? [] : [{ url: `pileus://${contentId}`, metadata: { store: storeId } }];
 
-async function addLocation(
-  core: ImageCore,
-  request: Request<{ readonly url: string; readonly validation_data?: ValidationData }>,
-): Promise<void> {
+async function addLocation(core: ImageCore, request: Request<LocationBody>): Promise<void> {
   const { url, validation_data: validation } = request.body;
   const image = await getImage(core, request, 'add_image_location');
   checkState(image);
@@ -88,7 +83,7 @@ function checkState(image: ImageRecord): void {
       throw conflict(`The image has no '${name}'. Set it before adding a location`);
 }
 
-function hashOf(validation: ValidationData | undefined): string | undefined {
+function hashOf(validation: LocationBody['validation_data']): string | undefined {
   if (validation?.os_hash_algo === undefined && validation?.os_hash_value === undefined)
     return undefined;
   const { os_hash_algo: algorithm, os_hash_value: value } = validation;

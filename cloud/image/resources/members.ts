@@ -1,16 +1,16 @@
 /** Image members: the projects with which an image is shared, and their acceptance status. */
+
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
-import { findRows, insertRows } from '#cloud/state';
+import { findRows, insertRows, updateRows } from '#cloud/state';
 import { isoSeconds } from '#common';
 import { callerOf, type ImageCaller, isAdmin, parameter, type Request, route } from '../caller.ts';
 import type { Db, ImageCore } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid, missing } from '../failures.ts';
 import { enforce, getImage, targetOf } from '../images/access.ts';
 import type { ImageRecord } from '../images/records.ts';
+import { memberStatuses } from '../images/schema.ts';
 import type { ImageMemberRow } from '../tables.ts';
-
-const memberStatuses = ['pending', 'accepted', 'rejected'];
 
 const memberView = (row: ImageMemberRow) => ({
   member_id: row.member_id,
@@ -127,12 +127,8 @@ function answerMembership(core: ImageCore, request: Request, status: string) {
         `Incorrect request: Status should be one of [${memberStatuses.map((one) => `'${one}'`).join(', ')}]`,
       );
     const answered = { ...row, status, updated_at_us: core.nowUs() };
-    await tx
-      .updateTable('image_member')
-      .set({ status, updated_at_us: answered.updated_at_us })
-      .where('image_id', '=', image.id)
-      .where('member_id', '=', row.member_id)
-      .execute();
+    const changes = { status, updated_at_us: answered.updated_at_us };
+    await updateRows(tx, 'image_member', { image_id: image.id, member_id: row.member_id }, changes);
     return { body: memberView(answered) };
   });
 }

@@ -1,8 +1,8 @@
 /** The JSON schemas that clients read before they use the API. */
 import type { Route } from '#cloud/api';
 import { type ImageCaller, route } from '../caller.ts';
-import { imageSchema } from '../images/schema.ts';
-import { metadefSchemas } from '../metadefs/schemas.ts';
+import { imageIdPattern, imageSchema, memberStatuses } from '../images/schema.ts';
+import { collection, metadefSchemas } from '../metadefs/schemas.ts';
 
 const text = { type: 'string' };
 const time = { type: 'string', format: 'date-time' };
@@ -11,18 +11,9 @@ const memberSchema = {
   name: 'member',
   properties: {
     created_at: { ...text, description: 'Date and time of image member creation' },
-    image_id: {
-      ...text,
-      description: 'An identifier for the image',
-      pattern:
-        '^([0-9a-fA-F]){8}-([0-9a-fA-F]){4}-([0-9a-fA-F]){4}-([0-9a-fA-F]){4}-([0-9a-fA-F]){12}$',
-    },
+    image_id: { ...text, description: 'An identifier for the image', pattern: imageIdPattern },
     member_id: { ...text, description: 'An identifier for the image member (tenantId)' },
-    status: {
-      ...text,
-      description: 'The status of this image member',
-      enum: ['pending', 'accepted', 'rejected'],
-    },
+    status: { ...text, description: 'The status of this image member', enum: memberStatuses },
     updated_at: { ...text, description: 'Date and time of last modification of image member' },
     schema: { ...text, readOnly: true },
   },
@@ -60,23 +51,6 @@ const taskSchema = {
     schema: text,
   },
 };
-
-function collection(name: string, of: object) {
-  return {
-    name,
-    properties: {
-      [name]: { type: 'array', items: of },
-      first: text,
-      next: text,
-      schema: text,
-    },
-    links: [
-      { rel: 'first', href: '{first}' },
-      { rel: 'next', href: '{next}' },
-      { rel: 'describedby', href: '{schema}' },
-    ],
-  };
-}
 
 const schemas: Readonly<Record<string, unknown>> = {
   image: imageSchema,

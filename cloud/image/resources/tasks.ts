@@ -1,4 +1,5 @@
 /** The administrators' tasks API: past imports, and the task-based import of older clients. */
+import type { Static } from 'typebox';
 import Type from 'typebox';
 import { type Route, readPage } from '#cloud/api';
 import { findRow } from '#cloud/state';
@@ -111,14 +112,7 @@ async function listTasks(core: ImageCore, request: Request) {
 async function createTask(
   core: ImageCore,
   request: Request,
-  body: {
-    readonly type: string;
-    readonly input: {
-      readonly import_from?: string;
-      readonly import_from_format?: string;
-      readonly image_properties?: object;
-    };
-  },
+  body: Static<typeof taskBody>,
 ): Promise<TaskRow> {
   const { type, input } = body;
   if (type !== 'import')

@@ -17,14 +17,13 @@ import {
   transferLeaseRenewer,
 } from '../content/transfers.ts';
 import type { ImageCore } from '../core.ts';
-import { imageFailure } from '../failures.ts';
+import { invalid } from '../failures.ts';
 import { quotaLeft } from '../images/quotas.ts';
 import type { ImageRecord } from '../images/records.ts';
 import { declaredFormatsOf, type ImportProgress, shouldDecompress } from './import-progress.ts';
 
 export interface ObjectImport extends ImportProgress {
   readonly source: SourceObject;
-  /** The expected SHA-512 of the data. */
   readonly sha512?: string | undefined;
 }
 
@@ -55,9 +54,9 @@ export async function fromObject(
       ? await inspectStoredData(core, intake)
       : await copy(core, source, { ...intake, unpack });
     if (sha512 !== undefined && sha512.toLowerCase() !== taken.sha512)
-      throw imageFailure('invalid', {
-        why: `os_hash_value: (${sha512}) not matched with actual os_hash_value: (${taken.sha512})`,
-      });
+      throw invalid(
+        `os_hash_value: (${sha512}) not matched with actual os_hash_value: (${taken.sha512})`,
+      );
     // The volume of a raw image would be a copy, so it is created at first use.
     const isRaw = taken.inspection.format === 'raw' || taken.inspection.format === 'iso';
     await core.change(async (tx) => {
@@ -71,9 +70,9 @@ export async function fromObject(
 
 function objectsOf(core: ImageCore): UserObjects {
   if (core.objects !== undefined) return core.objects;
-  throw imageFailure('invalid', {
-    why: 'The image service has no access to object storage. Upload the image data directly.',
-  });
+  throw invalid(
+    'The image service has no access to object storage. Upload the image data directly.',
+  );
 }
 
 async function copy(

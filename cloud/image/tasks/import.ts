@@ -7,7 +7,7 @@
 
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
-import { findRow, tablesOf } from '#cloud/state';
+import { findRow, tablesOf, updateRows } from '#cloud/state';
 import { Failure, isFailure } from '#common';
 import { isRegistryUri, pull } from '../containers/registry.ts';
 import { openContent, releaseContent } from '../content/contents.ts';
@@ -23,7 +23,7 @@ import {
 } from '../content/transfers.ts';
 import { type Download, download } from '../content/web-download.ts';
 import type { ImageCore, Tx } from '../core.ts';
-import { imageFailure } from '../failures.ts';
+import { conflict, imageFailure } from '../failures.ts';
 import type { ContentFormat } from '../formats/inspection.ts';
 import { quotaLeft, reserve } from '../images/quotas.ts';
 import { findImage, type ImageRecord } from '../images/records.ts';
@@ -89,10 +89,13 @@ async function importData(core: ImageCore, input: Input, progress: ImportProgres
     });
   // An earlier attempt finished, but was killed before the step was recorded.
   if (image.content_id !== null) return;
-  const { object: source, sha512 } = input;
+  const { object: source, sha512, uri = '' } = input;
+  const { signal } = progress;
+  const open = () =>
+    isRegistryUri(uri) ? pull(core, uri, signal) : download(core.settings, uri, signal);
   try {
     if (source !== undefined) await fromObject(core, image, { source, sha512, ...progress });
-    else if (input.method === 'web-download') await fromWeb(core, image, input.uri ?? '', progress);
+    else if (input.method === 'web-download') await receive(core, image, open, progress);
     else await fromStaged(core, image, progress);
   } catch (error) {
     if (!isFailure(error) || error.code !== 'gone') throw error;
@@ -113,9 +116,7 @@ async function fromStaged(
 ): Promise<void> {
   const stagedId = image.staged_id;
   if (stagedId === null)
-    throw imageFailure('conflict', {
-      why: 'The image has no staged data to import. Stage the data first.',
-    });
+    throw conflict('The image has no staged data to import. Stage the data first.');
   // Staged data was inspected as a disk.
   const isContainer = image.container_format === 'docker';
   if (isContainer || shouldDecompress(core, image)) {
@@ -142,21 +143,8 @@ async function fromStaged(
   });
 }
 
-async function fromWeb(
-  core: ImageCore,
-  image: ImageRecord,
-  uri: string,
-  progress: ImportProgress,
-): Promise<void> {
-  const { signal } = progress;
-  const open = () =>
-    isRegistryUri(uri) ? pull(core, uri, signal) : download(core.settings, uri, signal);
-  await receive(core, image, open, progress);
-}
-
 type Incoming = Pick<Download, 'body' | 'lengthBytes'> & Partial<Pick<Download, 'close'>>;
 
-/** Streams data into the image, decompressing it if that is enabled. */
 async function receive(
   core: ImageCore,
   image: ImageRecord,
@@ -223,11 +211,8 @@ async function failImport(
   if (image === undefined) return;
   const keepsStaged = image.staged_id !== null && operation.error?.kind !== 'invalid';
   const emptied = keepsStaged ? {} : { staged_id: null, size: null };
-  await tx
-    .updateTable('image_image')
-    .set({ reason, ...emptied, updated_at_us: core.nowUs() })
-    .where('id', '=', image.id)
-    .execute();
+  const changes = { reason, ...emptied, updated_at_us: core.nowUs() };
+  await updateRows(tx, 'image_image', { id: image.id }, changes);
   if (keepsStaged) return;
   await reserve(core, tx, image, { stage_total: 0 });
   if (image.staged_id !== null) await releaseContent(tx, image.staged_id);

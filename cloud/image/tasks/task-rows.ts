@@ -23,7 +23,7 @@ export interface NewTask {
 
 /** Creates the task and its operation in one transaction. */
 export async function startTask(core: ImageCore, tx: Tx, task: NewTask): Promise<TaskRow> {
-  await refuseSecond(tx, task.imageId);
+  if (await hasActiveTask(tx, task.imageId)) throw conflict('Image has active task');
   const nowUs = core.nowUs();
   const row: TaskRow = {
     id: core.newId(),
@@ -55,14 +55,14 @@ export async function startTask(core: ImageCore, tx: Tx, task: NewTask): Promise
   return row;
 }
 
-async function refuseSecond(tx: Tx, imageId: string): Promise<void> {
+export async function hasActiveTask(tx: Tx, imageId: string): Promise<boolean> {
   const present = await tx
     .selectFrom('image_task')
     .select('id')
     .where('image_id', '=', imageId)
     .where('status', 'in', ['pending', 'processing'])
     .executeTakeFirst();
-  if (present !== undefined) throw conflict('Image has active task');
+  return present !== undefined;
 }
 
 /** A finished task never changes, so a cancellation after success has no effect. */

@@ -97,7 +97,6 @@ const roundUp = (bytes: number) => Math.ceil(bytes / sectorBytes) * sectorBytes;
 
 interface Disk {
   readonly format: ContentFormat;
-  /** The virtual size. */
   readonly sizeBytes: number;
   /** The position of the disk's file within the content. */
   readonly offset: number;

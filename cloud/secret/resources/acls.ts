@@ -47,8 +47,6 @@ export function aclRoutes(core: SecretCore): Route<SecretCaller>[] {
 
 function routesOf(core: SecretCore, owner: Owner): Route<SecretCaller>[] {
   const { path, rules, target } = owner;
-  const write = (replace: boolean) => (request: Request<AclBody>) =>
-    writeAcl(core, owner, request, replace);
   return [
     route.get(path, {
       policy: `${rules}:get`,
@@ -66,7 +64,7 @@ function routesOf(core: SecretCore, owner: Owner): Route<SecretCaller>[] {
         mediaTypes: json,
         target,
         body,
-        handle: write(method === 'PUT'),
+        handle: (request) => writeAcl(core, owner, request, method === 'PUT'),
       }),
     ),
     route.delete(path, {

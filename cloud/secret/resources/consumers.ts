@@ -91,22 +91,18 @@ export function consumerRoutes(core: SecretCore): Route<SecretCaller>[] {
         route({
           ...changeOf(secrets, method),
           body: ofSecret,
-          handle: ({ body, ...request }) =>
-            change(core, secrets, { ...request, body } as Request, {
-              name: body.service,
-              kind: body.resource_type,
-              target: body.resource_id,
-            }),
+          handle: (request) => {
+            const { service: name, resource_type: kind, resource_id: target } = request.body;
+            return change(core, secrets, request, { name, kind, target });
+          },
         }),
         route({
           ...changeOf(containers, method),
           body: ofContainer,
-          handle: ({ body, ...request }) =>
-            change(core, containers, { ...request, body } as Request, {
-              name: body.name,
-              kind: '',
-              target: body.URL,
-            }),
+          handle: (request) => {
+            const { name, URL: target } = request.body;
+            return change(core, containers, request, { name, kind: '', target });
+          },
         }),
       ];
     }),

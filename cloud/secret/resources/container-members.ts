@@ -1,4 +1,5 @@
 /** The secrets of containers: the names that each type allows, and changes to generic ones. */
+import type { Static } from 'typebox';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { insertRows } from '#cloud/state';
@@ -14,7 +15,6 @@ export interface ContainerMember {
   readonly secretId: string;
 }
 
-/** The required and the optional reference names of each container type. */
 const namesOf: Readonly<
   Record<string, { required: readonly string[]; optional: readonly string[] }>
 > = {
@@ -95,10 +95,7 @@ export function containerMemberRoutes(core: SecretCore): Route<SecretCaller>[] {
   ];
 }
 
-interface MemberBody {
-  readonly name?: string;
-  readonly secret_ref: string;
-}
+type MemberBody = Static<typeof body>;
 
 async function addMember(core: SecretCore, request: Request, input: MemberBody): Promise<string> {
   return await core.change(async (tx) => {

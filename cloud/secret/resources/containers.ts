@@ -1,6 +1,6 @@
 /** Containers: named sets of secrets. The types `rsa` and `certificate` have fixed members. */
 import Type, { type Static } from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, optional, type Route } from '#cloud/api';
 import { deleteRows, insertRows } from '#cloud/state';
 import { callerOf, json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
@@ -14,12 +14,12 @@ import { containerView, refOf } from '../views.ts';
 import { type ContainerMember, checkedMembers } from './container-members.ts';
 
 const body = Type.Object({
-  name: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
+  name: optional(Type.String({ maxLength: 255 })),
   type: Type.Enum(['generic', 'rsa', 'certificate']),
   secret_refs: Type.Optional(
     Type.Array(
       Type.Object({
-        name: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
+        name: optional(Type.String({ maxLength: 255 })),
         secret_ref: Type.String({ minLength: 1, maxLength: 1024 }),
       }),
     ),

@@ -1,6 +1,6 @@
 /** Orders: requests for the service to generate keys. */
 import Type, { type Static } from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, optional, type Route } from '#cloud/api';
 import { callerOf, json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { invalid, secretFailure } from '../failures.ts';
@@ -16,13 +16,13 @@ import { expirationOf } from './times.ts';
 const body = Type.Object({
   type: Type.String({ maxLength: 255 }),
   meta: Type.Object({
-    name: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
+    name: optional(Type.String({ maxLength: 255 })),
     algorithm: Type.Optional(Type.String({ maxLength: 255 })),
     bit_length: Type.Optional(Type.Union([Type.Integer(), Type.String({ pattern: '^\\d{1,5}$' })])),
-    mode: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
-    expiration: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
-    payload_content_type: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
-    passphrase: Type.Optional(Type.Union([Type.String({ maxLength: 1024 }), Type.Null()])),
+    mode: optional(Type.String({ maxLength: 255 })),
+    expiration: optional(Type.String({ maxLength: 255 })),
+    payload_content_type: optional(Type.String({ maxLength: 255 })),
+    passphrase: optional(Type.String({ maxLength: 1024 })),
   }),
 });
 type OrderBody = Static<typeof body>;

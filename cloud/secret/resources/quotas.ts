@@ -7,8 +7,6 @@ import { invalid, missing } from '../failures.ts';
 import { pageReply, pagingOf } from '../paging.ts';
 import { quotaService, resourceOf, secretQuotaNames } from '../quotas.ts';
 
-// Barbican also has a quota for CAs. It can be set here, but limits nothing.
-const names = [...secretQuotaNames] as const;
 const amount = Type.Optional(
   Type.Integer({ minimum: Number.MIN_SAFE_INTEGER, maximum: Number.MAX_SAFE_INTEGER }),
 );
@@ -18,6 +16,7 @@ const body = closedObject({
     orders: amount,
     containers: amount,
     consumers: amount,
+    // Barbican also has a quota for CAs, which limits nothing here.
     cas: amount,
   }),
 });
@@ -29,7 +28,7 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
       policy: 'quotas:get',
       handle: async (request) => {
         const usage = await core.quotas.usage(projectOf(request), quotaService);
-        const limits = names.map((name) => [name, usage[resourceOf(name)]?.limit ?? -1]);
+        const limits = secretQuotaNames.map((name) => [name, usage[resourceOf(name)]?.limit ?? -1]);
         return { body: { quotas: { ...Object.fromEntries(limits), cas: -1 } } };
       },
     }),
@@ -54,7 +53,7 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
         if (cas !== undefined && cas >= 0)
           throw invalid('CA quotas are not implemented. Set cas to -1.');
         // Omitted quotas return to the default. As in Barbican, any negative value means unlimited.
-        const limits = names.map((name) => [
+        const limits = secretQuotaNames.map((name) => [
           resourceOf(name),
           requested[name] && Math.max(-1, requested[name]),
         ]);
@@ -79,7 +78,7 @@ export function quotaRoutes(core: SecretCore): Route<SecretCaller>[] {
 async function quotasOf(core: SecretCore, projectId: string) {
   const limits = (await core.quotas.listLimits(quotaService)).get(projectId);
   if (limits === undefined) return undefined;
-  const own = names.map((name) => [name, limits[resourceOf(name)] ?? null]);
+  const own = secretQuotaNames.map((name) => [name, limits[resourceOf(name)] ?? null]);
   return { ...Object.fromEntries(own), cas: null };
 }
 

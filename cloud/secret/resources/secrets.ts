@@ -1,6 +1,7 @@
 /** The routes of secrets and their payloads. */
+import type { Static } from 'typebox';
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
+import { type ApiReply, optional, type Route } from '#cloud/api';
 import { callerOf, json, projectOf, type Request, route, type SecretCaller } from '../caller.ts';
 import type { SecretCore } from '../core.ts';
 import { conflict, invalid, missing } from '../failures.ts';
@@ -25,14 +26,14 @@ const bodyBytesMax = payloadBytesLimit * 6 + 16_384;
 const short = (length = 255) => Type.Optional(Type.String({ maxLength: length }));
 
 const newSecret = Type.Object({
-  name: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
+  name: optional(Type.String({ maxLength: 255 })),
   algorithm: short(),
   mode: short(),
   bit_length: Type.Optional(Type.Integer({ minimum: 1, maximum: 32_767 })),
-  expiration: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
+  expiration: optional(Type.String({ maxLength: 255 })),
   payload: Type.Optional(Type.String()),
   secret_type: Type.Optional(Type.Enum([...secretTypes])),
-  payload_content_type: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),
+  payload_content_type: optional(Type.String({ maxLength: 255 })),
   payload_content_encoding: Type.Optional(Type.Enum(['base64'])),
   transport_key_needed: Type.Optional(Type.Enum(['true', 'false'])),
   transport_key_id: Type.Optional(Type.String()),
@@ -102,24 +103,10 @@ export function secretRoutes(core: SecretCore): Route<SecretCaller>[] {
 export const ifConsumersSupported = <T>(request: Request, value: T): T | undefined =>
   request.within({ from: '1.1' }) ? value : undefined;
 
-interface NewSecret {
-  readonly name?: string | null;
-  readonly algorithm?: string;
-  readonly mode?: string;
-  readonly bit_length?: number;
-  readonly expiration?: string | null;
-  readonly payload?: string;
-  readonly secret_type?: string;
-  readonly payload_content_type?: string | null;
-  readonly payload_content_encoding?: string;
-  readonly transport_key_needed?: string;
-  readonly transport_key_id?: string;
-}
-
 async function createSecret(
   core: SecretCore,
   request: Request,
-  input: NewSecret,
+  input: Static<typeof newSecret>,
 ): Promise<SecretRow> {
   const projectId = projectOf(request);
   const now = core.nowUs();

@@ -1,7 +1,6 @@
 /** Generates symmetric keys, and key pairs with OpenSSL outside the main thread. */
 import { generateKeyPair } from 'node:crypto';
 import { promisify } from 'node:util';
-import type { Random } from '#common';
 
 const symmetric = ['aes', 'des', '3des', 'hmacsha1', 'hmacsha256', 'hmacsha384', 'hmacsha512'];
 const symmetricBits = [64, 128, 192, 256];
@@ -16,8 +15,6 @@ export function fitsSymmetric(algorithm: string, bits: number, mode: string | un
 export function fitsAsymmetric(algorithm: string, bits: number): boolean {
   return ['rsa', 'dsa'].includes(algorithm.toLowerCase()) && asymmetricBits.includes(bits);
 }
-
-export const makeSymmetric = (random: Random, bits: number): Buffer => random.bytes(bits / 8);
 
 const makePair = promisify(generateKeyPair);
 

@@ -7,7 +7,7 @@ import { reserveSecretQuota } from '../quotas.ts';
 import { expirationOf } from '../resources/times.ts';
 import { encryptedRow, insertRow } from '../store.ts';
 import type { OrderRow, SecretRow, SecretTables } from '../tables.ts';
-import { makeAsymmetric, makeSymmetric } from './make-keys.ts';
+import { makeAsymmetric } from './make-keys.ts';
 
 const input = Type.Object({ orderId: Type.String() });
 
@@ -56,13 +56,12 @@ export function orderWorkflow(core: SecretCore): Workflow {
 type Fill = (tx: Tx) => Promise<void>;
 
 async function keyOf(core: SecretCore, order: OrderRow): Promise<Fill> {
-  const meta = metaOf(order);
-  const secret = await rowOf(core, order, {
-    secretType: 'symmetric',
-    name: meta.name ?? null,
-    bytes: makeSymmetric(core.random, meta.bit_length),
-    contentType: 'application/octet-stream',
-  });
+  const secret = await rowOf(
+    core,
+    order,
+    'symmetric',
+    core.random.bytes(metaOf(order).bit_length / 8),
+  );
   return async (tx) => {
     await insertRow(core, tx, secret);
     await recordResult(core, tx, order, { secret_id: secret.id });
@@ -70,13 +69,10 @@ async function keyOf(core: SecretCore, order: OrderRow): Promise<Fill> {
 }
 
 async function pairOf(core: SecretCore, order: OrderRow): Promise<Fill> {
-  const { algorithm, bit_length: bits, name } = metaOf(order);
+  const { algorithm, bit_length: bits } = metaOf(order);
   const pair = await makeAsymmetric(algorithm, bits);
-  const contentType = 'application/octet-stream';
-  const secretOf = (secretType: 'private' | 'public', bytes: Buffer) =>
-    rowOf(core, order, { secretType, name: name ?? null, bytes, contentType });
-  const privateKey = await secretOf('private', pair.privateKey);
-  const publicKey = await secretOf('public', pair.publicKey);
+  const privateKey = await rowOf(core, order, 'private', pair.privateKey);
+  const publicKey = await rowOf(core, order, 'public', pair.publicKey);
   return async (tx) => {
     await insertRow(core, tx, privateKey);
     await insertRow(core, tx, publicKey);
@@ -88,26 +84,22 @@ async function pairOf(core: SecretCore, order: OrderRow): Promise<Fill> {
 async function rowOf(
   core: SecretCore,
   order: OrderRow,
-  generated: {
-    readonly secretType: string;
-    readonly name: string | null;
-    readonly bytes: Buffer;
-    readonly contentType: string;
-  },
+  secretType: string,
+  bytes: Buffer,
 ): Promise<SecretRow> {
   const meta = metaOf(order);
   return await encryptedRow(core, {
     id: core.newId(),
     projectId: order.project_id,
     creatorId: order.creator_id,
-    name: generated.name,
-    secretType: generated.secretType,
+    name: meta.name ?? null,
+    secretType,
     algorithm: meta.algorithm,
     bitLength: meta.bit_length,
     mode: meta.mode ?? null,
     // Checked against the order's creation time, so that a late retry does not reject it.
     expiresUs: expirationOf(meta.expiration, order.created_at_us),
-    payload: { bytes: generated.bytes, contentType: generated.contentType },
+    payload: { bytes, contentType: 'application/octet-stream' },
   });
 }
 
