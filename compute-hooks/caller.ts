@@ -94,6 +94,10 @@ function withMinor(request: ApiRequest<ComputeCaller, unknown>): Request {
   return { ...request, minor: Number(request.version.split('.')[1] ?? 1) };
 }
 
+export function requirePolicy(request: Request, action: string, target?: PolicyTarget): void {
+  if (!request.may(action, target)) throw computeFailure('forbidden-action', { action });
+}
+
 export const flagOf = (value: unknown, name: string, absent = false): boolean =>
   readFlag(value, absent, (word) =>
     refused(`Invalid input for field/attribute ${name}. Value: ${word}.`),

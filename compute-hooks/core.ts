@@ -135,8 +135,4 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
   usageOf(serverIds: readonly string[]): Promise<ReadonlyMap<string, readonly UsageSpan[]>> {
     return usageOf(this.state.db, 'server', serverIds);
   }
-
-  afterCommit(transaction: Tx, run: () => void): void {
-    this.state.afterCommit(transaction, run);
-  }
 }

@@ -49,4 +49,10 @@ export const notFound = (what: string, id: string): Failure =>
 
 export const refused = (why: string): Failure => computeFailure('refused', { why });
 
+export const missing = (why: string): Failure => computeFailure('missing', { why });
+export const conflicting = (why: string): Failure => computeFailure('refused-conflict', { why });
+
+export const schemaInvalid = (detail: string): Failure =>
+  computeFailure('schema-invalid', { detail });
+
 export const computeDialect = faultDialect(computeFailures);

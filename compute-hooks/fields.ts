@@ -1,8 +1,7 @@
-/** Schemas for common request fields, with Nova's limits, and value formatting. */
+/** Schemas for common request fields, with Nova's limits. */
 import { isIP } from 'node:net';
 import Type from 'typebox';
-import { closedObject } from '#cloud/api';
-import { isoSeconds } from '#common';
+import { closedObject, uuidPattern } from '#cloud/api';
 import { refused } from './failures.ts';
 
 export {
@@ -13,7 +12,6 @@ export {
   parseList,
   parseMap,
   uuid,
-  uuidPattern,
 } from '#cloud/api';
 
 export const text = Type.String({ maxLength: 255 });
@@ -37,9 +35,4 @@ export function address(text: string, version: 4 | 6): string {
   return version === 4 ? text : new URL(`http://[${text}]`).hostname.slice(1, -1);
 }
 
-/** `2026-11-27T21:00:00Z`, as Nova writes most times; `stampOf` writes the others. */
-export function timeOf(us: number): string;
-export function timeOf(us: number | null): string | null;
-export function timeOf(us: number | null): string | null {
-  return us === null ? null : isoSeconds(us);
-}
+export const isUuid = (text: string): boolean => new RegExp(uuidPattern).test(text);

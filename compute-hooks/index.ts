@@ -8,15 +8,13 @@ export type { Hypervisor } from './drivers/driver.ts';
 export { kvmProblem } from './drivers/qemu/probe.ts';
 export { runningGuests } from './drivers/qemu/processes.ts';
 export { countGuests, powerOffGuests } from './drivers/unmanaged-guests.ts';
-export { type Compute, type ComputeOptions, createCompute } from './hosts/compute-service.ts';
+export { type Compute, createCompute } from './hosts/compute-service.ts';
 export { type EnrolledHost, type EnrolledHosts, enrolledHostsOf } from './hosts/enrolled-hosts.ts';
 export { hostSummaries } from './hosts/hosts.ts';
 export type { MeasuredServer } from './hosts/measured-servers.ts';
 export type { DeploymentSource, GuestSignal, SignalHandler } from './metadata/signals.ts';
 export { computeMigrations } from './migrations/index.ts';
 export type {
-  BootImages,
-  DiskEngine,
   HostNetwork,
   ServerPort,
   ServerPorts,

@@ -1,6 +1,6 @@
 /** Nova's migration records. Each has its operation's ID, and is written in its transactions. */
 
-import { findRow, insertRows } from '#cloud/state';
+import { findRow, insertRows, updateRows } from '#cloud/state';
 import type { ComputeCore, Tx } from './core.ts';
 import type { MigrationRow } from './tables.ts';
 
@@ -66,9 +66,6 @@ export async function settleMigration(
 }
 
 async function setMove(core: ComputeCore, transaction: Tx, id: string, status: string) {
-  await transaction
-    .updateTable('compute_migration')
-    .set({ status, updated_at_us: core.clock.nowUs() })
-    .where('id', '=', id)
-    .execute();
+  const changes = { status, updated_at_us: core.clock.nowUs() };
+  await updateRows(transaction, 'compute_migration', { id }, changes);
 }

@@ -11,10 +11,7 @@ export interface DiskEngine {
     readonly name: string;
     readonly project: string;
     readonly sizeBytes: number;
-    readonly from?:
-      | { readonly volume: string }
-      | { readonly volume: string; readonly snapshot: string };
-    readonly sealed?: boolean;
+    readonly from?: { readonly volume: string };
   }): Promise<{ readonly id: string; readonly sizeBytes: number }>;
   delete(
     id: string,
@@ -58,7 +55,6 @@ export interface BootImages {
     imageId: string,
     options: { readonly isContainer: boolean },
   ): Promise<string | undefined>;
-  /** Creates a queued image in the token's project. */
   create(image: NewImage, token: string): Promise<string>;
   fill(
     imageId: string,
@@ -126,7 +122,6 @@ export interface ServerPort {
   readonly fixedIps: readonly FixedIp[];
 }
 
-/** Ports of the network service. */
 export interface ServerPorts {
   networksFor(
     projectId: string,
@@ -181,7 +176,6 @@ export interface PortTraffic {
   readonly outgoingPackets: number;
 }
 
-/** The network of one host. */
 export interface HostNetwork {
   /** `off` until the first use. No port is plugged in then. */
   status(): { readonly state: 'ready' | 'starting' | 'off' | 'missing' };

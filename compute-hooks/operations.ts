@@ -2,13 +2,13 @@
 
 import type { ExpressionBuilder } from 'kysely';
 import type { Operation } from '#cloud/operations';
-import { insertRows } from '#cloud/state';
+import { insertRows, updateRows } from '#cloud/state';
 import { type ComputeCaller, callerOf, type Request } from './caller.ts';
 import type { ComputeCore, Tx } from './core.ts';
 import type { Capability } from './drivers/capabilities.ts';
 import { computeFailure } from './failures.ts';
 import { requireCapability } from './hosts/driver-choice.ts';
-import { serverMissing } from './rows.ts';
+import { findServer, serverMissing } from './rows.ts';
 import { changeServers, updateServers } from './server-rows.ts';
 import { type ServerKind, taskState } from './status.ts';
 import type { ComputeTables, ServerRow } from './tables.ts';
@@ -100,12 +100,7 @@ async function take(transaction: Tx, beginning: OperationSpec, operationId: stri
     },
   );
   if (taken === 1) return;
-  const row = await transaction
-    .selectFrom('compute_server')
-    .selectAll()
-    .where('id', '=', id)
-    .where('deleted_at_us', 'is', null)
-    .executeTakeFirst();
+  const row = await findServer(transaction, id);
   if (row === undefined) throw serverMissing(id);
   const state = taskState(row) ?? devicesState;
   throw computeFailure('wrong-state', { action: beginning.action, id, what: 'task_state', state });
@@ -157,11 +152,8 @@ export async function finish(
     updated_at_us: now,
     ...change,
   });
-  await transaction
-    .updateTable('compute_action')
-    .set({ ended_at_us: now, message: failure === null ? null : 'Error' })
-    .where('id', '=', operation.id)
-    .execute();
+  const changes = { ended_at_us: now, message: failure === null ? null : 'Error' };
+  await updateRows(transaction, 'compute_action', { id: operation.id }, changes);
 }
 
 /** Updates the server only if this operation has not been preempted. */

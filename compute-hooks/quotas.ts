@@ -8,7 +8,7 @@ import type { ComputeSettings } from './settings.ts';
 export const resourceOf = (name: string): string => `compute.${name}`;
 
 /** Limits that only older microversions show: injected files and network resources. */
-const older = {
+export const olderQuotaLimits = {
   injected_files: injectedFilesMax,
   injected_file_content_bytes: injectedBytesMax,
   injected_file_path_bytes: injectedPathMax,
@@ -27,7 +27,7 @@ export function quotaDeclarations(settings: ComputeSettings) {
     metadata_items: settings.metadataItems,
     server_groups: settings.serverGroupsPerProject,
     server_group_members: settings.serverGroupMembers,
-    ...older,
+    ...olderQuotaLimits,
   };
   return Object.entries(limits).map(([name, defaultLimit]) => ({
     resource: resourceOf(name),

@@ -3,13 +3,12 @@
 import { findRows, sortedRows } from '#cloud/state';
 import { callerOf, parameter, type Request } from './caller.ts';
 import type { ComputeCore, Db, Tx } from './core.ts';
-import { computeFailure } from './failures.ts';
+import { missing } from './failures.ts';
 import type { DiskRow, PortRow, ServerRow } from './tables.ts';
 
 type Reader = Db | Tx;
 
-export const serverMissing = (id: string) =>
-  computeFailure('missing', { why: `Instance ${id} could not be found.` });
+export const serverMissing = (id: string) => missing(`Instance ${id} could not be found.`);
 
 export async function findServer(db: Reader, id: string): Promise<ServerRow | undefined> {
   return db
@@ -60,9 +59,7 @@ export async function attachedDisk(
   const id = parameter(request, 'volume_id');
   const attached = (await volumesOf(core.db, row)).find((disk) => disk.volume_id === id);
   if (attached !== undefined) return attached;
-  throw computeFailure('missing', {
-    why: `Instance ${row.id} is not attached to volume ${id}.`,
-  });
+  throw missing(`Instance ${row.id} is not attached to volume ${id}.`);
 }
 
 export const noSwapColumns = {

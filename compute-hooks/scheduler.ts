@@ -5,7 +5,7 @@
 
 import { type Allocations, dropAllocations, setAllocations } from './allocations.ts';
 import type { ComputeCore, Tx } from './core.ts';
-import { type FlavorSpec, resourcesOf } from './guests/flavor-spec.ts';
+import { type FlavorSpec, parseFlavor, resourcesOf } from './guests/flavor-spec.ts';
 import {
   type DriverRequest,
   driverProblem,
@@ -17,7 +17,7 @@ import type { DestinationCheck } from './hosts/live-compatibility.ts';
 import { findCandidates } from './placement/candidates/find.ts';
 import { flavorRequest } from './placement/candidates/flavor-request.ts';
 import { type ProviderSnapshot, readProviders } from './placement/snapshot.ts';
-import type { GroupRow } from './tables.ts';
+import type { GroupRow, ServerRow } from './tables.ts';
 
 export interface RequestSpec extends DriverRequest {
   readonly serverId: string;
@@ -86,11 +86,11 @@ async function searchHosts(
   core: ComputeCore,
   transaction: Tx,
   { flavor, imageProperties = {} }: Pick<RequestSpec, 'flavor' | 'imageProperties'>,
-  world = (now: ProviderSnapshot) => now,
+  snapshot = (now: ProviderSnapshot) => now,
 ): Promise<ReadonlyMap<string, Allocations> | undefined> {
   const request = flavorRequest(flavor, imageProperties);
   if (request === undefined) return undefined;
-  const candidates = findCandidates(world(await readProviders(core, transaction)), request);
+  const candidates = findCandidates(snapshot(await readProviders(core, transaction)), request);
   return new Map(candidates.toReversed().map(({ rootId, takings }) => [rootId, takings]));
 }
 
@@ -103,6 +103,13 @@ const takingsOn = (
 ): Allocations => takings?.get(hostId) ?? { [hostId]: resourcesOf(flavor) };
 
 type Claimed = Pick<RequestSpec, 'serverId' | 'projectId' | 'userId' | 'flavor'>;
+
+export const claimOf = (server: ServerRow): Claimed => ({
+  serverId: server.id,
+  projectId: server.project_id,
+  userId: server.user_id,
+  flavor: parseFlavor(server.flavor_json),
+});
 
 const consumerOf = ({ serverId, projectId, userId }: Claimed, type = 'INSTANCE') => ({
   id: serverId,
@@ -124,9 +131,9 @@ export async function claim(
 }
 
 /** Ignores usage: released capacity may be taken, so a host can be overcommitted for a while. */
-const withoutUsage = (world: ProviderSnapshot): ProviderSnapshot => ({
-  ...world,
-  providers: new Map([...world.providers].map(([id, one]) => [id, { ...one, used: {} }])),
+const withoutUsage = (snapshot: ProviderSnapshot): ProviderSnapshot => ({
+  ...snapshot,
+  providers: new Map([...snapshot.providers].map(([id, one]) => [id, { ...one, used: {} }])),
 });
 
 export async function release(transaction: Tx, serverId: string): Promise<void> {

@@ -15,29 +15,40 @@ const codes: Readonly<Record<number, ComputeCode>> = {
 
 export type ServiceApiCall = Omit<ServiceCallRequest, 'token'>;
 
+export const neutronCall = (
+  method: ServiceApiCall['method'],
+  path: string,
+  body?: object,
+): ServiceApiCall => ({
+  service: 'network',
+  method,
+  path: `/v2.0${path}`,
+  ...(body === undefined ? {} : { body }),
+});
+
 export async function tryService(
   core: ComputeCore,
   request: Request,
-  question: ServiceApiCall,
+  call: ServiceApiCall,
 ): Promise<ServiceCallResponse> {
   if (core.services === undefined)
-    throw computeFailure('not-implemented', { what: `Calling the ${question.service} service` });
-  return await core.services.call({ ...question, token: callerOf(request).token });
+    throw computeFailure('not-implemented', { what: `Calling the ${call.service} service` });
+  return await core.services.call({ ...call, token: callerOf(request).token });
 }
 
 /** Returns the body or throws. `conflict` maps a 409, which early Nova rarely returned. */
 export async function callService(
   core: ComputeCore,
   request: Request,
-  question: ServiceApiCall,
+  call: ServiceApiCall,
   conflict: ComputeCode = 'refused-conflict',
 ): Promise<Readonly<Record<string, unknown>>> {
-  const { status, body } = await tryService(core, request, question);
+  const { status, body } = await tryService(core, request, call);
   if (status < 400) return body;
   const code = status === 409 ? conflict : (codes[status] ?? 'refused');
   const why =
     messageIn(body) ??
-    `The ${question.service} service returned status ${status}. Retry, or check it with pileus status.`;
+    `The ${call.service} service returned status ${status}. Retry, or check it with pileus status.`;
   throw computeFailure(code, { why, what: why });
 }
 

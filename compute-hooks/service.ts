@@ -66,7 +66,7 @@ export function computeApiRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     ...aggregateRoutes(core),
     ...quotaRoutes(core),
     ...usageRoutes(core),
-    ...unimplementedApiRoutes(core),
+    ...unimplementedApiRoutes(),
   ];
 }
 

@@ -4,9 +4,6 @@
  * Invariant: no row holds a status. `status.ts` derives it.
  */
 
-export type Power = 'running' | 'stopped' | 'paused' | 'suspended';
-export type Mode = 'normal' | 'rescued' | 'shelved' | 'offloaded' | 'resized' | 'soft-deleted';
-
 export type ServerRow = {
   readonly id: string;
   readonly project_id: string;
@@ -34,7 +31,9 @@ export type ServerRow = {
   readonly disk_config: string;
   readonly locked_by: string | null;
   readonly locked_reason: string | null;
+  /** `running`, `stopped`, `paused` or `suspended`. */
   readonly power: string;
+  /** `normal`, `rescued`, `shelved`, `offloaded`, `resized` or `soft-deleted`. */
   readonly mode: string;
   readonly group_id: string | null;
   readonly groups_json: string;

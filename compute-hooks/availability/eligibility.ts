@@ -22,16 +22,18 @@ export const ownerOf = (core: ComputeCore, server: ServerRow): Initiator => ({
   requestId: `req-${core.newId()}`,
 });
 
-/** Running servers first, and of those the largest, which are the hardest to place. */
-export async function serversOn(db: Db | Tx, host: string): Promise<ServerRow[]> {
-  const rows = await db
+export const serversByAge = (db: Db | Tx, host: string): Promise<ServerRow[]> =>
+  db
     .selectFrom('compute_server')
     .selectAll()
     .where('host', '=', host)
     .where('deleted_at_us', 'is', null)
     .orderBy('created_at_us')
     .execute();
-  return rows.sort(
+
+/** Running servers first, and of those the largest, which are the hardest to place. */
+export async function serversOn(db: Db | Tx, host: string): Promise<ServerRow[]> {
+  return (await serversByAge(db, host)).sort(
     (a, b) => Number(isPoweredOn(b)) - Number(isPoweredOn(a)) || memoryOf(b) - memoryOf(a),
   );
 }

@@ -1,4 +1,5 @@
 /** Evacuates the servers of fenced hosts, and records why some must wait. */
+import { findRow } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
 import { parseFlavor } from '../guests/flavor-spec.ts';
@@ -81,11 +82,7 @@ export class Evacuations implements FencedServers {
   private async endOperation(server: ServerRow, id: string): Promise<string | undefined> {
     const { operations, db } = this.core;
     if (server.operation_kind === 'server.delete') return undefined;
-    const move = await db
-      .selectFrom('compute_migration')
-      .select(['kind', 'source_host'])
-      .where('id', '=', id)
-      .executeTakeFirst();
+    const move = await findRow(db, 'compute_migration', { id }, ['kind', 'source_host']);
     if (move?.kind === 'evacuation' && move.source_host === server.host) return undefined;
     await operations.cancel(id);
     return `its operation ${id} is being rolled back`;

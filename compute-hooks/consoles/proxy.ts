@@ -5,15 +5,13 @@
  *  2. The noVNC page at that URL, or any other client, opens a WebSocket with the token.
  *  3. The token is consumed, and raw RFB or serial bytes are relayed until one side closes.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Duplex } from 'node:stream';
-import { pipeline } from 'node:stream';
+import type { IncomingMessage } from 'node:http';
+import { type Duplex, pipeline } from 'node:stream';
 import { createWebSocketStream, type WebSocket, WebSocketServer } from 'ws';
 import { type Failure, isFailure, messageOf, Shares } from '#common';
 import type { ComputeCore } from '../core.ts';
 import { findServer } from '../rows.ts';
 import { consoleDevice } from './kinds.ts';
-import { servePage } from './pages.ts';
 import { consumeConsoleToken } from './tokens.ts';
 
 const frameBytesMax = 1024 * 1024;
@@ -66,10 +64,6 @@ export class ConsoleProxy {
 
   private async isAuthorized(grant: string | null): Promise<boolean> {
     return grant === null || (await this.core.standings.isStillAuthorized(grant));
-  }
-
-  serve(request: IncomingMessage, response: ServerResponse, prefix: string): void {
-    servePage(request, response, prefix);
   }
 
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {

@@ -50,7 +50,7 @@ export const HostCapabilities = Type.Object({
 });
 export type HostCapabilities = Static<typeof HostCapabilities>;
 
-/** Undefined if a release that did not record CPUs suspended the guest, or runs on its host. */
+/** Undefined if release 0.2 or earlier suspended the guest, or its driver records no CPU. */
 export function recordedCpu({ cpu }: DeviceLayout = {}): VirtualCpu | undefined {
   if (cpu === undefined) return undefined;
   const parsed: unknown = JSON.parse(cpu);

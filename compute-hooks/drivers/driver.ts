@@ -106,7 +106,7 @@ export interface HypervisorDetails {
     readonly model: string;
     readonly accelerator: string;
   };
-  /** Absent if the host has a `problem`, or runs an older release. */
+  /** Absent if the host has a `problem`, or its first driver is not QEMU's. */
   readonly capabilities?: HostCapabilities;
   /** In order of preference. Read them with `driversOf`. The other facts are those of the first. */
   readonly drivers?: readonly DriverDetails[];

@@ -22,7 +22,6 @@ function serverInit(name: string): Buffer {
   return Buffer.concat([head, format, length, Buffer.from(name)]);
 }
 
-/** The whole screen in one colour. */
 function update(colour: string): Buffer {
   const head = Buffer.alloc(20);
   head.writeUInt16BE(1, 2);

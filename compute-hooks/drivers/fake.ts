@@ -1,9 +1,12 @@
 /** A hypervisor that only records state. Changes take effect at once, or after `delayMs`. */
+
 import { Duplex, PassThrough } from 'node:stream';
-import { type Clock, Failure } from '#common';
+import type { Clock, Failure } from '#common';
 import type {
   DeviceLayout,
   Diagnostics,
+  GuestDisk,
+  GuestPort,
   GuestPower,
   GuestSpec,
   GuestState,
@@ -12,10 +15,11 @@ import type {
   HypervisorDetails,
   TransferOptions,
 } from './driver.ts';
+import { guestOff, memoryMissing, noMirror } from './driver-failures.ts';
 import { fakeScreen } from './fake-screen.ts';
 
 interface FakeGuest {
-  readonly mirrors: Map<string, GuestSpec['disks'][number]>;
+  readonly mirrors: Map<string, GuestDisk>;
   frozen?: boolean;
   spec: GuestSpec;
   power: GuestPower;
@@ -74,30 +78,24 @@ export class FakeHypervisor implements Hypervisor {
 
   async start(spec: GuestSpec): Promise<void> {
     await this.step('start');
-    const { clock } = this.options;
     const known = this.guests.get(spec.id);
     if (known !== undefined && known.power !== 'off') {
       known.power = 'running';
       return;
     }
-    const console = `${known?.console ?? ''}${bootLines(spec)}`;
-    const startedMs = clock.monotonicMs();
-    this.guests.set(spec.id, {
-      spec,
-      power: 'running',
-      suspended: false,
-      console,
-      startedMs,
-      mirrors: new Map(),
-    });
+    this.add(spec, 'running', `${known?.console ?? ''}${bootLines(spec)}`);
   }
 
-  private the(id: string): FakeGuest {
+  private add(spec: GuestSpec, power: GuestPower, console: string): void {
+    const startedMs = this.options.clock.monotonicMs();
+    const mirrors = new Map<string, GuestDisk>();
+    this.guests.set(spec.id, { spec, power, suspended: false, console, startedMs, mirrors });
+  }
+
+  private getRunning(id: string): FakeGuest {
     const guest = this.guests.get(id);
     if (guest !== undefined && guest.power !== 'off') return guest;
-    throw new Failure('conflict', 'guest-off', 'The server is not running. Start it first', {
-      facts: { id },
-    });
+    throw guestOff(id);
   }
 
   async stop(id: string): Promise<void> {
@@ -108,19 +106,19 @@ export class FakeHypervisor implements Hypervisor {
 
   async askReboot(id: string): Promise<void> {
     await this.step('askReboot');
-    const guest = this.the(id);
+    const guest = this.getRunning(id);
     guest.power = 'running';
     guest.console += bootLines(guest.spec);
   }
 
   async pause(id: string): Promise<void> {
     await this.step('pause');
-    this.the(id).power = 'paused';
+    this.getRunning(id).power = 'paused';
   }
 
   async resume(id: string): Promise<void> {
     await this.step('resume');
-    this.the(id).power = 'running';
+    this.getRunning(id).power = 'running';
     this.gone.delete(id);
   }
 
@@ -128,7 +126,7 @@ export class FakeHypervisor implements Hypervisor {
     await this.step('suspend');
     const guest = this.guests.get(id);
     if (guest?.suspended) return;
-    const running = this.the(id);
+    const running = this.getRunning(id);
     running.power = 'off';
     running.suspended = true;
   }
@@ -136,18 +134,13 @@ export class FakeHypervisor implements Hypervisor {
   async wake(spec: GuestSpec): Promise<void> {
     await this.step('wake');
     const guest = this.guests.get(spec.id);
-    if (guest === undefined || (guest.power === 'off' && !guest.suspended))
-      throw new Failure(
-        'missing',
-        'memory-missing',
-        'The saved memory of the suspended server is missing on its host. Hard reboot the server',
-      );
+    if (guest === undefined || (guest.power === 'off' && !guest.suspended)) throw memoryMissing();
     guest.power = 'running';
     guest.suspended = false;
   }
 
   async places(id: string): Promise<DeviceLayout> {
-    const { places } = this.the(id).spec;
+    const { places } = this.getRunning(id).spec;
     if (places !== undefined || this.capabilities === undefined) return places ?? {};
     const { fullCpu, machineTypes } = this.capabilities;
     return { machine: machineTypes.at(-1) ?? '', cpu: JSON.stringify(fullCpu) };
@@ -155,26 +148,18 @@ export class FakeHypervisor implements Hypervisor {
 
   async receive(spec: GuestSpec): Promise<Duplex> {
     await this.step('receive');
-    const startedMs = this.options.clock.monotonicMs();
-    this.guests.set(spec.id, {
-      spec,
-      power: 'paused',
-      suspended: false,
-      console: '',
-      startedMs,
-      mirrors: new Map(),
-    });
+    this.add(spec, 'paused', '');
     return new PassThrough().resume();
   }
 
   async received(id: string): Promise<void> {
     await this.step('received');
-    this.the(id);
+    this.getRunning(id);
   }
 
   async send(id: string, to: Duplex, { signal, progress }: TransferOptions): Promise<void> {
     signal.throwIfAborted();
-    const guest = this.the(id);
+    const guest = this.getRunning(id);
     await this.step('send');
     progress({ totalBytes: 1, doneBytes: 1, leftBytes: 0 });
     to.end('memory');
@@ -192,9 +177,9 @@ export class FakeHypervisor implements Hypervisor {
     this.guests.delete(id);
   }
 
-  async plugDisk(id: string, disk: GuestSpec['disks'][number]): Promise<void> {
+  async plugDisk(id: string, disk: GuestDisk): Promise<void> {
     await this.step('plugDisk');
-    const guest = this.the(id);
+    const guest = this.getRunning(id);
     const others = guest.spec.disks.filter((one) => one.id !== disk.id);
     guest.spec = { ...guest.spec, disks: [...others, disk] };
   }
@@ -212,26 +197,21 @@ export class FakeHypervisor implements Hypervisor {
 
   async mirrorDisk(
     id: string,
-    other: GuestSpec['disks'][number],
+    other: GuestDisk,
     { signal, progress }: TransferOptions,
   ): Promise<void> {
     signal.throwIfAborted();
-    const guest = this.the(id);
+    const guest = this.getRunning(id);
     await this.step('mirrorDisk');
     progress({ totalBytes: 1, doneBytes: 1, leftBytes: 0 });
     guest.mirrors.set(other.id, other);
   }
 
-  async pivotDisk(id: string, other: GuestSpec['disks'][number]): Promise<void> {
+  async pivotDisk(id: string, other: GuestDisk): Promise<void> {
     await this.step('pivotDisk');
-    const guest = this.the(id);
+    const guest = this.getRunning(id);
     if (guest.spec.disks.some((one) => one.id === other.id && one.serial === other.serial)) return;
-    if (!guest.mirrors.delete(other.id))
-      throw new Failure(
-        'conflict',
-        'no-mirror',
-        'The copy of the volume is no longer running. Start the volume swap again',
-      );
+    if (!guest.mirrors.delete(other.id)) throw noMirror();
     const disks = guest.spec.disks.map((one) => (one.id === other.id ? other : one));
     guest.spec = { ...guest.spec, disks };
   }
@@ -241,9 +221,9 @@ export class FakeHypervisor implements Hypervisor {
     this.guests.get(id)?.mirrors.delete(diskId);
   }
 
-  async plugPort(id: string, port: GuestSpec['ports'][number]): Promise<void> {
+  async plugPort(id: string, port: GuestPort): Promise<void> {
     await this.step('plugPort');
-    const guest = this.the(id);
+    const guest = this.getRunning(id);
     const others = guest.spec.ports.filter((one) => one.id !== port.id);
     guest.spec = { ...guest.spec, ports: [...others, port] };
   }
@@ -260,7 +240,7 @@ export class FakeHypervisor implements Hypervisor {
   }
 
   async open(id: string, what: 'screen' | 'serial'): Promise<Duplex> {
-    const { spec } = this.the(id);
+    const { spec } = this.getRunning(id);
     if (what === 'screen') return fakeScreen(spec.name);
     return new Duplex({
       read() {},
@@ -272,7 +252,7 @@ export class FakeHypervisor implements Hypervisor {
   }
 
   async diagnostics(id: string): Promise<Diagnostics> {
-    const { spec, power, startedMs } = this.the(id);
+    const { spec, power, startedMs } = this.getRunning(id);
     return {
       state: power,
       uptimeS: Math.floor((this.options.clock.monotonicMs() - startedMs) / 1000),
@@ -291,14 +271,14 @@ export class FakeHypervisor implements Hypervisor {
   }
 
   async setPassword(id: string, user: string): Promise<void> {
-    const guest = this.the(id);
+    const guest = this.getRunning(id);
     await this.step('setPassword');
     guest.console += `password of ${user} changed\n`;
   }
 
   async freeze(id: string): Promise<boolean> {
     await this.step('freeze');
-    this.the(id).frozen = true;
+    this.getRunning(id).frozen = true;
     return true;
   }
 
@@ -309,7 +289,7 @@ export class FakeHypervisor implements Hypervisor {
   }
 
   async interrupt(id: string): Promise<void> {
-    this.the(id);
+    this.getRunning(id);
   }
 
   watch(listener: (state: GuestState) => void): () => void {
@@ -318,7 +298,7 @@ export class FakeHypervisor implements Hypervisor {
   }
 
   endByItself(id: string): void {
-    this.the(id).power = 'off';
+    this.getRunning(id).power = 'off';
     for (const listener of this.listeners) listener({ id, power: 'off' });
   }
 

@@ -1,5 +1,5 @@
 /** Reads servers' ports from the network service, where users may have deleted some. */
-import { isFailure } from '#common';
+import { unlessMissing } from '#cloud/operations';
 import type { ComputeCore } from '../core.ts';
 import type { ServerPort } from '../neighbours.ts';
 import { portsOf } from '../rows.ts';
@@ -9,20 +9,13 @@ import type { PortRow, ServerRow } from '../tables.ts';
 export async function existingPorts(core: ComputeCore, server: ServerRow): Promise<PortRow[]> {
   const living: PortRow[] = [];
   for (const row of await portsOf(core.db, server.id))
-    if (row.made === 0 || (await isThere(core, row))) living.push(row);
+    if (row.made === 0 || (await exists(core, row.port_id))) living.push(row);
     else await core.db.deleteFrom('compute_port').where('port_id', '=', row.port_id).execute();
   return living;
 }
 
-async function isThere(core: ComputeCore, { port_id }: PortRow): Promise<boolean> {
-  try {
-    await core.ports?.get(port_id);
-    return true;
-  } catch (error) {
-    if (isFailure(error, 'missing')) return false;
-    throw error;
-  }
-}
+const exists = async ({ ports }: ComputeCore, id: string): Promise<boolean> =>
+  ports === undefined || (await unlessMissing(ports.get(id))) !== undefined;
 
 /** In the guest's device order, which is the order in which they were requested. */
 export async function pluggedPorts(

@@ -24,17 +24,11 @@ export async function guestSpec(core: ComputeCore, server: ServerRow): Promise<G
   for (const row of host.deploy ? [] : await existingPorts(core, server))
     if (row.made === 1) ports.push(await guestPort(core, host, server, row));
   return {
-    id: server.id,
-    name: server.name,
-    ...(server.driver === null ? {} : { driver: server.driver }),
-    vcpus: flavor.vcpus,
-    memoryMib: flavor.memoryMib,
-    cpu: cpuLimitsOf(flavor),
+    ...(await commonSpec(core, server)),
     ...(isContainer(server) && { container: containerSpec(server) }),
     cpuFeatures: requiredCpuFeatures({ ...parseMap(server.image_json), ...flavor.specs }),
     disks,
     ports,
-    configDrive: server.config_drive === 1 ? await configDriveOf(core, server) : undefined,
   };
 }
 
@@ -76,18 +70,17 @@ export async function guestPort(
   server: ServerRow,
   row: PortRow,
 ): Promise<GuestPort> {
-  if (core.ports === undefined)
-    throw new Error(
-      'A server has a port, but networking is not configured. Check the setting network.backend',
-    );
+  if (core.ports === undefined) throw noNetworking();
   return plugIn(host, server, await core.ports.bind(row.port_id, host.name));
 }
 
+const noNetworking = () =>
+  new Error(
+    'A server has a port, but networking is not configured. Check the setting network.backend',
+  );
+
 async function plugIn(host: ComputeHost, server: ServerRow, port: ServerPort): Promise<GuestPort> {
-  if (host.network === undefined)
-    throw new Error(
-      'A server has a port, but networking is not configured. Check the setting network.backend',
-    );
+  if (host.network === undefined) throw noNetworking();
   await host.network.ensure();
   const plugged = await host.network.plug(
     {
@@ -117,7 +110,6 @@ export async function destinationSpec(
   server: ServerRow,
   host: ComputeHost,
 ): Promise<GuestSpec> {
-  const flavor = parseFlavor(server.flavor_json);
   const disks: GuestDisk[] = [];
   for (const row of await disksOf(core.db, server.id)) {
     const present = await guestDisk(core, core.host(server.host), server, row);
@@ -130,6 +122,11 @@ export async function destinationSpec(
       await core.ports?.bindNext(row.port_id, host.name);
       ports.push(await plugIn(host, server, await portOf(core, row)));
     }
+  return { ...(await commonSpec(core, server)), disks, ports };
+}
+
+async function commonSpec(core: ComputeCore, server: ServerRow) {
+  const flavor = parseFlavor(server.flavor_json);
   return {
     id: server.id,
     name: server.name,
@@ -137,17 +134,12 @@ export async function destinationSpec(
     vcpus: flavor.vcpus,
     memoryMib: flavor.memoryMib,
     cpu: cpuLimitsOf(flavor),
-    disks,
-    ports,
     configDrive: server.config_drive === 1 ? await configDriveOf(core, server) : undefined,
   };
 }
 
 const portOf = async (core: ComputeCore, row: PortRow): Promise<ServerPort> => {
-  if (core.ports === undefined)
-    throw new Error(
-      'A server has a port, but networking is not configured. Check the setting network.backend',
-    );
+  if (core.ports === undefined) throw noNetworking();
   return core.ports.get(row.port_id);
 };
 

@@ -1,13 +1,14 @@
 /** Compares servers with the store and the hosts, after a restore of the database. */
+
 import { type Difference, type Differences, inPages, orUnchecked } from '#cloud/operations';
 import { updateRows } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
+import { ownerOf } from '../availability/eligibility.ts';
 import type { ComputeCore } from '../core.ts';
-import { parseFlavor } from '../guests/flavor-spec.ts';
 import { restoreQuota } from '../quotas.ts';
 import { beginDelete } from '../resources/servers/servers.ts';
 import { disksOf } from '../rows.ts';
-import { claim } from '../scheduler.ts';
+import { claim, claimOf } from '../scheduler.ts';
 import { changeServers } from '../server-rows.ts';
 import { isBroken } from '../status.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
@@ -206,13 +207,7 @@ function syncWithGuest(
       .select('id')
       .where('name', '=', guest.host)
       .executeTakeFirstOrThrow();
-    const { id: serverId, project_id: projectId, user_id: userId } = server;
-    await claim(core, transaction, host.id, {
-      serverId,
-      projectId,
-      userId,
-      flavor: parseFlavor(server.flavor_json),
-    });
+    await claim(core, transaction, host.id, claimOf(server));
   });
 }
 
@@ -226,10 +221,7 @@ async function deleteServer(
   server: ServerRow,
   lostDisks: readonly DiskRow[],
 ): Promise<string> {
-  const initiator = {
-    caller: { userId: server.user_id, projectId: server.project_id },
-    requestId: `req-${core.newId()}`,
-  };
+  const initiator = ownerOf(core, server);
   await ifUnchanged(core, server, async (transaction) => {
     // A boot volume that the server no longer holds may be in use elsewhere.
     for (const { id } of lostDisks)

@@ -1,9 +1,11 @@
 /** The public interface of the compute service. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { MountableService, RawHandler, UpgradeHandler } from '#cloud/api';
 import type { Differences } from '#cloud/operations';
 import { Evacuations } from '../availability/evacuations.ts';
 import { forecastHosts, type HostForecast } from '../availability/forecast.ts';
+import { servePage } from '../consoles/pages.ts';
 import { ConsoleProxy } from '../consoles/proxy.ts';
 import { ComputeCore, type ComputeCoreOptions, type ComputeHost } from '../core.ts';
 import type { BareMetalNodes } from '../drivers/bare-metal/node-driver.ts';
@@ -69,21 +71,21 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     changeServerWorkflow(core),
   ]);
   await ensureFlavors(core);
-  const keeper = new HostRegistry(core);
-  await keeper.open();
+  const registry = new HostRegistry(core);
+  await registry.open();
   const metadata = new MetadataService(core);
   const consoles = new ConsoleProxy(core);
   return {
     consoles: {
-      serve: (request, response, prefix) => consoles.serve(request, response, prefix),
+      serve: servePage,
       upgrade: (request, socket, head) => consoles.upgrade(request, socket, head),
     },
     answerGuest: (request, response, who) => metadata.handle(request, response, who),
     service: computeService(core, options.authenticate.compute),
     placement: placementService(core, options.authenticate.placement),
     diskGrown: (volumeId, sizeGib) => onVolumeExtended(core, volumeId, sizeGib),
-    join: (host) => keeper.join(host),
-    followNodes: (nodes) => followNodes(core, nodes, (host) => keeper.join(host)),
+    join: (host) => registry.join(host),
+    followNodes: (nodes) => followNodes(core, nodes, (host) => registry.join(host)),
     emptying: {
       plan: (host) => planDrain(core, host),
       begin: (host, initiator) => drainHost(core, host, initiator),
@@ -92,12 +94,12 @@ export async function createCompute(options: ComputeOptions): Promise<Compute> {
     evacuations: new Evacuations(core),
     forecast: () => forecastHosts(core),
     measured: () => measuredServers(core),
-    reconcile: () => keeper.reconcile(),
+    reconcile: () => registry.reconcile(),
     compare: (comparison) => compareServers(core, comparison),
     isServerDisk: (volumeId) => isServerDisk(core, volumeId),
     close: async () => {
       consoles.close();
-      await keeper.close();
+      await registry.close();
     },
   };
 }

@@ -2,8 +2,9 @@
 
 import { findRow } from '#cloud/state';
 import { isFailure } from '#common';
+import { memoryOf, serversByAge } from '../availability/eligibility.ts';
 import type { ComputeCore, Tx } from '../core.ts';
-import { computeFailure } from '../failures.ts';
+import { missing } from '../failures.ts';
 import { parseFlavor } from '../guests/flavor-spec.ts';
 import type { Initiator } from '../operations.ts';
 import { beginLiveMigration, beginRelocation, reschedule } from '../resources/actions/moves.ts';
@@ -122,20 +123,12 @@ async function placed(
 async function refuseUnknown(core: ComputeCore, name: string): Promise<void> {
   const row = await findRow(core.db, 'compute_host', { name }, ['id']);
   if (row === undefined)
-    throw computeFailure('missing', {
-      why: `Compute host ${name.slice(0, 255)} was not found. List hosts with pileus host list`,
-    });
+    throw missing(
+      `Compute host ${name.slice(0, 255)} was not found. List hosts with pileus host list`,
+    );
 }
 
 /** Largest first, because those are the hardest to place. */
 async function serversAt(core: ComputeCore, host: string): Promise<ServerRow[]> {
-  const rows = await core.db
-    .selectFrom('compute_server')
-    .selectAll()
-    .where('host', '=', host)
-    .where('deleted_at_us', 'is', null)
-    .orderBy('created_at_us')
-    .execute();
-  const size = (row: ServerRow) => parseFlavor(row.flavor_json).memoryMib;
-  return rows.toSorted((a, b) => size(b) - size(a));
+  return (await serversByAge(core.db, host)).sort((a, b) => memoryOf(b) - memoryOf(a));
 }

@@ -1,6 +1,9 @@
 /** Host registration and heartbeats, and reconciliation of servers with their guests. */
+
+import { unlessMissing } from '#cloud/operations';
 import { findRow, type State } from '#cloud/state';
-import { isFailure, messageOf, reportFailure, reportSuccess, type Timer } from '#common';
+import { messageOf, reportFailure, reportSuccess, type Timer } from '#common';
+import { isPoweredOn } from '../availability/eligibility.ts';
 import { restartLostGuest } from '../availability/restarts.ts';
 import type { ComputeCore, ComputeHost } from '../core.ts';
 import type { GuestState } from '../drivers/driver.ts';
@@ -161,9 +164,8 @@ async function reconcileHost(core: ComputeCore, host: ComputeHost): Promise<void
     const server = listed.operation_id === null ? await findServer(core.db, listed.id) : undefined;
     if (server === undefined || server.deleted_at_us !== null) continue;
     if (server.operation_id !== null || server.made === 0 || server.host !== host.name) continue;
-    const isOn = server.power === 'running' || server.power === 'paused';
     if ((guests.get(server.id) ?? 'off') === 'off') {
-      if (!isOn || (await host.hypervisor.power(server.id)) !== 'off') continue;
+      if (!isPoweredOn(server) || (await host.hypervisor.power(server.id)) !== 'off') continue;
       if (!(await restartLostGuest(core, host, server))) await markShutOff(core, host, server.id);
     }
     // Exports a running guest's disks again, in case the host's gateway lost the exports.
@@ -195,12 +197,7 @@ async function isBound(
   portId: string,
   host: ComputeHost,
 ): Promise<boolean> {
-  try {
-    return (await ports?.get(portId))?.host === host.name;
-  } catch (error) {
-    if (isFailure(error, 'missing')) return false;
-    throw error;
-  }
+  return ports !== undefined && (await unlessMissing(ports.get(portId)))?.host === host.name;
 }
 
 /** Servers with a running operation are left to it; a migrating one is on two hosts. */

@@ -2,7 +2,7 @@
 import { messageOf } from '#common';
 import type { ComputeCore } from '../core.ts';
 import type { Diagnostics } from '../drivers/driver.ts';
-import { parseFlavor } from '../guests/flavor-spec.ts';
+import { type FlavorSpec, parseFlavor } from '../guests/flavor-spec.ts';
 import type { PortTraffic } from '../neighbours.ts';
 import type { ServerRow } from '../tables.ts';
 
@@ -15,14 +15,7 @@ export interface MeasuredServer {
   readonly imageId: string | null;
   readonly zone: string | null;
   readonly metadata: Readonly<Record<string, string>>;
-  readonly flavor: {
-    readonly id: string;
-    readonly name: string;
-    readonly vcpus: number;
-    readonly memoryMib: number;
-    readonly diskGib: number;
-    readonly ephemeralGib: number;
-  };
+  readonly flavor: Omit<FlavorSpec, 'swapMib' | 'specs'>;
   readonly createdUs: number;
   readonly launchedUs: number | null;
   readonly isRunning: boolean;

@@ -1,4 +1,5 @@
 /** Deletes soft-deleted servers whose retention time has passed. */
+import { ownerOf } from '../availability/eligibility.ts';
 import type { ComputeCore, Db, Tx } from '../core.ts';
 import { beginDelete, softDeleteMs } from '../resources/servers/servers.ts';
 
@@ -11,8 +12,7 @@ export async function reclaimServers(core: ComputeCore): Promise<void> {
       // Its owner may have restored it since it was listed.
       const server = await due(core, transaction).where('id', '=', id).executeTakeFirst();
       if (server === undefined) return;
-      const caller = { userId: server.user_id, projectId: server.project_id };
-      await beginDelete(core, transaction, { caller, requestId: `req-${core.newId()}` }, server);
+      await beginDelete(core, transaction, ownerOf(core, server), server);
     });
 }
 

@@ -32,6 +32,11 @@ interface Reply {
 }
 
 const missing: Reply = { status: 404, body: '404 Not Found\n' };
+const userDataReply = (base64: string): Reply => ({
+  status: 200,
+  body: Buffer.from(base64, 'base64'),
+  type: 'application/octet-stream',
+});
 const versions = [
   '2012-08-10',
   '2013-04-04',
@@ -197,15 +202,7 @@ function openstackReply(
     'vendor_data.json': () => json({}),
     password: () => ({ status: 200, body: facts.server.password ?? '' }),
     'vendor_data2.json': () => json({}),
-    ...(user_data === null
-      ? {}
-      : {
-          user_data: () => ({
-            status: 200,
-            body: Buffer.from(user_data, 'base64'),
-            type: 'application/octet-stream',
-          }),
-        }),
+    ...(user_data === null ? {} : { user_data: () => userDataReply(user_data) }),
   };
   const [name] = rest;
   if (name === undefined) return { status: 200, body: Object.keys(documents).join('\n') };
@@ -220,12 +217,7 @@ function ec2Reply(parts: readonly string[], facts: GuestDetails): Reply {
       status: 200,
       body: ['meta-data/', ...(user_data === null ? [] : ['user-data'])].join('\n'),
     };
-  if (first === 'user-data' && user_data !== null)
-    return {
-      status: 200,
-      body: Buffer.from(user_data, 'base64'),
-      type: 'application/octet-stream',
-    };
+  if (first === 'user-data' && user_data !== null) return userDataReply(user_data);
   return first === 'meta-data' ? leafOf(ec2MetaData(facts), rest) : missing;
 }
 

@@ -4,11 +4,11 @@ import { findRows } from '#cloud/state';
 import { setAllocations } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
-import { refused } from '../failures.ts';
-import { uuidPattern } from '../fields.ts';
+import { missing, refused } from '../failures.ts';
+import { isUuid } from '../fields.ts';
 import type { AllocationRow } from '../tables.ts';
 import { type ConsumerBody, replaceAllocations } from './consumers.ts';
-import { missing, placementFailure } from './failures.ts';
+import { placementFailure } from './failures.ts';
 import { writeInventories } from './inventories.ts';
 import { idOf, noContentReply, providerIn, uncachedReply } from './replies.ts';
 import * as schemas from './schemas.ts';
@@ -52,8 +52,7 @@ function putRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions: { from: `1.${from}`, ...(until === undefined ? {} : { until: `1.${until}` }) },
       handle: async (request) => {
         const id = parameter(request, 'uuid');
-        if (!new RegExp(uuidPattern).test(id))
-          throw refused(`Malformed consumer_uuid: ${id.slice(0, 64)}`);
+        if (!isUuid(id)) throw refused(`Malformed consumer_uuid: ${id.slice(0, 64)}`);
         const spec = { [id]: request.body as ConsumerBody };
         await core.change((transaction) => replaceAllocations(core, transaction, spec));
         return noContentReply;
@@ -133,7 +132,7 @@ async function reshapeAll(core: ComputeCore, transaction: Tx, body: Reshaping, m
     const provider = providerIn(before, id);
     const set = written.inventories as Record<string, object>;
     await writeInventories(core, transaction, {
-      world: before,
+      snapshot: before,
       provider,
       minor,
       set,

@@ -1,10 +1,10 @@
 /** Replaces consumers' allocations. As in Placement, administrators may correct a server's. */
 import { type Allocations, type Amounts, setAllocations } from '../allocations.ts';
 import type { ComputeCore, Tx } from '../core.ts';
-import { refused } from '../failures.ts';
+import { conflicting, refused } from '../failures.ts';
 import { capacityIn } from '../hosts/inventories.ts';
 import type { AllocationRow } from '../tables.ts';
-import { conflicting, placementFailure } from './failures.ts';
+import { placementFailure } from './failures.ts';
 import { idOf } from './replies.ts';
 import { type Provider, type ProviderSnapshot, readProviders } from './snapshot.ts';
 
@@ -42,13 +42,13 @@ export async function replaceAllocations(
     consumers.map(({ id }) => id),
   );
   for (const { id, one } of consumers) refuseOld(one, before.get(id)?.[0]);
-  const world = withoutConsumers(
+  const snapshot = withoutConsumers(
     await readProviders(core, transaction),
     [...before.values()].flat(),
   );
   const taken = new Map<string, number>();
-  for (const { one } of consumers) refuseUnknown(world, takingsOf(one));
-  for (const { one } of consumers) refuseTooMuch(world, takingsOf(one), taken);
+  for (const { one } of consumers) refuseUnknown(snapshot, takingsOf(one));
+  for (const { one } of consumers) refuseTooMuch(snapshot, takingsOf(one), taken);
   for (const { id, one } of consumers) {
     const row = before.get(id)?.[0];
     await setAllocations(
@@ -88,17 +88,17 @@ function refuseOld(
 
 /** The consumers' current allocations count as free capacity. */
 function withoutConsumers(
-  world: ProviderSnapshot,
+  snapshot: ProviderSnapshot,
   rows: readonly AllocationRow[],
 ): ProviderSnapshot {
-  const providers = new Map(world.providers);
+  const providers = new Map(snapshot.providers);
   for (const { provider_id, resource_class, amount } of rows) {
     const one = providers.get(provider_id);
     if (one === undefined) continue;
     const left = (one.used[resource_class] ?? 0) - Number(amount);
     providers.set(provider_id, { ...one, used: { ...one.used, [resource_class]: left } });
   }
-  return { ...world, providers };
+  return { ...snapshot, providers };
 }
 
 function refuseUnknown({ providers, classes }: ProviderSnapshot, takings: Allocations): void {
@@ -132,14 +132,14 @@ function refuseAmount(
   name: string,
   { amount, sum }: { readonly amount: number; readonly sum: number },
 ): void {
-  const there = inventories[name];
+  const inventory = inventories[name];
   const of = `'${name}' on resource provider '${id}'`;
   const why = 'Unable to allocate inventory:';
-  if (there === undefined) throw conflicting(`${why} Inventory for ${of} invalid.`);
-  const { min_unit, max_unit, step_size } = there;
+  if (inventory === undefined) throw conflicting(`${why} Inventory for ${of} invalid.`);
+  const { min_unit, max_unit, step_size } = inventory;
   const create = `${why} Unable to create allocation for ${of}. The requested amount would`;
   if (amount < min_unit || amount > max_unit || amount % step_size !== 0)
     throw conflicting(`${create} violate inventory constraints.`);
-  if ((used[name] ?? 0) + sum > capacityIn(there))
+  if ((used[name] ?? 0) + sum > capacityIn(inventory))
     throw conflicting(`${create} exceed the capacity.`);
 }

@@ -1,6 +1,5 @@
 /** Placement's error bodies: a list of one error, with title, detail and code. */
-import type { Dialect, FailureTable } from '#cloud/api';
-import { entryWithMessage, failureOf } from '#cloud/api';
+import { type Dialect, entryWithMessage, type FailureTable, failureOf } from '#cloud/api';
 import type { Failure } from '#common';
 import { computeFailures } from '../failures.ts';
 import { placementMax, placementMin } from './versions.ts';
@@ -26,11 +25,6 @@ export type PlacementCode = Exclude<keyof typeof placementFailures, keyof typeof
 
 export const placementFailure = (code: PlacementCode, why: string): Failure =>
   failureOf(placementFailures, code, { why });
-
-export const conflicting = (why: string): Failure =>
-  failureOf(placementFailures, 'refused-conflict', { why });
-
-export const missing = (why: string): Failure => failureOf(placementFailures, 'missing', { why });
 
 const codeOf = (code: string) =>
   Object.hasOwn(placementFailures, code) && !Object.hasOwn(computeFailures, code)

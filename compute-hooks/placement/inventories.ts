@@ -3,10 +3,10 @@ import type { ApiReply, Route } from '#cloud/api';
 import { bumpGenerations } from '../allocations.ts';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
-import { refused } from '../failures.ts';
+import { conflicting, missing, refused } from '../failures.ts';
 import { type Inventories, type Inventory, reportedInventories } from '../hosts/inventories.ts';
-import { conflicting, missing, placementFailure } from './failures.ts';
-import { noContentReply, providerIn, uncachedReply } from './replies.ts';
+import { placementFailure } from './failures.ts';
+import { noContentReply, providerIn, providerInPath, uncachedReply } from './replies.ts';
 import * as schemas from './schemas.ts';
 import { type Provider, type ProviderSnapshot, readProviders } from './snapshot.ts';
 
@@ -17,14 +17,12 @@ const rule = (name: string) => `placement:resource_providers:inventories:${name}
 type Written = Partial<Inventory> & { readonly resource_provider_generation?: number };
 
 export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
-  const read = async (request: Request) =>
-    providerIn(await readProviders(core, core.db), parameter(request, 'uuid'));
   const showAll = async (request: Request) => {
-    const { inventories, generation } = await read(request);
+    const { inventories, generation } = await providerInPath(core, request);
     return uncachedReply(core, request, { inventories, resource_provider_generation: generation });
   };
   const showOne = async (request: Request, name: string, status?: number) => {
-    const { id, inventories, generation } = await read(request);
+    const { id, inventories, generation } = await providerInPath(core, request);
     const existing = inventories[name];
     if (existing === undefined)
       throw missing(`No inventory of class ${name.slice(0, 255)} for ${id}`);
@@ -37,11 +35,11 @@ export function inventoryRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   };
   const write = (request: Request, change: (provider: Provider) => InventoryChange) =>
     core.change(async (transaction) => {
-      const world = await readProviders(core, transaction);
-      const provider = providerIn(world, parameter(request, 'uuid'));
+      const snapshot = await readProviders(core, transaction);
+      const provider = providerIn(snapshot, parameter(request, 'uuid'));
       await writeInventories(core, transaction, {
         ...change(provider),
-        world,
+        snapshot,
         provider,
         minor: request.minor,
       });
@@ -135,7 +133,7 @@ export interface InventoryChange {
 }
 
 export interface InventoryWrite extends InventoryChange {
-  readonly world: ProviderSnapshot;
+  readonly snapshot: ProviderSnapshot;
   readonly provider: Provider;
   readonly minor: number;
   /** If true, the caller checks the allocations of removed classes. */
@@ -210,30 +208,30 @@ const defaults = {
 
 /** The values to store. For a reported class, only the writable fields that differ. */
 function valuesOf(
-  { world, provider, minor }: InventoryWrite,
+  { snapshot, provider, minor }: InventoryWrite,
   name: string,
   { written, reported }: { readonly written: Written; readonly reported: Inventories },
 ): Partial<Inventory> {
-  if (!world.classes.has(name))
+  if (!snapshot.classes.has(name))
     throw refused(
       `Unknown resource class in inventory for resource provider ${provider.id}: No such resource class ${name}.`,
     );
   const { resource_provider_generation: _, ...values } = written;
-  const there = reported[name];
-  const whole = { ...defaults, total: 1, ...there, ...values };
+  const inventory = reported[name];
+  const whole = { ...defaults, total: 1, ...inventory, ...values };
   if (whole.reserved > whole.total || (minor < 26 && whole.reserved === whole.total))
     throw refused(
       `Unable to update inventory for resource provider ${provider.id}: Invalid inventory for '${name}' on resource provider '${provider.id}'. The reserved value is greater than ${minor < 26 ? 'or equal to ' : ''}total.`,
     );
-  if (there === undefined) return whole;
+  if (inventory === undefined) return whole;
   for (const field of ['total', 'min_unit', 'max_unit', 'step_size'] as const)
-    if (whole[field] !== there[field])
+    if (whole[field] !== inventory[field])
       throw conflicting(
-        `The ${field} of ${name} is reported by compute host ${provider.name} as ${there[field]}. Only reserved and allocation_ratio can be changed.`,
+        `The ${field} of ${name} is reported by compute host ${provider.name} as ${inventory[field]}. Only reserved and allocation_ratio can be changed.`,
       );
   const { reserved, allocation_ratio } = whole;
   return {
-    ...(reserved === there.reserved ? {} : { reserved }),
-    ...(allocation_ratio === there.allocation_ratio ? {} : { allocation_ratio }),
+    ...(reserved === inventory.reserved ? {} : { reserved }),
+    ...(allocation_ratio === inventory.allocation_ratio ? {} : { allocation_ratio }),
   };
 }

@@ -3,9 +3,8 @@ import type { Route } from '#cloud/api';
 import { deleteRows, updateRows } from '#cloud/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
-import { refused } from '../failures.ts';
+import { conflicting, missing, refused } from '../failures.ts';
 import type { CustomNameRow } from '../tables.ts';
-import { conflicting, missing } from './failures.ts';
 import { refuseUnknown } from './query.ts';
 import { noContentReply, uncachedReply } from './replies.ts';
 import * as schemas from './schemas.ts';
@@ -145,8 +144,8 @@ function nameFilter({ query }: Request): (name: string) => boolean {
 }
 
 async function refuseMissing(core: ComputeCore, kind: Kind, name: string): Promise<void> {
-  const world = await readProviders(core, core.db);
-  if (!world[words[kind].known].has(name)) throw noSuch(kind, name);
+  const snapshot = await readProviders(core, core.db);
+  if (!snapshot[words[kind].known].has(name)) throw noSuch(kind, name);
 }
 
 const noSuch = (kind: Kind, name: string) =>
@@ -186,10 +185,10 @@ async function remove(core: ComputeCore, request: Request, kind: Kind) {
   const name = parameter(request, 'name');
   const { what, known } = words[kind];
   await core.change(async (transaction) => {
-    const world = await readProviders(core, transaction);
-    if (!world[known].has(name)) throw noSuch(kind, name);
+    const snapshot = await readProviders(core, transaction);
+    if (!snapshot[known].has(name)) throw noSuch(kind, name);
     if (!name.startsWith('CUSTOM_')) throw refused(`Cannot delete standard ${what} ${name}.`);
-    const isUsed = [...world.providers.values()].some((one) =>
+    const isUsed = [...snapshot.providers.values()].some((one) =>
       kind === 'trait' ? one.traits.has(name) : one.inventories[name] !== undefined,
     );
     if (isUsed)

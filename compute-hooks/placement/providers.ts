@@ -1,12 +1,12 @@
 /** `/resource_providers`: hosts, and providers created through the API. */
 import type { ApiReply, Route } from '#cloud/api';
-import { deleteRows, insertRows } from '#cloud/state';
+import { deleteRows, insertRows, updateRows } from '#cloud/state';
 import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
-import { refused } from '../failures.ts';
+import { conflicting, refused } from '../failures.ts';
 import { hasCapacity } from '../hosts/inventories.ts';
 import { matches } from './candidates/request.ts';
-import { conflicting, placementFailure } from './failures.ts';
+import { placementFailure } from './failures.ts';
 import { groupIn, refuseUnknown } from './query.ts';
 import { idOf, noContentReply, providerIn, uncachedReply } from './replies.ts';
 import * as schemas from './schemas.ts';
@@ -33,7 +33,7 @@ export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   };
   const change = async (request: Request, body: ProviderSpec): Promise<ApiReply> => {
     const id = parameter(request, 'uuid');
-    await core.change((transaction) => update(core, transaction, { request, id, body }));
+    await core.change((transaction) => update(core, transaction, request, body));
     return show(request, id);
   };
   return [
@@ -41,8 +41,10 @@ export function providerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: rule('list'),
       handle: async (request) => {
         refuseUnknown(request, filters);
-        const world = await readProviders(core, core.db);
-        const views = filtered(request, world).map((provider) => providerView(request, provider));
+        const snapshot = await readProviders(core, core.db);
+        const views = filtered(request, snapshot).map((provider) =>
+          providerView(request, provider),
+        );
         return uncachedReply(core, request, { resource_providers: views });
       },
     }),
@@ -90,12 +92,12 @@ interface ProviderSpec {
   readonly parent_provider_uuid?: string | null;
 }
 
-function filtered(request: Request, world: ProviderSnapshot): Provider[] {
+function filtered(request: Request, snapshot: ProviderSnapshot): Provider[] {
   const { query } = request;
-  const { resources, traits, aggregates, inTree } = groupIn(request, '', world);
-  const tree = world.providers.get(idOf(inTree ?? ''))?.rootId;
+  const { resources, traits, aggregates, inTree } = groupIn(request, '', snapshot);
+  const tree = snapshot.providers.get(idOf(inTree ?? ''))?.rootId;
   const is = (name: string, value: string) => (query.get(name) ?? value) === value;
-  return [...world.providers.values()].filter(
+  return [...snapshot.providers.values()].filter(
     (provider) =>
       is('uuid', provider.id) &&
       is('name', provider.name) &&
@@ -125,8 +127,8 @@ export function providerView({ minor }: Request, provider: Provider) {
   };
 }
 
-function refuseTaken(world: ProviderSnapshot, name: string, id: string): void {
-  const taken = [...world.providers.values()].find((one) => one.name === name && one.id !== id);
+function refuseTaken(snapshot: ProviderSnapshot, name: string, id: string): void {
+  const taken = [...snapshot.providers.values()].find((one) => one.name === name && one.id !== id);
   if (taken !== undefined)
     throw placementFailure(
       'duplicate_name',
@@ -139,17 +141,17 @@ async function insert(
   transaction: Tx,
   body: ProviderSpec & { readonly uuid: string },
 ) {
-  const world = await readProviders(core, transaction);
+  const snapshot = await readProviders(core, transaction);
   const { name, uuid, parent_provider_uuid: parent } = body;
   const why = `Unable to create resource provider "${name}", ${uuid}: Object action create failed because: parent provider UUID`;
   if (parent && idOf(parent) === uuid) throw refused(`${why} cannot be same as UUID.`);
-  if (parent && !world.providers.has(idOf(parent))) throw refused(`${why} does not exist.`);
-  if (world.providers.has(uuid))
+  if (parent && !snapshot.providers.has(idOf(parent))) throw refused(`${why} does not exist.`);
+  if (snapshot.providers.has(uuid))
     throw placementFailure(
       'duplicate_name',
       `Conflicting resource provider uuid: ${uuid} already exists.`,
     );
-  refuseTaken(world, name, uuid);
+  refuseTaken(snapshot, name, uuid);
   await insertRows(transaction, 'compute_provider', {
     id: uuid,
     name,
@@ -158,30 +160,21 @@ async function insert(
   });
 }
 
-async function update(
-  core: ComputeCore,
-  transaction: Tx,
-  {
-    request,
-    id,
-    body,
-  }: { readonly request: Request; readonly id: string; readonly body: ProviderSpec },
-) {
-  const world = await readProviders(core, transaction);
-  const provider = providerIn(world, id);
+async function update(core: ComputeCore, transaction: Tx, request: Request, body: ProviderSpec) {
+  const id = parameter(request, 'uuid');
+  const snapshot = await readProviders(core, transaction);
+  const provider = providerIn(snapshot, id);
   const { name, parent_provider_uuid: spec } = body;
   const parent = spec === undefined ? provider.parentId : spec && idOf(spec);
   if (provider.reported !== undefined && (name !== provider.name || parent !== null))
     throw conflicting(
       `Resource provider ${provider.id} is a compute host, so its name and parent cannot be changed. Create a child provider instead.`,
     );
-  if (parent !== provider.parentId) refuseMove(world, provider, { parent, minor: request.minor });
-  refuseTaken(world, name, provider.id);
-  await transaction
-    .updateTable('compute_provider')
-    .set({ name, parent_id: parent })
-    .where('id', '=', provider.id)
-    .execute();
+  if (parent !== provider.parentId)
+    refuseMove(snapshot, provider, { parent, minor: request.minor });
+  refuseTaken(snapshot, name, provider.id);
+  const changes = { name, parent_id: parent };
+  await updateRows(transaction, 'compute_provider', { id: provider.id }, changes);
 }
 
 /** Before 1.37, a provider's parent can be set but not changed or removed. */

@@ -1,7 +1,7 @@
 /** Parses Placement's query parameters, by microversion. */
 import type { Request } from '../caller.ts';
 import { refused } from '../failures.ts';
-import { uuidPattern } from '../fields.ts';
+import { isUuid } from '../fields.ts';
 import type { RequestGroup, SetFilter } from './candidates/request.ts';
 import type { ProviderSnapshot } from './snapshot.ts';
 
@@ -15,7 +15,7 @@ export function refuseUnknown({ query, minor }: Request, since: Readonly<Record<
       throw bad(`Additional properties are not allowed ('${shown(name)}' was unexpected)`);
 }
 
-export function resourcesIn(text: string, world: ProviderSnapshot): Record<string, number> {
+export function resourcesIn(text: string, snapshot: ProviderSnapshot): Record<string, number> {
   const pairs = text.split(',').map((part) => {
     const [, name = '', amount = ''] = /^([^:]+):([^:]+)$/.exec(part.trim()) ?? [];
     if (name === '')
@@ -30,7 +30,7 @@ export function resourcesIn(text: string, world: ProviderSnapshot): Record<strin
       throw refused(`Requested resource ${shown(name)} requires amount >= 1. Got: ${amount}.`);
     return [name, Number(amount)] as const;
   });
-  const unknown = pairs.find(([name]) => !world.classes.has(name));
+  const unknown = pairs.find(([name]) => !snapshot.classes.has(name));
   if (unknown !== undefined)
     throw refused(
       `Invalid resource class in resources parameter: No such resource class ${shown(unknown[0])}.`,
@@ -42,15 +42,15 @@ export function resourcesIn(text: string, world: ProviderSnapshot): Record<strin
 export function traitsIn(
   { query, minor }: Request,
   name: string,
-  world: ProviderSnapshot,
+  snapshot: ProviderSnapshot,
 ): SetFilter {
   const texts = query.getAll(name);
   return joined(
-    (minor >= 39 ? texts : texts.slice(-1)).map((text) => traitsOf(text, minor, world)),
+    (minor >= 39 ? texts : texts.slice(-1)).map((text) => traitsOf(text, minor, snapshot)),
   );
 }
 
-export function traitsOf(text: string, minor: number, world: ProviderSnapshot): SetFilter {
+export function traitsOf(text: string, minor: number, snapshot: ProviderSnapshot): SetFilter {
   const isAny = text.startsWith('in:');
   const words = (isAny ? text.slice(3) : text).split(',').map((word) => word.trim());
   const none = words.filter((word) => word.startsWith('!')).map((word) => word.replace(/^!+/, ''));
@@ -63,7 +63,7 @@ export function traitsOf(text: string, minor: number, world: ProviderSnapshot): 
     throw bad(
       `Expected 'required' parameter value of the form: HW_CPU_X86_VMX,${minor < 22 ? '' : '!'}CUSTOM_MAGIC. Got: ${shown(text)}`,
     );
-  const unknown = [...none, ...required].filter((trait) => !world.traits.has(trait));
+  const unknown = [...none, ...required].filter((trait) => !snapshot.traits.has(trait));
   if (unknown.length > 0) throw refused(`No such trait(s): ${shown(unknown.join(', '))}.`);
   return { all: isAny ? [required] : required.map((trait) => [trait]), none };
 }
@@ -72,8 +72,6 @@ const joined = (marks: readonly SetFilter[]): SetFilter => ({
   all: marks.flatMap(({ all }) => all),
   none: marks.flatMap(({ none }) => none),
 });
-
-const isUuid = (text: string) => new RegExp(uuidPattern).test(text);
 
 /** A UUID. From 1.24 it may repeat or be an `in:` list; from 1.32 it may start with `!`. */
 export function aggregatesIn({ query, minor }: Request, name: string): SetFilter {
@@ -107,12 +105,12 @@ export function treeIn({ query }: Request, name: string): string | undefined {
   return id;
 }
 
-export function groupIn(request: Request, name: string, world: ProviderSnapshot): RequestGroup {
+export function groupIn(request: Request, name: string, snapshot: ProviderSnapshot): RequestGroup {
   const resources = request.query.get(`resources${name}`);
   return {
     name,
-    resources: resources === null ? {} : resourcesIn(resources, world),
-    traits: traitsIn(request, `required${name}`, world),
+    resources: resources === null ? {} : resourcesIn(resources, snapshot),
+    traits: traitsIn(request, `required${name}`, snapshot),
     aggregates: aggregatesIn(request, `member_of${name}`),
     inTree: treeIn(request, `in_tree${name}`),
   };

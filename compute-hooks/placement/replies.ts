@@ -1,9 +1,10 @@
 /** Helpers for Placement's responses and path parameters. */
+
 import type { ApiReply } from '#cloud/api';
-import type { Request } from '../caller.ts';
+import { parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { missing } from './failures.ts';
-import type { Provider, ProviderSnapshot } from './snapshot.ts';
+import { missing } from '../failures.ts';
+import { type Provider, type ProviderSnapshot, readProviders } from './snapshot.ts';
 
 /** From 1.15, responses forbid caching. */
 export const uncachedReply = (
@@ -37,3 +38,6 @@ export function providerIn({ providers }: ProviderSnapshot, id: string): Provide
   if (provider !== undefined) return provider;
   throw missing(`No resource provider with uuid ${id.slice(0, 64)} found`);
 }
+
+export const providerInPath = async (core: ComputeCore, request: Request): Promise<Provider> =>
+  providerIn(await readProviders(core, core.db), parameter(request, 'uuid'));

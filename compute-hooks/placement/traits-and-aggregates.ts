@@ -6,24 +6,22 @@ import { type ComputeCaller, parameter, placement, type Request } from '../calle
 import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import { placementFailure } from './failures.ts';
-import { idOf, noContentReply, providerIn, uncachedReply } from './replies.ts';
+import { idOf, noContentReply, providerIn, providerInPath, uncachedReply } from './replies.ts';
 import * as schemas from './schemas.ts';
 import { type Provider, type ProviderSnapshot, readProviders } from './snapshot.ts';
 
 const rule = (name: string) => `placement:resource_providers:${name}`;
 
 export function traitAndAggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
-  const read = async (request: Request) =>
-    providerIn(await readProviders(core, core.db), parameter(request, 'uuid'));
   const traitsOf = async (request: Request) => {
-    const { traits, generation } = await read(request);
+    const { traits, generation } = await providerInPath(core, request);
     return uncachedReply(core, request, {
       traits: [...traits],
       resource_provider_generation: generation,
     });
   };
   const aggregatesOf = async (request: Request) => {
-    const { aggregates, generation } = await read(request);
+    const { aggregates, generation } = await providerInPath(core, request);
     return uncachedReply(core, request, {
       aggregates: [...aggregates],
       ...(request.minor >= 19 ? { resource_provider_generation: generation } : {}),
@@ -93,14 +91,14 @@ interface Writing {
 
 async function replace(core: ComputeCore, transaction: Tx, request: Request, writing: Writing) {
   const { kind, names, generation } = writing;
-  const world = await readProviders(core, transaction);
-  const provider = providerIn(world, parameter(request, 'uuid'));
+  const snapshot = await readProviders(core, transaction);
+  const provider = providerIn(snapshot, parameter(request, 'uuid'));
   if (generation !== undefined && generation !== provider.generation)
     throw placementFailure(
       'concurrent_update',
       "Resource provider's generation already changed. Please update the generation and try again.",
     );
-  if (kind === 'trait') refuseUnknown(world, names);
+  if (kind === 'trait') refuseUnknown(snapshot, names);
   await deleteRows(transaction, 'compute_provider_mark', { provider_id: provider.id, kind });
   const added = names.filter((name) => !ownOf(provider, kind).includes(name));
   if (added.length > 0)

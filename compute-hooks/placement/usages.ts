@@ -1,23 +1,20 @@
 /** Resource usage by provider and by project. */
 import type { Route } from '#cloud/api';
 import { findRows } from '#cloud/state';
-import { type ComputeCaller, parameter, placement, type Request } from '../caller.ts';
+import { type ComputeCaller, placement, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
 import { refused } from '../failures.ts';
 import type { AllocationRow } from '../tables.ts';
 import { sumOf } from './allocations.ts';
 import { refuseUnknown } from './query.ts';
-import { providerIn, uncachedReply } from './replies.ts';
-import { readProviders } from './snapshot.ts';
+import { providerInPath, uncachedReply } from './replies.ts';
 
 export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
-  const provider = async (request: Request) =>
-    providerIn(await readProviders(core, core.db), parameter(request, 'uuid'));
   return [
     placement.get('/resource_providers/:uuid/usages', {
       policy: 'placement:resource_providers:usages',
       handle: async (request) => {
-        const { inventories, used, generation } = await provider(request);
+        const { inventories, used, generation } = await providerInPath(core, request);
         const none = Object.keys(inventories).map((name) => [name, 0]);
         return uncachedReply(core, request, {
           resource_provider_generation: generation,
@@ -28,7 +25,7 @@ export function usageRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     placement.get('/resource_providers/:uuid/allocations', {
       policy: 'placement:resource_providers:allocations:list',
       handle: async (request) => {
-        const { id, generation } = await provider(request);
+        const { id, generation } = await providerInPath(core, request);
         const rows = await findRows(core.db, 'compute_allocation', { provider_id: id });
         return uncachedReply(core, request, {
           allocations: byConsumer(request, rows),

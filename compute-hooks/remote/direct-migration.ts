@@ -1,9 +1,11 @@
 /** Live migration between members, with memory sent directly instead of via the controller. */
+
 import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { joinStreams } from '#common';
 import type { CallHandler, RpcClient } from '#wire';
 import type { GuestSpec, Hypervisor, TransferOptions } from '../drivers/driver.ts';
+import { Receive } from './serve-hypervisor.ts';
 import { encodeSpec, ProgressShape, read, specOf } from './shapes.ts';
 
 export interface DirectMigration {
@@ -32,7 +34,6 @@ export interface MemoryStreams {
   accept(take: (stream: Duplex, serverId: string) => void): void;
 }
 
-const Expect = Type.Object({ spec: Type.Unknown(), console: Type.String() });
 const Send = Type.Object({ id: Type.String(), member: Type.String() });
 
 export function directMigrationCalls(
@@ -48,7 +49,7 @@ export function directMigrationCalls(
   });
   return {
     'expect-memory': async (args) => {
-      const requested = read(Expect, args);
+      const requested = read(Receive, args);
       const spec = specOf(requested.spec);
       const guest = await driver.receive(spec, {
         console: Buffer.from(requested.console, 'base64'),

@@ -20,7 +20,7 @@ const Open = Type.Object({
   id: Type.String(),
   what: Type.Union([Type.Literal('screen'), Type.Literal('serial')]),
 });
-const Receive = Type.Object({ spec: Type.Unknown(), console: Type.String() });
+export const Receive = Type.Object({ spec: Type.Unknown(), console: Type.String() });
 
 export function hypervisorCalls(driver: Hypervisor): Readonly<Record<string, CallHandler>> {
   const one =

@@ -4,7 +4,7 @@ import type { Route } from '#cloud/api';
 import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import { type ComputeCaller, collection, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure } from '../failures.ts';
+import { computeFailure, conflicting, missing, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { hostsIn } from '../hosts/host-views.ts';
 import type { AggregateRow } from '../tables.ts';
@@ -70,9 +70,9 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         status: 200,
         run: async (_request, row) => {
           if (hostsIn(row).length > 0)
-            throw computeFailure('refused', {
-              why: `Cannot remove host from aggregate ${row.number}. Reason: Host aggregate is not empty.`,
-            });
+            throw refused(
+              `Cannot remove host from aggregate ${row.number}. Reason: Host aggregate is not empty.`,
+            );
           await deleteRows(core.db, 'compute_aggregate', { id: row.id });
         },
       },
@@ -120,7 +120,7 @@ async function findAggregate(core: ComputeCore, id: string): Promise<AggregateRo
     number: /^\d{1,10}$/.test(id) ? Number(id) : -1,
   });
   if (row !== undefined) return row;
-  throw computeFailure('missing', { why: `Aggregate ${id} could not be found.` });
+  throw missing(`Aggregate ${id} could not be found.`);
 }
 
 async function create(core: ComputeCore, name: string, zone: string | null): Promise<AggregateRow> {
@@ -130,7 +130,7 @@ async function create(core: ComputeCore, name: string, zone: string | null): Pro
       .select(['name', 'number'])
       .execute();
     if (all.some((one) => one.name === name))
-      throw computeFailure('refused-conflict', { why: `Aggregate ${name} already exists.` });
+      throw conflicting(`Aggregate ${name} already exists.`);
     const row: AggregateRow = {
       id: core.newId(),
       number: Math.max(0, ...all.map((one) => one.number)) + 1,
@@ -148,13 +148,9 @@ async function create(core: ComputeCore, name: string, zone: string | null): Pro
 
 async function added(core: ComputeCore, row: AggregateRow, host: string) {
   const known = await findRow(core.db, 'compute_host', { name: host }, ['id']);
-  if (known === undefined)
-    throw computeFailure('missing', { why: `Compute host ${host} could not be found.` });
+  if (known === undefined) throw missing(`Compute host ${host} could not be found.`);
   const hosts = hostsIn(row);
-  if (hosts.includes(host))
-    throw computeFailure('refused-conflict', {
-      why: `Aggregate ${row.number} already has host ${host}.`,
-    });
+  if (hosts.includes(host)) throw conflicting(`Aggregate ${row.number} already has host ${host}.`);
   if (row.zone !== null) await refuseOtherZone(core, row, host);
   return { hosts_json: JSON.stringify([...hosts, host]) };
 }
@@ -165,15 +161,14 @@ async function refuseOtherZone(core: ComputeCore, row: AggregateRow, host: strin
     (one) => one.zone !== null && one.zone !== row.zone && hostsIn(one).includes(host),
   );
   if (other !== undefined)
-    throw computeFailure('refused-conflict', {
-      why: `Cannot add host to aggregate ${row.number}. Reason: One or more hosts already in availability zone(s) ['${other.zone}'].`,
-    });
+    throw conflicting(
+      `Cannot add host to aggregate ${row.number}. Reason: One or more hosts already in availability zone(s) ['${other.zone}'].`,
+    );
 }
 
 function removed(row: AggregateRow, host: string) {
   const hosts = hostsIn(row);
-  if (!hosts.includes(host))
-    throw computeFailure('missing', { why: `Aggregate ${row.number} has no host ${host}.` });
+  if (!hosts.includes(host)) throw missing(`Aggregate ${row.number} has no host ${host}.`);
   return { hosts_json: JSON.stringify(hosts.filter((one) => one !== host)) };
 }
 

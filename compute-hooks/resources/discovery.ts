@@ -4,8 +4,8 @@ import { type ComputeCaller, unscoped } from '../caller.ts';
 import { versionMax, versionMin } from '../versions.ts';
 
 export function discoveryRoutes(): Route<ComputeCaller>[] {
-  const version = (request: ApiRequest<ComputeCaller, unknown>) => ({
-    ...versionDocument(request, {
+  const version = (request: ApiRequest<ComputeCaller, unknown>) =>
+    versionDocument(request, {
       id: 'v2.1',
       status: 'CURRENT',
       path: '/v2.1/',
@@ -14,8 +14,7 @@ export function discoveryRoutes(): Route<ComputeCaller>[] {
       mediaTypes: [
         { base: 'application/json', type: 'application/vnd.openstack.compute+json;version=2.1' },
       ],
-    }),
-  });
+    });
   const reply =
     (render: (one: object) => object) =>
     (request: ApiRequest<ComputeCaller, unknown>): ApiReply => ({ body: render(version(request)) });

@@ -1,7 +1,7 @@
 /** Nova's legacy extension list, which older clients check. Unimplemented ones are omitted. */
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, parameter } from '../caller.ts';
-import { computeFailure } from '../failures.ts';
+import { missing } from '../failures.ts';
 import type { View } from './servers/server-views.ts';
 
 const regular = [
@@ -126,7 +126,7 @@ export function extensionRoutes(): Route<ComputeCaller>[] {
       handle: (request) => {
         const extension = extensions.get(parameter(request, 'alias'));
         if (extension !== undefined) return { body: { extension } };
-        throw computeFailure('missing', { why: 'The resource could not be found.' });
+        throw missing('The resource could not be found.');
       },
     }),
   ];

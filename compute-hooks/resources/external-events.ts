@@ -3,7 +3,7 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure } from '../failures.ts';
+import { missing, schemaInvalid } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { onVolumeExtended } from '../guests/extended-volumes.ts';
 import { findServer, portsOf } from '../rows.ts';
@@ -40,13 +40,11 @@ export function externalEventRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const { events } = request.body;
         for (const { name } of events)
           if ((names[name] ?? 999) > request.minor)
-            throw computeFailure('schema-invalid', {
-              detail: `Invalid input for field/attribute name. Value: ${name}.`,
-            });
+            throw schemaInvalid(`Invalid input for field/attribute name. Value: ${name}.`);
         const done = [];
         for (const one of events) done.push(await take(core, request, one));
         if (done.every(({ code }) => code === 404))
-          throw computeFailure('missing', { why: 'No instances found for any event' });
+          throw missing('No instances found for any event');
         const status = done.every(({ code }) => code === 200) ? 200 : 207;
         return { status, body: { events: done } };
       },

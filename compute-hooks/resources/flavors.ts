@@ -1,8 +1,9 @@
 /** Flavors, with their extra specs and access lists. */
+
 import Type from 'typebox';
 import { propertyRoutes, type Route, type Sort } from '#cloud/api';
+import { unlessMissing } from '#cloud/operations';
 import { deleteRows, findRow, findRows, updateRows } from '#cloud/state';
-import { isFailure } from '#common';
 import {
   type ComputeCaller,
   callerOf,
@@ -12,7 +13,7 @@ import {
   type Request,
 } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure, refused } from '../failures.ts';
+import { computeFailure, conflicting, missing, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import type { FlavorRow } from '../tables.ts';
 import { pageOf } from './pages.ts';
@@ -68,7 +69,7 @@ export async function findFlavor(
   const id = ref.split('/').at(-1) ?? ref;
   const row = await findRow(core.db, 'compute_flavor', { id });
   if (row !== undefined && (await mayUse(core, request, row))) return row;
-  throw computeFailure('missing', { why: `Flavor ${id.slice(0, 64)} could not be found.` });
+  throw missing(`Flavor ${id.slice(0, 64)} could not be found.`);
 }
 
 /** For a flavor named in a body: a missing or inaccessible one is a bad request. */
@@ -77,12 +78,9 @@ export async function requestedFlavor(
   request: Request,
   ref: string,
 ): Promise<FlavorRow> {
-  try {
-    return await findFlavor(core, request, ref);
-  } catch (error) {
-    if (isFailure(error, 'missing')) throw refused(`Flavor ${ref} could not be found.`);
-    throw error;
-  }
+  const row = await unlessMissing(findFlavor(core, request, ref));
+  if (row === undefined) throw refused(`Flavor ${ref} could not be found.`);
+  return row;
 }
 
 async function mayUse(core: ComputeCore, request: Request, row: FlavorRow): Promise<boolean> {
@@ -316,9 +314,7 @@ function specRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCalle
       return specs;
     },
     missing: (request, key) =>
-      computeFailure('missing', {
-        why: `Flavor ${parameter(request, 'flavor_id')} has no extra specs with key ${key}.`,
-      }),
+      missing(`Flavor ${parameter(request, 'flavor_id')} has no extra specs with key ${key}.`),
     mismatched: () => refused('Request body and URI mismatch'),
   });
 }
@@ -338,10 +334,7 @@ function accessRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCal
       policy: 'os_compute_api:os-flavor-access',
       handle: async (request) => {
         const row = await theFlavor(request);
-        if (row.is_public === 1)
-          throw computeFailure('missing', {
-            why: 'Access list not available for public flavors.',
-          });
+        if (row.is_public === 1) throw missing('Access list not available for public flavors.');
         return list(row.id);
       },
     }),
@@ -354,10 +347,7 @@ function accessRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCal
       handle: async (request) => {
         const row = await theFlavor(request);
         const { addTenantAccess: add, removeTenantAccess: remove } = request.body;
-        if (row.is_public === 1)
-          throw computeFailure('refused-conflict', {
-            why: 'Can not add access to a public flavor.',
-          });
+        if (row.is_public === 1) throw conflicting('Can not add access to a public flavor.');
         if (add !== undefined) {
           await core.checkProject(add.tenant);
           const created = await core.db
@@ -366,9 +356,9 @@ function accessRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCal
             .onConflict((conflict) => conflict.doNothing())
             .executeTakeFirst();
           if (created.numInsertedOrUpdatedRows !== 1n)
-            throw computeFailure('refused-conflict', {
-              why: `Flavor access already exists for flavor ${row.id} and project ${add.tenant} combination.`,
-            });
+            throw conflicting(
+              `Flavor access already exists for flavor ${row.id} and project ${add.tenant} combination.`,
+            );
         } else if (remove !== undefined) {
           const removed = await core.db
             .deleteFrom('compute_flavor_access')
@@ -376,9 +366,7 @@ function accessRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCal
             .where('project_id', '=', remove.tenant)
             .executeTakeFirst();
           if (removed.numDeletedRows !== 1n)
-            throw computeFailure('missing', {
-              why: `Flavor access not found for ${row.id} / ${remove.tenant} combination.`,
-            });
+            throw missing(`Flavor access not found for ${row.id} / ${remove.tenant} combination.`);
         }
         return list(row.id);
       },

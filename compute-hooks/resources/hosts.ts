@@ -5,7 +5,7 @@ import { nextLinks, nextQuery, type Route } from '#cloud/api';
 import { deleteRows, updateRows } from '#cloud/state';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
-import { computeFailure, refused } from '../failures.ts';
+import { conflicting, missing, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { type HostView, hostReport, hostViews, isUp } from '../hosts/host-views.ts';
 import { deleteProviderRows } from '../placement/providers.ts';
@@ -46,10 +46,7 @@ function hypervisorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         'Paging is not supported with hypervisor_hostname_pattern. Omit limit and marker.',
       );
     const matching = views.filter(({ row }) => row.name.includes(pattern));
-    if (matching.length === 0)
-      throw computeFailure('missing', {
-        why: `No hypervisor matching '${pattern}' could be found.`,
-      });
+    if (matching.length === 0) throw missing(`No hypervisor matching '${pattern}' could be found.`);
     return { rows: matching, links: {} };
   };
   const answer = async (request: Request, view: (of: HostView) => View | Promise<View>) => {
@@ -68,8 +65,7 @@ function hypervisorRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     const view = (await hostViews(core, core.db)).find(
       ({ row }) => String(idOf(request, row.id)) === id,
     );
-    if (view === undefined)
-      throw computeFailure('missing', { why: `Hypervisor with ID '${id}' could not be found.` });
+    if (view === undefined) throw missing(`Hypervisor with ID '${id}' could not be found.`);
     return view;
   };
   return [
@@ -236,9 +232,7 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       .where('name', '=', name)
       .executeTakeFirst();
     if (done.numUpdatedRows !== 1n)
-      throw computeFailure('missing', {
-        why: `Could not find binary nova-compute on host ${name.slice(0, 255)}.`,
-      });
+      throw missing(`Could not find binary nova-compute on host ${name.slice(0, 255)}.`);
   };
   const byId = async (request: Request) => {
     const id = parameter(request, 'service_id');
@@ -248,7 +242,7 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       throw refused(
         `The ${other.binary} service is part of the controller and cannot be changed. Choose a nova-compute service.`,
       );
-    if (view === undefined) throw computeFailure('missing', { why: `Service ${id} not found.` });
+    if (view === undefined) throw missing(`Service ${id} not found.`);
     return view;
   };
   const older = fields.object({
@@ -305,9 +299,9 @@ function serviceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const { row } = await byId(request);
         if ((await serversOn(core, row.name)).length > 0 || isUp(core, row))
-          throw computeFailure('refused-conflict', {
-            why: 'Unable to delete compute service that is hosting instances or up. Migrate or delete its servers, and stop the host first.',
-          });
+          throw conflicting(
+            'Unable to delete compute service that is hosting instances or up. Migrate or delete its servers, and stop the host first.',
+          );
         await core.change((transaction) => removeHost(transaction, row.id));
         return { status: 204 };
       },
@@ -337,9 +331,8 @@ async function olderUpdate(
     ...(request.minor >= 11 ? { 'force-down': { forced_down: body.forced_down ? 1 : 0 } } : {}),
   };
   const set = Object.hasOwn(sets, action) ? sets[action] : undefined;
-  if (set === undefined) throw computeFailure('missing', { why: 'Unknown action' });
-  if (binary !== 'nova-compute')
-    throw computeFailure('missing', { why: `Could not find binary ${binary} on host ${host}.` });
+  if (set === undefined) throw missing('Unknown action');
+  if (binary !== 'nova-compute') throw missing(`Could not find binary ${binary} on host ${host}.`);
   await write(host, set);
   const status = action === 'enable' ? 'enabled' : 'disabled';
   return {

@@ -4,7 +4,7 @@ import type { Route } from '#cloud/api';
 import { isFailure } from '#common';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure, refused } from '../failures.ts';
+import { computeFailure, missing, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { pluggedPorts } from '../guests/existing-ports.ts';
 import type { ServerPort } from '../neighbours.ts';
@@ -45,8 +45,7 @@ export function interfaceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     const { row, ports } = await own(request);
     const id = parameter(request, 'port_id');
     const port = ports.find((one) => one.id === id);
-    if (port === undefined)
-      throw computeFailure('missing', { why: `Instance ${row.id} does not have port ${id}` });
+    if (port === undefined) throw missing(`Instance ${row.id} does not have port ${id}`);
     return { row, port };
   };
   return [

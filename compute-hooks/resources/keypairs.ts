@@ -4,7 +4,7 @@ import type { Route } from '#cloud/api';
 import { deleteRows, findRow } from '#cloud/state';
 import { type ComputeCaller, callerOf, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore, Db } from '../core.ts';
-import { computeFailure, refused } from '../failures.ts';
+import { conflicting, missing, refused, schemaInvalid } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { fingerprintOf, generateKeyMaterial, type KeyType } from '../key-material.ts';
 import { holdQuota } from '../quotas.ts';
@@ -42,9 +42,7 @@ export function keypairRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     const name = parameter(request, 'name');
     const row = await findKeypair(core.db, owned(request), name);
     if (row !== undefined) return row;
-    throw computeFailure('missing', {
-      why: `Keypair ${name} not found for user ${owned(request)}`,
-    });
+    throw missing(`Keypair ${name} not found for user ${owned(request)}`);
   };
   return [
     compute.get('/os-keypairs', {
@@ -125,9 +123,7 @@ async function createKey(
   if (!(minor >= 92 ? /^[\w @.-]+$/ : /^[\w -]+$/).test(name))
     throw refused('Keypair data is invalid: Keypair name contains unsafe characters');
   if (spec.public_key === undefined && minor >= 92)
-    throw computeFailure('schema-invalid', {
-      detail: "Invalid input for field 'keypair': 'public_key' is a required property",
-    });
+    throw schemaInvalid("Invalid input for field 'keypair': 'public_key' is a required property");
   const userId = ownerOf(request, spec.user_id);
   const type = spec.type ?? 'ssh';
   const created =
@@ -157,7 +153,7 @@ async function createKey(
       .onConflict((conflict) => conflict.columns(['user_id', 'name']).doNothing())
       .executeTakeFirst();
     if (inserted.numInsertedOrUpdatedRows !== 1n)
-      throw computeFailure('refused-conflict', { why: `Key pair '${name}' already exists.` });
+      throw conflicting(`Key pair '${name}' already exists.`);
   });
   return {
     status: minor >= 2 ? 201 : 200,

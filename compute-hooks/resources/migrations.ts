@@ -4,7 +4,7 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, callerOf, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure, refused } from '../failures.ts';
+import { missing, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { microsTimestamp } from '../fields.ts';
 import { record } from '../operations.ts';
@@ -25,18 +25,14 @@ export function migrationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const path = '/servers/:server_id/migrations';
   const policy = (name: string) => `os_compute_api:servers:migrations:${name}`;
   return [
-    compute({
-      method: 'GET',
-      path: '/os-migrations',
+    compute.get('/os-migrations', {
       policy: 'os_compute_api:os-migrations:index',
       handle: async (request) => {
         const { rows, links } = await list(core, request);
         return { body: { migrations: rows.map((row) => summary(request, row)), ...links } };
       },
     }),
-    compute({
-      method: 'GET',
-      path,
+    compute.get(path, {
       policy: policy('index'),
       versions: { from: '2.23' },
       target,
@@ -46,9 +42,7 @@ export function migrationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { body: { migrations: rows.map((row) => detail(core, request, row)) } };
       },
     }),
-    compute({
-      method: 'GET',
-      path: `${path}/:migration_id`,
+    compute.get(`${path}/:migration_id`, {
       policy: policy('show'),
       versions: { from: '2.23' },
       target,
@@ -56,9 +50,7 @@ export function migrationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         body: { migration: detail(core, request, await theMigration(core, request)) },
       }),
     }),
-    compute({
-      method: 'DELETE',
-      path: `${path}/:migration_id`,
+    compute.delete(`${path}/:migration_id`, {
       policy: policy('delete'),
       versions: { from: '2.24' },
       target,
@@ -70,9 +62,7 @@ export function migrationRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         return { status: 202 };
       },
     }),
-    compute({
-      method: 'POST',
-      path: `${path}/:migration_id/action`,
+    compute.post(`${path}/:migration_id/action`, {
       policy: policy('force_complete'),
       versions: { from: '2.22' },
       target,
@@ -109,9 +99,7 @@ async function theMigration(core: ComputeCore, request: Request): Promise<Migrat
     .where('number', '=', /^\d{1,10}$/.test(id) ? Number(id) : -1)
     .executeTakeFirst();
   if (row === undefined)
-    throw computeFailure('missing', {
-      why: `Migration ${id.slice(0, 64)} for server ${server.id} could not be found.`,
-    });
+    throw missing(`Migration ${id.slice(0, 64)} for server ${server.id} could not be found.`);
   if (row.kind !== 'live-migration' || row.status !== 'running')
     throw refused(
       `Migration ${row.number} state of instance ${server.id} is ${row.status}. Cannot force_complete while the migration is in this state.`,
@@ -151,35 +139,19 @@ async function list(core: ComputeCore, request: Request) {
 
 function summary({ minor }: Request, row: MigrationRow): View {
   return {
-    id: row.number,
+    ...commonFields(minor, row),
     instance_uuid: row.server_id,
-    source_node: row.source_host,
-    dest_node: row.target_host,
-    source_compute: row.source_host,
-    dest_compute: row.target_host,
-    dest_host: row.target_host,
-    status: row.status,
     old_instance_type_id: flavorNumber(row.old_flavor),
     new_instance_type_id: flavorNumber(row.new_flavor),
-    created_at: microsTimestamp(row.created_at_us),
-    updated_at: microsTimestamp(row.updated_at_us),
     ...(minor >= 23 ? { migration_type: row.kind, links: [] } : {}),
-    ...(minor >= 59 ? { uuid: row.id } : {}),
-    ...(minor >= 80 ? { user_id: row.user_id, project_id: row.project_id } : {}),
   };
 }
 
 function detail(core: ComputeCore, { minor }: Request, row: MigrationRow): View {
   const progress = core.moving.get(row.id);
   return {
-    id: row.number,
+    ...commonFields(minor, row),
     server_uuid: row.server_id,
-    source_node: row.source_host,
-    source_compute: row.source_host,
-    dest_node: row.target_host,
-    dest_compute: row.target_host,
-    dest_host: row.target_host,
-    status: row.status,
     memory_total_bytes: progress?.totalBytes ?? null,
     memory_processed_bytes: progress?.doneBytes ?? null,
     memory_remaining_bytes: progress?.leftBytes ?? null,
@@ -187,6 +159,18 @@ function detail(core: ComputeCore, { minor }: Request, row: MigrationRow): View 
     disk_total_bytes: 0,
     disk_processed_bytes: 0,
     disk_remaining_bytes: 0,
+  };
+}
+
+function commonFields(minor: number, row: MigrationRow): View {
+  return {
+    id: row.number,
+    source_node: row.source_host,
+    source_compute: row.source_host,
+    dest_node: row.target_host,
+    dest_compute: row.target_host,
+    dest_host: row.target_host,
+    status: row.status,
     created_at: microsTimestamp(row.created_at_us),
     updated_at: microsTimestamp(row.updated_at_us),
     ...(minor >= 59 ? { uuid: row.id } : {}),

@@ -10,9 +10,9 @@ import {
   type Request,
 } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure, refused } from '../failures.ts';
+import { refused, schemaInvalid } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { resourceOf } from '../quotas.ts';
+import { olderQuotaLimits, resourceOf } from '../quotas.ts';
 import type { View } from './servers/server-views.ts';
 
 const counted = [
@@ -25,15 +25,7 @@ const counted = [
   'server_group_members',
 ];
 /** Quotas that exist only before 2.36, or before 2.57 for injected files. */
-const older = [
-  'injected_files',
-  'injected_file_content_bytes',
-  'injected_file_path_bytes',
-  'fixed_ips',
-  'floating_ips',
-  'security_groups',
-  'security_group_rules',
-];
+const older = Object.keys(olderQuotaLimits);
 
 const amount = Type.Union([
   Type.Integer({ minimum: -1, maximum: 2_147_483_647 }),
@@ -53,9 +45,7 @@ function limitsIn(
     (name) => Number(spec[name] ?? -1) !== -1 && !known.includes(name),
   );
   if (other !== undefined)
-    throw computeFailure('schema-invalid', {
-      detail: `Additional properties are not allowed ('${other}' was unexpected)`,
-    });
+    throw schemaInvalid(`Additional properties are not allowed ('${other}' was unexpected)`);
   const named = known.filter((name) => spec[name] !== undefined);
   return Object.fromEntries(named.map((name) => [resourceOf(name), Number(spec[name])]));
 }

@@ -6,14 +6,13 @@ import { type ComputeCaller, callerOf, compute, parameter, type Request } from '
 import { consoleDevice, consoleKinds } from '../consoles/kinds.ts';
 import { createConsoleToken, findConsole } from '../consoles/tokens.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure, notFound } from '../failures.ts';
+import { conflicting, notFound, schemaInvalid } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { requireCapability } from '../hosts/driver-choice.ts';
 import { findServer, serverInPath, serverTarget } from '../rows.ts';
 import { vmState } from '../status.ts';
 import type { ServerRow } from '../tables.ts';
-import type { Action } from './actions/action.ts';
-import { lazyValidator } from './actions/action.ts';
+import { type Action, lazyValidator } from './actions/action.ts';
 
 const protocols = ['vnc', 'spice', 'rdp', 'serial', 'mks'];
 
@@ -30,7 +29,7 @@ export async function consoleUrl(
   const what = consoleDevice(type, protocol);
   await requireCapability(core.db, server, what);
   if (server.host === null || !running.includes(vmState(server)) || server.power === 'stopped')
-    throw computeFailure('refused-conflict', { why: `Instance ${server.id} is not ready` });
+    throw conflicting(`Instance ${server.id} is not ready`);
   const token = await createConsoleToken(core, {
     serverId: server.id,
     kind: type,
@@ -55,9 +54,7 @@ export function remoteConsoleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const { protocol, type } = request.body.remote_console;
         if (protocol === 'mks' && request.minor < 8)
-          throw computeFailure('schema-invalid', {
-            detail: `Invalid input for field/attribute protocol. Value: ${protocol}.`,
-          });
+          throw schemaInvalid(`Invalid input for field/attribute protocol. Value: ${protocol}.`);
         const url = await consoleUrl(
           core,
           request,

@@ -13,7 +13,7 @@ import {
   type Request,
 } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure, refused } from '../failures.ts';
+import { missing, refused, schemaInvalid } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { holdQuota } from '../quotas.ts';
 import { updateServers } from '../server-rows.ts';
@@ -60,9 +60,9 @@ export function serverGroupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const { name, policies: older, policy: newer, rules } = request.body.server_group;
         const chosen = request.minor >= 64 ? newer : older?.[0];
         if (chosen === undefined)
-          throw computeFailure('schema-invalid', {
-            detail: `'${request.minor >= 64 ? 'policy' : 'policies'}' is a required property`,
-          });
+          throw schemaInvalid(
+            `'${request.minor >= 64 ? 'policy' : 'policies'}' is a required property`,
+          );
         if (rules !== undefined && chosen !== 'anti-affinity')
           throw refused('Only anti-affinity policy supports rules.');
         const most = rules?.max_server_per_host;
@@ -106,7 +106,7 @@ async function findGroup(core: ComputeCore, request: Request, id: string): Promi
   const caller = callerOf(request);
   const row = await findRow(core.db, 'compute_group', { id });
   if (row === undefined || (!caller.isAdmin && row.project_id !== caller.projectId))
-    throw computeFailure('missing', { why: `Instance group ${id} could not be found.` });
+    throw missing(`Instance group ${id} could not be found.`);
   return row;
 }
 

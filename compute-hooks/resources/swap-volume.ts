@@ -2,10 +2,11 @@
 
 import Type, { type Static } from 'typebox';
 import type { Route } from '#cloud/api';
+import { updateRows } from '#cloud/state';
 import { isFailure } from '#common';
-import { type ComputeCaller, compute, flagOf, type Request } from '../caller.ts';
+import { type ComputeCaller, compute, flagOf, type Request, requirePolicy } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure, refused } from '../failures.ts';
+import { refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { attachedDisk, countAttachments, serverInPath, serverTarget } from '../rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
@@ -39,8 +40,7 @@ export function swapVolumeRoute(core: ComputeCore): Route<ComputeCaller> {
       const spec = request.body.volumeAttachment as AttachmentSpec;
       const swaps = !isRegular || spec.volumeId !== request.params.volume_id;
       const action = `${policy}:${swaps ? 'swap' : 'update'}`;
-      if (!request.may(action, await target(request)))
-        throw computeFailure('forbidden-action', { action });
+      requirePolicy(request, action, await target(request));
       const row = await serverInPath(core, request);
       const disk = await attachedDisk(core, request, row);
       if (isRegular) await update(core, row, disk, spec);
@@ -64,13 +64,10 @@ async function update(core: ComputeCore, row: ServerRow, disk: DiskRow, spec: At
     )
       throw refused(`The ${name} property is not mutable`);
   if (spec.delete_on_termination === undefined) return;
-  await core.db
-    .updateTable('compute_disk')
-    .set({
-      delete_on_termination: flagOf(spec.delete_on_termination, 'delete_on_termination') ? 1 : 0,
-    })
-    .where('id', '=', disk.id)
-    .execute();
+  const changes = {
+    delete_on_termination: flagOf(spec.delete_on_termination, 'delete_on_termination') ? 1 : 0,
+  };
+  await updateRows(core.db, 'compute_disk', { id: disk.id }, changes);
 }
 
 interface Swap {

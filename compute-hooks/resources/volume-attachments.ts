@@ -3,7 +3,7 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, flagOf, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure, refused } from '../failures.ts';
+import { computeFailure, conflicting, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { restoreQuota } from '../quotas.ts';
 import {
@@ -99,12 +99,7 @@ async function attach(
   core: ComputeCore,
   request: Request,
   row: ServerRow,
-  spec: {
-    volumeId: string;
-    device?: string | null;
-    tag?: string;
-    delete_on_termination?: boolean | string;
-  },
+  spec: Type.Static<typeof attachBody>['volumeAttachment'],
 ): Promise<DiskRow> {
   if (spec.tag !== undefined && request.minor < 49)
     throw refused('The field tag requires microversion 2.49 or later');
@@ -118,9 +113,7 @@ async function attach(
   const requested = spec.device?.split('/').at(-1);
   const named = requested !== undefined && /^vd[a-z]$/.test(requested) ? requested : undefined;
   if (named !== undefined && taken.includes(named))
-    throw computeFailure('refused-conflict', {
-      why: `The supplied device path (/dev/${named}) is in use.`,
-    });
+    throw conflicting(`The supplied device path (/dev/${named}) is in use.`);
   const free = [...deviceLetters]
     .map((letter) => `vd${letter}`)
     .find((name) => !taken.includes(name));

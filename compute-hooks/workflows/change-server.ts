@@ -28,7 +28,7 @@ import { shelveChanges } from './changes/shelve.ts';
 import { swapChanges } from './changes/swap-volume.ts';
 import { getServer } from './parts.ts';
 
-const input = Type.Object({
+const Input = Type.Object({
   serverId: Type.String(),
   change: Type.String(),
   input: Type.Record(Type.String(), Type.Unknown()),
@@ -58,13 +58,12 @@ export interface Change {
   failed?(
     core: ComputeCore,
     transaction: Tx,
-    input: Static<typeof inputOfChange> & { readonly operation: Operation },
+    input: Static<typeof Input> & { readonly operation: Operation },
   ): Promise<void>;
   undo?(core: ComputeCore, step: Omit<ChangeStep, 'progress'>): Promise<void>;
   /** Deletes what a successful change has replaced. */
   release?(core: ComputeCore, step: Pick<ChangeStep, 'input'>): Promise<void>;
 }
-const inputOfChange = input;
 
 const changes: Readonly<Record<string, Change>> = {
   ...powerChanges,
@@ -97,7 +96,7 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
     core.change((transaction) => change(core, transaction, serverId, operation, values));
   return declareWorkflow({
     name: 'server.change',
-    input,
+    input: Input,
     pointOfNoReturn: 'release',
     steps: [
       {

@@ -155,3 +155,7 @@ export async function removeGuest(core: ComputeCore, server: ServerRow): Promise
   await core.host(server.host).hypervisor.remove(server.id);
   await unplugPorts(core, server);
 }
+
+/** Lets the guest shut down, and powers it off after `compute.stopGraceMs`. */
+export const stopGuest = async (core: ComputeCore, server: ServerRow): Promise<void> =>
+  core.host(server.host).hypervisor.stop(server.id, { graceMs: core.settings.stopGraceMs });

@@ -115,7 +115,6 @@ function createDirectories(container: Container): number {
   return rootId;
 }
 
-/** Returns the ID of the container's first process. */
 async function create(container: Container, { consoleBytesMax }: LaunchOptions): Promise<number> {
   const { name, path } = container;
   const values = {

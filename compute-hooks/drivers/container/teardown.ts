@@ -16,7 +16,6 @@ const systemdPowerOff = 38;
 /** As in `docker stop`. Without a handler, a first process usually never sees the signal. */
 const unhandledGraceMs = 10_000;
 
-/** Signals the first process to exit, and waits for it. */
 export async function shutDown(container: Container, graceMs: number, clock: Clock): Promise<void> {
   const init = container.path('init');
   const pid = findProcess(init);

@@ -164,7 +164,6 @@ function flat(value: object, before = ''): [string, string][] {
 /** virtio limits the serial to 20 characters. */
 export const serialOf = (disk: GuestDisk): string => disk.serial.slice(0, 20);
 
-/** Slots behind the fixed ones: disks by their letter, ports after the highest. */
 export function diskDevice(disk: GuestDisk): object {
   return {
     driver: 'virtio-blk-pci',

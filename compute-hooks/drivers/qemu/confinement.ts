@@ -66,7 +66,7 @@ export function launch({ guestId, folder, enter, command, disks, accelerator }: 
       isPidPlain: true,
       cwd: folder,
       env: environment,
-      // In the order of `handed`.
+      // In the order of `inheritedDescriptors`.
       stdio: ['ignore', output, output, console, sockets],
     });
   } finally {

@@ -46,7 +46,6 @@ export function cgroupProblem(root = groupsRoot): string | undefined {
 
 const within = (value: number, min: number, max: number) => Math.min(Math.max(value, min), max);
 
-/** The files of a guest's group and what is written to them. */
 export function limitsOf(spec: GuestSpec): Readonly<Record<string, string>> {
   const { vcpus, memoryMib, cpu = {} } = spec;
   const shares = within(cpu.shares ?? sharesOfProcessor * vcpus, 2, 262_144);

@@ -47,11 +47,13 @@ export async function plug(monitor: Monitor, name: string, device: object): Prom
   await monitor.run('device_add', { ...device, bus });
 }
 
+export async function nodeNames(monitor: Pick<Monitor, 'run'>): Promise<string[]> {
+  const nodes = await monitor.run('query-named-block-nodes', { flat: true });
+  return (nodes as { readonly 'node-name': string }[]).map((node) => node['node-name']);
+}
+
 export async function plugDisk(monitor: Monitor, disk: GuestDisk): Promise<void> {
-  const nodes = (await monitor.run('query-named-block-nodes', { flat: true })) as {
-    readonly 'node-name': string;
-  }[];
-  if (!nodes.some((node) => node['node-name'] === nodeOf(disk.id)))
+  if (!(await nodeNames(monitor)).includes(nodeOf(disk.id)))
     await monitor.run('blockdev-add', blockDevice(disk));
   await plug(monitor, diskName(disk.id), diskDevice(disk));
 }

@@ -52,15 +52,15 @@ export async function saveMemory(
   await monitor.run('stop');
   const open = () => fs.createWriteStream(half, { mode: 0o600, flush: true });
   try {
-    await leave(dirname(path), open, async () => {
+    await streamOut(dirname(path), open, async () => {
       await monitor.run('migrate-set-parameters', { 'max-bandwidth': bandwidthMax });
       await monitor.run('migrate', { uri: `unix:${files.stream}` });
       await untilMigrated(monitor, parts.clock, signal);
     });
     fs.renameSync(half, path);
-    await nameIsSafe(path);
+    await syncName(path);
   } catch (error) {
-    await letGoOn(monitor, parts.clock, status === 'running');
+    await cancelMigration(monitor, parts.clock, status === 'running');
     throw error;
   } finally {
     fs.rmSync(half, { force: true });
@@ -68,7 +68,7 @@ export async function saveMemory(
 }
 
 /** Syncs the directory, because the file will be the only copy of the guest's memory. */
-async function nameIsSafe(path: string): Promise<void> {
+async function syncName(path: string): Promise<void> {
   try {
     await systemDisk.syncDirectory(dirname(path));
   } catch (error) {
@@ -87,7 +87,7 @@ export async function serveMemory(
   const socket = await awaitMemory(monitor, dirname(path), parts.net);
   try {
     const ends = await Promise.allSettled([
-      poured(path, socket),
+      sendFile(path, socket),
       untilMigrated(monitor, parts.clock, signal).finally(() => socket.destroy()),
     ]);
     // If both failed, the error of reading the file is the cause.
@@ -98,7 +98,7 @@ export async function serveMemory(
 }
 
 /** QEMU may disconnect before the end of the file. Its monitor reports the outcome. */
-async function poured(path: string, socket: Socket): Promise<void> {
+async function sendFile(path: string, socket: Socket): Promise<void> {
   try {
     await pipeline(fs.createReadStream(path), socket);
   } catch (error) {
@@ -116,7 +116,7 @@ export async function sendMemory(
   const { signal, progress, clock } = parts;
   const { status } = (await monitor.run('query-status')) as { status: string };
   try {
-    await leave(
+    await streamOut(
       folder,
       () => to,
       async () => {
@@ -134,13 +134,13 @@ export async function sendMemory(
     );
   } catch (error) {
     to.destroy();
-    await letGoOn(monitor, clock, status === 'running');
+    await cancelMigration(monitor, clock, status === 'running');
     throw error;
   }
 }
 
 /** Passes on QEMU's stream. If both sides fail, the first failure is reported as the cause. */
-async function leave(
+async function streamOut(
   folder: string,
   open: () => Writable,
   migrate: () => Promise<void>,
@@ -176,7 +176,7 @@ export async function awaitMemory(monitor: Monitor, folder: string, net: Net): P
 }
 
 /** Cancels the migration at any stage, and resumes the guest if it was running. */
-async function letGoOn(monitor: Monitor, clock: Clock, wasRunning: boolean): Promise<void> {
+async function cancelMigration(monitor: Monitor, clock: Clock, wasRunning: boolean): Promise<void> {
   try {
     await monitor.run('migrate_cancel');
     await pollUntil({ clock, everyMs, limitMs: Infinity }, async () => {

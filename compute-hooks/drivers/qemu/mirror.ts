@@ -2,10 +2,12 @@
  * Replaces a running guest's disk with QEMU's block mirror. A mirror job continues while this
  * process is down, and a repeated call finds it by its name.
  */
+
 import { type Clock, Failure, pollUntil } from '#common';
 import type { GuestDisk, TransferOptions } from '../driver.ts';
+import { noMirror } from '../driver-failures.ts';
 import { blockDevice, diskName, nodeOf, serialOf } from './arguments.ts';
-import { ignoreMissingDevice } from './devices.ts';
+import { ignoreMissingDevice, nodeNames } from './devices.ts';
 import type { Monitor } from './monitor.ts';
 
 interface Job {
@@ -58,12 +60,7 @@ export async function pivotDisk(monitor: Monitor, other: GuestDisk, clock: Clock
   const job = jobOf(other.id);
   if (!(await hasAlready(monitor, other))) {
     const now = await findJob(monitor, job);
-    if (now === undefined)
-      throw new Failure(
-        'conflict',
-        'no-mirror',
-        'The copy of the volume is no longer running. Start the volume swap again',
-      );
+    if (now === undefined) throw noMirror();
     if (now.status === 'ready') await monitor.run('job-complete', { id: job });
     const end = await untilConcluded(monitor, job, clock);
     if (end?.error !== undefined) throw await failed(monitor, job, end);
@@ -143,10 +140,7 @@ export async function currentNode(monitor: Monitor, diskId: string): Promise<str
 }
 
 async function nodesOf(monitor: Pick<Monitor, 'run'>, diskId: string): Promise<string[]> {
-  const nodes = (await monitor.run('query-named-block-nodes', { flat: true })) as {
-    readonly 'node-name': string;
-  }[];
-  return nodes.map((node) => node['node-name']).filter((name) => name.endsWith(tailOf(diskId)));
+  return (await nodeNames(monitor)).filter((name) => name.endsWith(tailOf(diskId)));
 }
 
 const dropNode = (monitor: Pick<Monitor, 'run'>, node: string): Promise<void> =>

@@ -17,6 +17,7 @@ import {
   messageOf,
   type Net,
   pollUntil,
+  type Timer,
   unlessLate,
 } from '#common';
 import { readPid } from '#common/system/processes';
@@ -33,6 +34,7 @@ import type {
   HypervisorDetails,
   TransferOptions,
 } from '../driver.ts';
+import { guestOff, memoryMissing } from '../driver-failures.ts';
 import { Agents } from './agent.ts';
 import {
   diskName,
@@ -94,7 +96,7 @@ export class Qemu implements Hypervisor {
   private readonly connecting = new Map<string, Promise<Monitor | undefined>>();
   private readonly listeners = new Set<(state: GuestState) => void>();
   private readonly agents: Agents;
-  private readonly trimming: { cancel(): void };
+  private trimming: Timer;
   private closed = false;
 
   constructor(options: QemuOptions) {
@@ -198,7 +200,6 @@ export class Qemu implements Hypervisor {
     return readPid(this.path(id, files.pid));
   }
 
-  /** Waits for the monitor of a process that is starting. */
   private async reach(id: string, isOver: () => boolean, signal: AbortSignal): Promise<void> {
     const { clock } = this.options;
     const outcome = await pollUntil({ clock, everyMs: pollMs, limitMs: startMs }, async () => {
@@ -258,9 +259,7 @@ export class Qemu implements Hypervisor {
   private async get(id: string): Promise<Monitor> {
     const monitor = await this.find(id);
     if (monitor !== undefined) return monitor;
-    throw new Failure('conflict', 'guest-off', 'The server is not running. Start it first', {
-      facts: { id },
-    });
+    throw guestOff(id);
   }
 
   async stop(id: string, { graceMs }: { readonly graceMs: number }): Promise<void> {
@@ -306,22 +305,14 @@ export class Qemu implements Hypervisor {
     if (monitor !== undefined) {
       fs.writeFileSync(this.path(id, files.places), JSON.stringify(await this.places(id)));
       await saveMemory(monitor, memoryFile, this.options, signal);
-    } else if (!fs.existsSync(memoryFile))
-      throw new Failure('conflict', 'guest-off', 'The server is not running. Start it first', {
-        facts: { id },
-      });
+    } else if (!fs.existsSync(memoryFile)) throw guestOff(id);
     await this.end(id);
   }
 
   async wake(spec: GuestSpec, signal: AbortSignal): Promise<void> {
     const memoryFile = this.path(spec.id, files.memory);
     if ((await this.power(spec.id)) === 'off') {
-      if (!fs.existsSync(memoryFile))
-        throw new Failure(
-          'missing',
-          'memory-missing',
-          'The saved memory of the suspended server is missing on its host. Hard reboot the server',
-        );
+      if (!fs.existsSync(memoryFile)) throw memoryMissing();
       const places = this.storedLayout(spec.id);
       await this.launch({ ...spec, places }, signal, ['-incoming', 'defer']);
       await serveMemory(await this.get(spec.id), memoryFile, this.options, signal);
@@ -330,7 +321,6 @@ export class Qemu implements Hypervisor {
     fs.rmSync(memoryFile, { force: true });
   }
 
-  /** The virtual hardware of the guest when it was suspended. */
   private storedLayout(id: string): DeviceLayout {
     const path = this.path(id, files.places);
     return fs.existsSync(path) ? (JSON.parse(fs.readFileSync(path, 'utf8')) as DeviceLayout) : {};
@@ -464,7 +454,7 @@ export class Qemu implements Hypervisor {
     return () => this.listeners.delete(listener);
   }
 
-  private trimLater(): { cancel(): void } {
+  private trimLater(): Timer {
     return this.options.clock.after(trimEveryMs, () => {
       if (this.closed) return;
       try {
@@ -473,7 +463,7 @@ export class Qemu implements Hypervisor {
       } catch (error) {
         this.options.log.warn({ err: error }, `could not trim a console log: ${messageOf(error)}`);
       }
-      Object.assign(this.trimming, this.trimLater());
+      this.trimming = this.trimLater();
     });
   }
 

@@ -16,13 +16,14 @@ const sharing = 'MISC_SHARES_VIA_AGGREGATE';
 /** Root provider → the choices in its tree and its sharing providers, computed lazily. */
 export type Choices = (rootId: string) => Iterable<Choice>;
 
-export function choicesOf(world: ProviderSnapshot, group: RequestGroup): Choices {
-  const tree = group.inTree === undefined ? undefined : world.providers.get(group.inTree)?.rootId;
+export function choicesOf(snapshot: ProviderSnapshot, group: RequestGroup): Choices {
+  const tree =
+    group.inTree === undefined ? undefined : snapshot.providers.get(group.inTree)?.rootId;
   if (group.inTree !== undefined && tree === undefined) return () => [];
-  const all = [...world.providers.values()].filter(
+  const all = [...snapshot.providers.values()].filter(
     ({ rootId }) => tree === undefined || rootId === tree,
   );
-  const sharedWith = sharingByRoot(world, all);
+  const sharedWith = sharingByRoot(snapshot, all);
   if (group.name === '')
     return (rootId) => fromTree(group, all, rootId, tree === undefined ? sharedWith(rootId) : []);
   const fitting = new Set(all.filter((provider) => fitsWhole(provider, group)));

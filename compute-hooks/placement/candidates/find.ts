@@ -16,18 +16,18 @@ export interface Candidate {
 /** Bounds a search, because trees with many equal providers grow combinatorially. */
 const combinationsMax = 20_000;
 
-export function findCandidates(world: ProviderSnapshot, query: CandidateRequest): Candidate[] {
+export function findCandidates(snapshot: ProviderSnapshot, query: CandidateRequest): Candidate[] {
   const byKey = new Map<string, Candidate>();
   let left = combinationsMax;
-  const choices = query.groups.map((group) => choicesOf(world, group));
-  for (const root of world.providers.values()) {
+  const choices = query.groups.map((group) => choicesOf(snapshot, group));
+  for (const root of snapshot.providers.values()) {
     if (root.parentId !== null || !matches(root.traits, query.rootTraits)) continue;
     const lists = choices.map((of) => [...bounded(of(root.id), combinationsMax)]);
     for (const chosen of combinations(lists)) {
       if (left-- === 0) return [...byKey.values()];
-      if (!isAllowed(world, query, chosen)) continue;
+      if (!isAllowed(snapshot, query, chosen)) continue;
       const candidate = joined(root.id, query, chosen);
-      if (!fitsTogether(world, candidate.takings)) continue;
+      if (!fitsTogether(snapshot, candidate.takings)) continue;
       // A provider shared with several trees would otherwise yield duplicate candidates.
       const key = keyOf(candidate);
       if (!byKey.has(key)) byKey.set(key, candidate);
@@ -54,7 +54,7 @@ function keyOf({ takings, mappings }: Candidate): string {
 }
 
 function isAllowed(
-  world: ProviderSnapshot,
+  snapshot: ProviderSnapshot,
   query: CandidateRequest,
   chosen: readonly Choice[],
 ): boolean {
@@ -67,7 +67,7 @@ function isAllowed(
   }
   return query.sameSubtrees.every((names) => {
     const inIt = providers.filter((_, at) => names.includes(query.groups[at]?.name ?? ''));
-    return areBelowOne(world, [...new Set(inIt.flatMap((one) => [...one]))]);
+    return areBelowOne(snapshot, [...new Set(inIt.flatMap((one) => [...one]))]);
   });
 }
 
@@ -108,9 +108,9 @@ function joined(
 function fitsTogether({ providers }: ProviderSnapshot, takings: Allocations): boolean {
   const fits = (provider: Provider | undefined, amounts: Amounts) =>
     Object.entries(amounts).every(([name, amount]) => {
-      const there = provider?.inventories[name];
-      if (there === undefined || amount > there.max_unit) return false;
-      return (provider?.used[name] ?? 0) + amount <= capacityIn(there);
+      const inventory = provider?.inventories[name];
+      if (inventory === undefined || amount > inventory.max_unit) return false;
+      return (provider?.used[name] ?? 0) + amount <= capacityIn(inventory);
     });
   return Object.entries(takings).every(([id, amounts]) => fits(providers.get(id), amounts));
 }

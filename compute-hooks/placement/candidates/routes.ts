@@ -21,12 +21,12 @@ export function candidateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       policy: 'placement:allocation_candidates:list',
       versions: { from: '1.10' },
       handle: async (request) => {
-        const world = await readProviders(core, core.db);
-        const parsed = parseRequest(request, world);
-        const candidates = findCandidates(world, parsed);
+        const snapshot = await readProviders(core, core.db);
+        const parsed = parseRequest(request, snapshot);
+        const candidates = findCandidates(snapshot, parsed);
         return uncachedReply(core, request, {
           allocation_requests: candidates.map((one) => requestView(request, one)),
-          provider_summaries: summariesOf(request, world, { found: candidates, wishes: parsed }),
+          provider_summaries: summariesOf(request, snapshot, candidates, parsed),
         });
       },
     }),
@@ -64,9 +64,9 @@ function suffixesIn({ query, minor }: Request): string[] {
   return [...names];
 }
 
-function parseRequest(request: Request, world: ProviderSnapshot): CandidateRequest {
+function parseRequest(request: Request, snapshot: ProviderSnapshot): CandidateRequest {
   const { query, minor } = request;
-  const groups = suffixesIn(request).map((name) => groupIn(request, name, world));
+  const groups = suffixesIn(request).map((name) => groupIn(request, name, snapshot));
   const sameSubtrees = subtreesIn(query);
   if (minor >= 36) checkEmptyGroups(groups, new Set(sameSubtrees.flat()));
   else refuseEmpty(groups);
@@ -90,7 +90,7 @@ function parseRequest(request: Request, world: ProviderSnapshot): CandidateReque
     sameSubtrees,
     isolate: policy === 'isolate',
     nested: minor >= 29,
-    rootTraits: rootTraitsIn(request, world),
+    rootTraits: rootTraitsIn(request, snapshot),
     limit: limitIn(query),
   };
 }
@@ -105,7 +105,7 @@ function limitIn(query: URLSearchParams): number {
   return Math.min(Number(text), candidatesMax);
 }
 
-function rootTraitsIn({ query, minor }: Request, world: ProviderSnapshot) {
+function rootTraitsIn({ query, minor }: Request, snapshot: ProviderSnapshot) {
   const texts = query.getAll('root_required');
   const [text] = texts;
   if (text === undefined) return emptyFilter;
@@ -114,7 +114,7 @@ function rootTraitsIn({ query, minor }: Request, world: ProviderSnapshot) {
       'query.duplicate_key',
       "Query parameter 'root_required' may be specified only once.",
     );
-  const marks = traitsOf(text, Math.min(minor, 38), world);
+  const marks = traitsOf(text, Math.min(minor, 38), snapshot);
   const both = marks.all.flat().filter((trait) => marks.none.includes(trait));
   if (both.length === 0) return marks;
   throw placementFailure(
@@ -185,13 +185,14 @@ function requestView({ minor }: Request, { takings, mappings }: Candidate) {
 function summariesOf(
   request: Request,
   { providers }: ProviderSnapshot,
-  { found, wishes }: { readonly found: readonly Candidate[]; readonly wishes: CandidateRequest },
+  candidates: readonly Candidate[],
+  query: CandidateRequest,
 ) {
-  const used = new Set(found.flatMap(({ takings }) => Object.keys(takings)));
+  const used = new Set(candidates.flatMap(({ takings }) => Object.keys(takings)));
   const roots = new Set([...used].map((id) => providers.get(id)?.rootId));
-  const requested = new Set(wishes.groups.flatMap(({ resources }) => Object.keys(resources)));
+  const requested = new Set(query.groups.flatMap(({ resources }) => Object.keys(resources)));
   const listed = [...providers.values()].filter(({ id, rootId }) =>
-    wishes.nested ? roots.has(rootId) : used.has(id),
+    query.nested ? roots.has(rootId) : used.has(id),
   );
   return Object.fromEntries(listed.map((one) => [one.id, summaryView(request, one, requested)]));
 }
@@ -199,9 +200,9 @@ function summariesOf(
 function summaryView({ minor }: Request, provider: Provider, requested: ReadonlySet<string>) {
   const resources = Object.entries(provider.inventories)
     .filter(([name]) => minor >= 27 || requested.has(name))
-    .map(([name, there]) => [
+    .map(([name, inventory]) => [
       name,
-      { capacity: capacityIn(there), used: provider.used[name] ?? 0 },
+      { capacity: capacityIn(inventory), used: provider.used[name] ?? 0 },
     ]);
   return {
     resources: Object.fromEntries(resources),

@@ -4,7 +4,7 @@ import { type ApiReply, compileSchema } from '#cloud/api';
 import { isFailure, unlessLate } from '#common';
 import type { Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
-import { computeFailure } from '../../failures.ts';
+import { computeFailure, schemaInvalid } from '../../failures.ts';
 import { begin, devicesState } from '../../operations.ts';
 import { findServer, serverMissing } from '../../rows.ts';
 import { type ServerKind, taskState, vmState } from '../../status.ts';
@@ -23,13 +23,12 @@ export interface Action {
   run(core: ComputeCore, request: Request, row: ServerRow, argument: any): Promise<ApiReply>;
 }
 
-/** Returns a validator that compiles its schema on first use. */
 export function lazyValidator(schema: TSchema): (argument: unknown) => void {
   let check: ReturnType<typeof compileSchema> | undefined;
   return (argument) => {
     check ??= compileSchema(schema);
     const problem = check(argument ?? null);
-    if (problem !== undefined) throw computeFailure('schema-invalid', { detail: problem });
+    if (problem !== undefined) throw schemaInvalid(problem);
   };
 }
 
@@ -37,6 +36,19 @@ export function refuseState(row: ServerRow, action: string, states: readonly str
   const state = vmState(row);
   if (states.includes(state)) return;
   throw computeFailure('wrong-state', { action, id: row.id, what: 'vm_state', state });
+}
+
+/** Rereads the server. The state of a busy one is not checked, because `begin` rejects it. */
+export async function serverInState(
+  transaction: Tx,
+  id: string,
+  action: string,
+  states: readonly string[],
+): Promise<ServerRow> {
+  const server = await findServer(transaction, id);
+  if (server === undefined) throw serverMissing(id);
+  if (server.operation_id === null) refuseState(server, action, states);
+  return server;
 }
 
 export interface ChangeSpec {
@@ -79,9 +91,7 @@ async function beginNow(
 ): Promise<string> {
   const { action, kind, change, states, input = {} } = changing;
   return await core.changeOf(row.project_id, async (transaction) => {
-    const now = await findServer(transaction, row.id);
-    if (now === undefined) throw serverMissing(row.id);
-    if (now.operation_id === null) refuseState(now, action, states);
+    const now = await serverInState(transaction, row.id, action, states);
     const id = await begin(core, transaction, request, {
       server: now,
       kind,
@@ -108,3 +118,12 @@ async function afterDevices(core: ComputeCore, id: string, untilMs: number): Pro
 }
 
 export const accepted: ApiReply = { status: 202 };
+
+/** An action without an argument, which only starts a change. */
+export const changeAction = (policy: string, spec: ChangeSpec, status = 202): Action => ({
+  policy: `os_compute_api:${policy}`,
+  run: async (core, request, row) => {
+    await beginChange(core, request, row, spec);
+    return { status };
+  },
+});

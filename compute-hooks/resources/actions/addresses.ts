@@ -2,11 +2,10 @@
 
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { computeFailure, refused } from '../../failures.ts';
+import { conflicting, missing, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { callService } from '../../service-calls.ts';
-import type { Action } from './action.ts';
-import { accepted, lazyValidator } from './action.ts';
+import { callService, neutronCall } from '../../service-calls.ts';
+import { type Action, accepted, lazyValidator } from './action.ts';
 
 interface FloatingIp {
   readonly id: string;
@@ -22,42 +21,27 @@ interface AddressedPort {
 const address = fields.name;
 
 async function floatingIpAt(core: ComputeCore, request: Request, spec: string) {
-  const path = `/v2.0/floatingips?floating_ip_address=${encodeURIComponent(spec)}`;
-  const { floatingips } = (await callService(core, request, {
-    service: 'network',
-    method: 'GET',
-    path,
-  })) as { readonly floatingips: readonly FloatingIp[] };
+  const call = neutronCall('GET', `/floatingips?floating_ip_address=${encodeURIComponent(spec)}`);
+  const floatingips = (await callService(core, request, call)).floatingips as readonly FloatingIp[];
   const [floatingIp] = floatingips;
   if (floatingIp !== undefined) return floatingIp;
-  throw computeFailure('missing', { why: `floating IP ${spec.slice(0, 64)} not found` });
+  throw missing(`floating IP ${spec.slice(0, 64)} not found`);
 }
 
 async function portsOf(core: ComputeCore, request: Request, serverId: string) {
-  const path = `/v2.0/ports?device_id=${serverId}`;
-  const { ports } = (await callService(core, request, {
-    service: 'network',
-    method: 'GET',
-    path,
-  })) as { readonly ports: readonly AddressedPort[] };
-  return ports;
+  const call = neutronCall('GET', `/ports?device_id=${serverId}`);
+  return (await callService(core, request, call)).ports as readonly AddressedPort[];
 }
 
-const tie = (core: ComputeCore, request: Request, ip: FloatingIp, body: object) =>
-  callService(core, request, {
-    service: 'network',
-    method: 'PUT',
-    path: `/v2.0/floatingips/${ip.id}`,
-    body: { floatingip: body },
-  });
+const associate = (core: ComputeCore, request: Request, ip: FloatingIp, body: object) =>
+  callService(core, request, neutronCall('PUT', `/floatingips/${ip.id}`, { floatingip: body }));
 
 const setFixedIps = (core: ComputeCore, request: Request, port: AddressedPort, spec: object[]) =>
-  callService(core, request, {
-    service: 'network',
-    method: 'PUT',
-    path: `/v2.0/ports/${port.id}`,
-    body: { port: { fixed_ips: spec } },
-  });
+  callService(
+    core,
+    request,
+    neutronCall('PUT', `/ports/${port.id}`, { port: { fixed_ips: spec } }),
+  );
 
 export const addressActions: Readonly<Record<string, Action>> = {
   addFloatingIp: {
@@ -79,7 +63,7 @@ export const addressActions: Readonly<Record<string, Action>> = {
             ? 'Specified fixed address not assigned to instance'
             : 'No fixed IP addresses available for instance to associate floating IP',
         );
-      await tie(core, request, ip, port);
+      await associate(core, request, ip, port);
       return accepted;
     },
   },
@@ -91,10 +75,8 @@ export const addressActions: Readonly<Record<string, Action>> = {
       const ip = await floatingIpAt(core, request, spec.address);
       const ports = await portsOf(core, request, row.id);
       if (!ports.some(({ id }) => id === ip.port_id))
-        throw computeFailure('refused-conflict', {
-          why: `Floating IP ${spec.address} is not associated with instance ${row.id}.`,
-        });
-      await tie(core, request, ip, { port_id: null });
+        throw conflicting(`Floating IP ${spec.address} is not associated with instance ${row.id}.`);
+      await associate(core, request, ip, { port_id: null });
       return accepted;
     },
   },

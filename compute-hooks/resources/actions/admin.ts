@@ -1,9 +1,9 @@
 /** Server actions for locks, security groups and administration. */
 import type { ExpressionBuilder } from 'kysely';
 import Type from 'typebox';
-import { callerOf } from '../../caller.ts';
+import { callerOf, requirePolicy } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { computeFailure } from '../../failures.ts';
+import { conflicting } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { record } from '../../operations.ts';
 import { changeServers, updateServers } from '../../server-rows.ts';
@@ -52,13 +52,8 @@ export const adminActions: Readonly<Record<string, Action>> = {
     policy: 'os_compute_api:os-lock-server:unlock',
     whileLocked: true,
     run: async (core, request, row) => {
-      if (
-        row.locked_by === 'admin' &&
-        !request.may('os_compute_api:os-lock-server:unlock:unlock_override')
-      )
-        throw computeFailure('forbidden-action', {
-          action: 'os_compute_api:os-lock-server:unlock:unlock_override',
-        });
+      if (row.locked_by === 'admin')
+        requirePolicy(request, 'os_compute_api:os-lock-server:unlock:unlock_override');
       await core.change(async (transaction) => {
         const unlocked = { locked_by: null, locked_reason: null };
         await updateServers(transaction, (server) => server('id', '=', row.id), unlocked);
@@ -74,9 +69,9 @@ export const adminActions: Readonly<Record<string, Action>> = {
     check: lazyValidator(fields.object({ state: Type.Enum(['active', 'error']) })),
     run: async (core, _request, row, { state }: { state: 'active' | 'error' }) => {
       if (row.operation_id !== null)
-        throw computeFailure('refused-conflict', {
-          why: 'An operation is in progress on the server. Wait for it, or cancel it with pileus operation cancel.',
-        });
+        throw conflicting(
+          'An operation is in progress on the server. Wait for it, or cancel it with pileus operation cancel.',
+        );
       if (state === 'error') {
         await markError(core, row);
         return accepted;

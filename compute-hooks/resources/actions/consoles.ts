@@ -2,7 +2,7 @@
 
 import Type from 'typebox';
 import { isFailure, messageOf } from '#common';
-import { computeFailure } from '../../failures.ts';
+import { computeFailure, conflicting } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { requireCapability } from '../../hosts/driver-choice.ts';
 import type { ServerRow } from '../../tables.ts';
@@ -26,8 +26,7 @@ export const consoleActions: Readonly<Record<string, Action>> = {
       }),
     ),
     run: async (core, _request, row, { length }: { length?: number | string | null }) => {
-      if (row.host === null)
-        throw computeFailure('refused-conflict', { why: `Instance ${row.id} is not ready` });
+      if (row.host === null) throw conflicting(`Instance ${row.id} is not ready`);
       await requireCapability(core.db, row, 'consoleLog');
       const log = await core.host(row.host).hypervisor.consoleLog(row.id, consoleBytesMax);
       const text = log.toString('utf8').replaceAll('\0', '');

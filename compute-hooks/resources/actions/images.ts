@@ -5,7 +5,7 @@ import { messageOf } from '#common';
 import { callerOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { isContainer } from '../../drivers/capabilities.ts';
-import { computeFailure } from '../../failures.ts';
+import { refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { disksOf } from '../../rows.ts';
 import { callService } from '../../service-calls.ts';
@@ -35,9 +35,9 @@ async function beginImage(
 ): Promise<{ readonly imageId: string; readonly operationId: string }> {
   const disks = await disksOf(core.db, row.id);
   if (!disks.some(({ boot_index }) => boot_index === 0))
-    throw computeFailure('refused', {
-      why: `Server ${row.id} has no boot disk to create an image from. Snapshot its volumes instead.`,
-    });
+    throw refused(
+      `Server ${row.id} has no boot disk to create an image from. Snapshot its volumes instead.`,
+    );
   const imageId = await core.images.create(
     {
       name: spec.name.trim(),
@@ -85,12 +85,9 @@ async function rotate(
   core: ComputeCore,
   request: Request,
   row: ServerRow,
-  {
-    kind,
-    keep,
-    imageId,
-  }: { readonly kind: string; readonly keep: number; readonly imageId: string },
+  rotation: { readonly kind: string; readonly keep: number; readonly imageId: string },
 ): Promise<void> {
+  const { kind, keep, imageId } = rotation;
   const query = new URLSearchParams({
     image_type: 'backup',
     backup_type: kind,
@@ -122,12 +119,7 @@ export const imageActions: Readonly<Record<string, Action>> = {
   createImage: {
     policy: 'os_compute_api:servers:create_image',
     check: lazyValidator(imageBody),
-    run: async (
-      core,
-      request,
-      row,
-      argument: { name: string; metadata?: Record<string, string> },
-    ) => {
+    run: async (core, request, row, argument: Type.Static<typeof imageBody>) => {
       const { name, metadata = {} } = argument;
       const { imageId: id } = await beginImage(core, request, row, {
         name,
@@ -148,9 +140,7 @@ export const imageActions: Readonly<Record<string, Action>> = {
       const { name, backup_type: kind, metadata = {} } = spec;
       const keep = Number(spec.rotation);
       if (!(await disksOf(core.db, row.id)).some(({ kind: disk }) => disk === 'root'))
-        throw computeFailure('refused', {
-          why: 'It is not supported to backup volume-backed instance.',
-        });
+        throw refused('It is not supported to backup volume-backed instance.');
       const { imageId, operationId } = await beginImage(core, request, row, {
         name,
         action: 'createBackup',

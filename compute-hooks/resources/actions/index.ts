@@ -1,11 +1,10 @@
 /** `POST /servers/{id}/action`, where the body's only key names the action. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
-import { type ComputeCaller, compute, type Request } from '../../caller.ts';
+import type { Route } from '#cloud/api';
+import { type ComputeCaller, compute, requirePolicy } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { computeFailure, refused } from '../../failures.ts';
+import { refused } from '../../failures.ts';
 import { serverInPath, serverTarget } from '../../rows.ts';
-import type { ServerRow } from '../../tables.ts';
 import { olderConsoleActions } from '../remote-consoles.ts';
 import { refuseLocked } from '../servers/servers.ts';
 import type { Action } from './action.ts';
@@ -45,15 +44,20 @@ export function serverActionRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         maxProperties: 1,
       }),
       handle: async (request) => {
-        const [[name, argument] = ['', undefined]] = Object.entries(request.body);
+        const [[name, value] = ['', undefined]] = Object.entries(request.body);
         const action = Object.hasOwn(serverActions, name) ? serverActions[name] : undefined;
         const within = action !== undefined && isWithin(action, request.minor);
         if (action === undefined || !within)
           throw refused(`There is no such action: ${name.slice(0, 64)}`);
         const row = await serverInPath(core, request);
-        if (!request.may(action.policy, await target(request)))
-          throw computeFailure('forbidden-action', { action: action.policy });
-        return await perform(core, request, { name, action, argument, row });
+        requirePolicy(request, action.policy, await target(request));
+        const isFiller =
+          request.minor < (action.argumentFrom ?? 0) &&
+          (typeof value !== 'object' || Array.isArray(value));
+        const argument = isFiller ? null : value;
+        action.check?.(argument);
+        if (action.whileLocked !== true) refuseLocked(request, row);
+        return await action.run(core, request, row, argument ?? {});
       },
     }),
   ];
@@ -61,23 +65,3 @@ export function serverActionRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 
 const isWithin = ({ from = 1, until = 999 }: Action, minor: number) =>
   minor >= from && minor <= until;
-
-async function perform(
-  core: ComputeCore,
-  request: Request,
-  requested: {
-    readonly name: string;
-    readonly action: Action;
-    readonly argument: unknown;
-    readonly row: ServerRow;
-  },
-): Promise<ApiReply> {
-  const { action, row } = requested;
-  const isFiller =
-    request.minor < (action.argumentFrom ?? 0) &&
-    (typeof requested.argument !== 'object' || Array.isArray(requested.argument));
-  const argument = isFiller ? null : requested.argument;
-  action.check?.(argument);
-  if (action.whileLocked !== true) refuseLocked(request, row);
-  return await action.run(core, request, row, argument ?? {});
-}

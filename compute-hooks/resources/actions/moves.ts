@@ -6,7 +6,7 @@ import { findRow } from '#cloud/state';
 import { flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { qemuDriver } from '../../drivers/capabilities.ts';
-import { computeFailure, refused } from '../../failures.ts';
+import { missing, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import {
   embedFlavor,
@@ -21,12 +21,19 @@ import { recordMigration } from '../../moves.ts';
 import { begin, type Initiator } from '../../operations.ts';
 import { holdQuota } from '../../quotas.ts';
 import { findServer, serverMissing } from '../../rows.ts';
-import { claim, type RequestSpec, selectHost } from '../../scheduler.ts';
+import { claim, claimOf, type RequestSpec, selectHost } from '../../scheduler.ts';
 import { updateServers } from '../../server-rows.ts';
 import { vmState } from '../../status.ts';
 import type { ServerRow } from '../../tables.ts';
 import { requestedFlavor } from '../flavors.ts';
-import { type Action, accepted, beginChange, lazyValidator, refuseState } from './action.ts';
+import {
+  type Action,
+  accepted,
+  changeAction,
+  lazyValidator,
+  refuseState,
+  serverInState,
+} from './action.ts';
 import { setAdminPassword } from './rebuild.ts';
 
 const resizable = ['active', 'stopped'];
@@ -41,9 +48,7 @@ interface Moving {
 
 async function beginMove(core: ComputeCore, request: Request, row: ServerRow, moving: Moving) {
   await core.changeOf(row.project_id, async (transaction) => {
-    const now = await findServer(transaction, row.id);
-    if (now === undefined) throw serverMissing(row.id);
-    if (now.operation_id === null) refuseState(now, moving.action, resizable);
+    const now = await serverInState(transaction, row.id, moving.action, resizable);
     const { host } = await reschedule(core, transaction, now, moving);
     const who = { scope: now.project_id, holder: now.id };
     await holdQuota(core, transaction, who, quotaAmounts(moving.flavor));
@@ -68,11 +73,7 @@ async function beginMove(core: ComputeCore, request: Request, row: ServerRow, mo
       },
     });
     const kind = moving.action === 'resize' ? 'resize' : 'migration';
-    await recordMigration(core, transaction, {
-      id,
-      kind,
-      ...sidesOf(now, host, moving.flavor),
-    });
+    await recordMigration(core, transaction, { id, kind, ...sidesOf(now, host, moving.flavor) });
   });
 }
 
@@ -97,9 +98,7 @@ export async function reschedule(
   await requireCapability(transaction, row, 'move');
   const group = await findRow(transaction, 'compute_group', { id: row.group_id ?? '' });
   const placed = await selectHost(core, transaction, {
-    serverId: row.id,
-    projectId: row.project_id,
-    userId: row.user_id,
+    ...claimOf(row),
     flavor: moving.flavor,
     zone: moving.zone ?? null,
     group,
@@ -114,22 +113,12 @@ export async function reschedule(
   return placed;
 }
 
-const onResized = (
-  action: 'confirm-resize' | 'revert-resize',
-  name: string,
-  status: number,
-): Action => ({
-  policy: `os_compute_api:servers:${action === 'confirm-resize' ? 'confirm_resize' : 'revert_resize'}`,
-  run: async (core, request, row) => {
-    await beginChange(core, request, row, {
-      action: name,
-      kind: `server.${action}`,
-      change: action,
-      states: ['resized'],
-    });
-    return { status };
-  },
-});
+const onResized = (change: 'confirm-resize' | 'revert-resize', action: string, status: number) =>
+  changeAction(
+    `servers:${change.replace('-', '_')}`,
+    { action, kind: `server.${change}`, change, states: ['resized'] },
+    status,
+  );
 
 interface Resize {
   readonly flavorRef: string | number;
@@ -235,11 +224,9 @@ export async function beginEvacuation(
   core: ComputeCore,
   transaction: Tx,
   initiator: Initiator,
-  {
-    server,
-    ...target
-  }: { readonly server: ServerRow; readonly host: string; readonly zone?: string },
+  evacuation: { readonly server: ServerRow; readonly host: string; readonly zone?: string },
 ): Promise<void> {
+  const { server, ...target } = evacuation;
   const id = await begin(core, transaction, initiator, {
     server,
     kind: 'server.evacuate',
@@ -261,7 +248,7 @@ async function refuseTarget(
   if (host === undefined) return;
   const known = core.db.selectFrom('compute_host').select('id').where('name', '=', host);
   if ((await known.executeTakeFirst()) === undefined)
-    throw computeFailure('missing', { why: `Compute host ${host.slice(0, 255)} not found.` });
+    throw missing(`Compute host ${host.slice(0, 255)} not found.`);
   if (host === row.host) throw refused("The target host can't be the same one.");
 }
 
@@ -287,9 +274,7 @@ export async function beginLiveMigration(
   const isIdle = row.operation_id === null && ['active', 'paused'].includes(vmState(row));
   const check = isIdle ? await destinationCheck(core, row) : undefined;
   return await core.changeOf(row.project_id, async (transaction) => {
-    const now = await findServer(transaction, row.id);
-    if (now === undefined) throw serverMissing(row.id);
-    if (now.operation_id === null) refuseState(now, 'os-migrateLive', ['active', 'paused']);
+    const now = await serverInState(transaction, row.id, 'os-migrateLive', ['active', 'paused']);
     if (forcedHost !== undefined && forcedHost === now.host)
       throw refused(`Unable to migrate instance (${now.id}) to current host (${now.host}).`);
     const flavor = parseFlavor(now.flavor_json);
@@ -311,7 +296,7 @@ export async function beginLiveMigration(
       kind: 'live-migration',
       ...sidesOf(now, host, flavor),
     });
-    await claimSource(core, transaction, now, { id, flavor });
+    await claimSource(core, transaction, now, id);
     return host;
   });
 }
@@ -323,9 +308,7 @@ export async function beginRelocation(
   row: ServerRow,
 ): Promise<string> {
   return await core.changeOf(row.project_id, async (transaction) => {
-    const now = await findServer(transaction, row.id);
-    if (now === undefined) throw serverMissing(row.id);
-    if (now.operation_id === null) refuseState(now, 'migrate', ['stopped', 'soft-delete']);
+    const now = await serverInState(transaction, row.id, 'migrate', ['stopped', 'soft-delete']);
     const { host } = await reschedule(core, transaction, now, {
       flavor: parseFlavor(now.flavor_json),
       avoidHosts: now.host === null ? [] : [now.host],
@@ -346,18 +329,12 @@ async function claimSource(
   core: ComputeCore,
   transaction: Tx,
   server: ServerRow,
-  move: { readonly id: string; readonly flavor: FlavorSpec },
+  migrationId: string,
 ): Promise<void> {
   const source = await findRow(transaction, 'compute_host', { name: server.host ?? '' }, ['id']);
   if (source === undefined) return;
-  const { project_id: projectId, user_id: userId } = server;
-  await claim(core, transaction, source.id, {
-    type: 'MIGRATION',
-    serverId: move.id,
-    projectId,
-    userId,
-    flavor: move.flavor,
-  });
+  const allocation = { ...claimOf(server), type: 'MIGRATION', serverId: migrationId } as const;
+  await claim(core, transaction, source.id, allocation);
 }
 
 async function refuseAlive(core: ComputeCore, row: ServerRow): Promise<void> {

@@ -6,23 +6,18 @@ import { requireCapability } from '../../hosts/driver-choice.ts';
 import { record } from '../../operations.ts';
 import type { ServerKind } from '../../status.ts';
 import { beginDelete } from '../servers/servers.ts';
-import { type Action, accepted, beginChange, lazyValidator, refuseState } from './action.ts';
+import {
+  type Action,
+  accepted,
+  beginChange,
+  changeAction,
+  lazyValidator,
+  refuseState,
+} from './action.ts';
 import { restoreAction } from './restore.ts';
 
-function simple(
-  policy: string,
-  change: string,
-  states: readonly string[],
-  kind: ServerKind = `server.${change}` as ServerKind,
-): Action {
-  return {
-    policy: `os_compute_api:${policy}`,
-    run: async (core, request, row) => {
-      await beginChange(core, request, row, { action: change, kind, change, states });
-      return accepted;
-    },
-  };
-}
+const simple = (policy: string, change: string, states: readonly string[]): Action =>
+  changeAction(policy, { action: change, kind: `server.${change}` as ServerKind, change, states });
 
 export const powerActions: Readonly<Record<string, Action>> = {
   'os-start': simple('servers:start', 'start', ['stopped']),

@@ -19,7 +19,7 @@ import { hostnameOf } from '../servers/create-server.ts';
 import { findImage } from '../servers/find-image.ts';
 import { checkImageFits, checkMinRam, findVolume } from '../servers/server-disks.ts';
 import { changedReply } from '../servers/servers.ts';
-import { type Action, accepted, beginChange, lazyValidator } from './action.ts';
+import { type Action, beginChange, changeAction, lazyValidator } from './action.ts';
 
 const rebuildBody = fields.object({
   imageRef: Type.String({ minLength: 1, maxLength: 255 }),
@@ -173,13 +173,8 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
         }),
       ),
     ),
-    run: async (
-      core,
-      request,
-      row,
-      argument: { rescue_image_ref?: string; adminPass?: string },
-    ) => {
-      const ref = argument.rescue_image_ref ?? row.image_id;
+    run: async (core, request, row, spec: { rescue_image_ref?: string; adminPass?: string }) => {
+      const ref = spec.rescue_image_ref ?? row.image_id;
       if (ref === null)
         throw refused(
           `Instance ${row.id} cannot be rescued: it has no image. Set rescue_image_ref.`,
@@ -198,19 +193,13 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
           sizeGib: Math.max(1, Math.ceil(image.virtualBytes / 2 ** 30)),
         },
       });
-      return { status: 200, body: { adminPass: setAdminPassword(core, row, argument) } };
+      return { status: 200, body: { adminPass: setAdminPassword(core, row, spec) } };
     },
   },
-  unrescue: {
-    policy: 'os_compute_api:os-unrescue',
-    run: async (core, request, row) => {
-      await beginChange(core, request, row, {
-        action: 'unrescue',
-        kind: 'server.unrescue',
-        change: 'unrescue',
-        states: ['rescued'],
-      });
-      return accepted;
-    },
-  },
+  unrescue: changeAction('os-unrescue', {
+    action: 'unrescue',
+    kind: 'server.unrescue',
+    change: 'unrescue',
+    states: ['rescued'],
+  }),
 };

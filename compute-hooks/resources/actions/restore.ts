@@ -1,15 +1,15 @@
 /** Restoring a soft-deleted server. A retired one needs quota, a host and its boot volume again. */
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { computeFailure } from '../../failures.ts';
+import { conflicting } from '../../failures.ts';
 import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { begin } from '../../operations.ts';
 import { restoreQuota } from '../../quotas.ts';
-import { disksOf, findServer, serverMissing } from '../../rows.ts';
+import { disksOf } from '../../rows.ts';
 import type { ServerRow } from '../../tables.ts';
 import { outlivesServer, quotaHoldersOf } from '../../workflows/changes/retire.ts';
 import { findVolume } from '../servers/server-disks.ts';
-import { type Action, accepted, beginChange, refuseState } from './action.ts';
+import { type Action, accepted, beginChange, serverInState } from './action.ts';
 import { reschedule } from './moves.ts';
 
 const restoring = { action: 'restore', kind: 'server.restore', states: ['soft-delete'] } as const;
@@ -29,14 +29,12 @@ async function restoreRetired(core: ComputeCore, request: Request, row: ServerRo
   if (boot !== undefined && outlivesServer(boot)) {
     const { id, status } = await findVolume(core, row.project_id, boot.volume_id);
     if (status !== 'available')
-      throw computeFailure('refused-conflict', {
-        why: `Server ${row.id} boots from volume ${id}, which is ${status}. Restore or detach the volume first.`,
-      });
+      throw conflicting(
+        `Server ${row.id} boots from volume ${id}, which is ${status}. Restore or detach the volume first.`,
+      );
   }
   await core.changeOf(row.project_id, async (transaction) => {
-    const now = await findServer(transaction, row.id);
-    if (now === undefined) throw serverMissing(row.id);
-    if (now.operation_id === null) refuseState(now, restoring.action, restoring.states);
+    const now = await serverInState(transaction, row.id, restoring.action, restoring.states);
     for (const holder of await quotaHoldersOf(transaction, now.id))
       await restoreQuota(core, transaction, holder);
     const placed = await reschedule(core, transaction, now, {

@@ -1,9 +1,9 @@
 /** Changes a server's security groups by updating its ports as the caller. */
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { computeFailure } from '../../failures.ts';
+import { conflicting, missing } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { callService } from '../../service-calls.ts';
+import { callService, neutronCall } from '../../service-calls.ts';
 import type { ServerRow } from '../../tables.ts';
 import { type Action, accepted, lazyValidator, refuseState } from './action.ts';
 
@@ -23,9 +23,6 @@ const states = [
   ...['active', 'stopped', 'paused', 'suspended', 'building', 'error', 'resized', 'rescued'],
 ];
 
-const inNetwork = (path: string) =>
-  ({ service: 'network', method: 'GET', path: `/v2.0${path}` }) as const;
-
 export async function groupNamed(
   core: ComputeCore,
   request: Request,
@@ -37,31 +34,31 @@ export async function groupNamed(
     (await callService(
       core,
       request,
-      inNetwork(`/security-groups?${project}&${field}=${encodeURIComponent(named)}`),
+      neutronCall('GET', `/security-groups?${project}&${field}=${encodeURIComponent(named)}`),
     )) as { readonly security_groups: readonly Group[] };
-  const isId = new RegExp(fields.uuidPattern).test(named);
+  const isId = fields.isUuid(named);
   const byId = isId ? (await by('id')).security_groups : [];
   const groups = byId.length > 0 ? byId : (await by('name')).security_groups;
   if (groups.length > 1)
-    throw computeFailure('refused-conflict', {
-      why: `Multiple security groups found matching '${named}'. Use an ID to be more specific.`,
-    });
+    throw conflicting(
+      `Multiple security groups found matching '${named}'. Use an ID to be more specific.`,
+    );
   const [group] = groups;
   if (group !== undefined) return group;
-  throw computeFailure('missing', {
-    why: `Security group ${named} not found for project ${row.project_id}.`,
-  });
+  throw missing(`Security group ${named} not found for project ${row.project_id}.`);
 }
 
 async function portsOf(core: ComputeCore, request: Request, row: ServerRow) {
-  const { ports } = (await callService(core, request, inNetwork(`/ports?device_id=${row.id}`))) as {
+  const { ports } = (await callService(
+    core,
+    request,
+    neutronCall('GET', `/ports?device_id=${row.id}`),
+  )) as {
     readonly ports: readonly GroupedPort[];
   };
   const guarded = ports.filter(({ port_security_enabled: guard }) => guard !== false);
   if (guarded.length > 0) return guarded;
-  throw computeFailure('missing', {
-    why: `Security group: instance ${row.id} could not be found as device id on any ports`,
-  });
+  throw missing(`Security group: instance ${row.id} could not be found as device id on any ports`);
 }
 
 async function setGroups(
@@ -70,12 +67,8 @@ async function setGroups(
   port: GroupedPort,
   security_groups: readonly string[],
 ): Promise<void> {
-  await callService(core, request, {
-    service: 'network',
-    method: 'PUT',
-    path: `/v2.0/ports/${port.id}`,
-    body: { port: { security_groups } },
-  });
+  const call = neutronCall('PUT', `/ports/${port.id}`, { port: { security_groups } });
+  await callService(core, request, call);
 }
 
 export const securityGroupActions: Readonly<Record<string, Action>> = {
@@ -101,9 +94,7 @@ export const securityGroupActions: Readonly<Record<string, Action>> = {
         all.includes(group.id),
       );
       if (having.length === 0)
-        throw computeFailure('missing', {
-          why: `Security group ${name} not associated with the instance ${row.id}`,
-        });
+        throw missing(`Security group ${name} not associated with the instance ${row.id}`);
       for (const port of having)
         await setGroups(
           core,

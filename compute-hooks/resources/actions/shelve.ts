@@ -3,35 +3,22 @@ import Type from 'typebox';
 import * as fields from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { begin } from '../../operations.ts';
-import { findServer, serverMissing } from '../../rows.ts';
-import { type Action, accepted, beginChange, lazyValidator, refuseState } from './action.ts';
+import { type Action, accepted, changeAction, lazyValidator, serverInState } from './action.ts';
 import { reschedule } from './moves.ts';
 
 export const shelveActions: Readonly<Record<string, Action>> = {
-  shelve: {
-    policy: 'os_compute_api:os-shelve:shelve',
-    run: async (core, request, row) => {
-      await beginChange(core, request, row, {
-        action: 'shelve',
-        kind: 'server.shelve',
-        change: 'shelve',
-        states: ['active', 'stopped', 'paused', 'suspended'],
-      });
-      return accepted;
-    },
-  },
-  shelveOffload: {
-    policy: 'os_compute_api:os-shelve:shelve_offload',
-    run: async (core, request, row) => {
-      await beginChange(core, request, row, {
-        action: 'shelveOffload',
-        kind: 'server.offload',
-        change: 'shelve',
-        states: ['shelved'],
-      });
-      return accepted;
-    },
-  },
+  shelve: changeAction('os-shelve:shelve', {
+    action: 'shelve',
+    kind: 'server.shelve',
+    change: 'shelve',
+    states: ['active', 'stopped', 'paused', 'suspended'],
+  }),
+  shelveOffload: changeAction('os-shelve:shelve_offload', {
+    action: 'shelveOffload',
+    kind: 'server.offload',
+    change: 'shelve',
+    states: ['shelved'],
+  }),
   unshelve: {
     policy: 'os_compute_api:os-shelve:unshelve',
     argumentFrom: 77,
@@ -45,10 +32,10 @@ export const shelveActions: Readonly<Record<string, Action>> = {
     ),
     run: async (core, request, row, argument: { availability_zone?: string; host?: string }) => {
       await core.changeOf(row.project_id, async (transaction) => {
-        const now = await findServer(transaction, row.id);
-        if (now === undefined) throw serverMissing(row.id);
-        if (now.operation_id === null)
-          refuseState(now, 'unshelve', ['shelved', 'shelved_offloaded']);
+        const now = await serverInState(transaction, row.id, 'unshelve', [
+          'shelved',
+          'shelved_offloaded',
+        ]);
         const placed = await reschedule(core, transaction, now, {
           flavor: parseFlavor(now.flavor_json),
           zone: argument.availability_zone ?? null,

@@ -1,11 +1,13 @@
 /** Legacy routes: `os-hosts` (before 2.43), hypervisor search (before 2.53) and usage audits. */
+
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { updateRows } from '#cloud/state';
 import { parseIsoTime } from '#common';
 import { bumpGenerations } from '../../allocations.ts';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { computeFailure, refused } from '../../failures.ts';
+import { computeFailure, missing, refused } from '../../failures.ts';
 import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { type HostView, hostViews } from '../../hosts/host-views.ts';
 import { serversOn, summary } from '../hosts.ts';
@@ -69,11 +71,8 @@ function hostsByName(core: ComputeCore): Route<ComputeCaller>[] {
           throw computeFailure('not-implemented', { what: 'Host maintenance mode' });
         const disabled = /^disable$/i.test(String(status)) ? 1 : 0;
         await core.change(async (transaction) => {
-          await transaction
-            .updateTable('compute_host')
-            .set({ disabled, disabled_reason: null })
-            .where('id', '=', row.id)
-            .execute();
+          const changes = { disabled, disabled_reason: null };
+          await updateRows(transaction, 'compute_host', { id: row.id }, changes);
           await bumpGenerations(transaction, [row.id]);
         });
         return { body: { host: row.name, status: disabled === 1 ? 'disabled' : 'enabled' } };
@@ -88,9 +87,7 @@ async function theHost(core: ComputeCore, request: Request): Promise<HostView> {
   const name = parameter(request, 'host_name');
   const view = (await hostViews(core, core.db)).find(({ row }) => row.name === name);
   if (view !== undefined) return view;
-  throw computeFailure('missing', {
-    why: `Compute host ${name.slice(0, 255)} could not be found.`,
-  });
+  throw missing(`Compute host ${name.slice(0, 255)} could not be found.`);
 }
 
 async function resourcesOf(core: ComputeCore, { row, used, inventories }: HostView) {
@@ -140,7 +137,7 @@ function hypervisorsByName(core: ComputeCore): Route<ComputeCaller>[] {
     const part = parameter(request, 'hypervisor_id');
     const views = (await hostViews(core, core.db)).filter(({ row }) => row.name.includes(part));
     if (views.length > 0) return views;
-    throw computeFailure('missing', { why: `No hypervisor matching '${part}' could be found.` });
+    throw missing(`No hypervisor matching '${part}' could be found.`);
   };
   return [
     compute.get('/os-hypervisors/:hypervisor_id/search', {

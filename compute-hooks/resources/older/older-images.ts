@@ -2,7 +2,7 @@
 import { type Pairs, propertyRoutes, type Route } from '#cloud/api';
 import { type ComputeCaller, compute, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { computeFailure } from '../../failures.ts';
+import { missing, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { callService } from '../../service-calls.ts';
 import { linksOf } from '../servers/server-views.ts';
@@ -116,8 +116,8 @@ function metadataRoutes(
       const image = await one(request);
       return set(request, image, after(propertiesOf(image)));
     },
-    missing: () => computeFailure('missing', { why: 'Metadata item was not found' }),
-    mismatched: () => computeFailure('refused', { why: 'Request body and URI mismatch' }),
+    missing: () => missing('Metadata item was not found'),
+    mismatched: () => refused('Request body and URI mismatch'),
   });
 }
 

@@ -3,9 +3,9 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, parameter, projectOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { computeFailure, refused } from '../../failures.ts';
+import { missing, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { callService, type ServiceApiCall } from '../../service-calls.ts';
+import { callService, neutronCall } from '../../service-calls.ts';
 import {
   getProxied,
   type ProxyApi,
@@ -45,17 +45,6 @@ const newRule = Type.Object({
   to_port: port,
   cidr: fields.optional(Type.String({ maxLength: 64 })),
   group_id: fields.optional(Type.String({ maxLength: 64 })),
-});
-
-const neutronCall = (
-  method: ServiceApiCall['method'],
-  path: string,
-  body?: object,
-): ServiceApiCall => ({
-  service: 'network',
-  method,
-  path: `/v2.0${path}`,
-  ...(body === undefined ? {} : { body }),
 });
 
 export function olderSecurityGroupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
@@ -103,7 +92,7 @@ function groupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body,
       handle: (request) => {
         const spec = specOf(request.body.security_group);
-        return writeProxied(core, request, groups, { method: 'POST', wanted: spec });
+        return writeProxied(core, request, groups, { method: 'POST', spec });
       },
     }),
     compute.put(`${path}/:id`, {
@@ -113,11 +102,7 @@ function groupRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const { id } = await getProxied(core, request, groups);
         const spec = specOf(request.body.security_group);
-        return await writeProxied(core, request, groups, {
-          method: 'PUT',
-          rest: `/${id}`,
-          wanted: spec,
-        });
+        return await writeProxied(core, request, groups, { method: 'PUT', rest: `/${id}`, spec });
       },
     }),
   ];
@@ -133,7 +118,7 @@ function ruleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body: fields.object({ security_group_rule: newRule }),
       handle: async (request) => {
         const spec = request.body.security_group_rule;
-        const isId = new RegExp(fields.uuidPattern).test(spec.parent_group_id);
+        const isId = fields.isUuid(spec.parent_group_id);
         if (!isId) throw refused('Parent group id is not uuid');
         const { security_group_rule: created } = await callService(
           core,
@@ -161,8 +146,8 @@ function ruleRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 
 function idIn(request: Request, name: string): string {
   const id = parameter(request, name);
-  if (new RegExp(fields.uuidPattern).test(id)) return id;
-  throw computeFailure('missing', { why: `Security group ${id.slice(0, 64)} not found.` });
+  if (fields.isUuid(id)) return id;
+  throw missing(`Security group ${id.slice(0, 64)} not found.`);
 }
 
 function neutronRule(spec: Type.Static<typeof newRule>): object {

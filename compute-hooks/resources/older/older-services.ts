@@ -3,9 +3,9 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, projectOf, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { computeFailure } from '../../failures.ts';
+import { missing } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { callService } from '../../service-calls.ts';
+import { callService, neutronCall } from '../../service-calls.ts';
 import type { View } from '../servers/server-views.ts';
 import {
   type ProxyApi,
@@ -79,8 +79,8 @@ const snapshots: ProxyApi = {
 };
 
 export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
-  const make = (request: Request, elsewhere: ProxyApi, spec: object) =>
-    writeProxied(core, request, elsewhere, { method: 'POST', wanted: spec });
+  const make = (request: Request, api: ProxyApi, spec: object) =>
+    writeProxied(core, request, api, { method: 'POST', spec });
   return [
     ...[networks, tenantNetworks, floatingIps, volumes, snapshots].flatMap((one) =>
       proxyApiRoutes(core, one),
@@ -101,8 +101,7 @@ export function olderServiceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const spec = request.body?.pool;
         const pools = [...(await namesOfPools(core, request))];
         const pool = pools.find(([id, name]) => !spec || spec === id || spec === name);
-        if (pool === undefined)
-          throw computeFailure('missing', { why: 'Floating IP pool not found.' });
+        if (pool === undefined) throw missing('Floating IP pool not found.');
         return await make(request, floatingIps, { floating_network_id: pool[0] });
       },
     }),
@@ -148,8 +147,8 @@ const newSnapshot = fields.object({
 });
 
 async function namesOfPools(core: ComputeCore, request: Request): Promise<Map<string, string>> {
-  const question = proxyCall(networks, 'GET', '?router:external=true');
-  const { networks: listed } = (await callService(core, request, question)) as {
+  const call = proxyCall(networks, 'GET', '?router:external=true');
+  const { networks: listed } = (await callService(core, request, call)) as {
     readonly networks: readonly { readonly id: string; readonly name: string }[];
   };
   return new Map(listed.map(({ id, name }) => [id, name]));
@@ -160,12 +159,7 @@ async function devicesOf(core: ComputeCore, request: Request, rows: readonly Row
   const ids = rows.flatMap(({ port_id: id }) => text(id) ?? []);
   if (ids.length === 0) return new Map<string, string>();
   const query = new URLSearchParams(ids.map((id): [string, string] => ['id', id]));
-  const path = `/v2.0/ports?${query}`;
-  const { ports } = (await callService(core, request, {
-    service: 'network',
-    method: 'GET',
-    path,
-  })) as {
+  const { ports } = (await callService(core, request, neutronCall('GET', `/ports?${query}`))) as {
     readonly ports: readonly { readonly id: string; readonly device_id: string }[];
   };
   return new Map(ports.map(({ id, device_id }) => [id, device_id]));

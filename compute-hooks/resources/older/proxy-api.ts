@@ -55,29 +55,23 @@ export const proxyCall = (
 const within = (body: Row, name: string | undefined): Row =>
   name === undefined ? body : (body[name] as Row);
 
-export async function getProxied(
-  core: ComputeCore,
-  request: Request,
-  elsewhere: ProxyApi,
-): Promise<Row> {
+export async function getProxied(core: ComputeCore, request: Request, api: ProxyApi): Promise<Row> {
   const id = parameter(request, 'id');
-  if (!new RegExp(fields.uuidPattern).test(id))
-    throw computeFailure('missing', { why: elsewhere.missing });
-  const body = await callService(core, request, proxyCall(elsewhere, 'GET', `/${id}`));
-  return within(body, elsewhere.backend.names[0]);
+  if (!fields.isUuid(id)) throw computeFailure('missing', { why: api.missing });
+  const body = await callService(core, request, proxyCall(api, 'GET', `/${id}`));
+  return within(body, api.backend.names[0]);
 }
 
-/** Creates or updates a resource, and returns Nova's view of it. */
 export async function writeProxied(
   core: ComputeCore,
   request: Request,
-  elsewhere: ProxyApi,
-  { method, rest = '', wanted }: { method: 'POST' | 'PUT'; rest?: string; wanted: object },
+  api: ProxyApi,
+  { method, rest = '', spec }: { method: 'POST' | 'PUT'; rest?: string; spec: object },
 ) {
-  const { names, backend } = elsewhere;
-  const body = backend.names[0] === undefined ? wanted : { [backend.names[0]]: wanted };
-  const created = await callService(core, request, proxyCall(elsewhere, method, rest, body));
-  const [view] = await elsewhere.views(core, request, [within(created, backend.names[0])], false);
+  const { names, backend } = api;
+  const body = backend.names[0] === undefined ? spec : { [backend.names[0]]: spec };
+  const created = await callService(core, request, proxyCall(api, method, rest, body));
+  const [view] = await api.views(core, request, [within(created, backend.names[0])], false);
   return { body: { [names[0]]: view } };
 }
 
@@ -91,13 +85,13 @@ function pageOf(request: Request, rows: readonly Row[]): readonly Row[] {
   return rows.slice(offset, limit === 0 ? undefined : offset + limit);
 }
 
-export function proxyApiRoutes(core: ComputeCore, elsewhere: ProxyApi): Route<ComputeCaller>[] {
-  const { path, policy, names, backend, hasDetail, deleted } = elsewhere;
+export function proxyApiRoutes(core: ComputeCore, api: ProxyApi): Route<ComputeCaller>[] {
+  const { path, policy, names, backend, hasDetail, deleted } = api;
   const list = (brief: boolean) => async (request: Request) => {
-    const rest = `${backend.detail ?? ''}${elsewhere.query?.(request) ?? ''}`;
-    const body = await callService(core, request, proxyCall(elsewhere, 'GET', rest));
+    const rest = `${backend.detail ?? ''}${api.query?.(request) ?? ''}`;
+    const body = await callService(core, request, proxyCall(api, 'GET', rest));
     const rows = pageOf(request, body[backend.names[1]] as readonly Row[]);
-    return { body: { [names[1]]: await elsewhere.views(core, request, rows, brief) } };
+    return { body: { [names[1]]: await api.views(core, request, rows, brief) } };
   };
   return [
     compute.get(path, { policy, versions: proxyVersions, handle: list(hasDetail === true) }),
@@ -114,8 +108,8 @@ export function proxyApiRoutes(core: ComputeCore, elsewhere: ProxyApi): Route<Co
       policy,
       versions: proxyVersions,
       handle: async (request) => {
-        const row = await getProxied(core, request, elsewhere);
-        const [view] = await elsewhere.views(core, request, [row], false);
+        const row = await getProxied(core, request, api);
+        const [view] = await api.views(core, request, [row], false);
         return { body: { [names[0]]: view } };
       },
     }),
@@ -126,10 +120,10 @@ export function proxyApiRoutes(core: ComputeCore, elsewhere: ProxyApi): Route<Co
             policy,
             versions: proxyVersions,
             handle: async (request) => {
-              const row = await getProxied(core, request, elsewhere);
-              elsewhere.checkDelete?.(row);
-              const question = proxyCall(elsewhere, 'DELETE', `/${row.id}`);
-              await callService(core, request, question, elsewhere.inUse);
+              const row = await getProxied(core, request, api);
+              api.checkDelete?.(row);
+              const call = proxyCall(api, 'DELETE', `/${row.id}`);
+              await callService(core, request, call, api.inUse);
               return { status: deleted };
             },
           }),

@@ -1,7 +1,6 @@
 /** Unimplemented Nova routes, which return 501. `docs/api-coverage.md` lists them. */
 import type { Method, Route } from '#cloud/api';
 import { type ComputeCaller, compute } from '../../caller.ts';
-import type { ComputeCore } from '../../core.ts';
 import { computeFailure } from '../../failures.ts';
 
 type Absent = readonly [what: string, path: string, methods: readonly Method[]];
@@ -10,7 +9,7 @@ export const unimplementedApis: readonly Absent[] = [
   ['Hypervisor-assisted volume snapshots', '/os-assisted-volume-snapshots', ['POST']],
 ];
 
-export function unimplementedApiRoutes(_core: ComputeCore): Route<ComputeCaller>[] {
+export function unimplementedApiRoutes(): Route<ComputeCaller>[] {
   return unimplementedApis.flatMap(([what, path, methods]) =>
     methods.map((method) =>
       compute({

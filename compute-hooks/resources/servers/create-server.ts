@@ -11,9 +11,10 @@ import {
   flagOf,
   projectOf,
   type Request,
+  requirePolicy,
 } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
-import { computeFailure, refused } from '../../failures.ts';
+import { computeFailure, refused, schemaInvalid } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import {
   embedFlavor,
@@ -141,13 +142,9 @@ export function createServerRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 function refuseUnknown(request: Request, spec: ServerSpec): void {
   for (const [name, from] of Object.entries(newer))
     if (Reflect.get(spec, name) !== undefined && request.minor < from)
-      throw computeFailure('schema-invalid', {
-        detail: `Additional properties are not allowed ('${name}' was unexpected)`,
-      });
+      throw schemaInvalid(`Additional properties are not allowed ('${name}' was unexpected)`);
   if (spec.personality !== undefined && request.minor >= 57)
-    throw computeFailure('schema-invalid', {
-      detail: "Additional properties are not allowed ('personality' was unexpected)",
-    });
+    throw schemaInvalid("Additional properties are not allowed ('personality' was unexpected)");
   if (spec.trusted_image_certificates)
     throw computeFailure('not-implemented', { what: 'Validation by trusted image certificates' });
   const forced = spec.host !== undefined || spec.hypervisor_hostname !== undefined;
@@ -158,7 +155,7 @@ function refuseUnknown(request: Request, spec: ServerSpec): void {
 }
 
 interface Plan {
-  readonly wanted: ServerSpec;
+  readonly spec: ServerSpec;
   readonly projectId: string;
   readonly userId: string;
   readonly flavor: FlavorSpec;
@@ -197,7 +194,7 @@ async function planOf(
   ].filter(isDevice);
   const ports = await portsFor(core, request, spec.networks, { projectId, many: count.max > 1 });
   return {
-    wanted: spec,
+    spec,
     projectId,
     userId,
     flavor,
@@ -255,10 +252,7 @@ function countOf(core: ComputeCore, spec: ServerSpec) {
 function zoneOf(request: Request, spec: ServerSpec): { zone: string | null; host?: string } {
   const [zone = '', hostName, node] = (spec.availability_zone ?? '').split(':');
   const host = hostName || node;
-  if (host && !request.may('os_compute_api:servers:create:forced_host'))
-    throw computeFailure('forbidden-action', {
-      action: 'os_compute_api:servers:create:forced_host',
-    });
+  if (host) requirePolicy(request, 'os_compute_api:servers:create:forced_host');
   return { zone: zone === '' ? null : zone, ...(host ? { host } : {}) };
 }
 
@@ -299,7 +293,7 @@ async function makeAll(core: ComputeCore, request: Request, plan: Plan): Promise
 }
 
 async function refuseUnknownTarget(core: ComputeCore, plan: Plan): Promise<void> {
-  const host = plan.wanted.host ?? plan.wanted.hypervisor_hostname;
+  const host = plan.spec.host ?? plan.spec.hypervisor_hostname;
   if (host !== undefined) {
     const hosts = core.db.selectFrom('compute_host').select('id').where('name', '=', host);
     if ((await hosts.executeTakeFirst()) === undefined)
@@ -400,10 +394,10 @@ async function insertParts(core: ComputeCore, transaction: Tx, serverId: string,
 }
 
 function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): ServerRow {
-  const { wanted, flavor, image, key } = plan;
+  const { spec, flavor, image, key } = plan;
   const id = core.newId();
   const now = core.clock.nowUs();
-  const plain = wanted.name.trim();
+  const plain = spec.name.trim();
   const name = count > 1 ? `${plain}-${at + 1}` : plain;
   return {
     id,
@@ -411,30 +405,30 @@ function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): Server
     user_id: plan.userId,
     name,
     hostname:
-      wanted.hostname === undefined
+      spec.hostname === undefined
         ? hostnameOf(name, id)
         : count > 1
-          ? `${wanted.hostname}-${at + 1}`
-          : wanted.hostname,
-    description: wanted.description ?? null,
+          ? `${spec.hostname}-${at + 1}`
+          : spec.hostname,
+    description: spec.description ?? null,
     flavor_id: flavor.id,
     flavor_json: JSON.stringify(flavor),
     image_id: image?.id ?? null,
     image_json: JSON.stringify(image?.properties ?? {}),
     key_name: key?.name ?? null,
     key_data: key?.data ?? null,
-    user_data: wanted.user_data || null,
-    files_json: filesJson(wanted.personality),
-    config_drive: flagOf(wanted.config_drive, 'config_drive') ? 1 : 0,
-    metadata_json: JSON.stringify(wanted.metadata ?? {}),
-    tags_json: JSON.stringify([...new Set(wanted.tags ?? [])]),
+    user_data: spec.user_data || null,
+    files_json: filesJson(spec.personality),
+    config_drive: flagOf(spec.config_drive, 'config_drive') ? 1 : 0,
+    metadata_json: JSON.stringify(spec.metadata ?? {}),
+    tags_json: JSON.stringify([...new Set(spec.tags ?? [])]),
     zone: plan.zone,
     host: null,
     reservation_id: plan.reservationId,
     launch_index: at,
-    access_ip_v4: fields.address(wanted.accessIPv4 ?? '', 4),
-    access_ip_v6: fields.address(wanted.accessIPv6 ?? '', 6),
-    disk_config: wanted['OS-DCF:diskConfig'] ?? 'MANUAL',
+    access_ip_v4: fields.address(spec.accessIPv4 ?? '', 4),
+    access_ip_v6: fields.address(spec.accessIPv6 ?? '', 6),
+    disk_config: spec['OS-DCF:diskConfig'] ?? 'MANUAL',
     locked_by: null,
     locked_reason: null,
     power: 'running',

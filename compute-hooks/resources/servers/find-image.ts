@@ -12,7 +12,7 @@ export async function findImage(
   ref: string,
 ): Promise<BootImage> {
   const id = ref.split('/').at(-1) ?? ref;
-  if (!new RegExp(fields.uuidPattern).test(id)) throw refused('Invalid imageRef provided.');
+  if (!fields.isUuid(id)) throw refused('Invalid imageRef provided.');
   try {
     return await core.images.find(id, callerOf(request).token);
   } catch (error) {

@@ -6,6 +6,7 @@ import { propertyRoutes, type Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import { type ComputeCaller, compute, parameter, type Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
+import type { Diagnostics } from '../../drivers/driver.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { pluggedPorts } from '../../guests/existing-ports.ts';
@@ -30,12 +31,8 @@ export function serverDetailRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-async function write(
-  core: ComputeCore,
-  row: ServerRow,
-  change: Pick<ServerRow, 'tags_json'>,
-): Promise<void> {
-  const set = { ...change, updated_at_us: core.clock.nowUs() };
+async function writeTags(core: ComputeCore, row: ServerRow, tags: string[]): Promise<void> {
+  const set = { tags_json: JSON.stringify(tags), updated_at_us: core.clock.nowUs() };
   await updateServers(core.db, (server) => server('id', '=', row.id), set);
 }
 
@@ -108,7 +105,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const tags = [...new Set(request.body.tags)];
         const row = await serverInPath(core, request);
-        await write(core, row, { tags_json: JSON.stringify(tags) });
+        await writeTags(core, row, tags);
         return { body: { tags } };
       },
     }),
@@ -117,7 +114,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions,
       target,
       handle: async (request) => {
-        await write(core, await serverInPath(core, request), { tags_json: '[]' });
+        await writeTags(core, await serverInPath(core, request), []);
         return { status: 204 };
       },
     }),
@@ -144,7 +141,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         if (tags.includes(name)) return { status: 204 };
         if (tags.length >= tagsMax)
           throw refused(`The number of tags exceeded the per-server limit ${tagsMax}`);
-        await write(core, row, { tags_json: JSON.stringify([...tags, name]) });
+        await writeTags(core, row, [...tags, name]);
         return {
           status: 201,
           headers: {
@@ -162,7 +159,8 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         const name = parameter(request, 'tag');
         const tags = tagsOf(row);
         if (!tags.includes(name)) throw missing(row, name);
-        await write(core, row, { tags_json: JSON.stringify(tags.filter((one) => one !== name)) });
+        const others = tags.filter((one) => one !== name);
+        await writeTags(core, row, others);
         return { status: 204 };
       },
     }),
@@ -327,8 +325,6 @@ function diagnosticRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     }),
   ];
 }
-
-type Diagnostics = Awaited<ReturnType<import('../../drivers/driver.ts').Hypervisor['diagnostics']>>;
 
 function standard(row: ServerRow, stats: Diagnostics, type: string): View {
   return {

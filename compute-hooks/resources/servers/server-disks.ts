@@ -33,14 +33,9 @@ export const blockDevice = fields.object({
 type Mapping = Static<typeof blockDevice>;
 
 /** A mapping with `no_device` only suppresses one of the image's. */
-export const isDevice = ({
-  no_device,
-  source_type,
-  volume_id,
-  snapshot_id,
-  virtual_name,
-}: Mapping): boolean =>
-  !no_device || Boolean(source_type ?? volume_id ?? snapshot_id ?? virtual_name);
+export const isDevice = (mapping: Mapping): boolean =>
+  !mapping.no_device ||
+  Boolean(mapping.source_type ?? mapping.volume_id ?? mapping.snapshot_id ?? mapping.virtual_name);
 
 export interface DiskRequest {
   readonly kind: 'root' | 'ephemeral' | 'swap' | 'volume';
@@ -70,6 +65,8 @@ export interface DiskPlan {
 }
 
 const gib = 2 ** 30;
+const badBootSequence =
+  'Block Device Mapping is Invalid: Boot sequence for the instance and image/block device mapping combination is not valid.';
 
 export async function disksFor(
   core: ComputeCore,
@@ -81,21 +78,14 @@ export async function disksFor(
   for (const mapping of plan.mapped) {
     const bootIndex = bootIndexOf(mapping);
     if (bootIndex === 0) {
-      if (root)
-        throw refused(
-          'Block Device Mapping is Invalid: Boot sequence for the instance and image/block device mapping combination is not valid.',
-        );
+      if (root) throw refused(badBootSequence);
       root = true;
     }
     disks.push({ ...(await diskOf(core, request, plan, mapping)), bootIndex });
   }
   if (!root && plan.image !== undefined) disks.unshift(rootDiskRequest(plan.flavor, plan.image));
   else if (!root)
-    throw refused(
-      plan.mapped.length === 0
-        ? 'Invalid imageRef provided.'
-        : 'Block Device Mapping is Invalid: Boot sequence for the instance and image/block device mapping combination is not valid.',
-    );
+    throw refused(plan.mapped.length === 0 ? 'Invalid imageRef provided.' : badBootSequence);
   const { flavor } = plan;
   const added = disks.filter(({ kind }) => kind === 'ephemeral');
   if (added.reduce((sum, { sizeGib }) => sum + sizeGib, 0) > flavor.ephemeralGib)

@@ -12,16 +12,16 @@ interface NewServer {
   readonly image: BootImage | undefined;
   readonly disks: readonly DiskRequest[];
   readonly hints: Readonly<Record<string, unknown>>;
-  readonly wanted: { readonly config_drive?: unknown };
+  readonly spec: { readonly config_drive?: unknown };
 }
 
-export function driverRequest({ flavor, image, disks, hints, wanted }: NewServer): DriverRequest {
+export function driverRequest({ flavor, image, disks, hints, spec }: NewServer): DriverRequest {
   const boot = disks.find(({ bootIndex }) => bootIndex === 0);
   const imageProperties = image?.properties ?? {};
   const needs: Capability[] = [];
   if (boot?.kind === 'volume') needs.push('bootFromVolume');
   if (disks.some((disk) => disk !== boot && disk.kind === 'volume')) needs.push('attachVolume');
-  if (flagOf(wanted.config_drive, 'config_drive')) needs.push('configDrive');
+  if (flagOf(spec.config_drive, 'config_drive')) needs.push('configDrive');
   if ({ ...imageProperties, ...flavor.specs }['trait:COMPUTE_NET_ATTACH_INTERFACE'] === 'required')
     needs.push('attachInterface');
   const driver = boot?.image?.isContainer === true ? containerDriver.name : undefined;

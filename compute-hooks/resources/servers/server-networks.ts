@@ -1,9 +1,11 @@
 /** Plans a new server's ports from networks, existing ports, `auto` or `none`. */
+
 import Type, { type Static } from 'typebox';
+import { unlessMissing } from '#cloud/operations';
 import { isFailure } from '#common';
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { computeFailure, refused } from '../../failures.ts';
+import { computeFailure, conflicting, refused, schemaInvalid } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import type { ServerPorts } from '../../neighbours.ts';
 
@@ -32,16 +34,14 @@ export async function portsFor(
   plan: { readonly projectId: string; readonly many: boolean },
 ): Promise<PortRequest[]> {
   if (typeof spec === 'string' && request.minor < 37)
-    throw computeFailure('schema-invalid', {
-      detail: `Invalid input for field/attribute networks. Value: ${spec}. '${spec}' is not of type 'array'`,
-    });
+    throw schemaInvalid(
+      `Invalid input for field/attribute networks. Value: ${spec}. '${spec}' is not of type 'array'`,
+    );
   if (spec === 'none') return [];
   if (Array.isArray(spec) && spec.length > 0)
     return await Promise.all(spec.map((one) => named(core, one, plan)));
   if (request.minor >= 37 && spec === undefined)
-    throw computeFailure('schema-invalid', {
-      detail: "Invalid input for field 'server': 'networks' is a required property",
-    });
+    throw schemaInvalid("Invalid input for field 'server': 'networks' is a required property");
   if (core.ports === undefined) return [];
   try {
     const networks = await core.ports.networksFor(plan.projectId);
@@ -78,12 +78,8 @@ async function named(
       throw refused(
         'A port cannot be attached to several servers. Specify a network, or create the servers one by one.',
       );
-    return {
-      portId: one.port,
-      networkId: await networkOf(core, one.port, plan),
-      fixedIp: null,
-      tag,
-    };
+    const networkId = await networkOf(core.ports, plan.projectId, one.port);
+    return { portId: one.port, networkId, fixedIp: null, tag };
   }
   if (one.uuid === undefined) throw refused("Bad networks format: missing 'uuid' or 'port'");
   if (one.fixed_ip !== undefined && plan.many)
@@ -103,21 +99,9 @@ async function refuseForeign(ports: ServerPorts, projectId: string, id: string):
   }
 }
 
-async function networkOf(
-  core: ComputeCore,
-  portId: string,
-  plan: { readonly projectId: string },
-): Promise<string> {
-  try {
-    const port = await core.ports?.get(portId);
-    if (port === undefined || port.projectId !== plan.projectId) throw unknownPort(portId);
-    if (port.deviceId !== '')
-      throw computeFailure('refused-conflict', { why: `Port ${portId} is still in use.` });
-    return port.networkId;
-  } catch (error) {
-    if (isFailure(error, 'missing')) throw unknownPort(portId);
-    throw error;
-  }
+async function networkOf(ports: ServerPorts, projectId: string, portId: string): Promise<string> {
+  const port = await unlessMissing(ports.get(portId));
+  if (port?.projectId !== projectId) throw refused(`Port id ${portId} could not be found.`);
+  if (port.deviceId !== '') throw conflicting(`Port ${portId} is still in use.`);
+  return port.networkId;
 }
-
-const unknownPort = (id: string) => refused(`Port id ${id} could not be found.`);

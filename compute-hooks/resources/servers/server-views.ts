@@ -2,9 +2,10 @@
 
 import { createHash } from 'node:crypto';
 import { findRow } from '#cloud/state';
+import { isoSeconds } from '#common';
 import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
-import { microsTimestamp, parseList, parseMap, timeOf } from '../../fields.ts';
+import { microsTimestamp, parseList, parseMap } from '../../fields.ts';
 import { pluggedPorts } from '../../guests/existing-ports.ts';
 import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { driverOfServer } from '../../hosts/driver-choice.ts';
@@ -94,8 +95,8 @@ export function serverDetail(
     hostId: hostIdOf(row),
     image: imageView(request, row),
     flavor: flavorView(request, row),
-    created: timeOf(row.created_at_us),
-    updated: timeOf(row.updated_at_us),
+    created: isoSeconds(row.created_at_us),
+    updated: isoSeconds(row.updated_at_us),
     addresses: addressesOf(ports),
     accessIPv4: row.access_ip_v4,
     accessIPv6: row.access_ip_v6,
@@ -206,7 +207,7 @@ function faultOf(request: Request, row: ServerRow): View {
   return {
     fault: {
       code: 500,
-      created: timeOf(row.failed_at_us ?? row.updated_at_us),
+      created: isoSeconds(row.failed_at_us ?? row.updated_at_us),
       message: row.failure,
       ...(request.caller?.isAdmin ? { details: `${row.operation_kind}: ${row.failure}` } : {}),
     },

@@ -1,6 +1,12 @@
 /** Lists, shows, updates and deletes servers. See also `create-server.ts` and `actions/`. */
 import Type from 'typebox';
-import { type ApiReply, closedObject, type Route, requestedSoftDeleteMs } from '#cloud/api';
+import {
+  type ApiReply,
+  closedObject,
+  nextLinks,
+  type Route,
+  requestedSoftDeleteMs,
+} from '#cloud/api';
 import { type ComputeCaller, callerOf, compute, flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
@@ -124,7 +130,7 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
           if (row.made === 0) return await beginDelete(core, transaction, request, row);
           if (retiredMs !== undefined)
             return await beginRetire(core, transaction, request, row, retiredMs);
-          await beginDeleteOrKeep(core, transaction, request, { row, asked: restorable });
+          await beginDeleteOrKeep(core, transaction, request, row, restorable);
         });
         return { status: 204 };
       },
@@ -137,11 +143,7 @@ async function pageReply(
   page: { readonly rows: readonly ServerRow[]; readonly next: string | undefined },
   views: (rows: readonly ServerRow[]) => Promise<View[]>,
 ): Promise<ApiReply> {
-  const path = request.url.split('?', 1)[0] ?? '';
-  const next =
-    page.next === undefined
-      ? {}
-      : { servers_links: [{ rel: 'next', href: `${request.baseUrl}${path}${page.next}` }] };
+  const next = page.next === undefined ? {} : { servers_links: nextLinks(request, page.next) };
   return { body: { servers: await views(page.rows), ...next } };
 }
 
@@ -180,12 +182,13 @@ async function beginDeleteOrKeep(
   core: ComputeCore,
   transaction: Tx,
   request: Request,
-  { row, asked }: { readonly row: ServerRow; readonly asked: boolean },
+  row: ServerRow,
+  restorable: boolean,
 ): Promise<void> {
-  const forMs = softDeleteMs(core, asked);
+  const forMs = softDeleteMs(core, restorable);
   if (forMs > 0 && row.mode === 'normal' && row.host !== null)
     return await beginSoftDelete(core, transaction, request, row);
-  if (forMs === 0 || !asked) return await beginDelete(core, transaction, request, row);
+  if (forMs === 0 || !restorable) return await beginDelete(core, transaction, request, row);
   // A shelved or rescued server cannot simply be restarted, but retiring it keeps its disks.
   if (row.mode !== 'soft-deleted') await beginRetire(core, transaction, request, row, forMs);
 }

@@ -4,7 +4,7 @@ import type { ComputeCore } from '../../core.ts';
 import { attachmentOf, disksOf } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change } from '../change-server.ts';
-import { startGuest } from '../parts.ts';
+import { ensureDisk, startGuest } from '../parts.ts';
 import { claimCurrentHost } from './live-migrate.ts';
 
 const retryWindowUs = 300_000_000;
@@ -41,12 +41,7 @@ async function fenceDisk(core: ComputeCore, server: ServerRow, disk: DiskRow): P
   if (disk.kind !== 'volume')
     return await core.engine.detach(disk.volume_id, disk.id, { force: true });
   await core.volumes?.release(attachmentOf(disk), { force: true });
-  await core.volumes?.reserve({
-    attachmentId: attachmentOf(disk),
-    volumeId: disk.volume_id,
-    projectId: server.project_id,
-    serverId: server.id,
-  });
+  await ensureDisk(core, server, disk);
 }
 
 /** Retries, because storage and OVN may still be recovering and no user would repeat it. */

@@ -16,10 +16,9 @@ import { findRow } from '#cloud/state';
 import { messageOf } from '#common';
 import type { ComputeCore, Tx } from '../../core.ts';
 import type { GuestSpec, TransferOptions } from '../../drivers/driver.ts';
-import { parseFlavor } from '../../guests/flavor-spec.ts';
 import { destinationSpec, unplugPortsAt } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf, portsOf } from '../../rows.ts';
-import { claim, release } from '../../scheduler.ts';
+import { claim, claimOf, release } from '../../scheduler.ts';
 import type { ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
@@ -74,14 +73,7 @@ export async function claimCurrentHost(
   const server = await findRow(transaction, 'compute_server', { id: serverId });
   if (server === undefined || server.host === spec.host) return;
   const host = await findRow(transaction, 'compute_host', { name: server.host ?? '' }, ['id']);
-  const { project_id: projectId, user_id: userId } = server;
-  if (host !== undefined)
-    await claim(core, transaction, host.id, {
-      serverId,
-      projectId,
-      userId,
-      flavor: parseFlavor(server.flavor_json),
-    });
+  if (host !== undefined) await claim(core, transaction, host.id, claimOf(server));
 }
 
 async function copy(core: ComputeCore, step: ChangeStep): Promise<void> {

@@ -10,7 +10,7 @@ import { type FlavorSpec, quotaAmounts } from '../../guests/flavor-spec.ts';
 import { settleMigration } from '../../moves.ts';
 import { holdQuota } from '../../quotas.ts';
 import { disksOf } from '../../rows.ts';
-import { claim } from '../../scheduler.ts';
+import { claim, claimOf } from '../../scheduler.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
@@ -170,18 +170,10 @@ async function restoreClaims(
   serverId: string,
   before: ResizeOrigin,
 ): Promise<void> {
-  const row = await findRow(transaction, 'compute_server', { id: serverId }, [
-    'project_id',
-    'user_id',
-  ]);
+  const row = await findRow(transaction, 'compute_server', { id: serverId });
   const host = await findRow(transaction, 'compute_host', { name: before.host }, ['id']);
   if (row === undefined || host === undefined) return;
-  await claim(core, transaction, host.id, {
-    serverId,
-    projectId: row.project_id,
-    userId: row.user_id,
-    flavor: before.flavor,
-  });
+  await claim(core, transaction, host.id, { ...claimOf(row), flavor: before.flavor });
   const who = { scope: row.project_id, holder: serverId };
   await holdQuota(core, transaction, who, quotaAmounts(before.flavor));
 }

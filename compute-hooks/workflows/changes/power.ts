@@ -1,7 +1,7 @@
 /** Power changes: start, stop, reboot, pause, suspend and soft deletion. */
 import { guestSpec } from '../../guests/guest-spec.ts';
 import type { Change } from '../change-server.ts';
-import { startGuest } from '../parts.ts';
+import { startGuest, stopGuest } from '../parts.ts';
 
 export const powerChanges: Readonly<Record<string, Change>> = {
   start: {
@@ -12,8 +12,7 @@ export const powerChanges: Readonly<Record<string, Change>> = {
   },
   stop: {
     run: async (core, { server }) => {
-      const { hypervisor } = core.host(server.host);
-      await hypervisor.stop(server.id, { graceMs: core.settings.stopGraceMs });
+      await stopGuest(core, server);
       return { row: { power: 'stopped' } };
     },
   },
@@ -59,8 +58,7 @@ export const powerChanges: Readonly<Record<string, Change>> = {
   },
   'soft-delete': {
     run: async (core, { server }) => {
-      const { hypervisor } = core.host(server.host);
-      await hypervisor.stop(server.id, { graceMs: core.settings.stopGraceMs });
+      await stopGuest(core, server);
       return { row: { mode: 'soft-deleted', power: 'stopped' } };
     },
   },

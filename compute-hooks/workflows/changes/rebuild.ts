@@ -10,7 +10,7 @@ import { disksOf, findServer, noSwapColumns } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
-import { dropDisk, ensureDisk, removeGuest, startGuest, withSource } from '../parts.ts';
+import { dropDisk, ensureDisk, removeGuest, startGuest, stopGuest, withSource } from '../parts.ts';
 
 /** The new disk's source. The image may still have been converting at the time of the request. */
 const sourceIn = ({ sourceId, imageId }: ChangeStep['input']) => ({
@@ -164,8 +164,7 @@ export const rebuildChanges: Readonly<Record<string, Change>> = {
         .values(rescue)
         .onConflict((conflict) => conflict.doNothing())
         .execute();
-      const { hypervisor } = core.host(server.host);
-      await hypervisor.stop(server.id, { graceMs: core.settings.stopGraceMs });
+      await stopGuest(core, server);
       await startGuest(core, { ...server, mode: 'rescued' }, signal);
       return { row: { mode: 'rescued', power: 'running', before_json: beforeOf(server) } };
     },

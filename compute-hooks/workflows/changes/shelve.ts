@@ -7,7 +7,7 @@ import { release } from '../../scheduler.ts';
 import { updateServers } from '../../server-rows.ts';
 import type { ServerRow } from '../../tables.ts';
 import type { Change } from '../change-server.ts';
-import { closeDisks, ensurePorts, removeGuest, startGuest } from '../parts.ts';
+import { closeDisks, ensurePorts, removeGuest, startGuest, stopGuest } from '../parts.ts';
 
 async function leaveHost(core: ComputeCore, server: ServerRow): Promise<void> {
   await removeGuest(core, server);
@@ -19,8 +19,7 @@ async function leaveHost(core: ComputeCore, server: ServerRow): Promise<void> {
 export const shelveChanges: Readonly<Record<string, Change>> = {
   shelve: {
     run: async (core, { server }) => {
-      const { hypervisor } = core.host(server.host);
-      await hypervisor.stop(server.id, { graceMs: core.settings.stopGraceMs });
+      await stopGuest(core, server);
       await leaveHost(core, server);
       return {
         row: { mode: 'offloaded', power: 'stopped', host: null },

@@ -10,12 +10,15 @@
  * An interruption before step 2 releases the new volume, and one after it rolls forward. A guest
  * that stopped in between starts with the new volume.
  */
+
+import { updateRows } from '#cloud/state';
 import type { ComputeCore, ComputeHost } from '../../core.ts';
 import { guestDisk } from '../../guests/guest-spec.ts';
 import { attachmentOf, disksOf } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
 import type { Change, ChangeStep } from '../change-server.ts';
 import { ignoreMissing } from '../missing.ts';
+import { ensureDisk } from '../parts.ts';
 
 interface Swap {
   readonly server: ServerRow;
@@ -44,7 +47,7 @@ export const swapChanges: Readonly<Record<string, Change>> = {
         await hypervisor.unmirrorDisk(server.id, disk.id);
         if (server.power === 'running') await hypervisor.resume(server.id);
       }
-      await giveBack(core, disk);
+      await releaseOther(core, disk);
     },
   },
 };
@@ -71,12 +74,7 @@ async function copy(core: ComputeCore, step: ChangeStep, swap: Swap): Promise<Sw
   const { server } = swap;
   const host = core.host(server.host);
   const disk = exchanged(swap.disk);
-  await core.volumes?.reserve({
-    attachmentId: attachmentOf(disk),
-    volumeId: disk.volume_id,
-    projectId: server.project_id,
-    serverId: server.id,
-  });
+  await ensureDisk(core, server, disk);
   await host.hypervisor.mirrorDisk(server.id, await guestDisk(core, host, server, disk), {
     signal: step.signal,
     progress: ({ doneBytes, totalBytes }) => step.progress(doneBytes, totalBytes, 'bytes'),
@@ -84,11 +82,8 @@ async function copy(core: ComputeCore, step: ChangeStep, swap: Swap): Promise<Sw
   await host.hypervisor.pause(server.id);
   step.signal.throwIfAborted();
   const { volume_id, attachment_id, other_volume_id, other_attachment_id } = disk;
-  await core.db
-    .updateTable('compute_disk')
-    .set({ volume_id, attachment_id, other_volume_id, other_attachment_id })
-    .where('id', '=', disk.id)
-    .execute();
+  const changes = { volume_id, attachment_id, other_volume_id, other_attachment_id };
+  await updateRows(core.db, 'compute_disk', { id: disk.id }, changes);
   return { ...swap, disk };
 }
 
@@ -109,15 +104,12 @@ async function finish(
     if (server.power === 'running') await hypervisor.resume(server.id);
   }
   await core.volumes?.complete(attachmentOf(disk));
-  await giveBack(core, disk);
+  await releaseOther(core, disk);
 }
 
-async function giveBack(core: ComputeCore, disk: DiskRow): Promise<void> {
+async function releaseOther(core: ComputeCore, disk: DiskRow): Promise<void> {
   const { other_attachment_id: attachment } = disk;
   if (attachment !== null) await ignoreMissing(async () => core.volumes?.release(attachment));
-  await core.db
-    .updateTable('compute_disk')
-    .set({ other_volume_id: null, other_attachment_id: null })
-    .where('id', '=', disk.id)
-    .execute();
+  const changes = { other_volume_id: null, other_attachment_id: null };
+  await updateRows(core.db, 'compute_disk', { id: disk.id }, changes);
 }
