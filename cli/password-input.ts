@@ -42,8 +42,8 @@ async function prompt(
   const lines = createInterface({ input, output, terminal: true });
   // The iterator buffers lines typed ahead, and ends on Ctrl-C or Ctrl-D.
   const typed = lines[Symbol.asyncIterator]();
-  const question = async (question: string): Promise<string> => {
-    questions.write(question);
+  const question = async (label: string): Promise<string> => {
+    questions.write(label);
     const answer = await typed.next();
     questions.write('\n');
     if (answer.done !== true) return answer.value;

@@ -1,21 +1,19 @@
 /** `pileus container …`: imports, and the shards of large containers. */
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import type { ShardState } from '#objects';
 import { call } from '#server/operator/client';
 import { waitFor } from '../wait.ts';
 import {
-  type DataOptions,
-  dataOption,
+  cloudCommand,
   folderOf,
   groupCommand,
   integerArgument,
-  jsonOption,
+  type OutputOptions,
   print,
 } from './options.ts';
 import { importCommand } from './regions/import.ts';
 
-interface Options extends DataOptions {
-  readonly json?: boolean;
+interface Options extends OutputOptions {
   readonly wait?: boolean;
   readonly shards?: number;
 }
@@ -47,12 +45,9 @@ export function containerCommand(): Command {
 }
 
 function command(name: string, about: string): Command {
-  return new Command(name)
-    .description(about)
+  return cloudCommand(name, about)
     .argument('<account>', 'the account, as AUTH_… in Swift URLs')
-    .argument('<container>', 'the container, or bucket')
-    .addOption(dataOption())
-    .addOption(jsonOption());
+    .argument('<container>', 'the container, or bucket');
 }
 
 function change(name: 'split' | 'merge', about: string, usual: string): Command {

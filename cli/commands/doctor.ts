@@ -1,11 +1,10 @@
 /** `pileus doctor`: lists problems in order, each with a remedy. */
 import { Command } from 'commander';
 import type { Finding } from '../doctor/findings.ts';
-import { type DataOptions, dataOption, folderOf, jsonOption, print } from './options.ts';
+import { dataOption, folderOf, jsonOption, type OutputOptions, print } from './options.ts';
 import { printable } from './printable.ts';
 
-interface DoctorOptions extends DataOptions {
-  readonly json?: boolean;
+interface DoctorOptions extends OutputOptions {
   readonly bundle?: string;
 }
 

@@ -6,11 +6,12 @@ import { commandName } from '#common/system/environment';
 import { writePrivate } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import {
+  cloudCommand,
   type DataOptions,
   dataOption,
   folderOf,
   groupCommand,
-  jsonOption,
+  type OutputOptions,
   print,
 } from './options.ts';
 
@@ -35,16 +36,14 @@ export function hostCommand(): Command {
       writePrivate(file, stringify(added.config));
       print(`${commandName} run compute --config ${file}`);
     });
-  const list = new Command('list')
-    .description('list compute hosts, and whether they are connected')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (options: DataOptions & { json?: boolean }) => {
+  const list = cloudCommand('list', 'list compute hosts, and whether they are connected').action(
+    async (options: OutputOptions) => {
       const hosts = await call(folderOf(options), 'host-list');
       if (options.json === true) return print(hosts);
       for (const { name, tunnel, joined, since } of hosts)
         print(`${name}  ${tunnel}  ${joined ? `here since ${since}` : 'unreachable'}`);
-    });
+    },
+  );
   const remove = new Command('remove')
     .description(
       "revoke a compute host's certificate; its servers stay there until they are evacuated",

@@ -7,37 +7,31 @@ import type { ImageSummary } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { progressLine } from '../progress.ts';
 import {
-  type DataOptions,
+  cloudCommand,
   dataOption,
   folderOf,
   groupCommand,
   jsonOption,
+  type OutputOptions,
   print,
 } from './options.ts';
 
-interface CreateOptions extends DataOptions {
+interface CreateOptions extends OutputOptions {
   readonly name: string;
   readonly format?: string;
   readonly public?: boolean;
-  readonly json?: boolean;
 }
-
-type Shown = DataOptions & { json?: boolean };
 
 export function imageCommand(): Command {
   return groupCommand('image', 'manage images', [listCommand(), createCommand()]);
 }
 
 function listCommand(): Command {
-  return new Command('list')
-    .description('list all images')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (options: Shown) => {
-      const images = await call(folderOf(options), 'image-list');
-      if (options.json === true) print(images);
-      else for (const image of images) print(lineText(image));
-    });
+  return cloudCommand('list', 'list all images').action(async (options: OutputOptions) => {
+    const images = await call(folderOf(options), 'image-list');
+    if (options.json === true) print(images);
+    else for (const image of images) print(lineText(image));
+  });
 }
 
 function createCommand(): Command {

@@ -5,21 +5,20 @@ import { Command } from 'commander';
 import type { AuditSummary, EventSummary } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import {
-  type DataOptions,
   dataOption,
   folderOf,
   integerArgument,
   jsonOption,
+  type OutputOptions,
   print,
 } from './options.ts';
 import { printable } from './printable.ts';
 import { renderTable } from './table.ts';
 
-interface EventsOptions extends DataOptions {
+interface EventsOptions extends OutputOptions {
   readonly type?: string;
   readonly after?: string;
   readonly follow?: boolean;
-  readonly json?: boolean;
   readonly limit: number;
 }
 
@@ -57,7 +56,7 @@ function lineOf(event: EventSummary): string {
   );
 }
 
-interface AuditOptions extends DataOptions {
+interface AuditOptions extends OutputOptions {
   readonly user?: string;
   readonly project?: string;
   readonly service?: string;
@@ -65,7 +64,6 @@ interface AuditOptions extends DataOptions {
   readonly since?: string;
   readonly failed?: boolean;
   readonly limit: number;
-  readonly json?: boolean;
 }
 
 export function auditCommand(): Command {

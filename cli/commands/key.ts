@@ -1,17 +1,8 @@
 /** `pileus key …`: the master keys of encrypted objects. */
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import type { KeyVersion } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
-import {
-  type DataOptions,
-  dataOption,
-  folderOf,
-  groupCommand,
-  jsonOption,
-  print,
-} from './options.ts';
-
-type Options = DataOptions & { readonly json?: boolean };
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
 
 function render(versions: readonly KeyVersion[]): string {
   if (versions.length === 0) return 'no such key: it is created with the first encrypted object';
@@ -21,12 +12,9 @@ function render(versions: readonly KeyVersion[]): string {
 }
 
 function command(name: 'show' | 'rotate', description: string): Command {
-  return new Command(name)
-    .description(description)
+  return cloudCommand(name, description)
     .argument('[key]', 'key name; SSE-S3 uses `default`', 'default')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (key: string, options: Options) => {
+    .action(async (key: string, options: OutputOptions) => {
       const versions = await call(folderOf(options), `key-${name}`, { key });
       print(options.json === true ? versions : render(versions));
     });

@@ -1,27 +1,19 @@
 /** `pileus network …`: how networks are connected, and whether OVN is in sync. */
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import type { NetworkStatus } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
-import {
-  type DataOptions,
-  dataOption,
-  folderOf,
-  groupCommand,
-  jsonOption,
-  print,
-} from './options.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
 import { printable } from './printable.ts';
 
 export function networkCommand(): Command {
-  const status = new Command('status')
-    .description('show whether Open vSwitch and OVN run, and what was repaired')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (options: DataOptions & { json?: boolean }) => {
-      const status = await call(folderOf(options), 'network-status');
-      print(options.json === true ? status : renderNetworks(printable(status)));
-      if (status.state === 'missing') process.exitCode = 1;
-    });
+  const status = cloudCommand(
+    'status',
+    'show whether Open vSwitch and OVN run, and what was repaired',
+  ).action(async (options: OutputOptions) => {
+    const status = await call(folderOf(options), 'network-status');
+    print(options.json === true ? status : renderNetworks(printable(status)));
+    if (status.state === 'missing') process.exitCode = 1;
+  });
   return groupCommand('network', 'show the state of networks', [status]);
 }
 

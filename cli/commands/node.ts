@@ -7,12 +7,13 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { waitFor } from '../wait.ts';
 import {
+  cloudCommand,
   type DataOptions,
   dataOption,
   folderOf,
   groupCommand,
   integerArgument,
-  jsonOption,
+  type OutputOptions,
   print,
   regionOption,
 } from './options.ts';
@@ -38,15 +39,14 @@ export function nodeCommand(): Command {
         `On the other machine:\n\n${commandName} join ${token} --host ITS_ADDRESS --data /srv/pileus`,
       );
     });
-  const list = new Command('list')
-    .description('list members and storage nodes, and whether they are connected')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (options: DataOptions & { json?: boolean }) => {
-      const nodes = await call(folderOf(options), 'node-list');
-      if (options.json === true) return print(nodes);
-      for (const node of nodes) print(lineOf(node));
-    });
+  const list = cloudCommand(
+    'list',
+    'list members and storage nodes, and whether they are connected',
+  ).action(async (options: OutputOptions) => {
+    const nodes = await call(folderOf(options), 'node-list');
+    if (options.json === true) return print(nodes);
+    for (const node of nodes) print(lineOf(node));
+  });
   const remove = new Command('remove')
     .description(
       'remove a member, dead or alive, or a storage node that has no devices in the ring',

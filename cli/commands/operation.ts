@@ -4,23 +4,24 @@ import { Command } from 'commander';
 import type { OperationDetail, OperationSummary } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import {
+  cloudCommand,
   type DataOptions,
   dataOption,
   folderOf,
   groupCommand,
   integerArgument,
   jsonOption,
+  type OutputOptions,
   print,
 } from './options.ts';
 import { printable } from './printable.ts';
 import { renderTable } from './table.ts';
 
-interface ListOptions extends DataOptions {
+interface ListOptions extends OutputOptions {
   readonly state?: string;
   readonly workflow?: string;
   readonly resource?: string;
   readonly limit: number;
-  readonly json?: boolean;
 }
 
 export function operationCommand(): Command {
@@ -36,12 +37,9 @@ export function operationCommand(): Command {
       const result = await call(folderOf({ data }), 'operation-list', args);
       print(json === true ? result : renderOperations(printable(result)));
     });
-  const show = new Command('show')
-    .description('show an operation and its steps')
+  const show = cloudCommand('show', 'show an operation and its steps')
     .argument('<id>')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (id: string, options: DataOptions & { json?: boolean }) => {
+    .action(async (id: string, options: OutputOptions) => {
       const result = await call(folderOf(options), 'operation-show', { id });
       print(options.json === true ? result : renderOperation(printable(result)));
     });

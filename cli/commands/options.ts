@@ -10,6 +10,10 @@ export interface DataOptions {
   readonly data: string;
 }
 
+export interface OutputOptions extends DataOptions {
+  readonly json?: boolean;
+}
+
 /** `--data DIR` selects the cloud. `openrc` sets its environment variable. */
 export function dataOption(): Option {
   return new Option('--data <dir>', "the cloud's data folder").env('PILEUS_DATA').default('./data');
@@ -18,6 +22,13 @@ export function dataOption(): Option {
 export function jsonOption(): Option {
   return new Option('--json', 'print JSON');
 }
+
+/** A command with `--data` and `--json`. */
+export const cloudCommand = (name: string, about: string): Command =>
+  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
+
+/** Commander parser of a repeatable option. */
+export const repeated = (value: string, before: readonly string[] = []) => [...before, value];
 
 export function deviceOption(byDefault: string): Option {
   const about = `mount point of an empty disk (repeatable; default: ${byDefault})`;

@@ -1,20 +1,10 @@
 /** `pileus settings …`: shows the effective and the available settings. */
 import { Command } from 'commander';
-import {
-  type DataOptions,
-  dataOption,
-  folderOf,
-  groupCommand,
-  jsonOption,
-  print,
-} from './options.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
 
 export function settingsCommand(): Command {
-  const show = new Command('show')
-    .description('print the effective settings, including defaults')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (options: DataOptions & { json?: boolean }) => {
+  const show = cloudCommand('show', 'print the effective settings, including defaults').action(
+    async (options: OutputOptions) => {
       const { readSettings, settingsSections } = await import('#server/settings');
       const { withFormerNames } = await import('#common/settings');
       const settings = withoutSecrets(
@@ -23,7 +13,8 @@ export function settingsCommand(): Command {
       if (options.json === true) return print(settings);
       const { stringify } = await import('yaml');
       print(stringify(settings).trimEnd());
-    });
+    },
+  );
   const reference = new Command('reference')
     .description('print the reference page of all settings, as Markdown')
     .action(async () => {

@@ -4,12 +4,14 @@ import type { StackExplanation, StackPlanEntry, StackReplay } from '#server/oper
 import { call } from '#server/operator/client';
 import { readStackRequest, type StackFileOptions } from '../stack-files.ts';
 import {
-  type DataOptions,
+  cloudCommand,
   dataOption,
   folderOf,
   groupCommand,
   jsonOption,
+  type OutputOptions,
   print,
+  repeated,
 } from './options.ts';
 import { printable } from './printable.ts';
 import { renderTable } from './table.ts';
@@ -21,8 +23,6 @@ interface PlanOptions extends StackFileOptions {
 interface ReplayOptions extends PlanOptions {
   readonly days: number;
 }
-
-const collect = (value: string, all: readonly string[]): string[] => [...all, value];
 
 export function stackCommand(): Command {
   const plan = withOverrides(new Command('plan'))
@@ -54,12 +54,9 @@ export function stackCommand(): Command {
       const result = await call(folderOf(options), 'stack-replay', request);
       print(options.json === true ? result : renderReplay(printable(result)));
     });
-  const explain = new Command('explain')
-    .description('show what a stack waits for, or why it failed')
+  const explain = cloudCommand('explain', 'show what a stack waits for, or why it failed')
     .argument('<stack>', 'name or id')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (stack: string, options: DataOptions & { json?: boolean }) => {
+    .action(async (stack: string, options: OutputOptions) => {
       const result = await call(folderOf(options), 'stack-explain', { stack });
       print(options.json === true ? result : renderExplanation(printable(result)));
     });
@@ -74,8 +71,8 @@ export function stackCommand(): Command {
 const withOverrides = (command: Command): Command =>
   command
     .option('-t, --template <file>', 'the new template (default: the current one)')
-    .option('-e, --environment <file>', 'an environment file (repeatable)', collect, [])
-    .option('--parameter <name=value>', 'a parameter (repeatable)', collect, []);
+    .option('-e, --environment <file>', 'an environment file (repeatable)', repeated, [])
+    .option('--parameter <name=value>', 'a parameter (repeatable)', repeated, []);
 
 function daysOf(text: string): number {
   const days = Number(text);

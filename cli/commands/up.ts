@@ -37,19 +37,19 @@ import { type FirstStartOptions, ignoredOptions, sharedFileSystemNote } from '..
 import { waitWithin } from '../wait.ts';
 import { renderInvitation, renderOutages, renderWelcome } from '../welcome.ts';
 import {
-  type DataOptions,
   dataOption,
   deviceOption,
   folderOf,
   integerArgument,
   jsonOption,
+  type OutputOptions,
   print,
   regionOption,
 } from './options.ts';
 
 const startMsMax = 120_000;
 
-interface UpOptions extends DataOptions {
+interface UpOptions extends OutputOptions {
   readonly portBase?: number;
   readonly host?: string;
   readonly only?: ServiceSet;
@@ -57,7 +57,6 @@ interface UpOptions extends DataOptions {
   readonly region?: number;
   readonly device?: readonly string[];
   readonly foreground?: boolean;
-  readonly json?: boolean;
 }
 
 const environmentHelp = `

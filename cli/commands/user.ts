@@ -4,23 +4,24 @@ import type { CreatedUser } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { readPassword } from '../password-input.ts';
 import {
+  cloudCommand,
   type DataOptions,
   dataOption,
   folderOf,
   groupCommand,
   jsonOption,
+  type OutputOptions,
   print,
 } from './options.ts';
 import { printable } from './printable.ts';
 
-interface CreateOptions extends DataOptions {
+interface CreateOptions extends OutputOptions {
   readonly project: string;
   readonly name: string;
   readonly password?: string;
   readonly passwordStdin?: boolean;
   readonly role: string;
   readonly s3?: boolean;
-  readonly json?: boolean;
 }
 
 export function userCommand(): Command {
@@ -42,20 +43,16 @@ export function userCommand(): Command {
       const user = await call(folderOf({ data }), 'user-create', request);
       print(json === true ? user : renderUser(user));
     });
-  const list = new Command('list')
-    .description('list users')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (options: DataOptions & { json?: boolean }) => {
-      const users = await call(folderOf(options), 'user-list');
-      print(
-        options.json === true
-          ? users
-          : printable(users)
-              .map((user) => `${user.id}  ${user.name}`)
-              .join('\n'),
-      );
-    });
+  const list = cloudCommand('list', 'list users').action(async (options: OutputOptions) => {
+    const users = await call(folderOf(options), 'user-list');
+    print(
+      options.json === true
+        ? users
+        : printable(users)
+            .map((user) => `${user.id}  ${user.name}`)
+            .join('\n'),
+    );
+  });
   const password = new Command('password')
     .description(
       'set the password of a user, read from the terminal or standard input; needs no old password',
@@ -63,8 +60,8 @@ export function userCommand(): Command {
     .argument('<name>', 'user name, such as admin')
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions) => {
-      const request = await readPassword(process.stdin, process.stderr, { twice: true });
-      await call(folderOf(options), 'user-password', { name, password: request });
+      const password = await readPassword(process.stdin, process.stderr, { twice: true });
+      await call(folderOf(options), 'user-password', { name, password });
       print(`${name} has a new password; existing tokens are revoked`);
     });
   return groupCommand('user', 'manage users', [create, list, password]);

@@ -7,10 +7,7 @@ _pileus() {
   local word=\${COMP_WORDS[COMP_CWORD]} chain='' words='' at
   for ((at = 1; at < COMP_CWORD; at++)); do
     case "$chain \${COMP_WORDS[at]}" in
-      ${tree
-        .filter((node) => node.words.length > 0)
-        .map(commandPathOf)
-        .join(' | ')}) chain="$chain \${COMP_WORDS[at]}" ;;
+      ${subcommandPaths(tree).join(' | ')}) chain="$chain \${COMP_WORDS[at]}" ;;
     esac
   done
   COMPREPLY=()
@@ -29,6 +26,9 @@ complete -o default -F _pileus pileus
 /** Each word has a leading space, as in the generated scripts. */
 export const commandPathOf = ({ words }: CompletionNode): string =>
   `'${words.map((word) => ` ${word}`).join('')}'`;
+
+export const subcommandPaths = (tree: readonly CompletionNode[]): string[] =>
+  tree.filter(({ words }) => words.length > 0).map(commandPathOf);
 
 const wordsOf = ({ commands, options }: CompletionNode): string[] => [
   ...commands.map(({ name }) => name),

@@ -1,4 +1,4 @@
-import { commandPathOf } from './bash.ts';
+import { commandPathOf, subcommandPaths } from './bash.ts';
 import type { CompletionNode, CompletionOption } from './tree.ts';
 
 export function renderFish(tree: readonly CompletionNode[]): string {
@@ -7,10 +7,7 @@ function __pileus_at --description 'whether the command line has come to this co
     set -l chain ''
     for word in (commandline -opc)[2..]
         switch "$chain $word"
-            case ${tree
-              .filter((node) => node.words.length > 0)
-              .map(commandPathOf)
-              .join(' ')}
+            case ${subcommandPaths(tree).join(' ')}
                 set chain "$chain $word"
         end
     end

@@ -15,11 +15,7 @@ export interface CompletionNode {
   readonly options: readonly CompletionOption[];
 }
 
-export function completionTree(program: Command): CompletionNode[] {
-  return nodesBelow(program, []);
-}
-
-function nodesBelow(command: Command, words: readonly string[]): CompletionNode[] {
+export function completionTree(command: Command, words: readonly string[] = []): CompletionNode[] {
   const helper = command.createHelp();
   const below = helper.visibleCommands(command).filter((one) => one.name() !== 'help');
   const node = {
@@ -27,7 +23,7 @@ function nodesBelow(command: Command, words: readonly string[]): CompletionNode[
     commands: below.map((one) => ({ name: one.name(), about: one.description() })),
     options: helper.visibleOptions(command).map(optionOf),
   };
-  return [node, ...below.flatMap((one) => nodesBelow(one, [...words, one.name()]))];
+  return [node, ...below.flatMap((one) => completionTree(one, [...words, one.name()]))];
 }
 
 function optionOf(option: Option): CompletionOption {

@@ -1,4 +1,4 @@
-import { commandPathOf, uniqueOptions } from './bash.ts';
+import { commandPathOf, subcommandPaths, uniqueOptions } from './bash.ts';
 import type { CompletionNode, CompletionOption } from './tree.ts';
 
 export function renderZsh(tree: readonly CompletionNode[]): string {
@@ -10,10 +10,7 @@ _pileus() {
   local -a commands options
   for ((at = 2; at < CURRENT; at++)); do
     case "$chain \${words[at]}" in
-      (${tree
-        .filter((node) => node.words.length > 0)
-        .map(commandPathOf)
-        .join('|')}) chain="$chain \${words[at]}" ;;
+      (${subcommandPaths(tree).join('|')}) chain="$chain \${words[at]}" ;;
     esac
   done
   case "\${words[CURRENT - 1]}" in

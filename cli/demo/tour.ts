@@ -31,18 +31,10 @@ export async function runDemoTour(options: TourOptions): Promise<void> {
   await tour.network();
   const address = await tour.server();
   await tour.disk(address);
-  await tour.pullThePlug(address);
+  await tour.crash(address);
   await tour.end(address);
   await tour.down();
   say('\nDone: all commands succeeded, and what the guest had synced was there after the kill.');
-}
-
-interface Operation {
-  readonly state: string;
-  readonly step: string;
-  readonly error: { readonly message: string } | null;
-  readonly created_at: string;
-  readonly ended_at: string | null;
 }
 
 class Tour {
@@ -86,10 +78,7 @@ class Tour {
   }
 
   private async lastOperation(resource: string) {
-    const [operation] = (await call(dataFolder(this.data), 'operation-list', {
-      resource,
-      limit: 1,
-    })) as readonly Operation[];
+    const [operation] = await call(dataFolder(this.data), 'operation-list', { resource, limit: 1 });
     return operation;
   }
 
@@ -138,7 +127,7 @@ class Tour {
   /** The recorded duration of the operation that created the server. */
   private async creationTime(serverId: string): Promise<string> {
     const operation = await this.lastOperation(serverId);
-    if (!operation?.ended_at)
+    if (!operation?.ended_at || operation.created_at === null)
       throw new Failure(
         'bug',
         'demo-no-operation',
@@ -166,7 +155,7 @@ class Tour {
   }
 
   /** Kills the cloud. The guest survives, and continues once the cloud has restarted. */
-  async pullThePlug(address: string): Promise<void> {
+  async crash(address: string): Promise<void> {
     this.log(`\n$ kill -9 ${this.pid}`);
     process.kill(this.pid, 'SIGKILL');
     await this.up('');

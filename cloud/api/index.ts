@@ -1,6 +1,6 @@
 /** The HTTP framework of the OpenStack-compatible services. */
 export { tenantOf } from './admission.ts';
-export { Creations, type CreationsOptions } from './creations/creations.ts';
+export { Creations } from './creations/creations.ts';
 export { apiMigrations } from './creations/migrations.ts';
 export * from './failures.ts';
 export * from './faults.ts';
@@ -9,7 +9,6 @@ export type {
   ClientRequest,
   InProcessCall,
   InProcessReply,
-  InProcessRequest,
 } from './in-process-calls.ts';
 export { sourceOfBody } from './json-body.ts';
 export * from './microversions.ts';

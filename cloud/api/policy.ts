@@ -8,7 +8,7 @@
  * LEFT is a path into the credentials, a quoted literal or `None`. RIGHT is text or a `%(path)s` of
  * the target. Unlike in oslo.policy, a missing credential never equals a missing target.
  */
-import { Failure } from '#common';
+import { type Facts, Failure } from '#common';
 
 /** Nested plain data; `undefined` and `null` both mean missing. */
 export interface PolicyTarget {
@@ -65,19 +65,18 @@ export class Policy {
   /** An unknown rule is a bug, not a denial. */
   allows(rule: string, credentials: PolicyCredentials, target: PolicyTarget): boolean {
     const check = this.checks.get(rule);
-    if (check === undefined) {
-      throw new Failure(
-        'bug',
-        'unknown-rule',
-        'A route refers to an undefined policy rule. Report this as a bug',
-        {
-          facts: { rule },
-        },
-      );
-    }
+    if (check === undefined) throw unknownRule({ rule });
     return check(credentials, target);
   }
 }
+
+export const unknownRule = (facts: Facts): Failure =>
+  new Failure(
+    'bug',
+    'unknown-rule',
+    'A route refers to an undefined policy rule. Report this as a bug',
+    { facts },
+  );
 
 function tokensOf(text: string): string[] {
   const tokens: string[] = [];

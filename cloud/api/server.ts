@@ -39,7 +39,7 @@ import {
   type InProcessCall,
   inProcessCalls,
 } from './in-process-calls.ts';
-import type { Policy, PolicyRules } from './policy.ts';
+import { type Policy, type PolicyRules, unknownRule } from './policy.ts';
 import { RateLimiter } from './rate-limit.ts';
 import {
   type ApiServerParts,
@@ -123,17 +123,8 @@ export interface ApiServer {
 export function apiService<C extends Caller>(service: ApiService<C>): MountableService {
   for (const route of service.routes) {
     const known = route.policy === 'public' || route.policy === 'any-token';
-    if (!known && !service.policy.has(route.policy)) {
-      const facts = { path: route.path, rule: route.policy };
-      throw new Failure(
-        'bug',
-        'unknown-rule',
-        'A route refers to an undefined policy rule. Report this as a bug',
-        {
-          facts,
-        },
-      );
-    }
+    if (!known && !service.policy.has(route.policy))
+      throw unknownRule({ path: route.path, rule: route.policy });
   }
   const checks = new Map<Route<C>, BodyCheck>();
   for (const route of service.routes) {
@@ -144,9 +135,9 @@ export function apiService<C extends Caller>(service: ApiService<C>): MountableS
     policy: service.policy,
     operations: service.routes.map(({ method, path, policy }) => ({ method, path, policy })),
     mount: (app, prefix, parts) => {
-      const edge = new RequestPipeline(service, checks, prefix, parts);
-      void app.register(async (scope) => edge.register(scope), { prefix });
-      return (error, request, reply) => edge.fail(error, request, reply);
+      const pipeline = new RequestPipeline(service, checks, prefix, parts);
+      void app.register(async (scope) => pipeline.register(scope), { prefix });
+      return (error, request, reply) => pipeline.fail(error, request, reply);
     },
   };
 }

@@ -1,7 +1,7 @@
 /** Monthly spending budgets of projects, and their warning events. Amounts exclude taxes. */
 import { type BackgroundWork, isoDate } from '#common';
 import type { BillingCore } from './core.ts';
-import { type Charge, monthStartUs } from './money/charge.ts';
+import { monthStartUs, totalOf } from './money/charge.ts';
 import { type Decimal, decimalOf, decimalText, Sum } from './money/exact.ts';
 import type { BudgetRow } from './tables.ts';
 
@@ -34,12 +34,6 @@ export async function spendingOf(core: BillingCore, projectId: string): Promise<
     spent: totalOf(spent.charges),
     foreseen: totalOf(foreseen.charges),
   };
-}
-
-function totalOf(charges: readonly Charge[]): Sum {
-  const total = new Sum();
-  for (const { amount } of charges) total.addAll(amount);
-  return total;
 }
 
 const reaches = (sum: Sum, { units, scale }: Decimal, percent: number): boolean => {

@@ -4,7 +4,7 @@ import type { Kysely, Transaction } from 'kysely';
 import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Events, NewEvent } from '#cloud/journal';
 import { tablesOf } from '#cloud/state';
-import { labelNames, listOpenUsage, listUsage, type UsageSpan, withLabels } from '#cloud/usage';
+import { listUsage, type UsageSpan, withLabels } from '#cloud/usage';
 import type { TaskPool } from '#common';
 import { Bill, type Charge, type Period } from './money/charge.ts';
 import { type PriceBook, parsePriceBook } from './money/price-book.ts';
@@ -92,10 +92,6 @@ export class BillingCore extends ServiceCore<BillingTables> {
     return [...ids].sort();
   }
 
-  usedNow(ids: readonly string[]): ReturnType<typeof listOpenUsage> {
-    return listOpenUsage(this.state.db, ids);
-  }
-
   /** For invoices and budgets. It has no request budget, so any amount of usage is invoiced. */
   async costs({ projectId, version, foresees, fromUs, toUs }: CostQuery): Promise<Costs> {
     const period = { fromUs, toUs: foresees === true ? toUs : Math.min(toUs, this.nowUs()) };
@@ -108,10 +104,6 @@ export class BillingCore extends ServiceCore<BillingTables> {
           digest.update(factLine(span, period));
         }
     return { charges: bill.done(), usageDigest: digest.digest('hex') };
-  }
-
-  labelNames(projectId: string | undefined): Promise<readonly string[]> {
-    return labelNames(this.state.db, projectId);
   }
 
   async spans({ projectId, after, label, ...query }: SpanQuery): Promise<readonly LabelledSpan[]> {

@@ -1,4 +1,6 @@
 /** The hourly cost of existing resources at current prices. */
+
+import { listOpenUsage } from '#cloud/usage';
 import type { BillingCore } from './core.ts';
 import { estimateOf } from './money/estimate.ts';
 
@@ -12,7 +14,7 @@ export async function hourlyPrice(
 ): Promise<{ readonly amount: number; readonly currency: string } | undefined> {
   const book = await core.currentBook();
   if (book === undefined) return undefined;
-  const spans = await core.usedNow(ids);
+  const spans = await listOpenUsage(core.state.db, ids);
   const resources = spans.map(({ kind, facts }) => ({
     kind,
     count: 1,

@@ -1,6 +1,6 @@
 /** Routes of events and of the audit trail. */
 import { type Caller, type Route, routesFor } from '#cloud/api';
-import type { AuditTrail, Events } from '#cloud/journal';
+import type { AuditRecord, AuditTrail, CloudEvent, Events } from '#cloud/journal';
 import { limitIn, scopeOf, timeIn, timeOf } from './views.ts';
 
 const route = routesFor<Caller>();
@@ -8,11 +8,7 @@ const route = routesFor<Caller>();
 const pageUsual = 100;
 const pageMax = 1_000;
 
-type Listed<T extends { list(filter: never): Promise<readonly unknown[]> }> = Awaited<
-  ReturnType<T['list']>
->[number];
-
-export function eventView(event: Listed<Events>) {
+export function eventView(event: CloudEvent) {
   return {
     id: event.id,
     cursor: event.cursor,
@@ -27,7 +23,7 @@ export function eventView(event: Listed<Events>) {
   };
 }
 
-export function auditView(record: Listed<AuditTrail>) {
+export function auditView(record: AuditRecord & { readonly id: string }) {
   return {
     id: record.id,
     at: timeOf(record.atUs),

@@ -6,7 +6,7 @@ import {
   type Route,
   routesFor,
 } from '#cloud/api';
-import { forwardOperatorCall, type OperatorCall } from './cloud/operator-calls.ts';
+import type { OperatorCall } from './cloud/operator-calls.ts';
 import { callAsUser, type Json } from './service-calls.ts';
 
 const route = routesFor<Caller>();
@@ -32,19 +32,12 @@ interface BucketCopies {
   readonly leaving: readonly string[];
 }
 
-export function replicationRoutes({
-  call,
-  ask,
-}: {
-  readonly call: OperatorCall;
-  readonly ask: InProcessCall;
-}): Route<Caller>[] {
-  const regionLines = async () =>
-    (await forwardOperatorCall(call, 'region-status')) as readonly RegionLine[];
+export function replicationRoutes(call: OperatorCall, ask: InProcessCall): Route<Caller>[] {
+  const regionLines = async () => (await call('region-status')) as readonly RegionLine[];
   return [
     route.get('/v1/replication/policies', {
       policy: 'region:list',
-      handle: async () => ({ body: { policies: await forwardOperatorCall(call, 'policy-list') } }),
+      handle: async () => ({ body: { policies: await call('policy-list') } }),
     }),
     route.get('/v1/replication/buckets/:name', {
       policy: 'replication:get',
@@ -53,8 +46,7 @@ export function replicationRoutes({
           account: `AUTH_${request.caller?.projectId}`,
           container: request.params.name,
         };
-        const { policy, home, regions, leaving } = (await forwardOperatorCall(
-          call,
+        const { policy, home, regions, leaving } = (await call(
           'policy-show',
           location,
         )) as BucketCopies;
@@ -70,7 +62,7 @@ export function replicationRoutes({
             }),
             leaving: leaving.includes(line.name),
           }));
-        const rules = (await forwardOperatorCall(call, 'replication-backlog', location)) as Backlog;
+        const rules = (await call('replication-backlog', location)) as Backlog;
         return { body: { policy, home, copies, rules: backlogView(request, rules) } };
       },
     }),

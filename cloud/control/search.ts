@@ -41,7 +41,7 @@ export interface ControlSearchHit {
 
 type Request = ApiRequest<Caller, unknown>;
 
-const each = 8;
+const hitsMax = 8;
 const textMax = 255;
 
 const patterns = {
@@ -50,7 +50,7 @@ const patterns = {
   /** Also matches a prefix of an address. */
   address: /^(\d{1,3}(\.\d{0,3}){1,3}|[0-9a-f]{0,4}(:[0-9a-f]{0,4}){1,7})$/i,
 };
-type Sort = 'request' | 'id' | 'address' | 'word';
+type TextKind = 'request' | 'id' | 'address' | 'word';
 
 interface SearchTarget {
   /** `{project}` is replaced by the caller's project. */
@@ -58,8 +58,8 @@ interface SearchTarget {
   /** The response key of the list, or of the single resource. */
   readonly member: string;
   readonly version?: string;
-  /** The query parameter for each kind of text; `{}` puts the text into the path instead. */
-  readonly by: Partial<Record<Sort, string>>;
+  /** The query parameter for each kind of text; `/` puts the text into the path instead. */
+  readonly by: Partial<Record<TextKind, string>>;
   readonly everywhere?: string;
 }
 
@@ -100,7 +100,7 @@ const searchTargets: Readonly<Record<string, SearchTarget>> = {
 };
 
 /** Searched only across all projects. */
-const people: Readonly<Record<string, SearchTarget>> = {
+const identityTargets: Readonly<Record<string, SearchTarget>> = {
   projects: {
     path: '/identity/v3/projects',
     member: 'projects',
@@ -129,27 +129,28 @@ async function search(parts: SearchParts, request: Request) {
     throw new Failure('invalid', 'page-invalid', detail, { facts: { detail } });
   }
   const isAll = request.may('search:all');
-  const sort = sortOf(text);
-  const targets = Object.entries({ ...searchTargets, ...(isAll ? people : {}) });
+  const textKind = textKindOf(text);
+  const targets = Object.entries({ ...searchTargets, ...(isAll ? identityTargets : {}) });
   const finders = targets.flatMap(([kind, target]) => {
     // A version or a date looks like an address, too.
-    const by = target.by[sort] ?? (sort === 'address' ? target.by.word : undefined);
+    const by = target.by[textKind] ?? (textKind === 'address' ? target.by.word : undefined);
     return by === undefined
       ? []
       : [[kind, () => searchIn(parts.ask, request, target, { by, text, isAll })] as const];
   });
-  const more: Readonly<Record<Sort, readonly (readonly [string, () => Promise<unknown[]>])[]>> = {
-    request: [
-      ['operations', () => operationsBy(parts, request, { name: 'request_id', text, isAll })],
-      ...(isAll ? [['audit', () => auditBy(parts, text)] as const] : []),
-    ],
-    id: [['operations', () => operationsBy(parts, request, { name: 'id', text, isAll })]],
-    address: [['containers', () => containersBy(parts, request, text)]],
-    word: [['containers', () => containersBy(parts, request, text)]],
-  };
+  const more: Readonly<Record<TextKind, readonly (readonly [string, () => Promise<unknown[]>])[]>> =
+    {
+      request: [
+        ['operations', () => operationsBy(parts, request, { name: 'request_id', text, isAll })],
+        ...(isAll ? [['audit', () => auditBy(parts, text)] as const] : []),
+      ],
+      id: [['operations', () => operationsBy(parts, request, { name: 'id', text, isAll })]],
+      address: [['containers', () => containersBy(parts, request, text)]],
+      word: [['containers', () => containersBy(parts, request, text)]],
+    };
   const failed: string[] = [];
   const results = await Promise.all(
-    [...finders, ...more[sort]].map(async ([kind, find]) => {
+    [...finders, ...more[textKind]].map(async ([kind, find]) => {
       try {
         return [kind, await find()] as const;
       } catch (error) {
@@ -163,7 +164,7 @@ async function search(parts: SearchParts, request: Request) {
   return { results: Object.fromEntries(results.filter(([, hit]) => hit.length > 0)), failed };
 }
 
-function sortOf(text: string): Sort {
+function textKindOf(text: string): TextKind {
   if (patterns.request.test(text)) return 'request';
   if (patterns.id.test(text)) return 'id';
   return patterns.address.test(text) ? 'address' : 'word';
@@ -187,10 +188,10 @@ async function searchIn(
     const one = await callAsUser(ask, request, { path: `${path}/${encodeURIComponent(text)}` });
     return (refOf in one ? [one] : Object.values(one)).map((hit) => viewOf(hit as Json));
   }
-  const query = new URLSearchParams({ [by]: text, limit: String(each) });
+  const query = new URLSearchParams({ [by]: text, limit: String(hitsMax) });
   if (isAll && everywhere !== undefined) query.set(everywhere, '1');
   const answer = await callAsUser(ask, request, { path: `${path}?${query}`, ...versioned });
-  return ((answer[member] ?? []) as Json[]).slice(0, each).map(viewOf);
+  return ((answer[member] ?? []) as Json[]).slice(0, hitsMax).map(viewOf);
 }
 
 /** Barbican identifies a secret by a URL instead of an ID. */
@@ -216,12 +217,12 @@ async function operationsBy(
   { name, text, isAll }: { readonly name: string; readonly text: string; readonly isAll: boolean },
 ) {
   const projectId = isAll ? undefined : (caller?.projectId ?? '');
-  const query = new URLSearchParams({ [name]: text, limit: String(each) });
+  const query = new URLSearchParams({ [name]: text, limit: String(hitsMax) });
   return (await operations.list(query, { projectId })).rows.map(operationView);
 }
 
 const auditBy = async ({ audit }: SearchParts, requestId: string) =>
-  (await audit.list({ requestId, limit: each })).map(auditView);
+  (await audit.list({ requestId, limit: hitsMax })).map(auditView);
 
 async function containersBy(
   { findContainers }: SearchParts,
@@ -231,6 +232,6 @@ async function containersBy(
   const projectId = caller?.projectId;
   if (projectId === undefined) return [];
   const token = String(headers['x-auth-token']);
-  const names = await findContainers({ token, projectId }, text, each);
+  const names = await findContainers({ token, projectId }, text, hitsMax);
   return names.map((name) => ({ id: name, name, project_id: projectId, status: null }));
 }

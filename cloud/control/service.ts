@@ -2,7 +2,6 @@
 import {
   apiService,
   type Caller,
-  type InProcessCall,
   type MountableService,
   Policy,
   type Route,
@@ -11,18 +10,18 @@ import {
 import type { AuditTrail, Events } from '#cloud/journal';
 import type { Operations } from '#cloud/operations';
 import { type HostDrainer, hostRoutes } from './cloud/hosts.ts';
-import type { OperatorCall } from './cloud/operator-calls.ts';
+import { type OperatorCall, withOperatorErrors } from './cloud/operator-calls.ts';
 import { cloudRoutes } from './cloud/routes.ts';
 import { controlFailures } from './failures.ts';
 import { journalRoutes } from './journal.ts';
-import { meRoutes } from './me.ts';
+import { type MeParts, meRoutes } from './me.ts';
 import { operationRoutes } from './operations.ts';
 import { controlRules } from './policies.ts';
 import { replicationRoutes } from './replication.ts';
 import { type FindContainers, searchRoutes } from './search.ts';
 import { type ListUsage, usageRoutes } from './usage.ts';
 
-export interface ControlParts {
+export interface ControlParts extends MeParts {
   readonly operations: Operations;
   readonly events: Events;
   readonly audit: AuditTrail;
@@ -30,9 +29,6 @@ export interface ControlParts {
   readonly emptying: HostDrainer;
   readonly findContainers: FindContainers;
   readonly listUsage: ListUsage;
-  readonly ask: InProcessCall;
-  /** By service, including the operator's overrides. */
-  policies(): ReadonlyMap<string, Policy>;
   authenticate(token: string): Promise<Caller | undefined>;
 }
 
@@ -47,14 +43,15 @@ const discovery = route.get('/', {
 });
 
 export function controlRoutes(parts: ControlParts): Route<Caller>[] {
+  const call: OperatorCall = (name, args) => withOperatorErrors(() => parts.call(name, args));
   return [
     discovery,
     ...operationRoutes(parts.operations),
     ...journalRoutes(parts.events, parts.audit),
-    ...cloudRoutes(parts.call),
-    ...hostRoutes(parts),
+    ...cloudRoutes(call),
+    ...hostRoutes({ ...parts, call }),
     ...meRoutes(parts),
-    ...replicationRoutes(parts),
+    ...replicationRoutes(call, parts.ask),
     ...searchRoutes(parts),
     ...usageRoutes(parts.listUsage),
   ];

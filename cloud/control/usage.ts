@@ -1,6 +1,6 @@
 /** Routes that list usage spans. */
 import { type Caller, invalidPage, type Route, routesFor } from '#cloud/api';
-import type { Labelled, UsageQuery, UsageSpan } from '#cloud/usage';
+import { type Labelled, type UsageQuery, type UsageSpan, usageKinds } from '#cloud/usage';
 import { Failure, isoMicros } from '#common';
 import { limitIn, scopeOf, timeIn } from './views.ts';
 
@@ -8,21 +8,6 @@ const route = routesFor<Caller>();
 
 export type ListUsage = (query: UsageQuery) => Promise<readonly Labelled[]>;
 
-const kinds = [
-  'server',
-  'volume',
-  'snapshot',
-  'backup',
-  'image',
-  'firewall',
-  'tap',
-  'vpn',
-  'floating-ip',
-  'load-balancer',
-  'object-storage',
-  'object-traffic',
-  'network-traffic',
-] as const;
 const pageMax = 1_000;
 
 export function usageRoutes(list: ListUsage): Route<Caller>[] {
@@ -71,9 +56,9 @@ function projectIn(request: Parameters<typeof scopeOf>[0]): string | undefined {
 
 function kindIn(query: URLSearchParams) {
   const text = query.get('kind');
-  const kind = kinds.find((one) => one === text);
+  const kind = usageKinds.find((one) => one === text);
   if (text === null || kind !== undefined) return kind;
-  throw invalidPage(`kind must be one of ${kinds.join(', ')}.`);
+  throw invalidPage(`kind must be one of ${usageKinds.join(', ')}.`);
 }
 
 const markerOf = ({ kind, resourceId, fromUs }: UsageSpan) => `${kind}/${resourceId}/${fromUs}`;

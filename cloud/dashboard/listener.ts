@@ -8,7 +8,7 @@ import type { Duplex } from 'node:stream';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { ApiServer, Caller } from '#cloud/api';
-import { apiBounds } from '#cloud/api/bounds';
+import { apiBounds, isBelow } from '#cloud/api/bounds';
 import type { Identity } from '#cloud/identity';
 import {
   type Address,
@@ -208,12 +208,7 @@ class DashboardRoutes {
         'Invalid download request. POST the path of an object below /object-store/v1',
       );
     const owner = await this.parts.authenticate(token);
-    if (owner === undefined)
-      throw new Failure(
-        'denied',
-        'not-logged-in',
-        'You are not logged in, or your session has expired. Log in again',
-      );
+    if (owner === undefined) throw notLoggedIn();
     const id = this.parts.downloads.offer({ path: body.path, token, owner });
     send(response, 200, { url: `/downloads/${id}` });
   }
@@ -308,12 +303,7 @@ class DashboardRoutes {
   private sessionOf(request: Request): Session {
     requireOwnHeader(request);
     const session = this.parts.cookies.read(request);
-    if (session === undefined)
-      throw new Failure(
-        'denied',
-        'not-logged-in',
-        'You are not logged in, or your session has expired. Log in again',
-      );
+    if (session === undefined) throw notLoggedIn();
     return session;
   }
 }
@@ -327,7 +317,12 @@ function moveStatusToHeader(response: Response): void {
   }) as Response['writeHead'];
 }
 
-const isBelow = (path: string, top: string): boolean => path === top || path.startsWith(`${top}/`);
+const notLoggedIn = (): Failure =>
+  new Failure(
+    'denied',
+    'not-logged-in',
+    'You are not logged in, or your session has expired. Log in again',
+  );
 
 function requireOwnHeader(request: Request): void {
   if (request.headers[ownHeader] === undefined)

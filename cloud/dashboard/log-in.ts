@@ -1,21 +1,18 @@
 /** Dashboard login and logout through the identity API, so that MFA and lockout apply. */
 import { type Static, Type } from 'typebox';
-import type { CallForClient, InProcessReply } from '#cloud/api';
+import { type CallForClient, closedObject, type InProcessReply } from '#cloud/api';
 import { Failure } from '#common';
 import type { SignOnResult } from './single-sign-on.ts';
 
-export const LogIn = Type.Object(
-  {
-    username: Type.String({ minLength: 1, maxLength: 255 }),
-    password: Type.String({ maxLength: 4_096 }),
-    domain: Type.Optional(Type.String({ maxLength: 64 })),
-    /** A TOTP passcode, if the user has a second factor. */
-    passcode: Type.Optional(Type.String({ maxLength: 16 })),
-    /** The preferred project; ignored if the user has no role in it. */
-    project_id: Type.Optional(Type.String({ maxLength: 64 })),
-  },
-  { additionalProperties: false },
-);
+export const LogIn = closedObject({
+  username: Type.String({ minLength: 1, maxLength: 255 }),
+  password: Type.String({ maxLength: 4_096 }),
+  domain: Type.Optional(Type.String({ maxLength: 64 })),
+  /** A TOTP passcode, if the user has a second factor. */
+  passcode: Type.Optional(Type.String({ maxLength: 16 })),
+  /** The preferred project; ignored if the user has no role in it. */
+  project_id: Type.Optional(Type.String({ maxLength: 64 })),
+});
 export type LogIn = Static<typeof LogIn>;
 
 interface Named {

@@ -1,10 +1,10 @@
 /** Users and projects of the default domain by name, for operator commands and Swift TempAuth. */
 
-import { deleteRows, findRow, insertRows } from '#cloud/state';
+import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import { isFailure } from '#common';
 import type { Authenticator, IssuedToken } from './authenticate/authenticator.ts';
 import type { Db, IdentityCore, Tx } from './core.ts';
-import { identityFailure, notFound } from './failures.ts';
+import { badRequest, notFound } from './failures.ts';
 import { passwordsOf, setPassword } from './resources/actors/user-passwords.ts';
 import { insertUser } from './resources/actors/users.ts';
 import { insertKeyPair, newKeyPair } from './resources/credentials/credentials.ts';
@@ -179,11 +179,12 @@ export class Accounts {
     await this.core.change(async (transaction) => {
       const user = await users.get(transaction, await this.getUserId(transaction, userName));
       await setPassword(this.core, transaction, user, hash);
-      await transaction
-        .updateTable('identity_user')
-        .set({ failed_count: 0, failed_at_us: null })
-        .where('id', '=', user.id)
-        .execute();
+      await updateRows(
+        transaction,
+        'identity_user',
+        { id: user.id },
+        { failed_count: 0, failed_at_us: null },
+      );
       await this.core.revokeUser(transaction, user.id);
     });
   }
@@ -218,8 +219,6 @@ export class Accounts {
 async function roleNamed(transaction: Tx, name: string): Promise<string> {
   const row = await findRow(transaction, 'identity_role', { name, domain_id: '' }, ['id']);
   if (row === undefined)
-    throw identityFailure('schema-invalid', {
-      detail: `There is no role ${name}. List the roles with: openstack role list`,
-    });
+    throw badRequest(`There is no role ${name}. List the roles with: openstack role list`);
   return row.id;
 }

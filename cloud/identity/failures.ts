@@ -15,7 +15,7 @@ export const identityFailures = {
     status: 401,
     say: () => 'Attempted to authenticate with an unsupported method.',
   },
-  'application-credential-denied': frameworkFailures.unauthorized,
+
   'forbidden-action': {
     kind: 'denied',
     status: 403,
@@ -122,3 +122,11 @@ export const identityFailure = failureFactory(identityFailures);
 
 export const notFound = (what: string, id: string): Failure =>
   identityFailure('not-found', { what, id });
+
+export const badRequest = (detail: string): Failure =>
+  identityFailure('schema-invalid', { detail });
+
+export const forbidden = (why: string): Failure => identityFailure('forbidden', { why });
+
+export const forbiddenAction = (action: string): Failure =>
+  identityFailure('forbidden-action', { action });

@@ -1,5 +1,5 @@
 /** The event feed and the audit trail. */
-export { type AuditFilter, type AuditRecord, AuditTrail } from './audit.ts';
+export { type AuditRecord, AuditTrail } from './audit.ts';
 export { type CloudEvent, type EventFilter, Events, type NewEvent } from './events.ts';
 export { journalMigrations } from './migrations.ts';
 export { startJournalPruning } from './pruning.ts';

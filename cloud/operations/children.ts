@@ -3,22 +3,13 @@ import { createHash } from 'node:crypto';
 import { Failure } from '#common';
 import { type Operation, type OperationRow, operationOf } from './record.ts';
 import { leaseOf, type OperationStore } from './store.ts';
-import type { ChildStart } from './workflow.ts';
+import type { ChildStart, NewOperation } from './workflow.ts';
 
 export interface ChildStarter {
   start(parent: OperationRow, child: ChildStart): Promise<Operation>;
 }
 
-export type NewRow = (start: {
-  readonly id: string;
-  readonly workflow: string;
-  readonly input: unknown;
-  readonly parentId: string;
-  readonly projectId: string | undefined;
-  readonly userId: string | undefined;
-  readonly requestId: string | undefined;
-  readonly resource: { readonly type: string; readonly id: string } | undefined;
-}) => OperationRow;
+export type NewRow = (start: NewOperation & { id: string; parentId: string }) => OperationRow;
 
 export function childStarter(
   store: OperationStore,

@@ -49,7 +49,7 @@ export class Executor {
   /** Whether the last poll left due operations without a slot. */
   private hasBacklog = false;
   private readonly timers = new Set<Timer>();
-  private looking: Promise<void> | undefined;
+  private polling: Promise<void> | undefined;
   private pollAgain = false;
   private closed = false;
   private prunedMs = Number.NEGATIVE_INFINITY;
@@ -70,12 +70,12 @@ export class Executor {
 
   wake(): void {
     if (this.closed) return;
-    if (this.looking !== undefined) {
+    if (this.polling !== undefined) {
       this.pollAgain = true;
       return;
     }
-    this.looking = this.poll().finally(() => {
-      this.looking = undefined;
+    this.polling = this.poll().finally(() => {
+      this.polling = undefined;
       if (!this.pollAgain) return;
       this.pollAgain = false;
       this.wake();
@@ -122,7 +122,7 @@ export class Executor {
   async close(): Promise<void> {
     this.closed = true;
     for (const timer of this.timers) timer.cancel();
-    await this.looking;
+    await this.polling;
     for (const { runner } of this.running.values()) runner.stop('closing');
     await Promise.all(this.ends);
   }
@@ -207,7 +207,7 @@ export class Executor {
         this.log.error({ err: error, operation: id }, 'operation failed outside of a step');
         runner.reportStuck(error);
         await this.guard(async () => {
-          await runner.giveBack();
+          await runner.releaseAfterError();
         });
       }
     } finally {

@@ -8,23 +8,18 @@ export {
   unlessMissing,
 } from './difference.ts';
 export { operationMigrations } from './migrations.ts';
-export {
-  createOperations,
-  type NewOperation,
-  type Operations,
-  type OperationsOptions,
-} from './operations.ts';
+export { createOperations, type Operations } from './operations.ts';
 export type { Waker } from './redis-waker.ts';
 
 /** The Redis client is loaded only if Redis is configured. */
 export const loadWaker = () => import('./redis-waker.ts');
 
-export { hasEnded, type Operation, type OperationError, type OperationState } from './record.ts';
-export type { OpenRecovery, RestoreCause, RestoreState } from './restore-state.ts';
+export { hasEnded, type Operation, type OperationState } from './record.ts';
+export type { RestoreState } from './restore-state.ts';
 export { type OperationSettings, operationSettings } from './settings.ts';
 export {
-  type ChildStart,
   declareWorkflow,
+  type NewOperation,
   type Outcome,
   rerunLater,
   type SavedState,

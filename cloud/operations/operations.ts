@@ -1,7 +1,7 @@
 /** The interface of operations for other modules. */
 import { Value } from 'typebox/value';
 import type { Page } from '#cloud/api';
-import { type AnyTransaction, type State, tablesOf } from '#cloud/state';
+import { type AnyTransaction, findRow, type State, tablesOf } from '#cloud/state';
 import {
   assert,
   type Clock,
@@ -29,8 +29,8 @@ import {
 } from './record.ts';
 import { RestoreState } from './restore-state.ts';
 import type { OperationSettings } from './settings.ts';
-import { OperationStore, type Tx } from './store.ts';
-import type { Workflow } from './workflow.ts';
+import { OperationStore } from './store.ts';
+import type { NewOperation, Workflow } from './workflow.ts';
 
 export interface OperationsOptions {
   readonly state: State;
@@ -51,15 +51,6 @@ export interface OperationsOptions {
 }
 
 export type Observe = (transaction: AnyTransaction, operation: Operation) => Promise<void>;
-
-export interface NewOperation {
-  readonly workflow: string;
-  readonly input: unknown;
-  readonly projectId?: string | undefined;
-  readonly userId?: string | undefined;
-  readonly requestId?: string | undefined;
-  readonly resource?: { readonly type: string; readonly id: string } | undefined;
-}
 
 export interface Operations {
   readonly restore: RestoreState;
@@ -108,12 +99,11 @@ class StoredOperations implements Operations {
   private readonly workflows = new Map<string, Workflow>();
   private readonly executor: Executor;
   private readonly backlog: Backlog;
-  private readonly meters: ReturnType<typeof operationMeters>;
 
   constructor(options: OperationsOptions) {
     this.options = options;
     this.store = new OperationStore(options.state);
-    this.meters = operationMeters(options.metrics, this.store);
+
     const { settings, clock, owner } = options;
     const log = options.log.child({ room: 'operations' });
     this.backlog = new Backlog({ store: this.store, workflows: this.workflows, settings, clock });
@@ -139,7 +129,7 @@ class StoredOperations implements Operations {
       ),
       observe: options.observe ?? (async () => {}),
       reached: options.reached ?? (() => {}),
-      stepEnded: this.meters.stepEnded,
+      stepEnded: operationMeters(options.metrics, this.store).stepEnded,
     });
   }
 
@@ -329,14 +319,7 @@ class StoredOperations implements Operations {
     const { clock, settings } = this.options;
     const polling = { clock, everyMs: settings.pollMs / 20, limitMs: Infinity, signal };
     const ended = await pollUntil(polling, async () => {
-      const operation = await this.find(id);
-      if (operation === undefined)
-        throw new Failure(
-          'missing',
-          'no-such-operation',
-          'There is no such operation. Check the ID with pileus operation list',
-          { facts: { id } },
-        );
+      const operation = operationOf(await getRow(this.store.db, id));
       return hasEnded(operation) && operation;
     });
     assert(ended !== undefined, 'a poll without a limit has a result');
@@ -361,8 +344,8 @@ class StoredOperations implements Operations {
   }
 }
 
-async function getRow(tx: Tx, id: string): Promise<OperationRow> {
-  const row = await tx.selectFrom('operation').selectAll().where('id', '=', id).executeTakeFirst();
+async function getRow(db: OperationStore['db'], id: string): Promise<OperationRow> {
+  const row = await findRow(db, 'operation', { id });
   if (row !== undefined) return row;
   throw new Failure(
     'missing',

@@ -107,20 +107,20 @@ export class Runner {
     return { name: `operation ${workflow}`, subject: id, remedy };
   }
 
-  /** After an error outside a step, releases the lease so that any control plane can retry. */
-  giveBack(): Promise<number> {
+  /** For an error outside a step; any control plane can then retry. */
+  releaseAfterError(): Promise<number> {
     return this.release({ waitMs: this.parts.settings.retryMsMax });
   }
 
   private async advance(): Promise<Pause | undefined> {
     if (this.row.undoing === 1) return this.undoNext();
-    if (this.mustTurnBack()) return this.turnBack(undefined);
+    if (this.mustRollBack()) return this.beginRollback(undefined);
     const step = this.workflow.steps[this.row.step];
     if (step === undefined) return this.end('succeeded');
     return this.runStep(step);
   }
 
-  private mustTurnBack(): boolean {
+  private mustRollBack(): boolean {
     return (this.row.cancel_asked === 1 || this.stopping === 'cancelled') && this.mayUndo();
   }
 
@@ -152,7 +152,7 @@ export class Runner {
       reportSuccess(this.parts.log, this.asWork());
       this.parts.reached(`${step.name}:recorded`);
       // `begin` erased the wake-up of a cancellation that arrived just before it.
-      if (result.againAfterMs === undefined || this.mustTurnBack()) return undefined;
+      if (result.againAfterMs === undefined || this.mustRollBack()) return undefined;
       return { waitMs: result.againAfterMs };
     } catch (error) {
       if (this.isEndOfLease(error)) return undefined;
@@ -321,8 +321,8 @@ export class Runner {
       { err: error, operation: this.row.id, workflow: this.workflow.name, step: step.name },
       'operation step failed',
     );
-    const goesOn = !cancelled && isCurable(error) && this.row.attempts < step.retriesMax;
-    if (this.mayUndo() && !goesOn) return this.turnBack(cancelled ? undefined : described);
+    const willRetry = !cancelled && isTransient(error) && this.row.attempts < step.retriesMax;
+    if (this.mayUndo() && !willRetry) return this.beginRollback(cancelled ? undefined : described);
     if (!this.mayUndo()) this.reportStuck(error);
     const { attempts } = this.row;
     const set = { attempts: attempts + 1, error: JSON.stringify(described) };
@@ -330,7 +330,7 @@ export class Runner {
   }
 
   /** Starts the rollback, beginning with the step that may be half done. */
-  private async turnBack(error: OperationError | undefined): Promise<undefined> {
+  private async beginRollback(error: OperationError | undefined): Promise<undefined> {
     const { store, clock } = this.parts;
     const nowUs = clock.nowUs();
     const step = this.workflow.steps[this.row.step];
@@ -452,7 +452,7 @@ function stopFailure(signal: AbortSignal): Failure {
 }
 
 /** A library's plain error may be transient too, so it is also retried. */
-function isCurable(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   if (!isFailure(error) || error.code === 'update-contended') return true;
   return ['busy', 'unreachable', 'closed'].includes(error.kind) || requestedDelayMs(error) > 0;
 }

@@ -22,6 +22,15 @@ export interface StepContext<I> {
   child(start: ChildStart): Promise<Operation>;
 }
 
+export interface NewOperation {
+  readonly workflow: string;
+  readonly input: unknown;
+  readonly projectId?: string | undefined;
+  readonly userId?: string | undefined;
+  readonly requestId?: string | undefined;
+  readonly resource?: { readonly type: string; readonly id: string } | undefined;
+}
+
 export interface ChildStart {
   /** Unique among the parent's children, and the same in every attempt. */
   readonly key: string;

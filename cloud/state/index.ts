@@ -17,7 +17,6 @@ export {
   openState,
   type State,
   type StateOptions,
-  type TransactionOptions,
   tablesOf,
 } from './state.ts';
 export { addColumns, createIndex, createTable, type MigrationDb } from './table-builder.ts';

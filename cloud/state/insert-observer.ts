@@ -21,7 +21,7 @@ export type InsertObserver = (
 ) => Promise<void>;
 
 interface Watch {
-  witness: InsertObserver | undefined;
+  observer: InsertObserver | undefined;
 }
 
 const watches = new AsyncLocalStorage<Watch>();
@@ -29,30 +29,30 @@ const inserted = new AsyncLocalStorage<InsertedRow[]>();
 
 /** Runs `work`, and reports the inserts of its transactions to the observer until it ends. */
 export async function observeInserts<T>(
-  witness: InsertObserver,
+  observer: InsertObserver,
   work: () => Promise<T>,
 ): Promise<T> {
-  const watch: Watch = { witness };
+  const watch: Watch = { observer };
   try {
     return await watches.run(watch, work);
   } finally {
     // Asynchronous work that outlives `work` is not observed.
-    watch.witness = undefined;
+    watch.observer = undefined;
   }
 }
 
 /** Runs bookkeeping whose own inserts must not be reported. */
 export const withoutInsertObserver = <T>(work: () => Promise<T>): Promise<T> =>
-  watches.run({ witness: undefined }, work);
+  watches.run({ observer: undefined }, work);
 
 export const withInsertReporting =
   <T>(work: (transaction: Transaction<unknown>) => Promise<T>) =>
   async (transaction: Transaction<unknown>): Promise<T> => {
     const watch = watches.getStore();
-    if (watch?.witness === undefined) return work(transaction);
+    if (watch?.observer === undefined) return work(transaction);
     const rows: InsertedRow[] = [];
     const result = await inserted.run(rows, () => work(transaction));
-    if (rows.length > 0) await watch.witness?.(transaction, rows);
+    if (rows.length > 0) await watch.observer?.(transaction, rows);
     return result;
   };
 

@@ -93,8 +93,8 @@ async function openEngine(options: StateOptions): Promise<Engine> {
   const { settings, clock, log, path, disk, commitLog } = options;
   if (settings.url === '') return sqliteEngine({ path, settings, disk, clock, commitLog });
   // Loaded lazily, because it imports PostgreSQL's client.
-  const { postgresEngine } = await import('./postgres/engine.ts');
-  return postgresEngine({
+  const { PostgresEngine } = await import('./postgres/engine.ts');
+  return new PostgresEngine({
     settings,
     clock,
     random: options.random ?? systemRandom,

@@ -2,7 +2,7 @@
  * Usage counters, such as traffic, with one span per UTC day that ends at the last addition. Price
  * books and months begin on day boundaries, so rating needs no finer resolution.
  */
-import { type AnyTransaction, type State, tablesOf } from '#cloud/state';
+import { type AnyTransaction, findRow, type State, tablesOf } from '#cloud/state';
 import type { Clock } from '#common';
 import type { UsageTables } from './migrations.ts';
 import { textOf, type UsedResource } from './spans.ts';
@@ -23,11 +23,7 @@ export async function countUsage(
   const from_us = Math.floor(nowUs / dayUs) * dayUs;
   for (const { kind, id, projectId, amounts } of uses) {
     const day = { kind, resource_id: id, from_us };
-    const before = await tx
-      .selectFrom('usage_span')
-      .select(['facts', 'to_us'])
-      .where((where) => where.and(day))
-      .executeTakeFirst();
+    const before = await findRow(tx, 'usage_span', day, ['facts', 'to_us']);
     const sum: Record<string, number> = before === undefined ? {} : JSON.parse(before.facts);
     for (const [name, amount] of Object.entries(amounts)) sum[name] = (sum[name] ?? 0) + amount;
     const present = {

@@ -23,6 +23,6 @@ export {
   setUsage,
   type UsageFacts,
   type UsageKind,
-  type UsedResource,
+  usageKinds,
 } from './spans.ts';
 export { followStoredBytes } from './stored-bytes.ts';

@@ -4,23 +4,26 @@
  * Invariant: a span begins and ends in the transaction of the change that it records.
  */
 import type { Transaction } from 'kysely';
-import { type AnyTransaction, tablesOf } from '#cloud/state';
+import { type AnyTransaction, tablesOf, updateRows } from '#cloud/state';
 import type { OpenSpanRow, UsageTables } from './migrations.ts';
 
-export type UsageKind =
-  | 'server'
-  | 'volume'
-  | 'snapshot'
-  | 'backup'
-  | 'image'
-  | 'firewall'
-  | 'tap'
-  | 'vpn'
-  | 'floating-ip'
-  | 'load-balancer'
-  | 'object-storage'
-  | 'object-traffic'
-  | 'network-traffic';
+export const usageKinds = [
+  'server',
+  'volume',
+  'snapshot',
+  'backup',
+  'image',
+  'firewall',
+  'tap',
+  'vpn',
+  'floating-ip',
+  'load-balancer',
+  'object-storage',
+  'object-traffic',
+  'network-traffic',
+] as const;
+
+export type UsageKind = (typeof usageKinds)[number];
 
 export interface UsedResource {
   readonly kind: UsageKind;
@@ -55,11 +58,7 @@ export async function setUsage(
     .executeTakeFirstOrThrow();
   if (before.facts === present.facts && before.project_id === present.project_id) return;
   const from_us = await close(tx, before, nowUs);
-  await tx
-    .updateTable('usage_open')
-    .set({ ...present, from_us })
-    .where((where) => where.and(key))
-    .execute();
+  await updateRows(tx, 'usage_open', key, { ...present, from_us });
 }
 
 export async function endUsage(

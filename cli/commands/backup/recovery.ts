@@ -1,5 +1,5 @@
 /** `pileus recovery …`: review a restored control plane before it may delete anything. */
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import type {
   ActionResult,
   DifferenceEntry,
@@ -9,30 +9,19 @@ import type {
 import { Failure } from '#common/failure';
 import { commandName } from '#common/system/environment';
 import { call } from '#server/operator/client';
-import {
-  type DataOptions,
-  dataOption,
-  folderOf,
-  groupCommand,
-  jsonOption,
-  print,
-} from '../options.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printable } from '../printable.ts';
 import { renderTable } from '../table.ts';
 
-interface Options extends DataOptions {
-  readonly json?: boolean;
+interface Options extends OutputOptions {
   readonly all?: boolean;
   readonly missing?: boolean;
   readonly force?: boolean;
   readonly project?: string;
 }
 
-const command = (name: string, about: string): Command =>
-  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
-
 export function recoveryCommand(): Command {
-  const list = command(
+  const list = cloudCommand(
     'list',
     'compare the database with the store; list held operations, differences and repairs',
   ).action(async (options: Options) => {
@@ -40,17 +29,17 @@ export function recoveryCommand(): Command {
     print(options.json === true ? report : renderReport(printable(report)));
   });
   const decide = (name: 'release' | 'cancel', about: string) =>
-    command(name, about)
+    cloudCommand(name, about)
       .argument('[operations...]', 'ids of held operations')
       .option('--all', 'every held operation')
       .action((ids: string[], options: Options) =>
         act(name, { ids: chosen(ids, options.all, '--all') }, options),
       );
-  const repair = command(
+  const repair = cloudCommand(
     'repair',
     'apply the database corrections that delete no data; the first start after a restore does this too',
   ).action((options: Options) => act('repair', {}, options));
-  const adopt = command(
+  const adopt = cloudCommand(
     'adopt',
     'add orphaned data to the database, or restore a soft-deleted server',
   )
@@ -62,7 +51,7 @@ export function recoveryCommand(): Command {
     .action((ids: string[], options: Options) =>
       act('adopt', { ids, project: options.project }, options),
     );
-  const remove = command(
+  const remove = cloudCommand(
     'delete',
     'delete orphaned data, or records whose data is gone; cannot be undone',
   )
@@ -71,7 +60,7 @@ export function recoveryCommand(): Command {
     .action((ids: string[], options: Options) =>
       act('delete', { ids: chosen(ids, options.missing, '--missing') }, options),
     );
-  const finish = command(
+  const finish = cloudCommand(
     'finish',
     'finish the recovery, and resume automatic deletions and scaling',
   )

@@ -1,6 +1,6 @@
 /** `pileus disk …`: lists, stops and replaces disks while the cloud runs. */
 import { resolve } from 'node:path';
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { Failure } from '#common/failure';
 import { commandName } from '#common/system/environment';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -8,19 +8,11 @@ import type { RingDeviceStatus } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import { waitFor } from '../../wait.ts';
-import {
-  type DataOptions,
-  dataOption,
-  folderOf,
-  groupCommand,
-  jsonOption,
-  print,
-} from '../options.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { printableLine } from '../printable.ts';
 import { renderDisks, renderLoss } from './disk-text.ts';
 
-interface Options extends DataOptions {
-  readonly json?: boolean;
+interface Options extends OutputOptions {
   readonly force?: boolean;
   readonly allowShared?: boolean;
   readonly wait?: boolean;
@@ -31,7 +23,7 @@ const deviceArgument = 'a device of this machine, such as d2';
 const pollMs = 1000;
 
 export function diskCommand(): Command {
-  const list = command(
+  const list = cloudCommand(
     'list',
     "list each device's disk: mount point, serial number and health",
   ).action(async (options: Options) => {
@@ -39,7 +31,7 @@ export function diskCommand(): Command {
     const isCluster = new Set(devices.map(({ node }) => node)).size > 1;
     print(options.json === true ? devices : renderDisks(devices, isCluster));
   });
-  const stop = command('stop', 'close a device so that its disk can be unmounted')
+  const stop = cloudCommand('stop', 'close a device so that its disk can be unmounted')
     .argument('<device>', deviceArgument)
     .option('--force', 'even if partitions lose their quorum')
     .action(async (device: string, options: Options) => {
@@ -47,7 +39,7 @@ export function diskCommand(): Command {
       const text = `Stopped ${device}. Continue with \`${commandName} disk replace ${device}\` or \`${commandName} disk start ${device}\`.`;
       print(options.json === true ? stopped : text);
     });
-  const start = command('start', 'open a stopped or failed device again, on the same disk')
+  const start = cloudCommand('start', 'open a stopped or failed device again, on the same disk')
     .argument('<device>', deviceArgument)
     .action(async (device: string, options: Options) => {
       const started = await call(folderOf(options), 'disk-start', { device });
@@ -57,11 +49,8 @@ export function diskCommand(): Command {
   return groupCommand('disk', 'inspect and replace disks while the cloud runs', commands);
 }
 
-const command = (name: string, about: string): Command =>
-  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
-
 function replaceCommand(): Command {
-  return command(
+  return cloudCommand(
     'replace',
     "put an empty disk in a device's place, and refill it from the replicas",
   )
@@ -108,7 +97,10 @@ const hasFailed = ({ condition }: RingDeviceStatus): boolean =>
   ['stopped', 'failed', 'failing', 'read-only'].includes(condition);
 
 function acceptLossCommand(): Command {
-  return command('accept-loss', 'continue with the surviving data after too many disks were lost')
+  return cloudCommand(
+    'accept-loss',
+    'continue with the surviving data after too many disks were lost',
+  )
     .argument('<devices...>', 'the replaced devices that `status` names')
     .option('--yes', 'accept the loss; without this, only print what may be lost')
     .action(async (devices: string[], options: Options) => {

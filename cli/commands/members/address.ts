@@ -3,16 +3,16 @@ import { Command } from 'commander';
 import type { AddressReport } from '#failover/call-table';
 import { call } from '#server/operator/client';
 import {
-  type DataOptions,
+  cloudCommand,
   dataOption,
   folderOf,
   groupCommand,
   jsonOption,
+  type OutputOptions,
   print,
 } from '../options.ts';
 
-interface Options extends DataOptions {
-  readonly json?: boolean;
+interface Options extends OutputOptions {
   readonly name?: string;
   readonly external?: boolean;
 }
@@ -29,14 +29,12 @@ export function addressCommand(): Command {
       const report = await call(folderOf({ data }), 'address-set', { address, ...rest });
       print(json === true ? report : render(report));
     });
-  const show = new Command('show')
-    .description('show the shared address, and the member that holds it')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (options: Options) => {
+  const show = cloudCommand('show', 'show the shared address, and the member that holds it').action(
+    async (options: Options) => {
       const report = await call(folderOf(options), 'address-show');
       print(options.json === true ? report : render(report));
-    });
+    },
+  );
   const unset = new Command('unset')
     .description('remove the shared address; each member then publishes its own')
     .addOption(dataOption())

@@ -2,34 +2,26 @@
 import { Command } from 'commander';
 import type { FailoverStatus, RecoverReport } from '#failover/call-table';
 import { call } from '#server/operator/client';
-import {
-  type DataOptions,
-  dataOption,
-  folderOf,
-  groupCommand,
-  jsonOption,
-  print,
-} from '../options.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { renderTable } from '../table.ts';
 
-type Options = DataOptions & {
-  readonly json?: boolean;
+type Options = OutputOptions & {
   readonly to?: string;
   readonly acceptLoss?: boolean;
 };
 
-const command = (name: string, about: string) =>
-  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
-
 export function failoverCommand(): Command {
-  const status = command(
+  const status = cloudCommand(
     'status',
     'show the controller, the database replicas, and whether failover is armed',
   ).action(async (options: Options) => {
     const status = await call(folderOf(options), 'failover-status');
     print(options.json === true ? status : renderStatus(status));
   });
-  const switchover = command('switchover', 'move the control plane to another member, without loss')
+  const switchover = cloudCommand(
+    'switchover',
+    'move the control plane to another member, without loss',
+  )
     .option('--to <member>', 'the new controller (default: any member that is ready)')
     .action(async (options: Options) => {
       const after = await call(folderOf(options), 'failover-switchover', { to: options.to });
@@ -58,7 +50,7 @@ export function failoverCommand(): Command {
 }
 
 export function recoverCommand(): Command {
-  return command(
+  return cloudCommand(
     'recover',
     'make this member the controller after the controller has failed (after a restore, see `recovery`)',
   )

@@ -21,12 +21,13 @@ import {
   folderOf,
   integerArgument,
   jsonOption,
+  type OutputOptions,
   print,
   regionOption,
 } from '../options.ts';
 import { startDetached, waitUntilHealthy } from '../up.ts';
 
-interface JoinOptions extends DataOptions {
+interface JoinOptions extends OutputOptions {
   readonly name?: string;
   readonly host?: string;
   readonly port?: number;
@@ -35,7 +36,6 @@ interface JoinOptions extends DataOptions {
   readonly region?: number;
   readonly device?: readonly string[];
   readonly wait: boolean;
-  readonly json?: boolean;
 }
 
 /** One step may be the installation of packages. */

@@ -13,16 +13,16 @@ import {
   groupCommand,
   integerArgument,
   jsonOption,
+  type OutputOptions,
   print,
 } from '../options.ts';
 import { printableText } from '../printable.ts';
 import { pollController } from './poll-controller.ts';
 
-interface StartOptions extends DataOptions {
+interface StartOptions extends OutputOptions {
   readonly reason?: string;
   readonly leaveServers?: boolean;
   readonly timeout: number;
-  readonly json?: boolean;
 }
 
 export function maintenanceCommand(): Command {

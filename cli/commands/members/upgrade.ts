@@ -8,21 +8,20 @@ import { call } from '#server/operator/client';
 import { type ProgressLine, progressLine, step } from '../../progress.ts';
 import { waitFor } from '../../wait.ts';
 import {
-  type DataOptions,
   dataOption,
   folderOf,
   integerArgument,
   jsonOption,
+  type OutputOptions,
   print,
 } from '../options.ts';
 import { printableText } from '../printable.ts';
 import { pollController } from './poll-controller.ts';
 
-interface Options extends DataOptions {
+interface Options extends OutputOptions {
   readonly timeout: number;
   readonly allowDowntime?: boolean;
   readonly abort?: boolean;
-  readonly json?: boolean;
 }
 
 export function upgradeCommand(): Command {

@@ -1,23 +1,21 @@
 /** `pileus container import …`: migrates a bucket from S3 or Swift while it is in use. */
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { commandName } from '#common/system/environment';
 import type { ImportStatus } from '#objects';
 import { call } from '#server/operator/client';
 import { waitFor } from '../../wait.ts';
 import {
-  type DataOptions,
-  dataOption,
+  cloudCommand,
   folderOf,
   groupCommand,
-  jsonOption,
+  type OutputOptions,
   print,
   sizeArgument,
 } from '../options.ts';
 import { printableLine } from '../printable.ts';
 
-interface Options extends DataOptions {
-  readonly json?: boolean;
+interface Options extends OutputOptions {
   readonly wait?: boolean;
 }
 
@@ -38,10 +36,10 @@ const rateAbout = 'bytes per second of the background copy, such as 50MiB; 0 for
 const rateArgument = (text: string) => (text === '0' ? 0 : sizeArgument(text.replace(/\/s$/, '')));
 const waitOption = () =>
   new Option('--wait', 'show progress until the import ends; exit 1 unless it completes');
-const command = (name: string, about: string) =>
-  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
 const ofContainer = (name: string, about: string) =>
-  command(name, about).argument('<project>', projectAbout).argument('<container>', containerAbout);
+  cloudCommand(name, about)
+    .argument('<project>', projectAbout)
+    .argument('<container>', containerAbout);
 
 export function importCommand(): Command {
   const start = ofContainer(
@@ -73,7 +71,7 @@ export function importCommand(): Command {
         );
     });
   return groupCommand('import', 'migrate a bucket from an S3 or Swift store while clients use it', [
-    command('status', 'show the progress of imports')
+    cloudCommand('status', 'show the progress of imports')
       .argument('[project]', projectAbout)
       .argument('[container]', containerAbout)
       .addOption(waitOption())

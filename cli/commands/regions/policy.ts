@@ -1,29 +1,18 @@
 /** `pileus policy …` and `pileus conflict …`: buckets replicated between regions. */
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { printable } from '#common/documents/printable';
 import { commandName } from '#common/system/environment';
 import type { BucketRegionsStatus, ConflictPage } from '#replicator/regions/bucket-status';
 import { call } from '#server/operator/client';
-import {
-  type DataOptions,
-  dataOption,
-  folderOf,
-  groupCommand,
-  jsonOption,
-  print,
-} from '../options.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { renderTable } from '../table.ts';
 
-interface Options extends DataOptions {
-  readonly json?: boolean;
+interface Options extends OutputOptions {
   readonly regions?: string;
   readonly prefix?: string;
   readonly as?: string;
   readonly id?: string;
 }
-
-const command = (name: string, about: string): Command =>
-  new Command(name).description(about).addOption(dataOption()).addOption(jsonOption());
 
 const ofContainer = (parent: Command): Command =>
   parent
@@ -32,7 +21,7 @@ const ofContainer = (parent: Command): Command =>
 
 export function policyCommand(): Command {
   return groupCommand('policy', 'manage storage policies that copy buckets between regions', [
-    command('add', 'declare a policy in each of its regions')
+    cloudCommand('add', 'declare a policy in each of its regions')
       .argument('<name>')
       .requiredOption('--regions <names>', 'two or more joined regions, separated by commas')
       .action(async (name: string, options: Options) => {
@@ -41,7 +30,7 @@ export function policyCommand(): Command {
         const text = `Policy ${name} copies buckets between ${policy.regions.join(', ')}. Choose it by LocationConstraint=${name} or X-Storage-Policy: ${name}`;
         print(options.json === true ? policy : text);
       }),
-    command('list', 'list the policies that include this region').action(
+    cloudCommand('list', 'list the policies that include this region').action(
       async (options: Options) => {
         const policies = await call(folderOf(options), 'policy-list', {});
         const rows = policies.map(({ name, regions }) => [name, regions.join()]);
@@ -52,7 +41,7 @@ export function policyCommand(): Command {
         print(options.json === true ? policies : text);
       },
     ),
-    command('remove', 'remove a policy; its buckets keep their copies')
+    cloudCommand('remove', 'remove a policy; its buckets keep their copies')
       .argument('<name>')
       .action(async (name: string, options: Options) => {
         const removed = await call(folderOf(options), 'policy-remove', { name });
@@ -63,7 +52,7 @@ export function policyCommand(): Command {
         );
       }),
     ofContainer(
-      command(
+      cloudCommand(
         'apply',
         "give an existing bucket a policy's regions, and erase its other copies",
       ).argument('<name>', 'a policy, or default for the home region alone'),
@@ -75,7 +64,7 @@ export function policyCommand(): Command {
           : `${renderCopies(copies)}\nProgress: ${commandName} region status`,
       );
     }),
-    ofContainer(command('show', "show a bucket's policy, home and regions")).action(
+    ofContainer(cloudCommand('show', "show a bucket's policy, home and regions")).action(
       async (account: string, container: string, options: Options) => {
         const copies = await call(folderOf(options), 'policy-show', { account, container });
         print(options.json === true ? copies : renderCopies(copies));
@@ -90,7 +79,10 @@ export function conflictCommand(): Command {
     'recover objects that a concurrent write in another region replaced',
     [
       ofContainer(
-        command('list', 'list the objects of the last seven days that were written here and lost'),
+        cloudCommand(
+          'list',
+          'list the objects of the last seven days that were written here and lost',
+        ),
       )
         .option('--prefix <text>', 'only names that begin with this')
         .action(async (account: string, container: string, options: Options) => {
@@ -101,7 +93,7 @@ export function conflictCommand(): Command {
           });
           print(options.json === true ? page : renderConflicts(page));
         }),
-      ofContainer(command('restore', 'write such an object to its bucket again'))
+      ofContainer(cloudCommand('restore', 'write such an object to its bucket again'))
         .argument('<object>')
         .requiredOption('--id <id>', 'as listed')
         .option('--as <name>', 'a name that is not in use (default: OBJECT.conflict-ID)')

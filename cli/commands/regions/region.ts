@@ -1,29 +1,25 @@
 /** `pileus region …`: joins whole clouds as regions, and shows how far each is behind. */
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseBytes, parseDuration } from '#common/amounts';
 import { commandName } from '#common/system/environment';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {
-  type DataOptions,
-  dataOption,
+  cloudCommand,
   folderOf,
   groupCommand,
-  jsonOption,
+  type OutputOptions,
   print,
+  repeated,
 } from '../options.ts';
 import { renderJoined, renderRegionList, renderRegionStatus } from './region-text.ts';
 
-interface Options extends DataOptions {
-  readonly json?: boolean;
+interface Options extends OutputOptions {
   readonly name?: string;
   readonly address?: readonly string[];
 }
 
 const bandwidthMin = 64 * 1024;
-
-const command = (name: string, description: string): Command =>
-  new Command(name).description(description).addOption(dataOption()).addOption(jsonOption());
 
 const nameOption = (): Option =>
   new Option(
@@ -35,7 +31,7 @@ const addressOption = (): Option =>
   new Option(
     '--address <host:port>',
     "where other regions reach this one, as behind NAT (repeatable; default: each member's port base + 16)",
-  ).argParser((address: string, before: readonly string[] = []) => [...before, address]);
+  ).argParser(repeated);
 
 export function regionCommand(): Command {
   return groupCommand('region', 'join clouds as regions that share users and replicate data', [
@@ -50,7 +46,10 @@ export function regionCommand(): Command {
 }
 
 const inviteCommand = (): Command =>
-  command('invite', 'print a token with which another cloud joins; it is valid once, for an hour')
+  cloudCommand(
+    'invite',
+    'print a token with which another cloud joins; it is valid once, for an hour',
+  )
     .addOption(nameOption())
     .addOption(addressOption())
     .action(async (options: Options) => {
@@ -61,7 +60,10 @@ const inviteCommand = (): Command =>
     });
 
 const joinCommand = (): Command =>
-  command('join', 'join this running cloud to other regions; it keeps its users, projects and data')
+  cloudCommand(
+    'join',
+    'join this running cloud to other regions; it keeps its users, projects and data',
+  )
     .argument('<token>', 'the token from `pileus region invite`')
     .addOption(nameOption())
     .addOption(addressOption())
@@ -72,13 +74,13 @@ const joinCommand = (): Command =>
     });
 
 const listCommand = (): Command =>
-  command('list', 'list the regions and their endpoints').action(async (options: Options) => {
+  cloudCommand('list', 'list the regions and their endpoints').action(async (options: Options) => {
     const regions = await call(folderOf(options), 'region-status');
     print(options.json === true ? regions : renderRegionList(regions));
   });
 
 const statusCommand = (): Command =>
-  command(
+  cloudCommand(
     'status',
     'show how far replication to each region is behind, by bucket and volume',
   ).action(async (options: Options) => {
@@ -87,7 +89,10 @@ const statusCommand = (): Command =>
   });
 
 const waitCommand = (): Command =>
-  command('wait', 'wait until other regions have everything that this one has acknowledged so far')
+  cloudCommand(
+    'wait',
+    'wait until other regions have everything that this one has acknowledged so far',
+  )
     .argument('[name]', 'wait for this region only')
     .option(
       '--timeout <time>',
@@ -110,7 +115,7 @@ interface SetOptions extends Options {
 }
 
 const setCommand = (): Command =>
-  command('set', "set a bandwidth limit, this region's address, or identity's home")
+  cloudCommand('set', "set a bandwidth limit, this region's address, or identity's home")
     .argument('<name>')
     .option(
       '--bandwidth <rate>',
@@ -132,7 +137,7 @@ const setCommand = (): Command =>
     });
 
 const removeCommand = (): Command =>
-  command(
+  cloudCommand(
     'remove',
     'remove another region once it has sent its writes; it continues as a separate cloud',
   )

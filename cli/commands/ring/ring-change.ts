@@ -6,27 +6,27 @@ import { call } from '#server/operator/client';
 import { waitFor } from '../../wait.ts';
 import {
   bytesArgument,
+  cloudCommand,
   type DataOptions,
   dataOption,
   folderOf,
   integerArgument,
   jsonOption,
+  type OutputOptions,
   print,
   regionOption,
+  repeated,
 } from '../options.ts';
 import { renderRingPlan, renderRingProgress } from './ring-text.ts';
 
-interface ChangeOptions extends DataOptions {
+interface ChangeOptions extends OutputOptions {
   readonly weight: Readonly<Record<string, number>>;
   readonly drain: readonly string[];
   readonly remove: readonly string[];
   readonly replicas?: number;
   readonly rate?: number;
-  readonly json?: boolean;
   readonly wait?: boolean;
 }
-
-type Answers = DataOptions & { readonly json?: boolean };
 
 export function ringChangeCommands(): Command[] {
   const plan = withChangeOptions(
@@ -75,25 +75,21 @@ export function ringChangeCommands(): Command[] {
 }
 
 function controlCommand(name: 'status' | 'pause' | 'resume' | 'undo', about: string): Command {
-  return new Command(name)
-    .description(about)
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (options: Answers) => {
-      const now = await call(folderOf(options), `ring-${name}`);
-      print(options.json === true ? now : renderRingProgress(now));
-    });
+  return cloudCommand(name, about).action(async (options: OutputOptions) => {
+    const now = await call(folderOf(options), `ring-${name}`);
+    print(options.json === true ? now : renderRingProgress(now));
+  });
 }
 
 function withChangeOptions(command: Command, about: string): Command {
   return command
     .description(about)
     .option('--weight <device=n>', "a device's relative weight (repeatable)", takeWeight, {})
-    .option('--drain <device>', 'a device to drain (repeatable)', takeName, [])
+    .option('--drain <device>', 'a device to drain (repeatable)', repeated, [])
     .option(
       '--remove <device>',
       'a device to remove, even if it has failed (repeatable)',
-      takeName,
+      repeated,
       [],
     )
     .option('--replicas <n>', 'number of replicas', takeNumber)
@@ -143,5 +139,3 @@ function takeNumber(text: string): number {
     throw new InvalidArgumentError('expected a number.');
   return value;
 }
-
-const takeName = (name: string, before: readonly string[]): readonly string[] => [...before, name];

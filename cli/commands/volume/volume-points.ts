@@ -9,17 +9,17 @@ import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {
   bytesArgument,
+  cloudCommand,
   type DataOptions,
   dataOption,
   folderOf,
   integerArgument,
   jsonOption,
+  type OutputOptions,
   print,
   sizeArgument,
 } from '../options.ts';
 import { printVolume } from './print-volume.ts';
-
-type Shown = DataOptions & { json?: boolean };
 
 export function volumePointCommands(): Command[] {
   return [
@@ -40,12 +40,8 @@ export function volumePointCommands(): Command[] {
   ];
 }
 
-function shown(name: string, about: string): Command {
-  return new Command(name)
-    .description(about)
-    .argument('<volume>', 'id or name')
-    .addOption(dataOption())
-    .addOption(jsonOption());
+function commandOnVolume(name: string, about: string): Command {
+  return cloudCommand(name, about).argument('<volume>', 'id or name');
 }
 
 /** Parses a JavaScript date, or a relative time in s, m, h or d, such as `-90s`. */
@@ -64,34 +60,28 @@ function instantArgument(text: string): number {
 }
 
 function snapshotCommand(): Command {
-  return shown('snapshot', 'create a snapshot of a volume, attached or not')
+  return commandOnVolume('snapshot', 'create a snapshot of a volume, attached or not')
     .option('--name <name>', 'name of the snapshot')
-    .action(async (volume: string, { data, json, ...rest }: Shown & { name?: string }) => {
+    .action(async (volume: string, { data, json, ...rest }: OutputOptions & { name?: string }) => {
       const created = await call(folderOf({ data }), 'volume-snapshot', { volume, ...rest });
-      printSnapshots([created], json, created);
+      if (json === true) print(created);
+      else printSnapshots([created]);
     });
 }
 
 function snapshotsCommand(): Command {
-  return shown('snapshots', 'list the snapshots of a volume').action(
-    async (volume: string, { data, json }: Shown) => {
+  return commandOnVolume('snapshots', 'list the snapshots of a volume').action(
+    async (volume: string, { data, json }: OutputOptions) => {
       const list = await call(folderOf({ data }), 'volume-snapshots', {
         volume,
       });
-      printSnapshots(list, json, list);
+      if (json === true) print(list);
+      else printSnapshots(list);
     },
   );
 }
 
-function printSnapshots(
-  lines: readonly SnapshotSummary[],
-  json: boolean | undefined,
-  whole: unknown,
-): void {
-  if (json === true) {
-    print(whole);
-    return;
-  }
+function printSnapshots(lines: readonly SnapshotSummary[]): void {
   for (const { id, name, sizeBytes, createdUs } of lines) {
     const taken = new Date(createdUs / 1000).toISOString();
     print(`${id}  ${taken}  ${renderBytes(sizeBytes).padEnd(9)} ${name}`);
@@ -110,7 +100,7 @@ function snapshotDeleteCommand(): Command {
 }
 
 function cloneCommand(): Command {
-  return shown('clone', 'create a copy-on-write clone of a volume')
+  return commandOnVolume('clone', 'create a copy-on-write clone of a volume')
     .argument('<name>', 'name of the new volume')
     .option('--snapshot <snapshot>', 'clone this snapshot instead of the current content')
     .option('--size <size>', 'size of the clone, if larger than the source', sizeArgument)
@@ -118,7 +108,7 @@ function cloneCommand(): Command {
       async (
         volume: string,
         name: string,
-        { data, json, ...rest }: Shown & { snapshot?: string; size?: number },
+        { data, json, ...rest }: OutputOptions & { snapshot?: string; size?: number },
       ) => {
         const created = await call(folderOf({ data }), 'volume-clone', { volume, name, ...rest });
         printVolume(created, json);
@@ -127,23 +117,28 @@ function cloneCommand(): Command {
 }
 
 function branchCommand(): Command {
-  return shown('branch', 'clone a volume as it was at a time within its retention period')
+  return commandOnVolume('branch', 'clone a volume as it was at a time within its retention period')
     .argument('<name>', 'name of the new volume')
     .requiredOption('--at <time>', 'a date, or -90s, -10m, -2h, -1d', instantArgument)
-    .action(async (volume: string, name: string, { data, json, at }: Shown & { at: number }) => {
-      const created = await call(folderOf({ data }), 'volume-clone', { volume, name, atMs: at });
-      printVolume(created, json);
-    });
+    .action(
+      async (volume: string, name: string, { data, json, at }: OutputOptions & { at: number }) => {
+        const created = await call(folderOf({ data }), 'volume-clone', { volume, name, atMs: at });
+        printVolume(created, json);
+      },
+    );
 }
 
 function revertCommand(): Command {
-  return shown('revert', 'revert a volume that is not in use to a snapshot or an earlier time')
+  return commandOnVolume(
+    'revert',
+    'revert a volume that is not in use to a snapshot or an earlier time',
+  )
     .option('--snapshot <snapshot>', 'id or name')
     .option('--at <time>', 'a time within the retention period', instantArgument)
     .action(
       async (
         volume: string,
-        { data, json, snapshot, at }: Shown & { snapshot?: string; at?: number },
+        { data, json, snapshot, at }: OutputOptions & { snapshot?: string; at?: number },
         command: Command,
       ) => {
         if ((snapshot === undefined) === (at === undefined))
@@ -156,21 +151,34 @@ function revertCommand(): Command {
 }
 
 function extendCommand(): Command {
-  return shown('extend', 'extend a volume, attached or not')
+  return commandOnVolume('extend', 'extend a volume, attached or not')
     .argument('<size>', 'the new size, such as 2GiB', sizeArgument)
     .option(
       '--reconnect',
       'disconnect its NBD clients, so that they see the new size when they reconnect',
     )
-    .action(async (volume: string, size: number, options: Shown & { reconnect?: boolean }) => {
-      const { data, json, ...rest } = options;
-      const line = await call(folderOf({ data }), 'volume-extend', { volume, size, ...rest });
-      printVolume(line, json);
-    });
+    .action(
+      async (volume: string, size: number, options: OutputOptions & { reconnect?: boolean }) => {
+        const { data, json, ...rest } = options;
+        const line = await call(folderOf({ data }), 'volume-extend', { volume, size, ...rest });
+        printVolume(line, json);
+      },
+    );
 }
 
+export const retentionOption = (): Option =>
+  new Option('--retention <seconds>', 'retention period for point-in-time recovery').argParser(
+    integerArgument(0, 31_622_400),
+  );
+
+export const durabilityOption = (): Option =>
+  new Option(
+    '--durability <kind>',
+    'whether a flush waits for the local disk or for the replicas',
+  ).choices(['local', 'replicated']);
+
 function setCommand(): Command {
-  return shown('set', 'change the name, limits, retention or durability of a volume')
+  return commandOnVolume('set', 'change the name, limits, retention or durability of a volume')
     .option('--name <name>', 'a new name')
     .option('--iops <n>', 'requests per second', integerArgument(1, 10_000_000))
     .option('--bandwidth <bytes>', 'bytes per second, such as 100MiB', bytesArgument)
@@ -180,21 +188,12 @@ function setCommand(): Command {
       integerArgument(1, 3600),
     )
     .option('--unlimited', 'remove all limits that this command does not set')
-    .option(
-      '--retention <seconds>',
-      'retention period for point-in-time recovery',
-      integerArgument(0, 31_622_400),
-    )
-    .addOption(
-      new Option(
-        '--durability <kind>',
-        'whether a flush waits for the local disk or for the replicas',
-      ).choices(['local', 'replicated']),
-    )
+    .addOption(retentionOption())
+    .addOption(durabilityOption())
     .action(
       async (
         volume: string,
-        options: Shown & {
+        options: OutputOptions & {
           name?: string;
           iops?: number;
           bandwidth?: number;
@@ -218,22 +217,23 @@ function setCommand(): Command {
 }
 
 function attachCommand(): Command {
-  return shown('attach', 'create an attachment, and print its NBD credentials')
+  return commandOnVolume('attach', 'create an attachment, and print its NBD credentials')
     .option('--id <id>', 'a name for the attachment')
     .option('--read-only', 'attach read-only')
     .action(
       async (
         volume: string,
-        { data, json, ...rest }: Shown & { id?: string; readOnly?: boolean },
+        { data, json, ...rest }: OutputOptions & { id?: string; readOnly?: boolean },
       ) => {
         const created = await call(folderOf({ data }), 'volume-attach', { volume, ...rest });
-        printAttachments([created], json, created);
+        if (json === true) print(created);
+        else printAttachments([created]);
       },
     );
 }
 
 function exportCommand(): Command {
-  return shown(
+  return commandOnVolume(
     'export',
     'export a volume over NBD or iSCSI until `volume detach`, and print its address',
   )
@@ -243,7 +243,11 @@ function exportCommand(): Command {
     .action(
       async (
         volume: string,
-        { data, json, ...rest }: Shown & { id?: string; readOnly?: boolean; iscsi?: boolean },
+        {
+          data,
+          json,
+          ...rest
+        }: OutputOptions & { id?: string; readOnly?: boolean; iscsi?: boolean },
       ) => {
         const exported = await call(folderOf({ data }), 'volume-export', { volume, ...rest });
         if (json === true) print(exported);
@@ -254,23 +258,16 @@ function exportCommand(): Command {
 }
 
 function attachmentsCommand(): Command {
-  return shown('attachments', 'list the attachments of a volume').action(
-    async (volume: string, { data, json }: Shown) => {
+  return commandOnVolume('attachments', 'list the attachments of a volume').action(
+    async (volume: string, { data, json }: OutputOptions) => {
       const list = await call(folderOf({ data }), 'volume-attachments', { volume });
-      printAttachments(list, json, list);
+      if (json === true) print(list);
+      else printAttachments(list);
     },
   );
 }
 
-function printAttachments(
-  lines: readonly AttachmentSummary[],
-  json: boolean | undefined,
-  whole: unknown,
-): void {
-  if (json === true) {
-    print(whole);
-    return;
-  }
+function printAttachments(lines: readonly AttachmentSummary[]): void {
   for (const { id, mode, exportName, pskIdentity, pskKey } of lines) {
     print(`${id}  ${mode}`);
     if (exportName !== undefined) print(`export  ${exportName}`);
@@ -307,27 +304,26 @@ function targetOf({ to, from, container }: Target, command: Command): object {
 }
 
 function backupCommand(): Command {
-  return shown('backup', 'back up a volume; incremental if the target has an earlier backup')
+  return commandOnVolume(
+    'backup',
+    'back up a volume; incremental if the target has an earlier backup',
+  )
     .option('--to <folder>', "a directory on the cloud's machine")
     .option('--container <name>', 'a container of the admin project')
     .option('--full', 'a full backup, even if there is an earlier one')
     .action(
-      async (volume: string, options: Shown & Target & { full?: boolean }, command: Command) => {
+      async (
+        volume: string,
+        options: OutputOptions & Target & { full?: boolean },
+        command: Command,
+      ) => {
         const { data, json, full } = options;
         const line = progressLine();
-        try {
-          const args = {
-            volume,
-            ...targetOf(options, command),
-            ...(full === true ? { full } : {}),
-          };
-          const onProgress = line.show;
-          const created = await call(folderOf({ data }), 'volume-backup', args, { onProgress });
-          line.end();
-          printBackup(created, json);
-        } finally {
-          line.end();
-        }
+        const args = { volume, ...targetOf(options, command), ...(full === true ? { full } : {}) };
+        const backingUp = call(folderOf({ data }), 'volume-backup', args, {
+          onProgress: line.show,
+        });
+        printBackup(await backingUp.finally(line.end), json);
       },
     );
 }
@@ -352,17 +348,15 @@ function restoreCommand(): Command {
     .option('--container <name>', 'a container of the admin project')
     .addOption(dataOption())
     .addOption(jsonOption())
-    .action(async (backup: string, name: string, options: Shown & Target, command: Command) => {
-      const { data, json } = options;
-      const line = progressLine();
-      try {
+    .action(
+      async (backup: string, name: string, options: OutputOptions & Target, command: Command) => {
+        const { data, json } = options;
+        const line = progressLine();
         const args = { backup, name, ...targetOf(options, command) };
-        const onProgress = line.show;
-        const created = await call(folderOf({ data }), 'volume-restore', args, { onProgress });
-        line.end();
-        printVolume(created, json);
-      } finally {
-        line.end();
-      }
-    });
+        const restoring = call(folderOf({ data }), 'volume-restore', args, {
+          onProgress: line.show,
+        });
+        printVolume(await restoring.finally(line.end), json);
+      },
+    );
 }

@@ -2,26 +2,27 @@
 
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import { renderBytes } from '#common/amounts';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
 import { progressLine } from '../../progress.ts';
 import {
+  cloudCommand,
   type DataOptions,
   dataOption,
   folderOf,
   groupCommand,
-  integerArgument,
   jsonOption,
+  type OutputOptions,
   print,
   sizeArgument,
 } from '../options.ts';
 import { printVolume } from './print-volume.ts';
-import { volumePointCommands } from './volume-points.ts';
+import { durabilityOption, retentionOption, volumePointCommands } from './volume-points.ts';
 
-interface CreateOptions extends DataOptions {
+interface CreateOptions extends OutputOptions {
   readonly name: string;
   readonly size?: number;
   readonly from?: string;
@@ -29,10 +30,7 @@ interface CreateOptions extends DataOptions {
   readonly encrypt?: string | true;
   readonly retention?: number;
   readonly durability?: string;
-  readonly json?: boolean;
 }
-
-type Shown = DataOptions & { json?: boolean };
 
 export function volumeCommand(): Command {
   return groupCommand('volume', 'manage volumes', [
@@ -59,17 +57,8 @@ function createCommand(): Command {
     )
     .option('--export', 'also print the NBD URI')
     .option('--encrypt [key]', 'encrypt the volume with this key, which is created if necessary')
-    .option(
-      '--retention <seconds>',
-      'retention period for point-in-time recovery',
-      integerArgument(0, 31_622_400),
-    )
-    .addOption(
-      new Option(
-        '--durability <kind>',
-        'whether a flush waits for the local disk or for the replicas',
-      ).choices(['local', 'replicated']),
-    )
+    .addOption(retentionOption())
+    .addOption(durabilityOption())
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async ({ data, json, ...options }: CreateOptions) => {
@@ -110,26 +99,19 @@ function sourceOf(from: string): { file: string } | { object: string } | { image
 }
 
 function listCommand(): Command {
-  return new Command('list')
-    .description('list volumes')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (options: Shown) => {
-      const volumes = await call(folderOf(options), 'volume-list');
-      if (options.json === true) print(volumes);
-      else
-        for (const { id, size, name, in_use: isInUse } of volumes)
-          print(`${id}  ${renderBytes(size).padEnd(9)} ${name}${isInUse ? '  (in use)' : ''}`);
-    });
+  return cloudCommand('list', 'list volumes').action(async (options: OutputOptions) => {
+    const volumes = await call(folderOf(options), 'volume-list');
+    if (options.json === true) print(volumes);
+    else
+      for (const { id, size, name, in_use: isInUse } of volumes)
+        print(`${id}  ${renderBytes(size).padEnd(9)} ${name}${isInUse ? '  (in use)' : ''}`);
+  });
 }
 
 function showCommand(): Command {
-  return new Command('show')
-    .description('show a volume and its NBD URI')
+  return cloudCommand('show', 'show a volume and its NBD URI')
     .argument('<volume>', 'id or name')
-    .addOption(dataOption())
-    .addOption(jsonOption())
-    .action(async (volume: string, options: Shown) => {
+    .action(async (volume: string, options: OutputOptions) => {
       printVolume(await call(folderOf(options), 'volume-show', { volume }), options.json);
     });
 }

@@ -71,29 +71,29 @@ const retentionUs = 72 * 3_600_000_000;
 const leaseUs = 60_000_000;
 const insertedMax = 256;
 const answerCharactersMax = 262_144;
-const forgottenAtOnce = 100;
+const pruneRowsMax = 100;
 
 export class Creations {
   private readonly options: CreationsOptions;
-  private readonly underWay = new Map<string, Promise<unknown>>();
+  private readonly inFlight = new Map<string, Promise<unknown>>();
 
   constructor(options: CreationsOptions) {
     this.options = options;
   }
 
-  async once(request: KeyedRequest, making: CreationHandlers): Promise<ApiReply> {
+  async once(request: KeyedRequest, handlers: CreationHandlers): Promise<ApiReply> {
     if (!/^[\x21-\x7e]{1,255}$/.test(request.key)) throw commonFailure('idempotency-key-invalid');
     const { service, userId, projectId = '', url, key } = request;
     const id = digestOf([service, userId, projectId, url.split('?', 1)[0], key]);
-    for (let other = this.underWay.get(id); other !== undefined; other = this.underWay.get(id))
+    for (let other = this.inFlight.get(id); other !== undefined; other = this.inFlight.get(id))
       await other;
-    const run = this.attempt(id, digestOf([url, request.body ?? null]), making);
+    const run = this.attempt(id, digestOf([url, request.body ?? null]), handlers);
     // Waiters need only the completion, not the result.
     const ended = run.then(
-      () => this.underWay.delete(id),
-      () => this.underWay.delete(id),
+      () => this.inFlight.delete(id),
+      () => this.inFlight.delete(id),
     );
-    this.underWay.set(id, ended);
+    this.inFlight.set(id, ended);
     return run;
   }
 
@@ -106,7 +106,7 @@ export class Creations {
     if ('answer' in begun) return asReplay(begun.answer);
     try {
       const recovered = begun.inserted.length === 0 ? undefined : await find(begun.inserted);
-      const reply = recovered ?? (await this.carryOut(begun, make));
+      const reply = recovered ?? (await this.execute(begun, make));
       if ((reply.status ?? 200) >= 400) await this.giveUp(begun);
       else await this.keep(begun, reply);
       return recovered === undefined ? reply : asReplay(recovered);
@@ -116,9 +116,9 @@ export class Creations {
     }
   }
 
-  private carryOut({ id, epoch, inserted, word }: Begun, make: () => Promise<ApiReply>) {
+  private execute({ id, epoch, inserted, word }: Begun, make: () => Promise<ApiReply>) {
     const rows = [...inserted];
-    const noting: InsertObserver = async (untyped, more) => {
+    const recordInserts: InsertObserver = async (untyped, more) => {
       const now = [...rows, ...more].slice(0, insertedMax);
       const outcome = await tablesOf<CreationTables>(untyped)
         .updateTable('api_creation')
@@ -130,7 +130,7 @@ export class Creations {
       if (outcome.numUpdatedRows !== 1n) throw commonFailure('creation-under-way');
       this.options.state.afterCommit(untyped, () => rows.push(...more));
     };
-    return withChildKeys(word, () => observeInserts(noting, make));
+    return withChildKeys(word, () => observeInserts(recordInserts, make));
   }
 
   private begin(id: string, digest: string): Promise<Begun | { readonly answer: ApiReply }> {
@@ -168,12 +168,12 @@ export class Creations {
     if (stream !== undefined || answer.length > answerCharactersMax) return;
     await this.quietly(() =>
       this.change((tx) =>
-        tx
-          .updateTable('api_creation')
-          .set({ answer: this.options.sealer.seal(id, answer) })
-          .where('id', '=', id)
-          .where('epoch', '=', epoch)
-          .execute(),
+        updateRows(
+          tx,
+          'api_creation',
+          { id, epoch },
+          { answer: this.options.sealer.seal(id, answer) },
+        ),
       ),
     );
   }
@@ -238,6 +238,6 @@ async function pruneExpired(tx: Tx, beforeUs: number): Promise<void> {
     .selectFrom('api_creation')
     .select('id')
     .where('begun_at_us', '<', beforeUs)
-    .limit(forgottenAtOnce);
+    .limit(pruneRowsMax);
   await tx.deleteFrom('api_creation').where('id', 'in', old).execute();
 }

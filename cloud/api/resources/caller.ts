@@ -1,6 +1,7 @@
 /** Accessors for a request's caller, project, path parameters and flags. */
 import { commonFailure, failureOf, frameworkFailures } from '../failures.ts';
 import type { Caller } from '../routes.ts';
+import { parseFlag } from './query-arguments.ts';
 
 export function callerOf<C>(request: { readonly caller: C | undefined }): C {
   if (request.caller === undefined) throw failureOf(frameworkFailures, 'unauthorized');
@@ -22,15 +23,12 @@ export function parameter(
   return value;
 }
 
-const trueWords = new Set(['true', 't', '1', 'yes', 'y', 'on']);
-const falseWords = new Set(['false', 'f', '0', 'no', 'n', 'off', '']);
-
 /** Parses a boolean of a body or query; `refuse` builds the error for any other value. */
 export function readFlag(value: unknown, absent: boolean, refuse: (word: string) => Error) {
   if (value === undefined || value === null) return absent;
   if (typeof value === 'boolean') return value;
   const word = String(value).toLowerCase();
-  if (trueWords.has(word)) return true;
-  if (falseWords.has(word)) return false;
+  const flag = word === '' ? false : parseFlag(word);
+  if (flag !== undefined) return flag;
   throw refuse(word.slice(0, 64));
 }

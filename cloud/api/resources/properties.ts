@@ -1,24 +1,16 @@
 /** Generates the six routes for a resource's key-value properties (metadata, extra specs). */
 import Type, { type TSchema } from 'typebox';
-import type { ApiReply, Method } from '../routes.ts';
 import { parameter } from './caller.ts';
+import type { CollectionRoute } from './collection.ts';
 
 /** Some services store null for a key without a value. */
 export type Pairs = Readonly<Record<string, string | null>>;
 
 type Verb = 'list' | 'merge' | 'replace' | 'show' | 'set' | 'delete';
 
-export interface PropertyRoute<Q> {
-  readonly method: Method;
-  readonly path: string;
-  readonly policy: string;
-  readonly body?: TSchema;
-  handle(request: Q & { readonly body?: unknown }): Promise<ApiReply>;
-}
-
 export interface Properties<Q, R> {
   /** Adds the options that the service's routes share, such as targets and versions. */
-  route(declaration: PropertyRoute<Q>): R;
+  route(declaration: CollectionRoute<Q>): R;
   readonly path: string;
   /** The key that wraps all pairs, such as `metadata`. */
   readonly member: string;
@@ -62,7 +54,7 @@ export function propertyRoutes<Q extends { readonly params: Readonly<Record<stri
     return key;
   };
 
-  const verbs: Readonly<Record<Verb, Omit<PropertyRoute<Q>, 'policy'>>> = {
+  const verbs: Readonly<Record<Verb, Omit<CollectionRoute<Q>, 'policy'>>> = {
     list: {
       method: 'GET',
       path,

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { findRow, insertRows, updateRows } from '#cloud/state';
-import type { BillingCore, Tx } from '../core.ts';
+import type { BillingCore, Db, Tx } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
 import { decimalText } from '../money/exact.ts';
 import type { InvoiceRow } from '../tables.ts';
@@ -102,10 +102,7 @@ export async function correct(core: BillingCore, number: number): Promise<Invoic
   });
 }
 
-export async function getInvoiceRow(
-  db: BillingCore['db'] | Tx,
-  number: number,
-): Promise<InvoiceRow> {
+export async function getInvoiceRow(db: Db, number: number): Promise<InvoiceRow> {
   const row = await findRow(db, 'billing_invoice', { number });
   if (row === undefined)
     throw missing(`Invoice ${number} was not found. List invoices with GET /v1/invoices`);

@@ -1,11 +1,9 @@
 /** The customer of a project's invoices, and the credits that pay them. */
 
 import { findRow, updateRows } from '#cloud/state';
-import type { BillingCore, Tx } from '../core.ts';
+import type { Db, Tx } from '../core.ts';
 import { decimalText } from '../money/exact.ts';
 import { type Content, type Customer, monthOf, type PaidByCredit, unitsOf } from './content.ts';
-
-type Db = BillingCore['db'] | Tx;
 
 export const customerOf = async (db: Db, projectId: string): Promise<Customer | undefined> =>
   await findRow(db, 'billing_customer', { project_id: projectId }, [

@@ -129,6 +129,12 @@ export class Bill {
   }
 }
 
+export function totalOf(charges: readonly Charge[]): Sum {
+  const total = new Sum();
+  for (const { amount } of charges) total.addAll(amount);
+  return total;
+}
+
 type LabeledSpan = UsageSpan & Pick<Charge, 'label'> & { readonly isShown: boolean };
 
 const compared = (a = '', b = ''): number => (a === b ? 0 : a < b ? -1 : 1);

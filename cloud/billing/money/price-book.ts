@@ -2,25 +2,11 @@
 import Type, { type Static } from 'typebox';
 import { Value } from 'typebox/value';
 import { parseDocument } from 'yaml';
+import { closedObject } from '#cloud/api';
+import { type UsageKind, usageKinds } from '#cloud/usage';
 import { messageOf, typingHint } from '#common';
 import { invalid } from '../failures.ts';
 import { type Decimal, decimalOf, plainText } from './exact.ts';
-
-export const chargedKinds = [
-  'server',
-  'volume',
-  'snapshot',
-  'backup',
-  'image',
-  'firewall',
-  'tap',
-  'vpn',
-  'floating-ip',
-  'load-balancer',
-  'object-storage',
-  'object-traffic',
-  'network-traffic',
-] as const;
 
 /** Counters, which are priced per unit instead of per unit of time. */
 const countedKinds: ReadonlySet<string> = new Set(['object-traffic', 'network-traffic']);
@@ -28,46 +14,40 @@ const countedKinds: ReadonlySet<string> = new Set(['object-traffic', 'network-tr
 const price = Type.Union([Type.Number({ minimum: 0 }), Type.String({ maxLength: 40 })]);
 const fact = Type.Union([Type.String({ maxLength: 255 }), Type.Number(), Type.Boolean()]);
 
-const TierInput = Type.Object({ above: price, price }, { additionalProperties: false });
+const TierInput = closedObject({ above: price, price });
 
-const Line = Type.Object(
-  {
-    name: Type.String({ minLength: 1, maxLength: 100 }),
-    kind: Type.Enum([...chargedKinds]),
-    when: Type.Optional(Type.Record(Type.String(), Type.Union([fact, Type.Array(fact)]))),
-    unit: Type.Optional(Type.String({ maxLength: 40 })),
-    quantity: Type.Optional(Type.String({ maxLength: 80 })),
-    price,
-    per: Type.Optional(Type.Enum(['hour', 'month'])),
-    monthly_cap: Type.Optional(price),
-    free: Type.Optional(price),
-    tiers: Type.Optional(
-      Type.Array(TierInput, {
-        minItems: 1,
-        maxItems: 20,
-      }),
-    ),
-    tax: Type.Optional(price),
-  },
-  { additionalProperties: false },
-);
+const Line = closedObject({
+  name: Type.String({ minLength: 1, maxLength: 100 }),
+  kind: Type.Enum([...usageKinds]),
+  when: Type.Optional(Type.Record(Type.String(), Type.Union([fact, Type.Array(fact)]))),
+  unit: Type.Optional(Type.String({ maxLength: 40 })),
+  quantity: Type.Optional(Type.String({ maxLength: 80 })),
+  price,
+  per: Type.Optional(Type.Enum(['hour', 'month'])),
+  monthly_cap: Type.Optional(price),
+  free: Type.Optional(price),
+  tiers: Type.Optional(
+    Type.Array(TierInput, {
+      minItems: 1,
+      maxItems: 20,
+    }),
+  ),
+  tax: Type.Optional(price),
+});
 
-const Book = Type.Object(
-  {
-    currency: Type.String({ pattern: '^[A-Z]{3}$' }),
-    digits: Type.Optional(Type.Integer({ minimum: 0, maximum: 6 })),
-    valid_from: Type.String({ pattern: '^\\d{4}-\\d{2}-\\d{2}$' }),
-    issuer: Type.Optional(Type.String({ maxLength: 1_000 })),
-    tax_name: Type.Optional(Type.String({ minLength: 1, maxLength: 40 })),
-    tax: Type.Optional(price),
-    lines: Type.Array(Line, { minItems: 1, maxItems: 1_000 }),
-  },
-  { additionalProperties: false },
-);
+const Book = closedObject({
+  currency: Type.String({ pattern: '^[A-Z]{3}$' }),
+  digits: Type.Optional(Type.Integer({ minimum: 0, maximum: 6 })),
+  valid_from: Type.String({ pattern: '^\\d{4}-\\d{2}-\\d{2}$' }),
+  issuer: Type.Optional(Type.String({ maxLength: 1_000 })),
+  tax_name: Type.Optional(Type.String({ minLength: 1, maxLength: 40 })),
+  tax: Type.Optional(price),
+  lines: Type.Array(Line, { minItems: 1, maxItems: 1_000 }),
+});
 
 export interface PriceLine {
   readonly name: string;
-  readonly kind: (typeof chargedKinds)[number];
+  readonly kind: UsageKind;
   readonly when: Readonly<Record<string, readonly (string | number | boolean)[]>>;
   readonly unit: string;
   /** The price is multiplied by `fact / divisor`, or by 1 if this is undefined. */

@@ -1,14 +1,14 @@
 /** CloudKitty's info, module and scope routes, and those that are not implemented. */
 import { type Route, refuseUnknownArguments } from '#cloud/api';
+import { type UsageKind, usageKinds } from '#cloud/usage';
 import { isoSeconds } from '#common';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { billingFailure, missing } from '../failures.ts';
 import { factNames } from '../money/facts.ts';
-import { chargedKinds } from '../money/price-book.ts';
 import { listOf, wholeNumberOf } from './report-query.ts';
 
-const metric = (name: (typeof chargedKinds)[number]) => ({
+const metric = (name: UsageKind) => ({
   metric_id: name,
   metadata: factNames(name),
   unit: name,
@@ -42,13 +42,13 @@ export function aboutRoutes(core: BillingCore): Route<BillingCaller>[] {
     }),
     route.get('/v1/info/metrics', {
       policy: 'info:list_metrics_info',
-      handle: () => ({ body: { metrics: chargedKinds.map(metric) } }),
+      handle: () => ({ body: { metrics: usageKinds.map(metric) } }),
     }),
     route.get('/v1/info/metrics/:metric_name', {
       policy: 'info:get_metric_info',
       handle: (request) => {
         const name = parameter(request, 'metric_name');
-        const kind = chargedKinds.find((one) => one === name);
+        const kind = usageKinds.find((one) => one === name);
         if (kind === undefined)
           throw missing(
             `Metric ${name.slice(0, 64)} was not found. List metrics with "openstack rating info metric list"`,

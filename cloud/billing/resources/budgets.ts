@@ -8,6 +8,7 @@ import type { BillingCore } from '../core.ts';
 import { conflict, missing } from '../failures.ts';
 import type { BudgetRow } from '../tables.ts';
 import { amountIn } from './amounts.ts';
+import { ofProject } from './report-query.ts';
 
 const budgetsMax = 20;
 const usualWarnings = [50, 80, 100];
@@ -30,9 +31,6 @@ const view = (row: BudgetRow, spending: Spending) => ({
 });
 
 export function budgetRoutes(core: BillingCore): Route<BillingCaller>[] {
-  const ofProject = (request: Request) => ({
-    project_id: request.query.get('project_id') ?? request.caller?.projectId,
-  });
   return collectionsFor<Request, Route<BillingCaller>>()({
     route: (declaration) => route({ ...declaration, target: ofProject }),
     path: '/v1/budgets',

@@ -8,6 +8,7 @@ import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
 import type { CreditRow, CustomerRow } from '../tables.ts';
 import { amountIn, trimAmount } from './amounts.ts';
+import { ofProject } from './report-query.ts';
 
 const customer = '/v1/customers/:project_id';
 const credits = '/v1/credits';
@@ -44,9 +45,7 @@ const creditView = ({ valid_until_us: until, created_at_us: at, ...rest }: Credi
 
 export function customerRoutes(core: BillingCore): Route<BillingCaller>[] {
   const ofPath = (request: Request) => ({ project_id: parameter(request, 'project_id') });
-  const ofProject = ({ query, caller }: Pick<Request, 'query' | 'caller'>) => ({
-    project_id: query.get('project_id') ?? caller?.projectId,
-  });
+
   return [
     route.get(customer, {
       policy: 'customer:get',

@@ -1,17 +1,16 @@
 /** Price estimates: CloudKitty's hourly quote, and our own with a currency and a monthly cost. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
-import type { UsageFacts } from '#cloud/usage';
+import { type UsageFacts, usageKinds } from '#cloud/usage';
 import { type BillingCaller, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid } from '../failures.ts';
 import { estimateOf } from '../money/estimate.ts';
 import { factProblem } from '../money/facts.ts';
-import { chargedKinds } from '../money/price-book.ts';
 
 const digits = 5;
 
-const kind = Type.Enum([...chargedKinds]);
+const kind = Type.Enum([...usageKinds]);
 const facts = Type.Record(
   Type.String({ maxLength: 64 }),
   Type.Union([Type.String({ maxLength: 255 }), Type.Number(), Type.Boolean(), Type.Null()]),

@@ -1,13 +1,7 @@
 /** Routes of invoices and credit notes, which operators issue and projects can read. */
 import { Buffer } from 'node:buffer';
 import Type from 'typebox';
-import {
-  type ApiReply,
-  closedObject,
-  type PolicyTarget,
-  type Route,
-  refuseUnknownArguments,
-} from '#cloud/api';
+import { type ApiReply, closedObject, type Route, refuseUnknownArguments } from '#cloud/api';
 import { type BillingCaller, parameter, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid, missing } from '../failures.ts';
@@ -27,7 +21,7 @@ import { renderPdfInThread } from '../invoices/render-in-thread.ts';
 import { sheetOf } from '../invoices/sheet.ts';
 import { decimalText } from '../money/exact.ts';
 import type { InvoiceRow } from '../tables.ts';
-import { wholeNumberOf } from './report-query.ts';
+import { ofProject, wholeNumberOf } from './report-query.ts';
 
 const path = '/v1/invoices';
 const one = `${path}/:number`;
@@ -65,9 +59,7 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
       throw missing(`Invoice ${row.number} was not found. List invoices with GET /v1/invoices`);
     return row;
   };
-  const ofProject = (request: Request): PolicyTarget => ({
-    project_id: request.query.get('project_id') ?? request.caller?.projectId,
-  });
+
   return [
     route.get(path, {
       policy: 'any-token',
@@ -105,7 +97,7 @@ export function invoiceRoutes(core: BillingCore): Route<BillingCaller>[] {
       target: ofProject,
       handle: async (request) => {
         refuseUnknownArguments(request.query, ['project_id', 'format']);
-        const project_id = String((await ofProject(request)).project_id ?? '');
+        const project_id = String(ofProject(request).project_id ?? '');
         const head = { project_id, month: parameter(request, 'month'), corrects: null };
         const draft = await computeInvoice(core, { ...head, price_book: await newestBook(core) });
         const format = formats.find((name) => name === (request.query.get('format') ?? 'csv'));

@@ -1,12 +1,12 @@
 /** Query parameters of reports: periods, pages and filters. */
 import { parseFlag } from '#cloud/api';
+import { usageKinds } from '#cloud/usage';
 import { parseIsoTime } from '#common';
 import type { Request } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { invalid } from '../failures.ts';
 import { monthStartUs, type Period } from '../money/charge.ts';
 import { factNames } from '../money/facts.ts';
-import { chargedKinds } from '../money/price-book.ts';
 import type { ChargeQuery } from '../report.ts';
 
 /** Undefined means all projects, which only operators may request. */
@@ -20,6 +20,11 @@ export function requestedProject({
     throw invalid(`all_tenants must be true or false, not ${text.slice(0, 64)}`);
   return isAll ? undefined : query.get('tenant_id') || caller?.projectId;
 }
+
+/** The policy target of `?project_id=`, which defaults to the caller's project. */
+export const ofProject = ({ query, caller }: Pick<Request, 'query' | 'caller'>) => ({
+  project_id: query.get('project_id') ?? caller?.projectId,
+});
 
 /** Starts at the beginning of the current month by default. */
 export function periodOf(core: BillingCore, { query }: Pick<Request, 'query'>): Period {
@@ -61,7 +66,7 @@ export const listOf = ({ query }: Pick<Request, 'query'>, name: string): readonl
     .flatMap((text) => text.split(','))
     .filter((one) => one !== '');
 
-const usageFilters = [...new Set(['project_id', 'type', 'id', ...chargedKinds.flatMap(factNames)])];
+const usageFilters = [...new Set(['project_id', 'type', 'id', ...usageKinds.flatMap(factNames)])];
 
 /** `filters=type:server,project_id:…`. Values of one name are ORed; members see their project. */
 export function filtersOf(

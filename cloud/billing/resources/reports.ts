@@ -1,10 +1,11 @@
 /** CloudKitty's v1 and v2 reports: rated usage by project and type. */
 import { type ApiReply, type Route, refuseUnknownArguments } from '#cloud/api';
+import { labelNames } from '#cloud/usage';
 import { isoSeconds } from '#common';
 import { type BillingCaller, type Request, route } from '../caller.ts';
 import type { BillingCore } from '../core.ts';
 import { billingFailure, invalid } from '../failures.ts';
-import type { Charge } from '../money/charge.ts';
+import { type Charge, totalOf } from '../money/charge.ts';
 import { Sum } from '../money/exact.ts';
 import { unitOf } from '../money/price-book.ts';
 import { type ChargeQuery, reportedCharges } from '../report.ts';
@@ -62,7 +63,7 @@ export function reportRoutes(core: BillingCore): Route<BillingCaller>[] {
             'Labels can be listed for only one project at a time. Filter by a single project_id',
           );
         const { projectId } = filtersOf(request, ['project_id']);
-        return { body: { labels: await core.labelNames(projectId) } };
+        return { body: { labels: await labelNames(core.state.db, projectId) } };
       },
     }),
     route.get('/v2/dataframes', {
@@ -81,12 +82,6 @@ async function chargesFor(
   const charges = await reportedCharges(core, request, { ...counted, ...periodOf(core, request) });
   const service = request.query.get('service');
   return service === null ? charges : charges.filter(({ line }) => line.kind === service);
-}
-
-function totalOf(charges: readonly Charge[]): Sum {
-  const total = new Sum();
-  for (const { amount } of charges) total.addAll(amount);
-  return total;
 }
 
 const timeText = (us: number) => isoSeconds(us, '');

@@ -10,7 +10,7 @@ import {
 } from '#cloud/api';
 import { Failure } from '#common';
 import { callAsUser, type Json } from '../service-calls.ts';
-import { forwardOperatorCall, type OperatorCall, withOperatorErrors } from './operator-calls.ts';
+import { type OperatorCall, withOperatorErrors } from './operator-calls.ts';
 
 const route = routesFor<Caller>();
 
@@ -65,7 +65,7 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
       body: NewHost,
       handle: async ({ body }) => ({
         status: 201,
-        body: await forwardOperatorCall(call, 'host-add', body),
+        body: await call('host-add', body),
         // The response contains the host's private key.
         headers: { 'Cache-Control': 'no-store' },
       }),
@@ -99,7 +99,7 @@ export function hostRoutes(parts: HostParts): Route<Caller>[] {
     route.delete('/v1/cloud/hosts/:name', {
       policy: 'host:remove',
       handle: async ({ params }) => {
-        await forwardOperatorCall(call, 'host-remove', { name: params.name });
+        await call('host-remove', { name: params.name });
         return { status: 204 };
       },
     }),
@@ -155,7 +155,7 @@ const servicesOf = async (ask: InProcessCall, request: Request): Promise<readonl
 async function hostsOf({ call, ask }: HostParts, request: Request) {
   const path = `${compute}/os-hypervisors/detail`;
   const [joining, services, hypervisors] = await Promise.all([
-    forwardOperatorCall(call, 'host-list'),
+    call('host-list'),
     servicesOf(ask, request),
     callAsUser(ask, request, { path, version }),
   ]);

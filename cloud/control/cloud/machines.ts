@@ -1,7 +1,7 @@
 /** `pileus invite` and `pileus maintenance` over HTTP. */
 import Type from 'typebox';
 import { type Caller, closedObject, type Route, routesFor } from '#cloud/api';
-import { forwardOperatorCall, type OperatorCall } from './operator-calls.ts';
+import type { OperatorCall } from './operator-calls.ts';
 
 const route = routesFor<Caller>();
 
@@ -16,7 +16,7 @@ export function machineRoutes(call: OperatorCall): Route<Caller>[] {
       body: Invitation,
       handle: async ({ body }) => ({
         status: 201,
-        body: await forwardOperatorCall(call, 'member-invite', body),
+        body: await call('member-invite', body),
         headers: { 'Cache-Control': 'no-store' },
       }),
     }),
@@ -24,18 +24,14 @@ export function machineRoutes(call: OperatorCall): Route<Caller>[] {
       policy: 'machine:maintenance',
       body: Maintenance,
       handle: async ({ params: { name }, body: { reason, leave_servers: leaveServers } }) => {
-        const maintenance = await forwardOperatorCall(call, 'maintenance-start', {
-          name,
-          reason,
-          leaveServers,
-        });
+        const maintenance = await call('maintenance-start', { name, reason, leaveServers });
         return { status: 202, body: { maintenance } };
       },
     }),
     route.delete('/v1/cloud/machines/:name/maintenance', {
       policy: 'machine:maintenance',
       handle: async ({ params: { name } }) => {
-        await forwardOperatorCall(call, 'maintenance-end', { name });
+        await call('maintenance-end', { name });
         return { status: 204 };
       },
     }),

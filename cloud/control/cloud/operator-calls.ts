@@ -1,4 +1,4 @@
-/** Makes operator calls, as commands do on the control socket, and maps their errors to HTTP. */
+/** Operator calls, as commands make them on the control socket, and their errors over HTTP. */
 import { Failure, type FailureKind, isFailure } from '#common';
 
 /** Supplied by `server/`, with the same names and validation as on the control socket. */
@@ -15,12 +15,6 @@ const codes: Partial<Record<FailureKind, string>> = {
   conflict: 'operator-conflict',
   busy: 'operator-busy',
 };
-
-export const forwardOperatorCall = (
-  call: OperatorCall,
-  name: string,
-  args?: Readonly<Record<string, unknown>>,
-): Promise<unknown> => withOperatorErrors(() => call(name, args));
 
 export async function withOperatorErrors<T>(work: () => Promise<T>): Promise<T> {
   try {

@@ -2,7 +2,7 @@
 import Type from 'typebox';
 import { type Caller, closedObject, type Route, routesFor } from '#cloud/api';
 import { limitIn } from '../views.ts';
-import { forwardOperatorCall, type OperatorCall } from './operator-calls.ts';
+import type { OperatorCall } from './operator-calls.ts';
 
 const route = routesFor<Caller>();
 const Join = closedObject({ device_bytes: Type.Array(Type.Integer()) });
@@ -12,26 +12,20 @@ export function overviewRoutes(call: OperatorCall): Route<Caller>[] {
     route.get(`/v1/cloud/${of}s/:name/if-lost`, {
       policy: 'cloud:get',
       handle: async ({ params: { name } }) => ({
-        body: await forwardOperatorCall(call, 'forecast-loss', { of, name }),
+        body: await call('forecast-loss', { of, name }),
       }),
     });
   return [
     route.get('/v1/cloud/history', {
       policy: 'cloud:get',
       handle: async ({ query }) => ({
-        body: {
-          history: await forwardOperatorCall(call, 'history', {
-            span: query.get('span') ?? 'hour',
-          }),
-        },
+        body: { history: await call('history', { span: query.get('span') ?? 'hour' }) },
       }),
     }),
     route.get('/v1/cloud/buckets', {
       policy: 'usage:list_all',
       handle: async ({ query }) => ({
-        body: await forwardOperatorCall(call, 'largest-buckets', {
-          limit: limitIn(query, 100, 1_000),
-        }),
+        body: await call('largest-buckets', { limit: limitIn(query, 100, 1_000) }),
       }),
     }),
     route.post('/v1/cloud/ring/plan-join', {
@@ -39,11 +33,7 @@ export function overviewRoutes(call: OperatorCall): Route<Caller>[] {
       isQuestion: true,
       body: Join,
       handle: async ({ body }) => ({
-        body: {
-          plan: await forwardOperatorCall(call, 'forecast-join', {
-            deviceBytes: body.device_bytes,
-          }),
-        },
+        body: { plan: await call('forecast-join', { deviceBytes: body.device_bytes }) },
       }),
     }),
     ifLost('device'),

@@ -1,7 +1,7 @@
 /** Routes of joined regions. Only the CLI can invite, since a region receives every credential. */
 import Type from 'typebox';
 import { type Caller, closedObject, type Route, routesFor } from '#cloud/api';
-import { forwardOperatorCall, type OperatorCall } from './operator-calls.ts';
+import type { OperatorCall } from './operator-calls.ts';
 
 const route = routesFor<Caller>();
 
@@ -18,7 +18,7 @@ export function regionRoutes(call: OperatorCall): Route<Caller>[] {
     route.get('/v1/regions', {
       policy: 'region:list',
       handle: async () => {
-        const lines = (await forwardOperatorCall(call, 'region-status')) as readonly RegionLine[];
+        const lines = (await call('region-status')) as readonly RegionLine[];
         const regions = lines.map(({ name, state, api, dashboard }) => ({
           name,
           local: state === 'local',
@@ -30,29 +30,21 @@ export function regionRoutes(call: OperatorCall): Route<Caller>[] {
     }),
     route.get('/v1/cloud/regions', {
       policy: 'cloud:get',
-      handle: async () => ({ body: { regions: await forwardOperatorCall(call, 'region-status') } }),
+      handle: async () => ({ body: { regions: await call('region-status') } }),
     }),
     route.patch('/v1/cloud/regions/:name', {
       policy: 'region:update',
       body: RegionChange,
       handle: async ({ params: { name }, body }) => {
         const { bandwidth_limit: bytesPerSecond, identity_home: identityHome, force } = body;
-        const regions = await forwardOperatorCall(call, 'region-set', {
-          name,
-          bytesPerSecond,
-          identityHome,
-          force,
-        });
+        const regions = await call('region-set', { name, bytesPerSecond, identityHome, force });
         return { body: { regions } };
       },
     }),
     route.delete('/v1/cloud/regions/:name', {
       policy: 'region:remove',
       handle: async ({ params: { name }, query }) => ({
-        body: await forwardOperatorCall(call, 'region-remove', {
-          name,
-          lost: query.get('lost') === 'true',
-        }),
+        body: await call('region-remove', { name, lost: query.get('lost') === 'true' }),
       }),
     }),
   ];

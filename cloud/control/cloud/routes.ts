@@ -2,8 +2,9 @@
 import Type from 'typebox';
 import { type ApiReply, type Caller, closedObject, type Route, routesFor } from '#cloud/api';
 import { isFailure } from '#common';
+import type { Json } from '../service-calls.ts';
 import { machineRoutes } from './machines.ts';
-import { forwardOperatorCall, type OperatorCall } from './operator-calls.ts';
+import type { OperatorCall } from './operator-calls.ts';
 import { overviewRoutes } from './overview.ts';
 import { regionRoutes } from './regions.ts';
 
@@ -28,28 +29,24 @@ const NewDevice = closedObject({
 
 const NewNode = closedObject({ name: Name, zone: Zone });
 
+const statusOf = async (call: OperatorCall) => (await call('status')) as Json;
+
 export function cloudRoutes(call: OperatorCall): Route<Caller>[] {
   return [
     route.get('/v1/cloud/status', {
       policy: 'cloud:get',
-      handle: async () => ({ body: { status: await forwardOperatorCall(call, 'status') } }),
+      handle: async () => ({ body: { status: await call('status') } }),
     }),
     route.get('/v1/cloud/machines', {
       policy: 'cloud:get',
       handle: async () => {
-        const { machines, regions, redundancy } = (await forwardOperatorCall(
-          call,
-          'status',
-        )) as Readonly<Record<string, unknown>>;
+        const { machines, regions, redundancy } = await statusOf(call);
         return { body: { machines, regions, redundancy } };
       },
     }),
     route.get('/v1/cloud/jobs', {
       policy: 'cloud:get',
-      handle: async () => {
-        const { jobs } = (await forwardOperatorCall(call, 'status')) as { readonly jobs: unknown };
-        return { body: { jobs } };
-      },
+      handle: async () => ({ body: { jobs: (await statusOf(call)).jobs } }),
     }),
     ...deviceRoutes(call),
     ...ringRoutes(call),
@@ -64,53 +61,46 @@ function deviceRoutes(call: OperatorCall): Route<Caller>[] {
   return [
     route.get('/v1/cloud/devices', {
       policy: 'cloud:get',
-      handle: async () => {
-        const { devices } = (await forwardOperatorCall(call, 'status')) as {
-          readonly devices: unknown;
-        };
-        return { body: { devices } };
-      },
+      handle: async () => ({ body: { devices: (await statusOf(call)).devices } }),
     }),
     route.post('/v1/cloud/devices', {
       policy: 'device:add',
       body: NewDevice,
       // A remote caller cannot inspect the path, so it must be a mounted disk.
       handle: async ({ body }) =>
-        createdReply(
-          await forwardOperatorCall(call, 'ring-add-device', { ...body, mounted: true }),
-        ),
+        createdReply(await call('ring-add-device', { ...body, mounted: true })),
     }),
   ];
 }
 
 function ringRoutes(call: OperatorCall): Route<Caller>[] {
-  const controlRoute = (does: 'pause' | 'resume' | 'undo') =>
-    route.post(`/v1/cloud/ring/${does}`, {
-      policy: `ring:${does}`,
+  const controlRoute = (action: 'pause' | 'resume' | 'undo') =>
+    route.post(`/v1/cloud/ring/${action}`, {
+      policy: `ring:${action}`,
       handle: async () => ({
         status: 202,
-        body: { ring: await forwardOperatorCall(call, `ring-${does}`) },
+        body: { ring: await call(`ring-${action}`) },
       }),
     });
-  const wished = (does: 'plan' | 'apply', status: number) =>
-    route.post(`/v1/cloud/ring/${does}`, {
-      policy: `ring:${does}`,
-      isQuestion: does === 'plan',
+  const changeRoute = (action: 'plan' | 'apply', status: number) =>
+    route.post(`/v1/cloud/ring/${action}`, {
+      policy: `ring:${action}`,
+      isQuestion: action === 'plan',
       body: RingSpec,
       handle: async ({ body }) => {
         const { bytes_per_second: bytesPerSecond, ...spec } = body;
         const rate = bytesPerSecond === undefined ? {} : { bytesPerSecond };
         const args = { weights: {}, remove: [], ...spec, ...rate };
-        return { status, body: { plan: await forwardOperatorCall(call, `ring-${does}`, args) } };
+        return { status, body: { plan: await call(`ring-${action}`, args) } };
       },
     });
   return [
     route.get('/v1/cloud/ring', {
       policy: 'cloud:get',
-      handle: async () => ({ body: { ring: await forwardOperatorCall(call, 'ring-status') } }),
+      handle: async () => ({ body: { ring: await call('ring-status') } }),
     }),
-    wished('plan', 200),
-    wished('apply', 202),
+    changeRoute('plan', 200),
+    changeRoute('apply', 202),
     controlRoute('pause'),
     controlRoute('resume'),
     controlRoute('undo'),
@@ -121,17 +111,17 @@ function nodeRoutes(call: OperatorCall): Route<Caller>[] {
   return [
     route.get('/v1/cloud/nodes', {
       policy: 'cloud:get',
-      handle: async () => ({ body: { nodes: await forwardOperatorCall(call, 'node-list') } }),
+      handle: async () => ({ body: { nodes: await call('node-list') } }),
     }),
     route.post('/v1/cloud/nodes', {
       policy: 'node:add',
       body: NewNode,
-      handle: async ({ body }) => createdReply(await forwardOperatorCall(call, 'node-add', body)),
+      handle: async ({ body }) => createdReply(await call('node-add', body)),
     }),
     route.delete('/v1/cloud/nodes/:name', {
       policy: 'node:remove',
       handle: async ({ params }) => {
-        await forwardOperatorCall(call, 'node-remove', { name: params.name });
+        await call('node-remove', { name: params.name });
         return { status: 204 };
       },
     }),
@@ -145,7 +135,7 @@ function nodeRoutes(call: OperatorCall): Route<Caller>[] {
 /** A node that must not stop is a normal result here, not an error. */
 async function mayStop(call: OperatorCall, name: string | undefined) {
   try {
-    await forwardOperatorCall(call, 'node-may-stop', { name });
+    await call('node-may-stop', { name });
     return { may_stop: true, reason: null };
   } catch (error) {
     if (!isFailure(error, 'busy')) throw error;

@@ -11,7 +11,7 @@ import { timingSafeEqual } from 'node:crypto';
 import { findRows } from '#cloud/state';
 import type { IdentityCore } from '../core.ts';
 import type { Directories } from '../directory/directories.ts';
-import { identityFailure } from '../failures.ts';
+import { forbidden, forbiddenAction, identityFailure } from '../failures.ts';
 import { factorRulesOf } from '../resources/actors/user-options.ts';
 import { consumeTrust } from '../resources/roles/trust-rows.ts';
 import { users } from '../resources/rows.ts';
@@ -197,7 +197,7 @@ export class Authenticator {
     });
     if (issued === undefined) return undefined;
     if (!(await consumeTrust(this.core, trustId)))
-      throw identityFailure('forbidden', { why: `No remaining uses for trust: ${trustId}.` });
+      throw forbidden(`No remaining uses for trust: ${trustId}.`);
     return issued;
   }
 
@@ -313,15 +313,14 @@ const refused = () => identityFailure('unauthorized');
 
 /** A delegated or restricted token must not be exchanged for a stronger one. */
 function refuseExchange(info: TokenInfo, requested: RequestedScope): void {
-  const refuse = (action: string) => identityFailure('forbidden-action', { action });
   if (info.trust !== undefined)
-    throw refuse(
+    throw forbiddenAction(
       'Using trust-scoped token to create another token. Create a new trust-scoped token instead',
     );
   if (info.applicationCredential !== undefined || isActingForUser(info))
-    throw refuse('Using a delegated token to create another token is not allowed.');
+    throw forbiddenAction('Using a delegated token to create another token is not allowed.');
   if (info.scope.kind === 'system' && (requested.kind === 'project' || requested.kind === 'domain'))
-    throw refuse(
+    throw forbiddenAction(
       'Using a system-scoped token to create a project-scoped or domain-scoped token is not allowed.',
     );
 }

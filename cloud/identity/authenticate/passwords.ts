@@ -1,6 +1,8 @@
 /**
  * Password authentication with lockout and expiry. A hash is always computed, to hide the cause.
  */
+
+import { updateRows } from '#cloud/state';
 import { isFailure, messageOf } from '#common';
 import type { IdentityCore } from '../core.ts';
 import type { Directories } from '../directory/directories.ts';
@@ -129,15 +131,16 @@ export class PasswordAuthenticator {
     const seen = Math.floor((user.last_active_at_us ?? 0) / dayUs);
     const active = this.core.settings.inactiveDaysMax > 0 && seen !== today;
     if (user.failed_count === 0 && !active) return;
-    await this.core.db
-      .updateTable('identity_user')
-      .set({
+    await updateRows(
+      this.core.db,
+      'identity_user',
+      { id: user.id },
+      {
         failed_count: 0,
         failed_at_us: null,
         ...(active ? { last_active_at_us: nowUs } : {}),
-      })
-      .where('id', '=', user.id)
-      .execute();
+      },
+    );
   }
 
   /** Rehashes with the current cost while the plain password is available. */
@@ -145,12 +148,12 @@ export class PasswordAuthenticator {
     if (!this.core.passwords.isDated(stored.hash)) return;
     try {
       const hash = await this.core.passwords.hash(password);
-      await this.core.db
-        .updateTable('identity_password')
-        .set({ hash })
-        .where('id', '=', stored.id)
-        .where('hash', '=', stored.hash)
-        .execute();
+      await updateRows(
+        this.core.db,
+        'identity_password',
+        { id: stored.id, hash: stored.hash },
+        { hash },
+      );
     } catch (error) {
       // The login succeeded and the old hash still works; the next login retries.
       this.core.log.warn(

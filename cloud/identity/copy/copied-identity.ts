@@ -26,7 +26,7 @@ export class CopiedIdentity implements Facts {
 
   constructor({ sealer, clock, verifiedMax }: CopiedIdentityParts) {
     this.sealer = sealer;
-    this.contexts = { resolve: (question) => resolveContext(this, question, clock.nowUs()) };
+    this.contexts = { resolve: (query) => resolveContext(this, query, clock.nowUs()) };
     this.tokens = new SignedTokens({
       clock,
       verifiedMax,

@@ -115,6 +115,18 @@ export function contentOf(entries: readonly FactEntry[]): Map<string, string> {
   return content;
 }
 
+export async function withFile<T>(
+  opening: Promise<DiskFile>,
+  work: (file: DiskFile) => Promise<T>,
+) {
+  const file = await opening;
+  try {
+    return await work(file);
+  } finally {
+    await file.close();
+  }
+}
+
 export async function readExactly(
   file: DiskFile,
   position: number,

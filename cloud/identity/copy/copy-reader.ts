@@ -13,6 +13,7 @@ import {
   leaseMs,
   readEntries,
   readHeader,
+  withFile,
 } from './copy-file.ts';
 
 export interface CopyReaderOptions {
@@ -143,12 +144,8 @@ export class CopyReader {
   }
 
   private async isAtPath({ fileId }: CopyHeader): Promise<boolean> {
-    const file = await this.options.disk.open(this.options.path, 'read');
-    try {
-      return (await readHeader(file)).fileId.equals(fileId);
-    } finally {
-      await file.close();
-    }
+    const { disk, path } = this.options;
+    return (await withFile(disk.open(path, 'read'), readHeader)).fileId.equals(fileId);
   }
 
   private async unload(): Promise<void> {

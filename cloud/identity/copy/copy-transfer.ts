@@ -1,7 +1,7 @@
 /** Transfers the encrypted identity copy between machines, incrementally where possible. */
 import { dirname } from 'node:path';
 import { type Disk, type DiskFile, isFailure, replaceWhole } from '#common';
-import { encodeHeader, headerBytes, readExactly, readHeader } from './copy-file.ts';
+import { encodeHeader, headerBytes, readExactly, readHeader, withFile } from './copy-file.ts';
 
 /** Includes the last bytes, since two controllers may have appended different records. */
 export interface CopyEnd {
@@ -29,7 +29,7 @@ export class CopyTransfer {
   /** Undefined if the file is missing or damaged. */
   async findEnd(): Promise<CopyEnd | undefined> {
     try {
-      return await this.withFile('read', async (file) => {
+      return await withFile(this.disk.open(this.path, 'read'), async (file) => {
         const { end } = await readHeader(file);
         return { end, lastBytes: await bytesBefore(file, end) };
       });
@@ -40,7 +40,7 @@ export class CopyTransfer {
   }
 
   read(known: CopyEnd | undefined): Promise<CopyPart> {
-    return this.withFile('read', async (file) => {
+    return withFile(this.disk.open(this.path, 'read'), async (file) => {
       const header = await readHeader(file);
       const isPrefix =
         known !== undefined &&
@@ -57,19 +57,10 @@ export class CopyTransfer {
       await this.disk.makeDirectory(dirname(this.path));
       await replaceWhole(this.disk, this.path, Buffer.concat([header, records]));
     } else if (records.length > 0)
-      await this.withFile('write', async (file) => {
+      await withFile(this.disk.open(this.path, 'write'), async (file) => {
         await file.writeSynced([records], from);
         await file.writeSynced([header], 0);
       });
-  }
-
-  private async withFile<T>(mode: 'read' | 'write', work: (file: DiskFile) => Promise<T>) {
-    const file = await this.disk.open(this.path, mode);
-    try {
-      return await work(file);
-    } finally {
-      await file.close();
-    }
   }
 }
 

@@ -13,7 +13,6 @@ import type { State } from '#cloud/state';
 import {
   type Clock,
   type Disk,
-  type DiskFile,
   Failure,
   isFailure,
   type Logger,
@@ -33,6 +32,7 @@ import {
   leaseMs,
   readEntries,
   readHeader,
+  withFile,
 } from './copy-file.ts';
 
 export interface CopyTarget {
@@ -145,7 +145,8 @@ export class Publisher {
     if (entries.length === 0) return written.end;
     const records = encodeRecords(entries, written, this.options);
     const end = written.end + records.length;
-    await this.withFile(async (file) => {
+    const { disk, path } = this.options.copy;
+    await withFile(disk.open(path, 'write'), async (file) => {
       if (!encodeHeader(await readHeader(file)).equals(encodeHeader(written)))
         throw new Failure(
           'corrupt',
@@ -202,7 +203,7 @@ export class Publisher {
   private async headerIfHolding(entries: readonly FactEntry[]): Promise<CopyHeader | undefined> {
     const { sealingKey, log, copy } = this.options;
     try {
-      return await this.withFile(async (file) => {
+      return await withFile(copy.disk.open(copy.path, 'write'), async (file) => {
         const header = await readHeader(file);
         const held = contentOf(await readEntries(file, header, { sealingKey, from: headerBytes }));
         const expected = contentOf(entries);
@@ -226,15 +227,6 @@ export class Publisher {
       const db = transaction.$extendTables<IdentityTables>();
       return { epoch: await storedEpoch(db), entries: await entriesOf(db) };
     });
-  }
-
-  private async withFile<T>(work: (file: DiskFile) => Promise<T>): Promise<T> {
-    const file = await this.options.copy.disk.open(this.options.copy.path, 'write');
-    try {
-      return await work(file);
-    } finally {
-      await file.close();
-    }
   }
 }
 

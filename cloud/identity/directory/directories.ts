@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { deleteRows, findRow, insertRows } from '#cloud/state';
 import type { Reference } from '../authenticate/references.ts';
 import type { Db, IdentityCore, Tx } from '../core.ts';
-import { identityFailure } from '../failures.ts';
+import { forbidden } from '../failures.ts';
 import { configOf } from '../resources/projects/domain-config.ts';
 import { configDefaults } from '../resources/projects/domain-config-options.ts';
 import { users } from '../resources/rows.ts';
@@ -50,7 +50,7 @@ export class Directories {
 
   async refuseWrite(domainId: string, db: Db = this.core.db): Promise<void> {
     if ((await this.of(domainId, db)) !== undefined)
-      throw identityFailure('forbidden', { why: 'LDAP does not support write operations' });
+      throw forbidden('LDAP does not support write operations');
   }
 
   /** Returns the user's shadow row; undefined if LDAP rejects the password. */

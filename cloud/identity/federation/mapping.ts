@@ -5,28 +5,25 @@
  * values of the unconditional parts. Unlike in Keystone, `;` does not split a claim, so a user
  * cannot join a group by putting a semicolon into a name.
  */
+
+import type { DomainReference } from '../authenticate/references.ts';
 import type { LocalRule, MappingRule, RemoteRule } from './mapping-rules.ts';
 
 /** The values of each claim, under each of its aliases. */
 export type Assertion = ReadonlyMap<string, readonly string[]>;
 
-export interface MappedDomain {
-  readonly id?: string | undefined;
-  readonly name?: string | undefined;
-}
-
 export interface MappedUser {
   readonly id?: string | undefined;
   readonly name?: string | undefined;
   readonly email?: string | undefined;
-  readonly domain?: MappedDomain | undefined;
+  readonly domain?: DomainReference | undefined;
   readonly type: 'ephemeral' | 'local';
 }
 
 export interface MappingResult {
   readonly user: MappedUser;
   readonly groupIds: readonly string[];
-  readonly groups: readonly { readonly name: string; readonly domain: MappedDomain }[];
+  readonly groups: readonly { readonly name: string; readonly domain: DomainReference }[];
   readonly projects: readonly { readonly name: string; readonly roles: readonly string[] }[];
 }
 
@@ -102,7 +99,7 @@ function fill(template: string, matches: readonly Match[]): Match | undefined {
 class Gathered {
   private user: MappedUser | undefined;
   private readonly groupIds = new Set<string>();
-  private readonly groups: { name: string; domain: MappedDomain }[] = [];
+  private readonly groups: { name: string; domain: DomainReference }[] = [];
   private projects: { name: string; roles: string[] }[] = [];
 
   add(local: LocalRule, matches: readonly Match[]): boolean {
@@ -114,7 +111,7 @@ class Gathered {
     };
     const one = (template: string | undefined): string | undefined =>
       template === undefined ? undefined : list(template).join(';');
-    const domainOf = (domain: MappedDomain | undefined): MappedDomain => ({
+    const domainOf = (domain: DomainReference | undefined): DomainReference => ({
       id: one(domain?.id),
       name: one(domain?.name),
     });

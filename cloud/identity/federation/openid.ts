@@ -11,13 +11,8 @@
 import type { JSONWebKeySet, JWTVerifyGetKey, JWTVerifyOptions } from 'jose';
 import { LRUCache } from 'lru-cache';
 import { type Clock, Failure, isFailure, type Random, randomHex } from '#common';
-import {
-  discover,
-  getJson,
-  type Json,
-  providerFailure,
-  requestFromProvider,
-} from './provider-requests.ts';
+import type { Json } from '../json-object.ts';
+import { discover, getJson, providerFailure, requestFromProvider } from './provider-requests.ts';
 
 export type Claims = Json;
 

@@ -2,20 +2,19 @@
  * Applies the renames of a region join to a mapping's result, which would otherwise name the other
  * region's users and projects. The rules cannot be rewritten, since names come from claims.
  */
+
+import { findRows } from '#cloud/state';
+import type { DomainReference } from '../authenticate/references.ts';
 import { defaultDomainId } from '../resources/projects/domain-rows.ts';
 import type { Db, FormerName, ProviderRow } from '../tables.ts';
-import type { MappedDomain, MappingResult } from './mapping.ts';
+import type { MappingResult } from './mapping.ts';
 
 export async function withProviderAliases(
   db: Db,
   provider: Pick<ProviderRow, 'id' | 'domain_id'>,
   mapped: MappingResult,
 ): Promise<MappingResult> {
-  const aliases = await db
-    .selectFrom('identity_provider_alias')
-    .selectAll()
-    .where('idp_id', '=', provider.id)
-    .execute();
+  const aliases = await findRows(db, 'identity_provider_alias', { idp_id: provider.id });
   if (aliases.length === 0) return mapped;
   const renamed = (kind: FormerName['kind'], name: string) =>
     aliases.find((alias) => alias.kind === kind && alias.name === name)?.new_name ?? name;
@@ -23,7 +22,7 @@ export async function withProviderAliases(
   const locate = (
     kind: FormerName['kind'],
     name: string,
-    domain: MappedDomain = { id: provider.domain_id },
+    domain: DomainReference = { id: provider.domain_id },
   ) =>
     (domain.id === undefined ? domain.name === 'Default' : domain.id === defaultDomainId)
       ? { name: renamed(kind, name), domain }

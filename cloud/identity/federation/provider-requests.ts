@@ -1,8 +1,7 @@
 /** HTTP requests to OpenID Connect providers, with limits on time and size. */
 import type { Agent } from 'undici';
 import { type Clock, Failure, messageOf, retryDelayMs, systemTrust } from '#common';
-
-export type Json = Readonly<Record<string, unknown>>;
+import { type Json, objectIn } from '../json-object.ts';
 
 export interface ProviderRequest {
   readonly headers?: Readonly<Record<string, string>>;
@@ -105,17 +104,5 @@ async function send(clock: Clock, url: string, { headers, form }: ProviderReques
     );
   } finally {
     deadline.cancel();
-  }
-}
-
-function objectIn(text: string): Json | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null && !Array.isArray(value)
-      ? { ...value }
-      : undefined;
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
   }
 }

@@ -1,6 +1,6 @@
 /** Shadow users: the local rows of federated users, created at their first login. */
 import { createHash } from 'node:crypto';
-import { findRow, insertRows } from '#cloud/state';
+import { deleteRows, findRow, insertRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';
 import { insertUser } from '../resources/actors/users.ts';
@@ -27,11 +27,7 @@ export async function ensureShadowUser(
     protocol_id: of.protocolId,
     unique_id: of.uniqueId,
   };
-  const link = await transaction
-    .selectFrom('identity_federated_user')
-    .select('user_id')
-    .where((where) => where.and(key))
-    .executeTakeFirst();
+  const link = await findRow(transaction, 'identity_federated_user', key, ['user_id']);
   const known = link && (await users.find(transaction, link.user_id));
   const name = await freeName(transaction, of, known?.id);
   if (known !== undefined) {
@@ -77,10 +73,7 @@ export async function renewMemberships(
   const minutes = provider.authorization_ttl ?? 0;
   const key = { user_id: user.id, idp_id: provider.id };
   // Memberships that the provider no longer asserts end at once.
-  await transaction
-    .deleteFrom('identity_expiring_membership')
-    .where((where) => where.and(key))
-    .execute();
+  await deleteRows(transaction, 'identity_expiring_membership', key);
   if (minutes === 0) return;
   const nowUs = core.clock.nowUs();
   for (const groupId of groupIds)

@@ -43,10 +43,10 @@ export class Replica {
       .catch((error: unknown) => {
         if (error !== rollback) throw error;
       });
-    const rehearsal = await outcome.promise;
+    const dryRun = await outcome.promise;
     // An LDAP login rewrites rows with the same content, and must not need the home for that.
-    const present = await new RowStore(core.db, core.sealer).read(rehearsal.changes);
-    return { ...rehearsal, changes: difference(present, rehearsal.changes) };
+    const present = await new RowStore(core.db, core.sealer).read(dryRun.changes);
+    return { ...dryRun, changes: difference(present, dryRun.changes) };
   }
 
   /** Logouts and renewed federated logins work without the home. False for any other change. */

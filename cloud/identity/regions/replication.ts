@@ -10,7 +10,7 @@
  *     repeated.
  *  3. The home sends them to all regions, and answers.
  */
-import { deleteRows, findRow } from '#cloud/state';
+import { deleteRows, findRow, insertRows } from '#cloud/state';
 import { Gate, isFailure, messageOf, type RunningWorker, startWorker } from '#common';
 import { type CatalogEntry, publishCatalog } from '../bootstrap.ts';
 import type { IdentityCore, Tx } from '../core.ts';
@@ -163,16 +163,16 @@ export class IdentityReplication {
 
   private async change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const { view, result, rehearsal } = await this.writes.within(async () => {
+      const { view, result, dryRun } = await this.writes.within(async () => {
         if (this.core.clock.monotonicMs() < this.joiningUntilMs)
           throw unavailable('this region is joining others');
         const view = await this.link.view();
         if (view.home === view.self) return { view, result: await this.asHome().commit(work) };
-        const rehearsal = await this.replica.dryRun(work);
-        return { view, result: rehearsal.result, rehearsal };
+        const dryRun = await this.replica.dryRun(work);
+        return { view, result: dryRun.result, dryRun };
       });
-      if (rehearsal === undefined) await this.home?.distribute(view);
-      else if (!(await this.propose(view.home, rehearsal))) continue;
+      if (dryRun === undefined) await this.home?.distribute(view);
+      else if (!(await this.propose(view.home, dryRun))) continue;
       return result;
     }
     throw unavailable('other regions keep changing the same resource');
@@ -215,10 +215,7 @@ export class IdentityReplication {
           .values(name)
           .onConflict((conflict) => conflict.columns(['kind', 'name']).doUpdateSet(name))
           .execute();
-        await db
-          .insertInto('identity_change')
-          .values({ kind: 'former_name', row_key: name.name, epoch })
-          .execute();
+        await insertRows(db, 'identity_change', { kind: 'former_name', row_key: name.name, epoch });
       }
     });
     await core.formerNames.reload(core.db);

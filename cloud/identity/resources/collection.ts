@@ -10,7 +10,7 @@ import {
 } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../caller.ts';
 import type { Db, IdentityCore, Tx } from '../core.ts';
-import { identityFailure } from '../failures.ts';
+import { badRequest } from '../failures.ts';
 import type { Identified, Rows } from './rows.ts';
 import { linked, listLinks, listRows, type View } from './views.ts';
 
@@ -101,10 +101,7 @@ export function collectionRoutes<
   // The schema requires the member, but the type cannot express a computed key.
   const memberOf = <S>(body: { readonly [name: string]: S }): S => {
     const value = body[member];
-    if (value === undefined)
-      throw identityFailure('schema-invalid', {
-        detail: `The request body has no ${member} object. Add one.`,
-      });
+    if (value === undefined) throw badRequest(`The request body has no ${member} object. Add one.`);
     return value;
   };
 
@@ -194,5 +191,5 @@ const nameOf = (row: Identified): string =>
 /** Keystone lets a body repeat the ID, but not change it. */
 export function refuseOtherId(changes: unknown, id: string): void {
   if (typeof changes !== 'object' || changes === null || !('id' in changes)) return;
-  if (changes.id !== id) throw identityFailure('schema-invalid', { detail: 'Cannot change ID' });
+  if (changes.id !== id) throw badRequest('Cannot change ID');
 }

@@ -1,7 +1,8 @@
 /** Shared schemas of request bodies, with Keystone's limits. */
 import Type from 'typebox';
 import { closedObject, nullable } from '#cloud/api';
-import { identityFailure } from '../failures.ts';
+import { type Clock, parseIsoTime } from '#common';
+import { badRequest } from '../failures.ts';
 
 export { nullable } from '#cloud/api';
 
@@ -46,8 +47,7 @@ export function parseExtra(stored: string): Record<string, unknown> {
 }
 
 export function refuseOtherDomain(before: string, input: string | null | undefined): void {
-  if (input !== undefined && (input ?? '') !== before)
-    throw identityFailure('schema-invalid', { detail: 'Cannot change Domain ID' });
+  if (input !== undefined && (input ?? '') !== before) throw badRequest('Cannot change Domain ID');
 }
 
 /** Filters a view, for computed listings that do not come from one table. */
@@ -61,4 +61,13 @@ export function matchesQuery(
   const held = view[name];
   if (typeof held === 'boolean') return held === !/^(0|false|no|off)$/i.test(filter);
   return filter === '' ? held === null : held === filter;
+}
+
+/** Parses `expires_at`, which must be in the future; null if it is absent. */
+export function expiryIn(text: string | null | undefined, clock: Clock, malformed: string) {
+  if (text === undefined || text === null) return null;
+  const us = parseIsoTime(text);
+  if (us === undefined) throw badRequest(malformed);
+  if (us <= clock.nowUs()) throw badRequest("'expires_at' must not be before now.");
+  return us;
 }

@@ -1,6 +1,6 @@
 /** Keystone's resource `options`. A null value removes an option. */
 import { identityFailure } from '../failures.ts';
-import { parseExtra } from './fields.ts';
+import { mergeExtra, parseExtra } from './fields.ts';
 
 interface WithOptions {
   readonly id: string;
@@ -8,9 +8,7 @@ interface WithOptions {
 }
 
 export function mergeOptions(stored: string, input: object | undefined): string {
-  if (input === undefined) return stored;
-  const merged = Object.entries({ ...parseExtra(stored), ...input });
-  return JSON.stringify(Object.fromEntries(merged.filter(([, value]) => value !== null)));
+  return input === undefined ? stored : mergeExtra(stored, { ...input });
 }
 
 export const isImmutable = (row: WithOptions): boolean =>

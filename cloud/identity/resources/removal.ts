@@ -1,6 +1,6 @@
 /** Cascading deletes and duplicate names. */
 
-import { deleteRows } from '#cloud/state';
+import { deleteRows, updateRows } from '#cloud/state';
 import { type Failure, isFailure } from '#common';
 import type { Tx } from '../core.ts';
 import { identityFailure } from '../failures.ts';
@@ -34,11 +34,12 @@ export async function removeTarget(
   await deleteRows(transaction, 'identity_credential', { project_id: id });
   await deleteRows(transaction, 'identity_trust', { project_id: id });
   await deleteRows(transaction, 'identity_application_credential', { project_id: id });
-  await transaction
-    .updateTable('identity_user')
-    .set({ default_project_id: null })
-    .where('default_project_id', '=', id)
-    .execute();
+  await updateRows(
+    transaction,
+    'identity_user',
+    { default_project_id: id },
+    { default_project_id: null },
+  );
 }
 
 export async function onForeignKey<T>(failure: () => Failure, work: () => Promise<T>): Promise<T> {

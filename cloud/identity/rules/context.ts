@@ -73,7 +73,7 @@ export interface ContextQuery {
 }
 
 export interface Resolver {
-  resolve(question: ContextQuery): Promise<Context | undefined>;
+  resolve(query: ContextQuery): Promise<Context | undefined>;
 }
 
 const unlimited = {
@@ -85,12 +85,12 @@ const unlimited = {
 /** Undefined if the user, scope or a domain is missing or disabled, or the scope has no role. */
 export async function resolveContext(
   facts: Facts,
-  question: ContextQuery,
+  query: ContextQuery,
   nowUs: number,
 ): Promise<Context | undefined> {
-  const { trustId, applicationCredentialId, federated } = question;
-  const user = await findUser(facts, question.userId);
-  const scope = user === undefined ? undefined : await findScope(facts, question.scope);
+  const { trustId, applicationCredentialId, federated } = query;
+  const user = await findUser(facts, query.userId);
+  const scope = user === undefined ? undefined : await findScope(facts, query.scope);
   if (user === undefined || scope === undefined) return undefined;
   const bare = {
     user,

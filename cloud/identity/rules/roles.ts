@@ -39,11 +39,11 @@ export async function assignmentsOfUser(
   userId: string,
   also: EffectiveRoleOptions = {},
 ): Promise<Fact<'assignment'>[]> {
-  const lasting = await facts.find('membership', [userId]);
-  const passing = (await facts.find('expiring_membership', [userId])).filter(
+  const permanent = await facts.find('membership', [userId]);
+  const expiring = (await facts.find('expiring_membership', [userId])).filter(
     (row) => row.expires_at_us > (also.nowUs ?? 0),
   );
-  const groups = new Set([...lasting, ...passing].map((row) => row.group_id));
+  const groups = new Set([...permanent, ...expiring].map((row) => row.group_id));
   for (const id of also.groupIds ?? []) groups.add(id);
   const rows = await facts.find('assignment', [userId, ...groups]);
   return rows.filter((row) =>

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { AtRestCipher } from '../at-rest-cipher.ts';
 import { type Fact, type Facts, findFact } from '../facts/facts.ts';
+import { objectIn } from '../json-object.ts';
 import type { Context, Resolver } from './context.ts';
 
 export interface KeyPair {
@@ -57,17 +58,7 @@ export const keyPairOf = (sealing: Sealing, row: EncryptedCredential): StoredKey
   pairIn(secretOf(sealing, row));
 
 export function pairIn(blob: string): StoredKeyPair | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(blob);
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
-  if (typeof value !== 'object' || value === null) return undefined;
-  const accessKey: unknown = Reflect.get(value, 'access');
-  const secretKey: unknown = Reflect.get(value, 'secret');
-  const bound: unknown = Reflect.get(value, 'app_cred_id');
+  const { access: accessKey, secret: secretKey, app_cred_id: bound } = objectIn(blob) ?? {};
   if (typeof accessKey !== 'string' || typeof secretKey !== 'string') return undefined;
   if (accessKey === '' || secretKey === '') return undefined;
   // A malformed binding must fail closed, instead of leaving the key unbound.

@@ -28,10 +28,10 @@ export async function findUsableTrust(
 ): Promise<Trust | undefined> {
   const trust = await findFact(facts, 'trust', id);
   if (trust === undefined) return undefined;
-  const pedigree = await redelegationChainOf(facts, trust);
-  if (pedigree.some((one) => one.expires_at_us !== null && one.expires_at_us <= nowUs))
+  const chain = await redelegationChainOf(facts, trust);
+  if (chain.some((one) => one.expires_at_us !== null && one.expires_at_us <= nowUs))
     return undefined;
-  for (const above of pedigree.slice(1)) {
+  for (const above of chain.slice(1)) {
     const agent = await findFact(facts, 'user', above.trustee_user_id);
     if (agent?.enabled !== 1) return undefined;
   }

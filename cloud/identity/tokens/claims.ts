@@ -3,6 +3,7 @@
  * docs/formats/token.md. Mutable data, such as names and roles, is deliberately left out.
  */
 import { createPublicKey, type KeyObject } from 'node:crypto';
+import { objectIn } from '../json-object.ts';
 
 export type TokenScope =
   | { readonly kind: 'unscoped' }
@@ -52,7 +53,7 @@ const tokenForm = /^([\w-]+)\.[\w-]+\.[\w-]{85}[AQgw]$/;
 export function keyIdOf(token: string): string | undefined {
   if (token.length > tokenCharactersMax) return undefined;
   const header = tokenForm.exec(token)?.[1];
-  const { kid, crit } = (header && objectIn(Buffer.from(header, 'base64url'))) || {};
+  const { kid, crit } = (header && objectIn(Buffer.from(header, 'base64url').toString())) || {};
   return typeof kid === 'string' && crit === undefined ? kid : undefined;
 }
 
@@ -67,7 +68,7 @@ export async function verifyToken(
   const { compactVerify } = await import('jose/jws/compact/verify');
   try {
     const { payload } = await compactVerify(token, key, { algorithms: ['ES256'] });
-    return readClaims(objectIn(Buffer.from(payload)));
+    return readClaims(objectIn(Buffer.from(payload).toString()));
   } catch (error) {
     if (error instanceof (await import('jose/errors')).JOSEError) return undefined;
     throw error;
@@ -146,20 +147,6 @@ function scopeOf(payload: Record<string, unknown>): TokenScope | undefined {
 
 const textsOf = (value: unknown): string[] =>
   Array.isArray(value) ? value.filter((entry) => typeof entry === 'string') : [];
-
-function objectIn(json: Buffer): Record<string, unknown> | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(json.toString('utf8'));
-  } catch (error) {
-    // Invalid JSON means an invalid token; any other error is a bug.
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? { ...value }
-    : undefined;
-}
 
 export const publicKeyOf = (jwk: Record<string, unknown>): KeyObject =>
   createPublicKey({ key: jwk, format: 'jwk' });

@@ -2,18 +2,13 @@
 
 import type { Contexts } from '../contexts.ts';
 import type { IdentityCore } from '../core.ts';
-import type { FederatedClaims, TokenClaims, TokenScope } from './claims.ts';
+import type { ContextQuery } from '../rules/context.ts';
+import type { TokenClaims } from './claims.ts';
 import { DelegationTokens } from './delegation-tokens.ts';
 import { infoOf, SignedTokens, type TokenInfo } from './signed-tokens.ts';
 
-export interface IssueRequest {
-  readonly userId: string;
-  readonly scope: TokenScope;
+export interface IssueRequest extends ContextQuery {
   readonly methods: readonly string[];
-  readonly applicationCredentialId?: string;
-  readonly trustId?: string;
-  readonly federated?: FederatedClaims;
-  readonly expiresAtUsMax?: number;
   /** For a token exchange: the new token inherits the parent's expiry and audit chain. */
   readonly parent?: { readonly auditIds: readonly [string, string]; readonly expiresAtUs: number };
 }
@@ -42,7 +37,7 @@ export class Tokens {
     if (context === undefined) return undefined;
     const nowUs = this.core.clock.nowUs();
     const auditId = this.core.random.bytes(16).toString('base64url');
-    const ends = [request.parent?.expiresAtUs, context.expiresAtUs, request.expiresAtUsMax];
+    const ends = [request.parent?.expiresAtUs, context.expiresAtUs];
     const latestUs = nowUs + this.core.settings.tokenLifetimeS * 1e6;
     const claims: TokenClaims = {
       userId: request.userId,

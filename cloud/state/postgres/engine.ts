@@ -28,11 +28,7 @@ export interface PostgresOptions {
 /** Set while a connection is held. Waiting for a second one could deadlock the pool. */
 const within = new AsyncLocalStorage<{ isOpen: boolean }>();
 
-export function postgresEngine(options: PostgresOptions): Engine {
-  return new PostgresEngine(options);
-}
-
-class PostgresEngine implements Engine {
+export class PostgresEngine implements Engine {
   readonly db: Kysely<unknown>;
   private readonly options: PostgresOptions;
   private readonly queues = new Map<string, Gate>();

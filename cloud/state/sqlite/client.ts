@@ -36,9 +36,9 @@ class SqliteThread {
   }
 }
 
-/** Idle threads. Starting one costs more than opening a file, and tests open thousands. */
-const resting: SqliteThread[] = [];
-const restingMax = 4;
+/** Starting a thread costs more than opening a file, and tests open thousands. */
+const idleThreads: SqliteThread[] = [];
+const idleThreadsMax = 4;
 
 export class SqliteClient {
   private readonly thread: SqliteThread;
@@ -55,11 +55,11 @@ export class SqliteClient {
 
   /** Resolves when the file is open. */
   static async start(start: WorkerStart, waitingMax: number): Promise<SqliteClient> {
-    const client = new SqliteClient(resting.pop() ?? new SqliteThread(), waitingMax);
+    const client = new SqliteClient(idleThreads.pop() ?? new SqliteThread(), waitingMax);
     try {
       await client.send((id) => ({ id, open: start }));
     } catch (error) {
-      client.rest();
+      client.releaseThread();
       throw error;
     }
     return client;
@@ -89,15 +89,14 @@ export class SqliteClient {
     const done = this.send((id) => ({ id, close: true }));
     this.ended = closed();
     await done;
-    this.rest();
+    this.releaseThread();
   }
 
-  /** Returns the thread to the idle pool. */
-  private rest(): void {
+  private releaseThread(): void {
     this.ended ??= closed();
     this.thread.client = undefined;
     if (this.thread.isGone) return;
-    if (resting.length < restingMax) resting.push(this.thread);
+    if (idleThreads.length < idleThreadsMax) idleThreads.push(this.thread);
     else void this.thread.worker.terminate();
   }
 

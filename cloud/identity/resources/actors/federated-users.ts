@@ -1,6 +1,6 @@
 /** The `federated` attribute of users: their identities at identity providers. */
 import type { Db, Tx } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest } from '../../failures.ts';
 import type { UserRow } from '../../tables.ts';
 import { onDuplicate, onForeignKey } from '../removal.ts';
 
@@ -42,10 +42,9 @@ export async function linkFederated(
     protocols.map((one) => ({ ...one, idp_id, user_id: user.id, display_name: user.name })),
   );
   const missing = () =>
-    identityFailure('schema-invalid', {
-      detail:
-        'Could not find the identity provider. Register it before creating its federated users.',
-    });
+    badRequest(
+      'Could not find the identity provider. Register it before creating its federated users.',
+    );
   for (const row of rows) {
     await onForeignKey(missing, () =>
       onDuplicate('federated user', row.unique_id, () =>

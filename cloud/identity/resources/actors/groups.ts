@@ -9,13 +9,13 @@ import type { Directories } from '../../directory/directories.ts';
 import type { GroupRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
-import { namedDomain } from '../projects/domain-rows.ts';
+import { domains } from '../projects/domain-rows.ts';
 import { domainForNew } from '../projects/projects.ts';
 import { removeActor } from '../removal.ts';
 import { groupTarget } from '../roles/protected-roles.ts';
 import { rowsOf, users } from '../rows.ts';
 import { listReply, requireRow, type View } from '../views.ts';
-import { showUsers } from './users.ts';
+import { confinement, showUsers } from './users.ts';
 
 export const groups = rowsOf('identity_group', 'group');
 
@@ -55,10 +55,7 @@ export function groupRoutes(core: IdentityCore, directories: Directories): Route
         target: { group: { domain_id: domainForNew(request, input.domain_id) } },
       }),
       listTarget: (request) => ({ target: { domain_id: domainOf(request) } }),
-      where: (request) => {
-        const confinedTo = domainOf(request);
-        return confinedTo === undefined ? [] : [sql<boolean>`domain_id = ${confinedTo}`];
-      },
+      where: confinement,
       fresh: (input, request) => ({
         id: core.newId(),
         domain_id: domainForNew(request, input.domain_id),
@@ -77,7 +74,7 @@ export function groupRoutes(core: IdentityCore, directories: Directories): Route
       },
       guard: (row, from) => directories.refuseWrite(row.domain_id, from),
       check: async (row, before, transaction) => {
-        if (before === undefined) await namedDomain(transaction, row.domain_id);
+        if (before === undefined) await domains.get(transaction, row.domain_id);
       },
       removing: (row, transaction) => removeActor(transaction, 'group', row.id),
     }),

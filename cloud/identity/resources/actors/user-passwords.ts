@@ -1,4 +1,6 @@
 /** Stored passwords: setting one, the password history, and the rules for new passwords. */
+
+import { insertRows } from '#cloud/state';
 import { randomUuid } from '#common';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
@@ -56,18 +58,15 @@ export async function setPassword(
   const dropped = known.slice(core.settings.passwordsUniqueLast).map((row) => row.id);
   if (dropped.length > 0)
     await transaction.deleteFrom('identity_password').where('id', 'in', dropped).execute();
-  await transaction
-    .insertInto('identity_password')
-    .values({
-      id: randomUuid(core.random),
-      user_id: user.id,
-      hash,
-      // Times must increase strictly, because the newest password is the one in force.
-      created_at_us: Math.max(nowUs, (known[0]?.created_at_us ?? 0) + 1),
-      expires_at_us: expiryOf(core, user, chosenBy, nowUs),
-      self_service: chosenBy === 'user' ? 1 : 0,
-    })
-    .execute();
+  await insertRows(transaction, 'identity_password', {
+    id: randomUuid(core.random),
+    user_id: user.id,
+    hash,
+    // Times must increase strictly, because the newest password is the one in force.
+    created_at_us: Math.max(nowUs, (known[0]?.created_at_us ?? 0) + 1),
+    expires_at_us: expiryOf(core, user, chosenBy, nowUs),
+    self_service: chosenBy === 'user' ? 1 : 0,
+  });
 }
 
 function expiryOf(

@@ -14,14 +14,14 @@ import {
 } from '../../caller.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import type { Directories } from '../../directory/directories.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest } from '../../failures.ts';
 import { targetsOfUser } from '../../project-tree.ts';
 import { expiriesOf } from '../../rules/context.ts';
 import type { UserRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
 import { mergeOptions } from '../options.ts';
-import { namedDomain } from '../projects/domain-rows.ts';
+import { domains } from '../projects/domain-rows.ts';
 import { projectView } from '../projects/project-rows.ts';
 import { domainForNew } from '../projects/projects.ts';
 import { removeActor } from '../removal.ts';
@@ -32,7 +32,11 @@ import { federatedOf, linkFederated } from './federated-users.ts';
 import { isInactive, userOptions } from './user-options.ts';
 import { refuseOwnChange, refuseWeak, setPassword } from './user-passwords.ts';
 
-export const findUser = (db: Db, id: string) => users.find(db, id);
+/** The policy target of the credentials below `/v3/users/:user_id`. */
+export const ownerTarget = (db: Db) => async (request: Request) => {
+  const user = await users.find(db, parameter(request, 'user_id'));
+  return { target: { user: user && { id: user.id } } };
+};
 
 export interface NewUser {
   readonly name: string;
@@ -66,7 +70,7 @@ export async function insertUser(
   transaction: Tx,
   user: NewUser,
 ): Promise<UserRow> {
-  await namedDomain(transaction, user.domainId);
+  await domains.get(transaction, user.domainId);
   const row = userRow(core, user);
   await users.insert(transaction, row, row.name);
   if (user.passwordHash !== undefined) await setPassword(core, transaction, row, user.passwordHash);
@@ -202,7 +206,7 @@ export function userRoutes(
         }),
       changed: (before, input) => changedUser(core, before, input),
       check: async (row, before, transaction) => {
-        if (before === undefined) await namedDomain(transaction, row.domain_id);
+        if (before === undefined) await domains.get(transaction, row.domain_id);
       },
       written: async (row, { before, input, prepared: hash }, transaction) => {
         await linkFederated(transaction, row, input.federated);
@@ -221,7 +225,7 @@ export function userRoutes(
   ];
 }
 
-function confinement(request: Request): RawBuilder<boolean>[] {
+export function confinement(request: Request): RawBuilder<boolean>[] {
   const confinedTo = domainOf(request);
   return confinedTo === undefined ? [] : [sql<boolean>`domain_id = ${confinedTo}`];
 }
@@ -252,9 +256,9 @@ function expiryFilter(value: string): RawBuilder<boolean> {
   const named = comparators.get(value.slice(0, colon));
   const us = parseIsoTime(named === undefined ? value : value.slice(colon + 1));
   if (us === undefined)
-    throw identityFailure('schema-invalid', {
-      detail: `Unable to parse ${value.slice(0, 64)}. Use a timestamp such as 2030-01-31T12:00:00Z.`,
-    });
+    throw badRequest(
+      `Unable to parse ${value.slice(0, 64)}. Use a timestamp such as 2030-01-31T12:00:00Z.`,
+    );
   return sql<boolean>`id in (select user_id from identity_password where expires_at_us ${sql.raw(named ?? '=')} ${us})`;
 }
 
@@ -344,14 +348,14 @@ function reachRoutes(core: IdentityCore): Route<IdentityCaller>[] {
 
 /** Includes the expiring memberships from mappings. */
 async function groupsOf(core: IdentityCore, userId: string): Promise<View[]> {
-  const lasting = await core.db
+  const permanent = await core.db
     .selectFrom('identity_group')
     .innerJoin('identity_membership', 'identity_membership.group_id', 'identity_group.id')
     .selectAll('identity_group')
     .where('identity_membership.user_id', '=', userId)
     .orderBy('identity_group.name')
     .execute();
-  const passing = await core.db
+  const expiring = await core.db
     .selectFrom('identity_group')
     .innerJoin(
       'identity_expiring_membership',
@@ -364,8 +368,8 @@ async function groupsOf(core: IdentityCore, userId: string): Promise<View[]> {
     .where('identity_expiring_membership.expires_at_us', '>', core.clock.nowUs())
     .execute();
   return [
-    ...lasting.map(({ extra, ...row }) => ({ ...fields.parseExtra(extra), ...row })),
-    ...passing.map(({ extra, expires_at_us: us, ...row }) => ({
+    ...permanent.map(({ extra, ...row }) => ({ ...fields.parseExtra(extra), ...row })),
+    ...expiring.map(({ extra, expires_at_us: us, ...row }) => ({
       ...fields.parseExtra(extra),
       ...row,
       membership_expires_at: isoMicros(us),

@@ -4,7 +4,7 @@ import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
-import { identityFailure, notFound } from '../../failures.ts';
+import { badRequest, notFound } from '../../failures.ts';
 import type { EndpointGroupRow, EndpointRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
@@ -69,9 +69,7 @@ const groupRoutes = (core: IdentityCore) =>
     view: (row) => ({ ...row, filters: JSON.parse(row.filters) }),
     fresh: (input) => {
       if (Object.keys(input.filters).length === 0)
-        throw identityFailure('schema-invalid', {
-          detail: 'filters field is required and cannot be empty',
-        });
+        throw badRequest('filters field is required and cannot be empty');
       return {
         id: core.newId(),
         name: input.name,

@@ -3,7 +3,7 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import type { IdentityCaller } from '../../caller.ts';
 import type { IdentityCore, Tx } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest } from '../../failures.ts';
 import type { EndpointRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
@@ -61,9 +61,7 @@ export function endpointRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     }),
     check: async (row, _before, transaction) => {
       const missing = (attribute: string) =>
-        identityFailure('schema-invalid', {
-          detail: `Expecting to find valid ${attribute} in endpoint.`,
-        });
+        badRequest(`Expecting to find valid ${attribute} in endpoint.`);
       if ((await services.find(transaction, row.service_id)) === undefined)
         throw missing('service_id');
       if (row.region_id !== null && (await regions.find(transaction, row.region_id)) === undefined)

@@ -2,6 +2,7 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Method, Route } from '#cloud/api';
+import { deleteRows, findRow } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { notFound } from '../../failures.ts';
@@ -137,21 +138,14 @@ function associationRoutes(
     }),
     one('DELETE', 'delete', async (policyId, scope) => {
       await core.change((transaction) =>
-        transaction
-          .deleteFrom('identity_policy_association')
-          .where((where) => where.and({ policy_id: policyId, ...scope }))
-          .execute(),
+        deleteRows(transaction, 'identity_policy_association', { policy_id: policyId, ...scope }),
       );
     }),
   ];
 }
 
 async function policyAt(db: Db, scope: PolicyScope): Promise<string | undefined> {
-  const row = await db
-    .selectFrom('identity_policy_association')
-    .select('policy_id')
-    .where((where) => where.and(scope))
-    .executeTakeFirst();
+  const row = await findRow(db, 'identity_policy_association', scope, ['policy_id']);
   return row?.policy_id;
 }
 

@@ -4,7 +4,7 @@ import type { Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import { type IdentityCaller, parameter, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, forbidden } from '../../failures.ts';
 import type { RegionRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
@@ -65,12 +65,12 @@ export function regionRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           ['id'],
         );
         if (limit !== undefined)
-          throw identityFailure('forbidden', {
-            why: `Unable to delete region ${row.id} because there are registered limits for it.`,
-          });
+          throw forbidden(
+            `Unable to delete region ${row.id} because there are registered limits for it.`,
+          );
         // Deleted here, to distinguish a region that is still in use from a missing one.
         await onForeignKey(
-          () => identityFailure('forbidden', { why }),
+          () => forbidden(why),
           () => regions.remove(transaction, row.id),
         );
       },
@@ -94,9 +94,7 @@ async function refuseCircle(db: Db, id: string, parentId: string | null): Promis
   let at = parentId;
   for (let depth = 0; at !== null; depth++) {
     if (at === id || depth > 32)
-      throw identityFailure('schema-invalid', {
-        detail: 'The specified parent region would create a circular region hierarchy.',
-      });
+      throw badRequest('The specified parent region would create a circular region hierarchy.');
     at = (await regions.find(db, at))?.parent_region_id ?? null;
   }
 }

@@ -1,13 +1,14 @@
 /** Access rules, which restrict an application credential to certain requests. */
 
 import type { ApiRequest, Caller, Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
-import { identityFailure, notFound } from '../../failures.ts';
+import { badRequest, forbidden, notFound } from '../../failures.ts';
 import { rulesOf } from '../../rules/access-rules.ts';
 import type { AccessRuleRow } from '../../tables.ts';
-import { findUser } from '../actors/users.ts';
+import { ownerTarget } from '../actors/users.ts';
 import { refuseDelegation } from '../roles/delegation.ts';
 import { rowsOf } from '../rows.ts';
 import { linked, listReply } from '../views.ts';
@@ -48,14 +49,13 @@ async function ensureRule(
     return known;
   }
   if (service === undefined || method === undefined || path === undefined)
-    throw identityFailure('schema-invalid', {
-      detail: 'An access rule needs a service, a method and a path, or an id.',
-    });
-  const same = await transaction
-    .selectFrom('identity_access_rule')
-    .selectAll()
-    .where((where) => where.and({ user_id: userId, service, method, path }))
-    .executeTakeFirst();
+    throw badRequest('An access rule needs a service, a method and a path, or an id.');
+  const same = await findRow(transaction, 'identity_access_rule', {
+    user_id: userId,
+    service,
+    method,
+    path,
+  });
   if (same !== undefined) return same;
   const position = await nextPosition(transaction, userId);
   const row = { id: core.newId(), user_id: userId, service, method, path, place: position };
@@ -77,10 +77,7 @@ async function nextPosition(transaction: Tx, userId: string): Promise<number> {
 export function accessRuleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   const { db } = core;
   const collection = '/v3/users/:user_id/access_rules';
-  const target = async (request: Request) => {
-    const user = await findUser(db, parameter(request, 'user_id'));
-    return { target: { user: user && { id: user.id } } };
-  };
+  const target = ownerTarget(db);
   const theRule = async (request: Request, from: Db = db) => {
     const id = parameter(request, 'access_rule_id');
     const row = await rules.find(from, id);
@@ -144,8 +141,6 @@ async function refuseUsed(transaction: Tx, rule: AccessRuleRow): Promise<void> {
   for (const credential of credentials) {
     const held = await rulesOf(factsIn(transaction), credential);
     if (held?.some((one) => one.id === rule.id) === true)
-      throw identityFailure('forbidden', {
-        why: `Could not delete access rule ${rule.id}: Access rule in use.`,
-      });
+      throw forbidden(`Could not delete access rule ${rule.id}: Access rule in use.`);
   }
 }

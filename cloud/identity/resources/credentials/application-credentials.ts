@@ -3,15 +3,16 @@
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { deleteRows, findRow, insertRows } from '#cloud/state';
-import { isoMicros, parseIsoTime, randomSecret } from '#common';
+import { isoMicros, randomSecret } from '#common';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
+import { idsIn } from '../../facts/facts.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, forbiddenAction } from '../../failures.ts';
 import { type AccessRule, rulesOf } from '../../rules/access-rules.ts';
 import type { RoleRef } from '../../rules/roles.ts';
 import type { ApplicationCredentialRow } from '../../tables.ts';
-import { findUser } from '../actors/users.ts';
+import { ownerTarget } from '../actors/users.ts';
 import * as fields from '../fields.ts';
 import { onDuplicate } from '../removal.ts';
 import { refuseDelegation } from '../roles/delegation.ts';
@@ -47,10 +48,7 @@ const createBody = Type.Object({
 export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   const { db } = core;
   const collection = '/v3/users/:user_id/application_credentials';
-  const target = async (request: Request) => {
-    const user = await findUser(db, parameter(request, 'user_id'));
-    return { target: { user: user && { id: user.id } } };
-  };
+  const target = ownerTarget(db);
   const theCredential = async (request: Request, from: Db = db) => {
     const id = parameter(request, 'credential_id');
     const row = await findRow(from, 'identity_application_credential', {
@@ -92,10 +90,9 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
         const input = request.body.application_credential;
         const { info } = callerOf(request);
         if (info.scope.kind !== 'project')
-          throw identityFailure('schema-invalid', {
-            detail:
-              'Creating an application credential requires a project-scoped token. Log in to a project.',
-          });
+          throw badRequest(
+            'Creating an application credential requires a project-scoped token. Log in to a project.',
+          );
         refuseRestricted(request);
         refuseDelegation(request);
         const roles = input.roles === undefined ? info.roles : chosen(input.roles, info.roles);
@@ -107,7 +104,11 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
           name: input.name,
           description: input.description ?? null,
           secret_hash: await core.passwords.hash(secret),
-          expires_at_us: expiryOf(core, input.expires_at),
+          expires_at_us: fields.expiryIn(
+            input.expires_at,
+            core.clock,
+            'Timestamp not in expected format.',
+          ),
           unrestricted: input.unrestricted === true ? 1 : 0,
           role_ids: JSON.stringify(roles.map((role) => role.id)),
           access_rules: null,
@@ -157,10 +158,9 @@ export function applicationCredentialRoutes(core: IdentityCore): Route<IdentityC
 /** Otherwise a leaked credential could create others that outlive it. */
 function refuseRestricted(request: Request): void {
   if (callerOf(request).info.applicationCredential?.unrestricted === false)
-    throw identityFailure('forbidden-action', {
-      action:
-        "Using method 'application_credential' is not allowed for managing additional application credentials",
-    });
+    throw forbiddenAction(
+      "Using method 'application_credential' is not allowed for managing additional application credentials",
+    );
 }
 
 function chosen(
@@ -172,27 +172,15 @@ function chosen(
       reference.id === undefined ? other.name === reference.name : other.id === reference.id,
     );
     if (role === undefined)
-      throw identityFailure('schema-invalid', {
-        detail:
-          'Invalid application credential: your token does not have all of the requested roles. Request only roles that you hold.',
-      });
+      throw badRequest(
+        'Invalid application credential: your token does not have all of the requested roles. Request only roles that you hold.',
+      );
     return role;
   });
 }
 
-function expiryOf(core: IdentityCore, input: string | null | undefined): number | null {
-  if (input === undefined || input === null) return null;
-  const us = parseIsoTime(input);
-  if (us === undefined)
-    throw identityFailure('schema-invalid', { detail: 'Timestamp not in expected format.' });
-  if (us <= core.clock.nowUs())
-    throw identityFailure('schema-invalid', { detail: "'expires_at' must not be before now." });
-  return us;
-}
-
 async function rolesOf(db: Db, row: ApplicationCredentialRow) {
-  const ids: unknown = JSON.parse(row.role_ids);
-  const known = Array.isArray(ids) ? ids.filter((id) => typeof id === 'string') : [];
+  const known = idsIn(row.role_ids);
   if (known.length === 0) return [];
   const roles = await db
     .selectFrom('identity_role')

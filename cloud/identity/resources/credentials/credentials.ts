@@ -7,7 +7,7 @@ import { deleteRows, findRow, insertRows } from '#cloud/state';
 import type { Random } from '#common';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, forbidden, forbiddenAction } from '../../failures.ts';
 import {
   credentialIdOf,
   type KeyPair,
@@ -17,13 +17,12 @@ import {
   secretOf,
 } from '../../rules/s3-keys.ts';
 import type { CredentialRow } from '../../tables.ts';
-import { findUser } from '../actors/users.ts';
 import * as fields from '../fields.ts';
-import { findProject } from '../projects/project-rows.ts';
+import { projects } from '../projects/project-rows.ts';
 import { onDuplicate } from '../removal.ts';
 import { isDelegated } from '../roles/delegation.ts';
-import { rowsOf } from '../rows.ts';
-import { linked, listReply, listRows, requireRow, type View } from '../views.ts';
+import { rowsOf, users } from '../rows.ts';
+import { linked, listReply, listRows, type View } from '../views.ts';
 
 const upper = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
 const alphanumeric = `${upper}abcdefghijklmnopqrstuvwxyz`;
@@ -72,35 +71,31 @@ export function delegatorOf(request: Request, projectId: string | null): string 
   refuseRestricted(request);
   if (info.applicationCredential === undefined) return undefined;
   if (info.scope.kind !== 'project' || info.scope.id !== projectId)
-    throw identityFailure('forbidden', {
-      why: 'An application credential can create keys only in its own project. Log in to the other project.',
-    });
+    throw forbidden(
+      'An application credential can create keys only in its own project. Log in to the other project.',
+    );
   return info.applicationCredential.id;
 }
 
 /** Changing a stored key could loosen its binding, so only the user's own login may. */
 export function refuseDelegated(request: Request): void {
-  refuseStandIn(request);
+  refuseActingForUser(request);
   if (callerOf(request).info.applicationCredential !== undefined)
-    throw identityFailure('forbidden', {
-      why: 'An application credential cannot change credentials. Log in with a password.',
-    });
+    throw forbidden('An application credential cannot change credentials. Log in with a password.');
 }
 
 /** A token obtained through a trust or a signature must not access the user's secrets. */
-function refuseStandIn(request: Request): void {
+function refuseActingForUser(request: Request): void {
   if (isDelegated(request))
-    throw identityFailure('forbidden-action', {
-      action: 'Delegated tokens cannot access credentials directly',
-    });
+    throw forbiddenAction('Delegated tokens cannot access credentials directly');
 }
 
 export function refuseRestricted(request: Request): void {
-  refuseStandIn(request);
+  refuseActingForUser(request);
   if (callerOf(request).info.applicationCredential?.unrestricted === false)
-    throw identityFailure('forbidden', {
-      why: 'A restricted application credential cannot manage credentials. Use an unrestricted one, or log in with a password.',
-    });
+    throw forbidden(
+      'A restricted application credential cannot manage credentials. Use an unrestricted one, or log in with a password.',
+    );
 }
 
 const credentials = rowsOf('identity_credential', 'credential');
@@ -173,10 +168,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         const caller = callerOf(request);
         const projectId = credential.project_id ?? null;
         const pair = pairIn(credential.blob);
-        if (credential.type === 'ec2' && (pair === undefined || projectId === null))
-          throw identityFailure('schema-invalid', {
-            detail: 'An ec2 credential needs a project_id and a blob with access and secret.',
-          });
+        if (credential.type === 'ec2') requireKeyPair(pair, projectId);
         const isKeyPair = credential.type === 'ec2' && pair !== undefined;
         const delegator = delegatorOf(request, projectId);
         const blob =
@@ -198,12 +190,9 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
           access_hash: isKeyPair ? id : null,
         };
         await core.change(async (transaction) => {
-          requireRow(await findUser(transaction, row.user_id), 'user', row.user_id);
-          if (projectId !== null)
-            requireRow(await findProject(transaction, projectId), 'project', projectId);
-          await onDuplicate('credential', id, () =>
-            insertRows(transaction, 'identity_credential', row),
-          );
+          await users.get(transaction, row.user_id);
+          if (projectId !== null) await projects.get(transaction, projectId);
+          await credentials.insert(transaction, row);
         });
         return { status: 201, body: reply(request, row) };
       },
@@ -239,16 +228,16 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
               target: { credential: { user_id: userId } },
             })
           )
-            throw identityFailure('forbidden-action', { action: 'identity:update_credential' });
+            throw forbiddenAction('identity:update_credential');
           const pair = pairIn(credential.blob ?? secretOf(core, before));
           const type = credential.type ?? before.type;
-          if (type === 'ec2') refuseNoKey(before, credential, pair);
-          requireRow(await findUser(transaction, userId), 'user', userId);
+          const projectId = fields.updatedValue(credential.project_id, before.project_id);
+          if (type === 'ec2') requireKeyPair(pair, projectId);
+          await users.get(transaction, userId);
           const after: CredentialRow = {
             ...before,
             user_id: userId,
-            project_id:
-              credential.project_id === undefined ? before.project_id : credential.project_id,
+            project_id: projectId,
             type,
             access_hash:
               type === 'ec2' && pair !== undefined ? credentialIdOf(pair.accessKey) : null,
@@ -279,15 +268,7 @@ export function credentialRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   ];
 }
 
-/** An update must leave an EC2 credential with a usable key pair. */
-function refuseNoKey(
-  before: CredentialRow,
-  change: { readonly project_id?: string | null },
-  pair: StoredKeyPair | undefined,
-): void {
-  const projectId = change.project_id === undefined ? before.project_id : change.project_id;
+function requireKeyPair(pair: StoredKeyPair | undefined, projectId: string | null): void {
   if (pair === undefined || projectId === null)
-    throw identityFailure('schema-invalid', {
-      detail: 'An ec2 credential needs a project_id and a blob with access and secret.',
-    });
+    throw badRequest('An ec2 credential needs a project_id and a blob with access and secret.');
 }

@@ -6,9 +6,10 @@ import { type IdentityCaller, parameter, type Request, route } from '../../calle
 import type { Db, IdentityCore } from '../../core.ts';
 import { keyPairOf } from '../../rules/s3-keys.ts';
 import type { CredentialRow } from '../../tables.ts';
-import { findUser } from '../actors/users.ts';
+import { ownerTarget } from '../actors/users.ts';
 import * as fields from '../fields.ts';
-import { findProject } from '../projects/project-rows.ts';
+import { projects } from '../projects/project-rows.ts';
+import { users } from '../rows.ts';
 import { listReply, requireRow, type View } from '../views.ts';
 import {
   delegatorOf,
@@ -34,14 +35,8 @@ function ec2View(core: IdentityCore, request: Request, row: CredentialRow): View
 
 export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
   const { db } = core;
-  const target = async (request: Request) => {
-    const user = await findUser(db, parameter(request, 'user_id'));
-    return { target: { user: user && { id: user.id } } };
-  };
-  const theUser = async (request: Request) => {
-    const id = parameter(request, 'user_id');
-    return requireRow(await findUser(db, id), 'user', id);
-  };
+  const target = ownerTarget(db);
+  const theUser = (request: Request) => users.get(db, parameter(request, 'user_id'));
   const theKey = async (request: Request, from: Db) => {
     const access = parameter(request, 'access');
     const row = await findByAccessKey(from, access);
@@ -75,7 +70,7 @@ export function ec2Routes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         const user = await theUser(request);
         const projectId = request.body.tenant_id;
-        requireRow(await findProject(db, projectId), 'project', projectId);
+        await projects.get(db, projectId);
         const delegator = delegatorOf(request, projectId);
         const row = await core.change((transaction) =>
           insertKeyPair(

@@ -4,7 +4,7 @@ import type { Route } from '#cloud/api';
 import type { IdentityCaller } from '../../caller.ts';
 import { route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, identityFailure } from '../../failures.ts';
 import type { ConsumerRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
@@ -40,8 +40,7 @@ export function consumerRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         throw identityFailure('method-not-allowed');
       },
       changed: (before, input) => {
-        if ('secret' in input)
-          throw identityFailure('schema-invalid', { detail: 'Cannot change consumer secret' });
+        if ('secret' in input) throw badRequest('Cannot change consumer secret');
         return {
           ...before,
           description: fields.updatedValue(input.description, before.description),

@@ -10,7 +10,7 @@ import { sameSecret } from '../../authenticate/authenticator.ts';
 import { type IdentityCaller, route } from '../../caller.ts';
 import type { Contexts } from '../../contexts.ts';
 import type { IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, identityFailure } from '../../failures.ts';
 import { findS3Access, type S3Access } from '../../rules/s3-keys.ts';
 import type { Tokens } from '../../tokens/tokens.ts';
 import { tokenView } from '../tokens/token-view.ts';
@@ -74,10 +74,7 @@ export function signatureTokenRoutes(
       }),
       handle: async (request) => {
         const credentials = request.body.credentials ?? request.body.ec2Credentials;
-        if (credentials === undefined)
-          throw identityFailure('schema-invalid', {
-            detail: "'credentials' is a required property",
-          });
+        if (credentials === undefined) throw badRequest("'credentials' is a required property");
         refuseOld(core, credentials);
         const key = await findS3Access(core, contexts, credentials.access);
         const genuine = key !== undefined && isGenuine(credentials, key.secretKey);

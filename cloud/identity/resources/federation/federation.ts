@@ -1,7 +1,7 @@
 /** Protocols of identity providers (OS-FEDERATION), and the federated login route. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
-import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';
+import { deleteRows, findRow, insertRows, sortedRows, updateRows } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { identityFailure, notFound } from '../../failures.ts';
@@ -102,12 +102,12 @@ function protocolRoutes(core: IdentityCore): Route<IdentityCaller>[] {
               before.remote_id_attribute,
             ),
           };
-          await transaction
-            .updateTable('identity_protocol')
-            .set(after)
-            .where('idp_id', '=', before.idp_id)
-            .where('id', '=', before.id)
-            .execute();
+          await updateRows(
+            transaction,
+            'identity_protocol',
+            { idp_id: before.idp_id, id: before.id },
+            after,
+          );
           return after;
         });
         return { body: { protocol: show(request, row) } };

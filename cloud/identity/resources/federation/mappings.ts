@@ -3,7 +3,7 @@ import Type, { type Static } from 'typebox';
 import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, identityFailure } from '../../failures.ts';
 import { mappingRules } from '../../federation/mapping-rules.ts';
 import type { MappingRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
@@ -33,9 +33,9 @@ function checkMapping({ rules, schema_version: version }: Static<typeof newMappi
         new RegExp(String(expression));
       } catch (error) {
         if (!(error instanceof SyntaxError)) throw error;
-        throw identityFailure('schema-invalid', {
-          detail: `${String(expression).slice(0, 100)} is not a regular expression. Correct it, or remove regex from the mapping rule`,
-        });
+        throw badRequest(
+          `${String(expression).slice(0, 100)} is not a regular expression. Correct it, or remove regex from the mapping rule`,
+        );
       }
     }
   }

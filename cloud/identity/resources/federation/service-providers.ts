@@ -12,13 +12,12 @@ import { linked, type View } from '../views.ts';
 const rows = rowsOf('identity_service_provider', 'service provider');
 
 export async function enabledServiceProviders(db: Db): Promise<View[]> {
-  const rows = await db
+  return await db
     .selectFrom('identity_service_provider')
     .select(['id', 'auth_url', 'sp_url'])
     .where('enabled', '=', 1)
     .orderBy('id')
     .execute();
-  return rows;
 }
 
 const shared = {

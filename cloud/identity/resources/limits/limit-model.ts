@@ -2,7 +2,7 @@
 
 import { findRow } from '#cloud/state';
 import type { Db, IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { forbidden } from '../../failures.ts';
 import type { FullLimit } from '../../tables.ts';
 
 /** Checks each limit against its parent and children, including those in the same request. */
@@ -63,7 +63,7 @@ function unfit(row: FullLimit) {
     `service_id: ${row.service_id}`,
     `region_id: ${row.region_id === '' ? 'None' : row.region_id}`,
   ].join(', ');
-  return identityFailure('forbidden', {
-    why: `Invalid resource limit: The resource limit (${facts}) doesn't satisfy current hierarchy model..`,
-  });
+  return forbidden(
+    `Invalid resource limit: The resource limit (${facts}) doesn't satisfy current hierarchy model..`,
+  );
 }

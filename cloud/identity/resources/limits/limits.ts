@@ -1,10 +1,10 @@
 /** Unified limits of projects and domains, which override the registered limits. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
-import { findRow, findRows, insertRows } from '#cloud/state';
+import { findRow, findRows, insertRows, updateRows } from '#cloud/state';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, forbidden, identityFailure } from '../../failures.ts';
 import type { FullLimit } from '../../tables.ts';
 import { refuseOtherId } from '../collection.ts';
 import * as fields from '../fields.ts';
@@ -151,11 +151,12 @@ export function limitRoutes(core: IdentityCore): Route<IdentityCaller>[] {
             description: fields.updatedValue(limit.description, before.description),
           };
           await enforceLimitHierarchy(core, [after], transaction);
-          await transaction
-            .updateTable('identity_limit')
-            .set({ resource_limit: after.resource_limit, description: after.description })
-            .where('id', '=', after.id)
-            .execute();
+          await updateRows(
+            transaction,
+            'identity_limit',
+            { id: after.id },
+            { resource_limit: after.resource_limit, description: after.description },
+          );
           return after;
         });
         return { body: { limit: show(request, row) } };
@@ -200,7 +201,7 @@ async function limitFrom(
   db: Db,
 ): Promise<FullLimit> {
   const refuse = (attribute: string) =>
-    identityFailure('schema-invalid', { detail: `Expecting to find valid ${attribute} in limit.` });
+    badRequest(`Expecting to find valid ${attribute} in limit.`);
   const { project_id: projectId, domain_id: domainId } = input;
   const targetId = projectId ?? domainId;
   if (targetId === undefined || (projectId !== undefined && domainId !== undefined))
@@ -214,9 +215,7 @@ async function limitFrom(
     resource_name: input.resource_name,
   });
   if (registered === undefined)
-    throw identityFailure('forbidden', {
-      why: 'Unable to create a limit that has no corresponding registered limit.',
-    });
+    throw forbidden('Unable to create a limit that has no corresponding registered limit.');
   return {
     id: core.newId(),
     registered_limit_id: registered.id,

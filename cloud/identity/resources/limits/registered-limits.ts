@@ -4,7 +4,7 @@ import { closedObject, type Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, forbidden, identityFailure } from '../../failures.ts';
 import type { RegisteredLimitRow } from '../../tables.ts';
 import { regions } from '../catalog/regions.ts';
 import { services } from '../catalog/services.ts';
@@ -137,9 +137,7 @@ const rowFrom = (core: IdentityCore, input: Static<typeof newOne>): RegisteredLi
 
 async function refuseUnknownServiceOrRegion(row: RegisteredLimitRow, db: Db): Promise<void> {
   const refuse = (attribute: string) =>
-    identityFailure('schema-invalid', {
-      detail: `Expecting to find valid ${attribute} in registered_limit.`,
-    });
+    badRequest(`Expecting to find valid ${attribute} in registered_limit.`);
   if ((await services.find(db, row.service_id)) === undefined) throw refuse('service_id');
   if (row.region_id !== '' && (await regions.find(db, row.region_id)) === undefined)
     throw refuse('region_id');
@@ -148,7 +146,7 @@ async function refuseUnknownServiceOrRegion(row: RegisteredLimitRow, db: Db): Pr
 async function refuseUsed(row: RegisteredLimitRow, db: Db): Promise<void> {
   const limit = await findRow(db, 'identity_limit', { registered_limit_id: row.id }, ['id']);
   if (limit !== undefined)
-    throw identityFailure('forbidden', {
-      why: `Unable to update or delete registered limit ${row.id} because there are project limits associated with it.`,
-    });
+    throw forbidden(
+      `Unable to update or delete registered limit ${row.id} because there are project limits associated with it.`,
+    );
 }

@@ -1,5 +1,5 @@
 /** Domain configuration options, with Keystone's defaults. */
-import { identityFailure } from '../../failures.ts';
+import { forbidden } from '../../failures.ts';
 
 export type Config = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
@@ -65,8 +65,11 @@ const sensitive: Readonly<Record<string, readonly string[]>> = { ldap: ['passwor
 export const isSensitive = (group: string, option: string): boolean =>
   sensitive[group]?.includes(option) === true;
 
-/** Values that would have no effect. */
-const without: Readonly<Record<string, RegExp>> = {
+export const invalidConfig = (reason: string) =>
+  forbidden(`Invalid domain specific configuration: ${reason}.`);
+
+/** The accepted values of options whose other values would have no effect. */
+const supportedValues: Readonly<Record<string, RegExp>> = {
   query_scope: /^(one|sub)$/,
   alias_dereferencing: /^(default|never)$/,
   chase_referrals: /^false$/i,
@@ -77,22 +80,24 @@ const without: Readonly<Record<string, RegExp>> = {
 };
 
 export function refuseUnsupportedValue(group: string, option: string, value: unknown): void {
-  const possible = group === 'ldap' && Object.hasOwn(without, option) ? without[option] : undefined;
+  const possible =
+    group === 'ldap' && Object.hasOwn(supportedValues, option)
+      ? supportedValues[option]
+      : undefined;
   if (possible === undefined || value === null || possible.test(String(value))) return;
-  throw identityFailure('forbidden', {
-    why: `Invalid domain specific configuration: ${option} = ${String(value).slice(0, 64)} in group ${group} is not supported.`,
-  });
+  throw forbidden(
+    `Invalid domain specific configuration: ${option} = ${String(value).slice(0, 64)} in group ${group} is not supported.`,
+  );
 }
 
 export function refuseUnknown(group: string | undefined, option: string | undefined): void {
   if (group === undefined) return;
   const known = configDefaults(0)[group];
-  const refuse = (reason: string) =>
-    identityFailure('forbidden', { why: `Invalid domain specific configuration: ${reason}.` });
+
   if (known === undefined)
-    throw refuse(`Group ${group} is not supported for domain specific configurations`);
+    throw invalidConfig(`Group ${group} is not supported for domain specific configurations`);
   if (option === undefined || Object.hasOwn(known, option) || isSensitive(group, option)) return;
-  throw refuse(
+  throw invalidConfig(
     `Option ${option} in group ${group} is not supported for domain specific configurations`,
   );
 }

@@ -1,13 +1,14 @@
 /** Routes of domain configuration, which selects and configures a domain's LDAP directory. */
 import Type from 'typebox';
-import type { Method, Route } from '#cloud/api';
+import type { Route } from '#cloud/api';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { forbiddenAction, identityFailure } from '../../failures.ts';
 import type { IdentitySettings } from '../../settings.ts';
 import {
   type Config,
   configDefaults,
+  invalidConfig,
   isSensitive,
   refuseUnknown,
   refuseUnsupportedValue,
@@ -27,9 +28,6 @@ const whole = Type.Object({ config: Type.Record(Type.String(), group, { maxPrope
 const part = Type.Object({
   config: Type.Record(Type.String(), Type.Union([group, value]), { maxProperties: 100 }),
 });
-
-const refuse = (reason: string) =>
-  identityFailure('forbidden', { why: `Invalid domain specific configuration: ${reason}.` });
 
 export function domainConfigRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   const { db } = core;
@@ -106,10 +104,8 @@ export function domainConfigRoutes(core: IdentityCore): Route<IdentityCaller>[] 
 }
 
 function defaultRoutes(core: IdentityCore): Route<IdentityCaller>[] {
-  const one = (path: string, read: (request: Request) => unknown, method: Method = 'GET') =>
-    route({
-      method,
-      path: `/v3/domains/config${path}/default`,
+  const one = (path: string, read: (request: Request) => unknown) =>
+    route.get(`/v3/domains/config${path}/default`, {
       policy: 'identity:get_domain_config_default',
       handle: (request) => ({ body: { config: read(request) } }),
     });
@@ -118,7 +114,9 @@ function defaultRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     const { group: name, option } = request.params;
     refuseUnknown(name, option);
     if (name !== undefined && option !== undefined && isSensitive(name, option))
-      throw refuse(`Reading the default for option ${option} in group ${name} is not supported`);
+      throw invalidConfig(
+        `Reading the default for option ${option} in group ${name} is not supported`,
+      );
     return partOf(defaults, { domainId: 'default', name, option });
   };
   return [one('', () => defaults), one('/:group', named), one('/:group/:option', named)];
@@ -129,13 +127,13 @@ function authorizeRead(request: Request): void {
     request.params.group === 'security_compliance'
       ? 'identity:get_security_compliance_domain_config'
       : 'identity:get_domain_config';
-  if (!request.may(action)) throw identityFailure('forbidden-action', { action });
+  if (!request.may(action)) throw forbiddenAction(action);
 }
 
 /** The `security_compliance` options, which only the default domain has. */
 function rules(settings: IdentitySettings, domainId: string, option: string | undefined): object {
   if (domainId !== 'default')
-    throw refuse(
+    throw invalidConfig(
       'Reading security compliance information for any domain other than the default domain is not allowed or supported.',
     );
   const values = {
@@ -145,7 +143,7 @@ function rules(settings: IdentitySettings, domainId: string, option: string | un
   };
   if (option === undefined) return { security_compliance: values };
   if (!Object.hasOwn(values, option))
-    throw refuse(
+    throw invalidConfig(
       'Reading security compliance values other than password_regex and password_regex_description is not allowed.',
     );
   return { [option]: Reflect.get(values, option) };
@@ -182,7 +180,7 @@ function changesOf(
   const keys = Object.keys(input);
   const only = option ?? name;
   if (only !== undefined && (keys.length !== 1 || keys[0] !== only))
-    throw refuse(
+    throw invalidConfig(
       option === undefined
         ? `Trying to update group ${name}, so that, and only that, group must be specified in the config`
         : `Trying to update option ${option} in group ${name}, so that, and only that, option must be specified  in the config`,
@@ -191,16 +189,16 @@ function changesOf(
   const created: Record<string, Record<string, unknown>> = {};
   for (const [key, entry] of Object.entries(groups)) {
     if (typeof entry !== 'object' || entry === null || Array.isArray(entry))
-      throw refuse(`group ${key} must be an object`);
+      throw invalidConfig(`group ${key} must be an object`);
     created[key] = { ...entry };
   }
   return created;
 }
 
 function refuseUnsupported(config: Config): void {
-  if (Object.keys(config).length === 0) throw refuse('No options specified');
+  if (Object.keys(config).length === 0) throw invalidConfig('No options specified');
   for (const [name, options] of Object.entries(config)) {
-    if (Object.keys(options).length === 0) throw refuse(`Group ${name} has no options`);
+    if (Object.keys(options).length === 0) throw invalidConfig(`Group ${name} has no options`);
     for (const [option, value] of Object.entries(options)) {
       refuseUnknown(name, option);
       refuseUnsupportedValue(name, option, value);
@@ -208,6 +206,6 @@ function refuseUnsupported(config: Config): void {
   }
 }
 
-/** Includes secrets, for the LDAP driver. Undefined if the domain has no configuration. */
+/** Includes secrets, for the LDAP driver. Empty if the domain has no configuration. */
 export const configOf = (core: IdentityCore, db: Db, domainId: string): Promise<Config> =>
   new ConfigRows(core).read(db, domainId, 'all');

@@ -2,20 +2,20 @@
 
 import { deleteRows, findRows } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
-import { notFound } from '../../failures.ts';
+import { forbidden } from '../../failures.ts';
 import type { ProjectRow } from '../../tables.ts';
 import * as fields from '../fields.ts';
 import { mergeOptions } from '../options.ts';
 import { removeActor, removeTarget } from '../removal.ts';
-import { Rows, rowsOf } from '../rows.ts';
+import { Rows } from '../rows.ts';
 import type { View } from '../views.ts';
-import { removeProject } from './project-rows.ts';
+import { type NewProject, removeProject } from './project-rows.ts';
 
 export const defaultDomainId = 'default';
 
 export class DomainRows extends Rows<ProjectRow> {
   override async find(db: Db, id: string): Promise<ProjectRow | undefined> {
-    const row = await projects.find(db, id);
+    const row = await super.find(db, id);
     return row?.is_domain === 1 ? row : undefined;
   }
 }
@@ -23,21 +23,8 @@ export class DomainRows extends Rows<ProjectRow> {
 export const domains = new DomainRows('identity_project', 'domain');
 export const findDomain = (db: Db, id: string) => domains.find(db, id);
 
-/** As in Keystone, an unknown domain in a request body gives 404. */
-export async function namedDomain(db: Db, id: string): Promise<ProjectRow> {
-  const row = await domains.find(db, id);
-  if (row === undefined) throw notFound('domain', id);
-  return row;
-}
-
-export interface NewDomain {
+export interface NewDomain extends Omit<NewProject, 'domainId' | 'parentId'> {
   readonly id?: string | undefined;
-  readonly name: string;
-  readonly description?: string | null | undefined;
-  readonly enabled?: boolean | undefined;
-  readonly tags?: readonly string[] | undefined;
-  readonly options?: fields.Options | undefined;
-  readonly extra?: Record<string, unknown>;
 }
 
 export function domainRow(core: IdentityCore, domain: NewDomain): ProjectRow {
@@ -77,9 +64,12 @@ export function domainView(row: ProjectRow): View {
   };
 }
 
+/** Deletes what a domain owns; fails unless it is disabled. */
 export async function emptyDomain(transaction: Tx, row: ProjectRow): Promise<void> {
-  const owned = await findRows(transaction, 'identity_project', { domain_id: row.id });
-  let left = owned;
+  if (row.enabled === 1)
+    throw forbidden('Cannot delete a domain that is enabled, please disable it first.');
+  let left = await findRows(transaction, 'identity_project', { domain_id: row.id });
+
   while (left.length > 0) {
     const parents = new Set(left.map((project) => project.parent_id));
     const leaves = left.filter((project) => !parents.has(project.id));
@@ -99,4 +89,3 @@ export async function emptyDomain(transaction: Tx, row: ProjectRow): Promise<voi
   await deleteRows(transaction, 'identity_role', { domain_id: row.id });
   await removeTarget(transaction, 'domain', row.id);
 }
-export const projects = rowsOf('identity_project', 'domain');

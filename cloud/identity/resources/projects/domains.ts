@@ -4,12 +4,12 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { domainOf, type IdentityCaller } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { forbidden } from '../../failures.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
-import { mergeOptions, refuseImmutable, refuseImmutableRemoval } from '../options.ts';
+import { refuseImmutable, refuseImmutableRemoval } from '../options.ts';
 import { defaultDomainId, domainRow, domains, domainView, emptyDomain } from './domain-rows.ts';
-import { matchesTags } from './project-rows.ts';
+import { matchesTags, updatedProject } from './project-rows.ts';
 
 const shared = {
   description: Type.Optional(fields.nullable(fields.text)),
@@ -54,25 +54,14 @@ export function domainRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     changed: (before, input) => {
       refuseImmutable(before, input, 'domain');
       if (before.id === defaultDomainId && input.enabled === false)
-        throw identityFailure('forbidden', {
-          why: 'The default domain cannot be disabled. Disable its users or projects instead.',
-        });
-      return {
-        ...before,
-        name: input.name?.trim() ?? before.name,
-        description: input.description ?? before.description,
-        enabled: fields.updatedFlag(input.enabled, before.enabled),
-        tags: input.tags === undefined ? before.tags : JSON.stringify(input.tags),
-        options: mergeOptions(before.options, input.options),
-        extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
-      };
+        throw forbidden(
+          'The default domain cannot be disabled. Disable its users or projects instead.',
+        );
+      return updatedProject(before, input, fields.extraOf(input, known));
     },
     removing: async (row, transaction) => {
       refuseImmutableRemoval(row, 'domain');
-      if (row.enabled === 1)
-        throw identityFailure('forbidden', {
-          why: 'Cannot delete a domain that is enabled, please disable it first.',
-        });
+
       await emptyDomain(transaction, row);
     },
   });

@@ -1,7 +1,7 @@
 /** A project's ancestors and descendants: `parents_as_list`, `subtree_as_ids` and so on. */
 import { callerOf, type Request } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest } from '../../failures.ts';
 import { descendantsOf, lineageOf, targetsOfUser } from '../../project-tree.ts';
 import type { ProjectRow } from '../../tables.ts';
 import { limitViewsOf } from '../limits/limits.ts';
@@ -19,9 +19,7 @@ export async function hierarchyOf(
     const list = query.has(`${direction}_as_list`);
     const ids = query.has(`${direction}_as_ids`);
     if (list && ids)
-      throw identityFailure('schema-invalid', {
-        detail: `Use either ${direction}_as_list or ${direction}_as_ids, not both.`,
-      });
+      throw badRequest(`Use either ${direction}_as_list or ${direction}_as_ids, not both.`);
     return list ? 'list' : ids ? 'ids' : undefined;
   };
   const view: View = {};

@@ -1,8 +1,9 @@
 /** Rows and views of projects. */
-import type { PolicyTarget } from '#cloud/api';
+import { type PolicyTarget, tagFilter } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { idsIn } from '../../facts/facts.ts';
+import { badRequest, forbidden } from '../../failures.ts';
 import { lineageOf } from '../../project-tree.ts';
 import type { ProjectRow } from '../../tables.ts';
 import * as fields from '../fields.ts';
@@ -31,20 +32,19 @@ export async function projectRow(
   transaction: Tx,
   project: NewProject,
 ): Promise<ProjectRow> {
-  const refuse = (detail: string) => identityFailure('schema-invalid', { detail });
   const parentId = project.parentId ?? project.domainId;
   const parent = await projects.find(transaction, parentId);
-  if (parent === undefined) throw refuse(`Could not find project: ${parentId}.`);
+  if (parent === undefined) throw badRequest(`Could not find project: ${parentId}.`);
   const domain = await projects.find(transaction, project.domainId);
-  if (domain?.is_domain !== 1) throw refuse(`Could not find domain: ${project.domainId}.`);
+  if (domain?.is_domain !== 1) throw badRequest(`Could not find domain: ${project.domainId}.`);
   const above = [parent, ...(await lineageOf(transaction, parent.id))];
   if (above.at(-1)?.id !== domain.id)
-    throw refuse(
+    throw badRequest(
       `Cannot create project, since it specifies its domain_id ${domain.id}, but specifies a parent in a different domain (${above.at(-1)?.id}).`,
     );
   const disabled = above.find((ancestor) => ancestor.enabled === 0);
   if (disabled !== undefined)
-    throw refuse(
+    throw badRequest(
       `cannot create a project in a branch containing a disabled project: ${disabled.id}`,
     );
   // The domain is the first of the strict model's two levels.
@@ -53,9 +53,7 @@ export async function projectRow(
       ? Math.min(2, core.settings.projectDepthMax)
       : core.settings.projectDepthMax;
   if (above.length >= depthMax)
-    throw identityFailure('forbidden', {
-      why: `Max hierarchy depth reached for ${parent.id} branch.`,
-    });
+    throw forbidden(`Max hierarchy depth reached for ${parent.id} branch.`);
   return {
     id: core.newId(),
     domain_id: domain.id,
@@ -80,6 +78,21 @@ export async function insertProject(
   return row;
 }
 
+/** Applies the fields that projects and domains share. */
+export const updatedProject = (
+  before: ProjectRow,
+  input: Partial<Omit<NewProject, 'domainId'>>,
+  extra: View,
+): ProjectRow => ({
+  ...before,
+  name: input.name?.trim() ?? before.name,
+  description: input.description ?? before.description,
+  enabled: fields.updatedFlag(input.enabled, before.enabled),
+  tags: input.tags === undefined ? before.tags : JSON.stringify(input.tags),
+  options: mergeOptions(before.options, input.options),
+  extra: fields.mergeExtra(before.extra, extra),
+});
+
 export function projectView(row: ProjectRow): View {
   return {
     ...fields.parseExtra(row.extra),
@@ -95,10 +108,7 @@ export function projectView(row: ProjectRow): View {
     options: JSON.parse(row.options),
   };
 }
-export const tagsOf = (row: ProjectRow): string[] => {
-  const tags: unknown = JSON.parse(row.tags);
-  return Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string') : [];
-};
+export const tagsOf = (row: ProjectRow): string[] => idsIn(row.tags);
 /** A domain that acts as a project is its own domain. */
 export const projectTarget = (row: ProjectRow | undefined): PolicyTarget => ({
   target: { project: row && { id: row.id, domain_id: row.domain_id ?? row.id } },
@@ -106,14 +116,7 @@ export const projectTarget = (row: ProjectRow | undefined): PolicyTarget => ({
 
 /** Keystone's filters `tags`, `tags-any`, `not-tags` and `not-tags-any`. */
 export function matchesTags(tags: readonly string[], query: URLSearchParams): boolean {
-  const requested = (name: string) => query.get(name)?.split(',');
-  const all = requested('tags');
-  const any = requested('tags-any');
-  const notAll = requested('not-tags');
-  const notAny = requested('not-tags-any');
-  const has = (tag: string) => tags.includes(tag);
-  if (all?.every(has) === false || any?.some(has) === false) return false;
-  return notAll?.every(has) !== true && notAny?.some(has) !== true;
+  return tagFilter((name) => query.get(name)?.split(',') ?? [])(tags);
 }
 
 export async function removeProject(transaction: Tx, row: ProjectRow): Promise<void> {
@@ -125,8 +128,8 @@ export async function removeProject(transaction: Tx, row: ProjectRow): Promise<v
 export async function clearProject(transaction: Tx, row: ProjectRow): Promise<void> {
   const child = await findRow(transaction, 'identity_project', { parent_id: row.id }, ['id']);
   if (child !== undefined)
-    throw identityFailure('forbidden', {
-      why: `Cannot delete the project ${row.id} since it is not a leaf in the hierarchy. Use the cascade option if you want to delete a whole subtree.`,
-    });
+    throw forbidden(
+      `Cannot delete the project ${row.id} since it is not a leaf in the hierarchy. Use the cascade option if you want to delete a whole subtree.`,
+    );
   await removeTarget(transaction, 'project', row.id);
 }

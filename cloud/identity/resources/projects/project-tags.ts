@@ -1,12 +1,12 @@
 /** Routes of project tags. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { updateRows } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, notFound } from '../../failures.ts';
 import * as fields from '../fields.ts';
 import { refuseImmutable } from '../options.ts';
-import { requireRow } from '../views.ts';
 import { projects, projectTarget, tagsOf } from './project-rows.ts';
 
 export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
@@ -20,14 +20,13 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       refuseImmutable(row, { tags: [] }, 'project');
       const tags = [...new Set(change(tagsOf(row)))];
       if (tags.length > 80)
-        throw identityFailure('schema-invalid', {
-          detail: 'A project can have at most 80 tags. Remove one first.',
-        });
-      await transaction
-        .updateTable('identity_project')
-        .set({ tags: JSON.stringify(tags) })
-        .where('id', '=', row.id)
-        .execute();
+        throw badRequest('A project can have at most 80 tags. Remove one first.');
+      await updateRows(
+        transaction,
+        'identity_project',
+        { id: row.id },
+        { tags: JSON.stringify(tags) },
+      );
       return tags;
     });
 
@@ -66,8 +65,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       target: targetOf,
       handle: async (request) => {
         const tag = parameter(request, 'tag');
-        const held = tagsOf(await theProject(request)).find((other) => other === tag);
-        requireRow(held, 'project tag', tag);
+        if (!tagsOf(await theProject(request)).includes(tag)) throw notFound('project tag', tag);
         return { status: 204 };
       },
     }),
@@ -77,9 +75,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         const tag = parameter(request, 'tag');
         if (!/^[^,/]{1,255}$/.test(tag))
-          throw identityFailure('schema-invalid', {
-            detail: 'A project tag cannot contain a comma or a slash. Choose another name.',
-          });
+          throw badRequest('A project tag cannot contain a comma or a slash. Choose another name.');
         await setTags(request, (tags) => [...tags, tag]);
         const self = `${request.baseUrl}${request.url}`;
         return { status: 201, headers: { Location: self } };
@@ -91,11 +87,7 @@ export function projectTagRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       handle: async (request) => {
         const tag = parameter(request, 'tag');
         await setTags(request, (tags) => {
-          requireRow(
-            tags.find((other) => other === tag),
-            'project tag',
-            tag,
-          );
+          if (!tags.includes(tag)) throw notFound('project tag', tag);
           return tags.filter((other) => other !== tag);
         });
         return { status: 204 };

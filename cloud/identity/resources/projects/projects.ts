@@ -5,16 +5,23 @@ import Value from 'typebox/value';
 import type { PolicyTarget, Route } from '#cloud/api';
 import { callerOf, domainOf, type IdentityCaller, type Request } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, forbidden, forbiddenAction } from '../../failures.ts';
 import { descendantsOf, lineageOf } from '../../project-tree.ts';
 import type { ProjectRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
-import { mergeOptions, refuseImmutable, refuseImmutableRemoval } from '../options.ts';
+import { refuseImmutable, refuseImmutableRemoval } from '../options.ts';
 import { revokesProtectedRoles } from '../roles/protected-roles.ts';
 import { domainRow, emptyDomain } from './domain-rows.ts';
 import { hierarchyOf } from './project-hierarchy.ts';
-import { clearProject, matchesTags, projectRow, projects, projectView } from './project-rows.ts';
+import {
+  clearProject,
+  matchesTags,
+  projectRow,
+  projects,
+  projectView,
+  updatedProject,
+} from './project-rows.ts';
 
 /** Managers may not change a domain, or remove a project with a more privileged user. */
 async function changeTarget(
@@ -92,25 +99,12 @@ export function projectRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       refuseImmutable(before, input, what);
       refuseMove(before, input);
       if (input.enabled !== undefined) await refuseSplit(before, input.enabled, transaction);
-      return {
-        ...before,
-        name: input.name?.trim() ?? before.name,
-        description: input.description ?? before.description,
-        enabled: fields.updatedFlag(input.enabled, before.enabled),
-        tags: input.tags === undefined ? before.tags : JSON.stringify(input.tags),
-        options: mergeOptions(before.options, input.options),
-        extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
-      };
+      return updatedProject(before, input, fields.extraOf(input, known));
     },
     removing: async (row, transaction) => {
       refuseImmutableRemoval(row, row.is_domain === 1 ? 'domain' : 'project');
-      if (row.is_domain === 1) {
-        if (row.enabled === 1)
-          throw identityFailure('forbidden', {
-            why: 'Cannot delete a domain that is enabled, please disable it first.',
-          });
-        await emptyDomain(transaction, row);
-      } else await clearProject(transaction, row);
+      if (row.is_domain === 1) await emptyDomain(transaction, row);
+      else await clearProject(transaction, row);
     },
     detail: (row, request) => hierarchyOf(core, row, request),
   });
@@ -123,23 +117,19 @@ function actingAsDomain(
   request: Request,
   extra: Record<string, unknown>,
 ): ProjectRow {
-  if (!request.may('identity:create_domain'))
-    throw identityFailure('forbidden-action', { action: 'identity:create_project' });
+  if (!request.may('identity:create_domain')) throw forbiddenAction('identity:create_project');
   if ((input.parent_id ?? null) !== null || (input.domain_id ?? null) !== null)
-    throw identityFailure('schema-invalid', {
-      detail: 'only root projects are allowed to act as domains.',
-    });
+    throw badRequest('only root projects are allowed to act as domains.');
   return domainRow(core, { ...input, extra });
 }
 
 function refuseMove(before: ProjectRow, input: Type.Static<typeof update>): void {
-  const refuse = (detail: string) => identityFailure('schema-invalid', { detail });
   if (input.parent_id !== undefined && input.parent_id !== before.parent_id)
-    throw identityFailure('forbidden', { why: 'Update of `parent_id` is not allowed.' });
+    throw forbidden('Update of `parent_id` is not allowed.');
   if (input.domain_id !== undefined && input.domain_id !== before.domain_id)
-    throw refuse('Cannot change Domain ID');
+    throw badRequest('Cannot change Domain ID');
   if (input.is_domain !== undefined && input.is_domain !== (before.is_domain === 1))
-    throw refuse('Update of `is_domain` is not allowed.');
+    throw badRequest('Update of `is_domain` is not allowed.');
 }
 
 /** An enabled project cannot have a disabled parent. */
@@ -147,11 +137,11 @@ async function refuseSplit(before: ProjectRow, enabled: boolean, db: Db): Promis
   if (enabled === (before.enabled === 1) || before.is_domain === 1) return;
   const others = enabled ? await lineageOf(db, before.id) : await descendantsOf(db, [before.id]);
   if (!others.some((other) => other.enabled !== Number(enabled))) return;
-  throw identityFailure('forbidden', {
-    why: enabled
+  throw forbidden(
+    enabled
       ? `Cannot enable project ${before.id} since it has disabled parents`
       : `Cannot disable project ${before.id} since its subtree contains enabled projects.`,
-  });
+  );
 }
 
 /** Defaults to the domain of the token's scope, or else to the user's. */

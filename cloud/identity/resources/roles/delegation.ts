@@ -1,6 +1,6 @@
 /** Operations that delegated and restricted tokens may not perform. */
 import { callerOf, type Request } from '../../caller.ts';
-import { identityFailure } from '../../failures.ts';
+import { forbidden } from '../../failures.ts';
 import { isActingForUser } from '../../tokens/delegation-tokens.ts';
 
 /** Whether the token comes from a trust, an EC2 signature or a service's delegation. */
@@ -12,7 +12,5 @@ export function isDelegated(request: Request): boolean {
 /** A delegated token must not create credentials, which would outlive it. */
 export function refuseDelegation(request: Request): void {
   if (isDelegated(request))
-    throw identityFailure('forbidden', {
-      why: 'Cannot manage application credentials with a token issued via delegation.',
-    });
+    throw forbidden('Cannot manage application credentials with a token issued via delegation.');
 }

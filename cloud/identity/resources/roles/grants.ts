@@ -1,13 +1,14 @@
 /** Routes that grant, check and revoke roles of users and groups on projects, domains or system. */
 import type { Method, Route } from '#cloud/api';
+import { findRow } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
-import { identityFailure, notFound } from '../../failures.ts';
+import { forbidden, notFound } from '../../failures.ts';
 import type { ActorType, AssignmentRow, TargetType } from '../../tables.ts';
-import { findDomain } from '../projects/domain-rows.ts';
-import { findProject } from '../projects/project-rows.ts';
+import { domains, findDomain } from '../projects/domain-rows.ts';
+import { findProject, projects } from '../projects/project-rows.ts';
 import { linked, listReply } from '../views.ts';
-import { findRole, roleView } from './roles.ts';
+import { roles, roleView } from './roles.ts';
 
 interface GrantKind {
   readonly target: TargetType;
@@ -56,7 +57,7 @@ function routesOfKind(core: IdentityCore, kind: GrantKind): Route<IdentityCaller
       handle: async (request) => {
         const grant = await theGrant(db, request, kind);
         const roleId = parameter(request, 'role_id');
-        if ((await findRole(db, roleId)) === undefined) throw notFound('role', roleId);
+        await roles.get(db, roleId);
         await handle(grant, roleId);
         return { status: 204 };
       },
@@ -79,11 +80,9 @@ function routesOfKind(core: IdentityCore, kind: GrantKind): Route<IdentityCaller
       },
     }),
     one('GET', 'check', async (grant, roleId) => {
-      const row = await db
-        .selectFrom('identity_assignment')
-        .select('role_id')
-        .where((where) => where.and({ ...grant, role_id: roleId }))
-        .executeTakeFirst();
+      const row = await findRow(db, 'identity_assignment', { ...grant, role_id: roleId }, [
+        'role_id',
+      ]);
       if (row === undefined) throw assignmentMissing(grant, roleId);
     }),
     one('PUT', 'create', async (grant, roleId) => {
@@ -117,7 +116,7 @@ const findActor = (db: Db, type: ActorType, id: string) =>
 
 async function targetOf(db: Db, request: Request, kind: GrantKind) {
   const actor = await findActor(db, kind.actor, parameter(request, `${kind.actor}_id`));
-  const role = await findRole(db, request.params.role_id ?? '');
+  const role = await roles.find(db, request.params.role_id ?? '');
   const project =
     kind.target === 'project' ? await findProject(db, parameter(request, 'project_id')) : undefined;
   const domain =
@@ -136,10 +135,8 @@ async function theGrant(db: Db, request: Request, kind: GrantKind): Promise<Gran
   const actorId = parameter(request, `${kind.actor}_id`);
   if ((await findActor(db, kind.actor, actorId)) === undefined) throw notFound(kind.actor, actorId);
   const targetId = kind.target === 'system' ? 'system' : parameter(request, `${kind.target}_id`);
-  if (kind.target === 'project' && (await findProject(db, targetId)) === undefined)
-    throw notFound('project', targetId);
-  if (kind.target === 'domain' && (await findDomain(db, targetId)) === undefined)
-    throw notFound('domain', targetId);
+  if (kind.target === 'project') await projects.get(db, targetId);
+  if (kind.target === 'domain') await domains.get(db, targetId);
   return {
     actor_type: kind.actor,
     actor_id: actorId,
@@ -151,13 +148,11 @@ async function theGrant(db: Db, request: Request, kind: GrantKind): Promise<Gran
 
 /** A domain-specific role can be granted on any domain, but only on its own domain's projects. */
 async function refuseForeignRole(db: Db, grant: Grant, roleId: string): Promise<void> {
-  const role = await findRole(db, roleId);
+  const role = await roles.find(db, roleId);
   if (role === undefined || role.domain_id === '') return;
   const target = await findProject(db, grant.target_id);
   if (target !== undefined && target.domain_id !== null && target.domain_id !== role.domain_id)
-    throw identityFailure('forbidden', {
-      why: `The target must be in the same domain as the role ${roleId} being assigned.`,
-    });
+    throw forbidden(`The target must be in the same domain as the role ${roleId} being assigned.`);
 }
 
 const assignmentMissing = (grant: Grant, roleId: string) =>

@@ -3,7 +3,7 @@ import type { Route } from '#cloud/api';
 import { deleteRows } from '#cloud/state';
 import { type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import { forbidden } from '../../failures.ts';
 import type { RoleRow } from '../../tables.ts';
 import { linked, requireRow } from '../views.ts';
 import { roles } from './roles.ts';
@@ -51,14 +51,9 @@ const theRoles = async (request: Request, db: Db): Promise<Pair> => ({
 });
 
 function refuseImplication({ prior, implied }: Pair): void {
-  if (implied.name === 'admin')
-    throw identityFailure('forbidden', {
-      why: `${implied.id} cannot be an implied roles`,
-    });
+  if (implied.name === 'admin') throw forbidden(`${implied.id} cannot be an implied roles`);
   if (prior.domain_id === '' && implied.domain_id !== '')
-    throw identityFailure('forbidden', {
-      why: 'Global role cannot imply a domain-specific role',
-    });
+    throw forbidden('Global role cannot imply a domain-specific role');
 }
 
 export function impliedRoleRoutes(core: IdentityCore): Route<IdentityCaller>[] {

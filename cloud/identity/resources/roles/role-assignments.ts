@@ -5,7 +5,7 @@ import { findRows } from '#cloud/state';
 import { domainOf, type IdentityCaller, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, forbiddenAction } from '../../failures.ts';
 import { descendantsOf } from '../../project-tree.ts';
 import { expandImplied } from '../../rules/roles.ts';
 import type { AssignmentRow } from '../../tables.ts';
@@ -39,9 +39,7 @@ async function authorize(core: IdentityCore, request: Request): Promise<void> {
   const projectId = request.query.get('scope.project.id');
   const tree = isTrue(request, 'include_subtree');
   if (tree && projectId === null)
-    throw identityFailure('schema-invalid', {
-      detail: 'scope.project.id must be specified if include_subtree is too',
-    });
+    throw badRequest('scope.project.id must be specified if include_subtree is too');
   const row = await findProject(core.db, projectId ?? '');
   const target = {
     target: {
@@ -52,7 +50,7 @@ async function authorize(core: IdentityCore, request: Request): Promise<void> {
   const action = tree
     ? 'identity:list_role_assignments_for_tree'
     : 'identity:list_role_assignments';
-  if (!request.may(action, target)) throw identityFailure('forbidden-action', { action });
+  if (!request.may(action, target)) throw forbiddenAction(action);
 }
 
 const isTrue = (request: Request, name: string): boolean => {
@@ -102,19 +100,20 @@ function isInherited(row: Effect, filter: string | null): boolean {
 }
 
 function refuseContradictions(query: URLSearchParams, effective: boolean): void {
-  const refuse = (detail: string) => identityFailure('schema-invalid', { detail });
   const both = (one: string, other: string) =>
     (query.get(one) ?? '') !== '' && (query.get(other) ?? '') !== '';
   if (both('scope.domain.id', 'scope.project.id'))
-    throw refuse('Specify a domain or project, not both');
-  if (both('scope.domain.id', 'scope.system')) throw refuse('Specify system or domain, not both');
-  if (both('scope.project.id', 'scope.system')) throw refuse('Specify system or project, not both');
-  if (both('user.id', 'group.id')) throw refuse('Specify a user or group, not both');
+    throw badRequest('Specify a domain or project, not both');
+  if (both('scope.domain.id', 'scope.system'))
+    throw badRequest('Specify system or domain, not both');
+  if (both('scope.project.id', 'scope.system'))
+    throw badRequest('Specify system or project, not both');
+  if (both('user.id', 'group.id')) throw badRequest('Specify a user or group, not both');
   const inherited = query.get('scope.OS-INHERIT:inherited_to');
   if (effective && query.has('group.id'))
-    throw refuse('Combining effective and group filter will always result in an empty list.');
+    throw badRequest('Combining effective and group filter will always result in an empty list.');
   if (effective && inherited === 'projects' && query.has('scope.domain.id'))
-    throw refuse(
+    throw badRequest(
       'Combining effective, domain and inherited filters will always result in an empty list.',
     );
 }

@@ -3,19 +3,17 @@ import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import type { IdentityCaller } from '../../caller.ts';
-import type { Db, IdentityCore, Tx } from '../../core.ts';
-import { identityFailure } from '../../failures.ts';
+import type { IdentityCore, Tx } from '../../core.ts';
+import { forbiddenAction } from '../../failures.ts';
 import type { RoleRow } from '../../tables.ts';
 import { collectionRoutes } from '../collection.ts';
 import * as fields from '../fields.ts';
 import { mergeOptions, refuseImmutable, refuseImmutableRemoval } from '../options.ts';
-import { namedDomain } from '../projects/domain-rows.ts';
+import { domains } from '../projects/domain-rows.ts';
 import { rowsOf } from '../rows.ts';
 import type { View } from '../views.ts';
 
 export const roles = rowsOf('identity_role', 'role');
-
-export const findRole = (db: Db, id: string) => roles.find(db, id);
 
 interface NewRole {
   readonly name: string;
@@ -83,7 +81,7 @@ export function roleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
       const domainId = request.query.get('domain_id');
       if (domainId === null || domainId === '') return [sql<boolean>`domain_id = ''`];
       if (!request.may('identity:list_domain_roles', { target: { domain_id: domainId } }))
-        throw identityFailure('forbidden-action', { action: 'identity:list_domain_roles' });
+        throw forbiddenAction('identity:list_domain_roles');
       return [];
     },
     fresh: (input) =>
@@ -105,7 +103,7 @@ export function roleRoutes(core: IdentityCore): Route<IdentityCaller>[] {
     },
     check: async (row, before, transaction) => {
       if (before === undefined && row.domain_id !== '')
-        await namedDomain(transaction, row.domain_id);
+        await domains.get(transaction, row.domain_id);
     },
     removing: async (row) => refuseImmutableRemoval(row, 'role'),
   });

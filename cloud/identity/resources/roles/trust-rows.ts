@@ -1,4 +1,6 @@
 /** Rows of trusts. */
+
+import { findRow } from '#cloud/state';
 import type { Db, IdentityCore } from '../../core.ts';
 import { rowsOf } from '../rows.ts';
 
@@ -7,11 +9,7 @@ export const trusts = rowsOf('identity_trust', 'trust');
 export async function consumeTrust(core: IdentityCore, id: string): Promise<boolean> {
   if (!core.formerNames.isJoined) return countUse(core.db, id);
   // Uses are counted in the home region, or each region would grant them all.
-  const trust = await core.db
-    .selectFrom('identity_trust')
-    .select('remaining_uses')
-    .where('id', '=', id)
-    .executeTakeFirst();
+  const trust = await findRow(core.db, 'identity_trust', { id }, ['remaining_uses']);
   return trust?.remaining_uses === null || core.change((transaction) => countUse(transaction, id));
 }
 

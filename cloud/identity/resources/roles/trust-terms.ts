@@ -1,11 +1,10 @@
 /** The schema of a trust, and the limits on redelegation. */
 
 import Type, { type Static } from 'typebox';
-import { parseIsoTime } from '#common';
 import type { Db, IdentityCore } from '../../core.ts';
 import type { Fact } from '../../facts/facts.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, forbidden } from '../../failures.ts';
 import { redelegationChainOf, roleIdsOf } from '../../rules/trusts.ts';
 import type { TrustRow } from '../../tables.ts';
 import * as fields from '../fields.ts';
@@ -31,8 +30,6 @@ export const trustSchema = Type.Object({
 });
 export type TrustInput = Static<typeof trustSchema>;
 
-export const forbid = (why: string) => identityFailure('forbidden', { why });
-
 type Terms = Pick<TrustRow, 'expires_at_us' | 'remaining_uses' | 'redelegation_count'>;
 
 export async function termsOf(
@@ -47,44 +44,31 @@ export async function termsOf(
   const redelegatable = trust.allow_redelegation === true && requested !== 0;
   const uses = trust.remaining_uses ?? null;
   if (redelegatable && requested !== undefined && requested > max)
-    throw forbid(`Requested redelegation depth of ${requested} is greater than allowed ${max}`);
+    throw forbidden(`Requested redelegation depth of ${requested} is greater than allowed ${max}`);
   if (redelegatable && uses !== null)
-    throw identityFailure('schema-invalid', {
-      detail: 'remaining_uses must not be set if redelegation is allowed',
-    });
-  const expiresUs = expiryOf(core, trust.expires_at);
+    throw badRequest('remaining_uses must not be set if redelegation is allowed');
+  const malformed = 'The specified expiration time is not in the expected format.';
+  const expiresUs = fields.expiryIn(trust.expires_at, core.clock, malformed);
   if (parent === undefined) {
     const count = redelegatable ? (requested ?? max) : 0;
     return { expires_at_us: expiresUs, remaining_uses: uses, redelegation_count: count };
   }
   const left = parent.redelegation_count - 1;
   if (redelegatable && requested !== undefined && requested !== left)
-    throw forbid(
+    throw forbidden(
       'Modifying "redelegation_count" upon redelegation is forbidden. Omitting this parameter is advised.',
     );
-  const pedigree = await redelegationChainOf(factsIn(db), parent);
-  for (const above of pedigree) refuseBeyond(above, { trust, expiresUs, roleIds, max });
+  const chain = await redelegationChainOf(factsIn(db), parent);
+  for (const above of chain) refuseBeyond(above, { trust, expiresUs, roleIds, max });
   return {
-    expires_at_us: expiresUs ?? earliest(pedigree),
+    expires_at_us: expiresUs ?? earliest(chain),
     remaining_uses: null,
     redelegation_count: redelegatable ? left : 0,
   };
 }
 
-function expiryOf(core: IdentityCore, text: string | null | undefined): number | null {
-  if (text === undefined || text === null) return null;
-  const us = parseIsoTime(text);
-  if (us === undefined)
-    throw identityFailure('schema-invalid', {
-      detail: 'The specified expiration time is not in the expected format.',
-    });
-  if (us <= core.clock.nowUs())
-    throw identityFailure('schema-invalid', { detail: "'expires_at' must not be before now." });
-  return us;
-}
-
-const earliest = (pedigree: readonly Fact<'trust'>[]): number | null =>
-  pedigree.reduce<number | null>((least, { expires_at_us: us }) => {
+const earliest = (chain: readonly Fact<'trust'>[]): number | null =>
+  chain.reduce<number | null>((least, { expires_at_us: us }) => {
     if (us === null) return least;
     return least === null ? us : Math.min(least, us);
   }, null);
@@ -100,18 +84,18 @@ interface Beyond {
 function refuseBeyond(above: Fact<'trust'>, { trust, expiresUs, roleIds, max }: Beyond): void {
   const depth = above.redelegation_count;
   if (depth <= 0 || depth > max)
-    throw forbid(`Remaining redelegation depth of ${depth} out of allowed range of [0..${max}]`);
+    throw forbidden(`Remaining redelegation depth of ${depth} out of allowed range of [0..${max}]`);
   if ((trust.remaining_uses ?? null) !== null)
-    throw forbid(
+    throw forbidden(
       `Field "remaining_uses" is set to ${trust.remaining_uses} while it must not be set in order to redelegate a trust`,
     );
   if (expiresUs !== null && above.expires_at_us !== null && above.expires_at_us < expiresUs)
-    throw forbid('Requested expiration time is more than redelegated trust can provide');
+    throw forbidden('Requested expiration time is more than redelegated trust can provide');
   const parentRoleIds = roleIdsOf(above);
   if (!roleIds.every((id) => parentRoleIds.includes(id)))
-    throw forbid('Some of requested roles are not in redelegated trust');
+    throw forbidden('Some of requested roles are not in redelegated trust');
   if (above.impersonation === 0 && trust.impersonation)
-    throw forbid(
+    throw forbidden(
       `Impersonation is not allowed because redelegated trust does not specify impersonation. Redelegated trust id: ${above.id}`,
     );
 }

@@ -7,7 +7,7 @@ import { isoMicros } from '#common';
 import { callerOf, type IdentityCaller, parameter, type Request, route } from '../../caller.ts';
 import type { Db, IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
-import { identityFailure, notFound } from '../../failures.ts';
+import { forbidden, forbiddenAction, notFound } from '../../failures.ts';
 import { heldRoleIds, redelegationChainOf, roleIdsOf } from '../../rules/trusts.ts';
 import type { TrustRow } from '../../tables.ts';
 import { isActingForUser } from '../../tokens/delegation-tokens.ts';
@@ -17,10 +17,9 @@ import { users } from '../rows.ts';
 import { linked, listReply, type View } from '../views.ts';
 import { roles, roleView } from './roles.ts';
 import { trusts } from './trust-rows.ts';
-import { forbid, type TrustInput, termsOf, trustSchema } from './trust-terms.ts';
+import { type TrustInput, termsOf, trustSchema } from './trust-terms.ts';
 
 const known = Object.keys(trustSchema.properties);
-const forbidAction = (action: string) => identityFailure('forbidden-action', { action });
 
 function trustView(row: TrustRow): View {
   return {
@@ -49,7 +48,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
   const target = async (request: Request) => targetOf(await theTrust(core, request));
   const full = async (request: Request, row: TrustRow) => {
     const held = await rolesOf(request, row, db);
-    const self = `${request.baseUrl}${path.slice(0)}/${row.id}/roles`;
+    const self = `${request.baseUrl}${path}/${row.id}/roles`;
     const links = { self, next: null, previous: null };
     return linked(request, 'OS-TRUST/trusts', {
       ...trustView(row),
@@ -161,14 +160,14 @@ function authorizeList(request: Request, trustor: string | null, trustee: string
         ? 'list_trusts_for_trustee'
         : 'list_trusts';
   const target = { target: { trust: { trustor_user_id: trustor, trustee_user_id: trustee } } };
-  if (!request.may(`identity:${requested}`, target)) throw forbidAction(`identity:${requested}`);
+  if (!request.may(`identity:${requested}`, target)) throw forbiddenAction(`identity:${requested}`);
 }
 
 /** A restricted token cannot create trusts, except by an allowed redelegation. */
 function refuseLimited(request: Request): void {
   const { info } = callerOf(request);
   if (info.applicationCredential !== undefined || isActingForUser(info))
-    throw forbidAction('Delegated tokens cannot manage trusts.');
+    throw forbiddenAction('Delegated tokens cannot manage trusts.');
 }
 
 async function newTrust(
@@ -179,9 +178,9 @@ async function newTrust(
 ): Promise<TrustRow> {
   const projectId = trust.project_id ?? null;
   if (projectId !== null && (trust.roles ?? []).length === 0)
-    throw forbidAction('At least one role should be specified');
+    throw forbiddenAction('At least one role should be specified');
   if (callerOf(request).userId !== trust.trustor_user_id)
-    throw forbidAction('The authenticated user should match the trustor');
+    throw forbiddenAction('The authenticated user should match the trustor');
   await users.get(db, trust.trustee_user_id);
   const parent = await parentOf(request, db);
   const roleIds = await namedRoles(trust.roles ?? [], db);
@@ -239,7 +238,7 @@ async function refuseUnheld(core: IdentityCore, spec: TrustSpec, db: Db): Promis
   }
   await projects.get(db, projectId);
   if (parent !== undefined && parent.project_id !== projectId)
-    throw forbid(
+    throw forbidden(
       'The redelegated trust is for another project. Use the project of the original trust.',
     );
   const first =

@@ -1,7 +1,7 @@
 /** The body of a login: authentication methods and the requested scope. */
 import Type, { type Static } from 'typebox';
 import type { AuthCredential, RequestedScope } from '../../authenticate/authenticator.ts';
-import { identityFailure } from '../../failures.ts';
+import { badRequest, identityFailure } from '../../failures.ts';
 
 const short = Type.String({ maxLength: 255 });
 const domain = Type.Object({ id: Type.Optional(short), name: Type.Optional(short) });
@@ -47,27 +47,18 @@ export const authBody = Type.Object({
 });
 
 export function authCredentialsOf(input: Static<typeof identity>): AuthCredential[] {
-  const missing = (method: string) =>
-    identityFailure('schema-invalid', { detail: `Expecting to find ${method} in identity.` });
+  const missing = (method: string) => badRequest(`Expecting to find ${method} in identity.`);
   return [...new Set(input.methods)].map((method): AuthCredential => {
     switch (method) {
       case 'password': {
         if (input.password === undefined) throw missing(method);
         const { password, ...user } = input.password.user;
-        if (user.id === undefined && user.name === undefined)
-          throw identityFailure('schema-invalid', {
-            detail: 'Invalid input for field identity/password/user: id or name must be present.',
-          });
-        return { method, user, password };
+        return { method, user: named(user, 'identity/password/user'), password };
       }
       case 'totp': {
         if (input.totp === undefined) throw missing(method);
         const { passcode, ...user } = input.totp.user;
-        if (user.id === undefined && user.name === undefined)
-          throw identityFailure('schema-invalid', {
-            detail: 'Invalid input for field identity/totp/user: id or name must be present.',
-          });
-        return { method, user, passcode };
+        return { method, user: named(user, 'identity/totp/user'), passcode };
       }
       case 'token':
         if (input.token === undefined) throw missing(method);
@@ -87,32 +78,27 @@ export function scopeOf(input: Static<typeof scope> | undefined): RequestedScope
   if (input === undefined) return { kind: 'default' };
   if (typeof input === 'string') {
     if (input === 'unscoped') return { kind: 'unscoped' };
-    throw identityFailure('schema-invalid', {
-      detail:
-        'Invalid scope. Use "unscoped", or an object that names a project, domain, trust or the system.',
-    });
+    throw badRequest(
+      'Invalid scope. Use "unscoped", or an object that names a project, domain, trust or the system.',
+    );
   }
   const parts = Object.keys(input);
-  if (parts.length > 1)
-    throw identityFailure('schema-invalid', {
-      detail: 'Authentication cannot be scoped to several targets.',
-    });
+  if (parts.length > 1) throw badRequest('Authentication cannot be scoped to several targets.');
   if (input.project !== undefined)
-    return { kind: 'project', project: named(input.project, 'project') };
-  if (input.domain !== undefined) return { kind: 'domain', domain: named(input.domain, 'domain') };
+    return { kind: 'project', project: named(input.project, 'scope/project') };
+  if (input.domain !== undefined)
+    return { kind: 'domain', domain: named(input.domain, 'scope/domain') };
   const trust = input['OS-TRUST:trust'];
   if (trust?.id !== undefined) return { kind: 'trust', trustId: trust.id };
   if (input.system?.all === true) return { kind: 'system' };
   if (input.unscoped !== undefined) return { kind: 'unscoped' };
-  throw identityFailure('schema-invalid', { detail: 'Expecting to find a target in scope.' });
+  throw badRequest('Expecting to find a target in scope.');
 }
 
 function named<R extends { readonly id?: string; readonly name?: string }>(
   input: R,
-  what: string,
+  field: string,
 ): R {
   if (input.id !== undefined || input.name !== undefined) return input;
-  throw identityFailure('schema-invalid', {
-    detail: `Invalid input for field scope/${what}: id or name must be present.`,
-  });
+  throw badRequest(`Invalid input for field ${field}: id or name must be present.`);
 }

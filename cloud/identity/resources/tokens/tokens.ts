@@ -7,7 +7,7 @@ import type { Authenticator, PartialLogIn } from '../../authenticate/authenticat
 import { callerOf, type IdentityCaller, type Request, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { factsIn } from '../../facts/stored-facts.ts';
-import { identityFailure } from '../../failures.ts';
+import { forbidden, identityFailure } from '../../failures.ts';
 import { targetsOfUser } from '../../project-tree.ts';
 import { assignmentsOfUser, type EffectiveRoleOptions } from '../../rules/roles.ts';
 import type { TokenInfo } from '../../tokens/signed-tokens.ts';
@@ -90,9 +90,7 @@ export function tokenRoutes(
       handle: async (request) => {
         const { info } = callerOf(request);
         if (info.scope.kind !== 'project')
-          throw identityFailure('forbidden', {
-            why: 'A project-scoped token is required to produce a service catalog.',
-          });
+          throw forbidden('A project-scoped token is required to produce a service catalog.');
         const catalog = await catalogFor(core, info.scope.id, request.baseUrl);
         return { body: { catalog, links: { self: `${request.baseUrl}${request.url}` } } };
       },
