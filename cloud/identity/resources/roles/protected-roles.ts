@@ -36,7 +36,7 @@ export async function groupTarget(db: Db, row: GroupRow | undefined) {
   return { target: { group: { id: row.id, domain_id: row.domain_id, above_managers: above } } };
 }
 
-/** Whether removing the project would revoke a protected role.  */
+/** Whether removing the project would revoke a protected role. */
 export async function revokesProtectedRoles(db: Db, row: ProjectRow): Promise<boolean> {
   const assignments = await findRows(db, 'identity_assignment', {
     target_type: 'project',
