@@ -9,11 +9,10 @@ import {
   type ServiceParts,
 } from '#cloud/api';
 import type { NewEvent } from '#cloud/journal';
-import type { Networks } from '#cloud/network';
+import type { Cipher, Networks } from '#cloud/network';
 import type { Quotas } from '#cloud/quotas';
 import type { AnyTransaction } from '#cloud/state';
 import type { BalancerTables } from './migrations.ts';
-import type { EncryptedText } from './model/tree.ts';
 import { Traffic } from './traffic.ts';
 
 export type Db = Kysely<BalancerTables>;
@@ -27,10 +26,7 @@ export interface BalancerDependencies {
   readonly networks: Pick<Networks, 'balancing' | 'functions'>;
   readonly ask: InProcessCall;
   /** The key manager's encryption. Fails while that service is down. */
-  cipher(): {
-    seal(id: string, text: Buffer): Promise<EncryptedText>;
-    open(id: string, sealed: EncryptedText): Promise<Buffer>;
-  };
+  cipher(): Cipher;
   emit(tx: AnyTransaction, event: NewEvent): Promise<void>;
 }
 

@@ -1,9 +1,9 @@
 /** The state and dependencies shared by the network service. */
 
 import { ServiceCore, type ServiceParts } from '#cloud/api';
+import type { NewEvent } from '#cloud/journal';
 import type { Quotas } from '#cloud/quotas';
 import type { AnyTransaction } from '#cloud/state';
-import { fail } from './failures.ts';
 import { Declarations } from './functions/declarations.ts';
 import type { NetworkTables } from './migrations.ts';
 import type { Document, Kind, Kinds, NewDocument } from './model/documents.ts';
@@ -13,15 +13,6 @@ import type { Cipher } from './resources/vpn/documents.ts';
 import type { NetworkSettings } from './settings.ts';
 
 export type { Db, Tx } from './model/store.ts';
-
-export interface NewEvent {
-  readonly type: string;
-  readonly resource: { readonly type: string; readonly id: string };
-  readonly projectId?: string | undefined;
-  readonly userId?: string | undefined;
-  readonly requestId?: string | undefined;
-  readonly payload?: Readonly<Record<string, unknown>>;
-}
 
 export interface CoreOptions extends ServiceParts {
   readonly quotas: Quotas;
@@ -93,6 +84,15 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
     return store.list(db, kind, where);
   }
 
+  async byId<K extends Kind>(
+    db: store.Db,
+    kind: K,
+    ids: readonly string[],
+  ): Promise<Map<string, Kinds[K]>> {
+    const documents = await store.list(db, kind, { ids: [...new Set(ids)] });
+    return new Map(documents.map((one) => [one.id, one]));
+  }
+
   insert<K extends Kind>(tx: store.Tx, kind: K, fresh: NewDocument<K>): Promise<Kinds[K]> {
     return store.insert(tx, kind, fresh, this.nowUs());
   }
@@ -123,9 +123,5 @@ export class NetworkCore extends ServiceCore<NetworkTables> {
     if (document.project_id === '') return;
     const holder = { scope: document.project_id, holder: document.id };
     await this.quotas.reserve(tx, holder, { [`network.${resource}`]: 1 });
-  }
-
-  refuse(code: Parameters<typeof fail>[0], sentence: string): Error {
-    return fail(code, sentence);
   }
 }

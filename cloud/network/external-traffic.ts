@@ -32,7 +32,7 @@ async function ownersOf(core: NetworkCore): Promise<ReadonlyMap<string, Owner>> 
     owners.set(floating_ip_address, { by: 'floating-ip', id, projectId: project_id });
   const routers = await core.list(core.db, 'router', {});
   const ids = routers.flatMap(({ gatewayPortId }) => gatewayPortId ?? []);
-  const gateways = new Map((await core.list(core.db, 'port', { ids })).map((one) => [one.id, one]));
+  const gateways = await core.byId(core.db, 'port', ids);
   for (const { id, project_id, gatewayPortId } of routers) {
     const mac = gateways.get(gatewayPortId ?? '')?.mac_address;
     if (mac !== undefined) owners.set(mac, { by: 'router', id, projectId: project_id });

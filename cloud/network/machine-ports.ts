@@ -1,11 +1,9 @@
 /** Ports of bare-metal nodes, whose NICs a host bridges into OVN. All calls are idempotent. */
 import { Failure, isFailure } from '#common';
-import { systemActor } from './caller.ts';
 import type { NetworkCore, Tx } from './core.ts';
 import type { HostNetwork } from './host/host-network.ts';
-import { readBody } from './model/attributes.ts';
 import type { Network, Port } from './model/documents.ts';
-import type { WriteContext } from './model/resource.ts';
+import { createAsSystem } from './model/resource.ts';
 import { unclaim } from './model/store.ts';
 import { addEgress } from './resources/default-group.ts';
 import { networks } from './resources/networks.ts';
@@ -14,7 +12,7 @@ import { serviceOwner } from './resources/ports/service-port.ts';
 import { subnets } from './resources/subnets.ts';
 import type { ServerPorts } from './servers.ts';
 
-interface Link {
+interface NodeLink {
   readonly portId: string;
   /** A port with another `device_id` is no longer the node's, and is left alone. */
   readonly deviceId: string;
@@ -42,7 +40,7 @@ export function machinePorts(
     if (hostOf(name)?.status().state === 'ready') await hostOf(name)?.unplug(portId);
   }
 
-  async function connect(link: Link): Promise<void> {
+  async function connect(link: NodeLink): Promise<void> {
     const host = hostOf(link.host);
     if (host === undefined)
       throw unusable(
@@ -75,13 +73,13 @@ export function machinePorts(
 
   return {
     connect,
-    connectForBoot: async (link: Link): Promise<void> => {
+    connectForBoot: async (link: NodeLink): Promise<void> => {
       if (!(await core.find(core.db, 'port', link.portId)))
         await core.change((tx) => createBootPort(core, tx, link), 'network subnets');
       await connect(link);
       await servers.waitUp([link.portId], AbortSignal.timeout(upMs));
     },
-    disconnect: async (link: Link): Promise<void> => {
+    disconnect: async (link: NodeLink): Promise<void> => {
       const port = await core.find(core.db, 'port', link.portId);
       if (port !== undefined && ![link.deviceId, ''].includes(port.device_id)) return;
       await unplug(link.host, link.portId);
@@ -101,7 +99,7 @@ export function machinePorts(
   };
 }
 
-function bind(core: NetworkCore, portId: string, link: Link | undefined): Promise<Port> {
+function bind(core: NetworkCore, portId: string, link: NodeLink | undefined): Promise<Port> {
   return core.change(async (tx) => {
     const port = await core.get(tx, 'port', portId);
     await unclaim(tx, `mac ${port.network_id}`, port.mac_address, port.id);
@@ -117,7 +115,7 @@ function bind(core: NetworkCore, portId: string, link: Link | undefined): Promis
 }
 
 /** The metadata service also listens at the service port's address, so iPXE needs no route. */
-async function createBootPort(core: NetworkCore, tx: Tx, link: Link): Promise<void> {
+async function createBootPort(core: NetworkCore, tx: Tx, link: NodeLink): Promise<void> {
   const network = await ensureNetwork(core, tx);
   const [service] = await core.list(tx, 'port', {
     by: { network_id: network.id, device_owner: serviceOwner },
@@ -150,27 +148,11 @@ const isProvisioning = ({ name, project_id }: typeof provisioning) =>
 async function ensureNetwork(core: NetworkCore, tx: Tx): Promise<Network> {
   const existing = (await core.list(tx, 'network', { projectId: '' })).find(isProvisioning);
   if (existing !== undefined) return existing;
-  const change: WriteContext = { actor: systemActor(''), explicit: new Set() };
-  const [network, subnet] = [networks(core), subnets(core)];
-  const created = await network.create?.(
-    tx,
-    { ...readBody(network.attributes, {}, 'post').values, ...provisioning },
-    change,
-    {},
-  );
-  const range = {
-    network_id: created?.id,
-    ip_version: 4,
-    cidr: provisioningRange,
-    gateway_ip: null,
-  };
-  await subnet.create?.(
-    tx,
-    { ...readBody(subnet.attributes, range, 'post').values, ...provisioning },
-    change,
-    {},
-  );
-  return core.get(tx, 'network', created?.id ?? '');
+  const { name } = provisioning;
+  const { id } = await createAsSystem(tx, networks(core), '', { name });
+  const range = { network_id: id, ip_version: 4, cidr: provisioningRange, gateway_ip: null };
+  await createAsSystem(tx, subnets(core), '', { ...range, name });
+  return core.get(tx, 'network', id);
 }
 
 /** It allows no ingress, so nodes cannot reach each other. */

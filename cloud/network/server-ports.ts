@@ -44,21 +44,12 @@ export async function serverPortsOf(
   ports: readonly Port[],
 ): Promise<ServerPort[]> {
   const { db } = core;
-  const byId = <T extends { readonly id: string }>(all: readonly T[]) =>
-    new Map(all.map((one) => [one.id, one]));
-  const networks = byId(
-    await core.list(db, 'network', { ids: [...new Set(ports.map((port) => port.network_id))] }),
-  );
-  const subnets = byId(
-    await core.list(db, 'subnet', {
-      ids: [...new Set(ports.flatMap((port) => port.fixed_ips.map((fixed) => fixed.subnet_id)))],
-    }),
-  );
-  const groups = byId(
-    await core.list(db, 'security_group', {
-      ids: [...new Set(ports.flatMap((port) => port.security_groups))],
-    }),
-  );
+  const networkIds = ports.map((port) => port.network_id);
+  const subnetIds = ports.flatMap((port) => port.fixed_ips.map((fixed) => fixed.subnet_id));
+  const groupIds = ports.flatMap((port) => port.security_groups);
+  const networks = await core.byId(db, 'network', networkIds);
+  const subnets = await core.byId(db, 'subnet', subnetIds);
+  const groups = await core.byId(db, 'security_group', groupIds);
   const floating = await core.list(db, 'floatingip', {
     by: { port_id: ports.map(({ id }) => id) },
   });

@@ -4,6 +4,7 @@ import { Failure } from '#common';
 import { parseIp } from './addresses/ip.ts';
 import type { NetworkCore, Tx } from './core.ts';
 import { fail } from './failures.ts';
+import type { PortStatusWatch } from './host/port-status-watch.ts';
 import type { FixedIp, Network, Port } from './model/documents.ts';
 import { notFound } from './model/not-found.ts';
 import { sharedWith } from './model/sharing.ts';
@@ -14,6 +15,8 @@ import { insertPort } from './resources/ports/insert-port.ts';
 import { deletePort } from './resources/ports/ports.ts';
 import { type ServerPort, serverPortsOf } from './server-ports.ts';
 
+type RequestedIp = { readonly subnetId?: string; readonly ipAddress?: string };
+
 export interface NewServerPort {
   /** Chosen by the caller, so that a retried step finds the port that it created. */
   readonly id?: string;
@@ -22,7 +25,7 @@ export interface NewServerPort {
   readonly deviceId: string;
   readonly deviceOwner?: string;
   readonly name?: string;
-  readonly fixedIps?: readonly { readonly subnetId?: string; readonly ipAddress?: string }[];
+  readonly fixedIps?: readonly RequestedIp[];
   readonly macAddress?: string;
   /** Names or IDs. Defaults to the project's default group. */
   readonly securityGroups?: readonly string[];
@@ -43,11 +46,6 @@ export interface AdoptedPort {
   readonly dnsName?: string;
 }
 
-export interface UpSource {
-  isUp(portId: string): boolean;
-  watch(listener: (event: { readonly portId: string; readonly up: boolean }) => void): () => void;
-}
-
 export interface ServerPorts {
   networksFor(
     projectId: string,
@@ -64,12 +62,12 @@ export interface ServerPorts {
   /** Only ports of the server's project, because any user can set `device_id` on a port. */
   list(of: { readonly servers: readonly PortOwner[] }): Promise<readonly ServerPort[]>;
   waitUp(portIds: readonly string[], signal: AbortSignal): Promise<void>;
-  watch(listener: (event: { readonly portId: string; readonly up: boolean }) => void): () => void;
+  watch: PortStatusWatch['watch'];
 }
 
 const defaultOwner = 'compute:nova';
 
-export function serverPorts(core: NetworkCore, up: UpSource): ServerPorts {
+export function serverPorts(core: NetworkCore, up: PortStatusWatch): ServerPorts {
   const one = async (port: Port): Promise<ServerPort> => {
     const [serverPort] = await serverPortsOf(core, [port]);
     if (serverPort === undefined) throw notFound('port', port.id);
@@ -192,13 +190,7 @@ async function refuseGatewayIp(core: NetworkCore, tx: Tx, spec: NewServerPort): 
   }
 }
 
-const fixedOf = ({
-  subnetId,
-  ipAddress,
-}: {
-  subnetId?: string;
-  ipAddress?: string;
-}): Partial<FixedIp> => ({
+const fixedOf = ({ subnetId, ipAddress }: RequestedIp): Partial<FixedIp> => ({
   ...(subnetId === undefined ? {} : { subnet_id: subnetId }),
   ...(ipAddress === undefined ? {} : { ip_address: ipAddress }),
 });
@@ -264,7 +256,11 @@ async function releasePort(
   });
 }
 
-function waitUp(up: UpSource, portIds: readonly string[], signal: AbortSignal): Promise<void> {
+function waitUp(
+  up: PortStatusWatch,
+  portIds: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
   const missing = new Set(portIds.filter((id) => !up.isUp(id)));
   if (missing.size === 0) return Promise.resolve();
   return new Promise((resolve, reject) => {

@@ -3,14 +3,15 @@
  * of the row, so connecting is idempotent and the connection ends with the row.
  */
 
+import { unlessMissing } from '#cloud/operations';
 import { deleteRows, findRows, insertRows, updateRows } from '#cloud/state';
-import { isFailure } from '#common';
 import type { Tx, VolumeCore } from './core.ts';
 import type { EngineCredentials } from './engine.ts';
 import { volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
 import { chooseProtocol, iscsiData } from './iscsi/connections.ts';
 import { refuseMirror, refuseMirrorById } from './mirrors/mirror-rules.ts';
+import { touchRow } from './rows.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
 import { ignoreMissingResource } from './workflows/missing.ts';
@@ -132,7 +133,7 @@ export async function connectionInfo(
     .select(['type_id', 'encryption_key_id'])
     .where('id', '=', row.volume_id)
     .executeTakeFirstOrThrow();
-  const credentials = await findCredentials(core, row);
+  const credentials = await unlessMissing(core.engine.credentials(row.volume_id, row.id));
   if (credentials === undefined) return {};
   const iscsi = await iscsiData(core, row);
   return {
@@ -182,18 +183,6 @@ export function connectionData(
   };
 }
 
-async function findCredentials(
-  core: VolumeCore,
-  row: AttachmentRow,
-): Promise<EngineCredentials | undefined> {
-  try {
-    return await core.engine.credentials(row.volume_id, row.id);
-  } catch (error) {
-    if (isFailure(error) && error.kind === 'missing') return undefined;
-    throw error;
-  }
-}
-
 /** Ends the connection before deleting the row, so that a retry after a crash finds the row. */
 export async function disconnect(
   core: VolumeCore,
@@ -204,11 +193,7 @@ export async function disconnect(
   await core.change(async (transaction) => {
     await deleteRows(transaction, 'volume_attachment', { id: row.id });
     // Records that the volume was used, for `isUnused` in `for-servers.ts`.
-    await transaction
-      .updateTable('volume')
-      .set({ updated_at_us: core.clock.nowUs() })
-      .where('id', '=', row.volume_id)
-      .execute();
+    await touchRow(core, transaction, 'volume', row.volume_id, {});
   });
 }
 

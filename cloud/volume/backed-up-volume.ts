@@ -6,8 +6,7 @@ import * as fields from './fields.ts';
 import type { VolumeRow } from './tables.ts';
 
 export const backedUpVolume = closedObject({
-  name: fields.optional(fields.text),
-  description: fields.optional(fields.text),
+  ...fields.described,
   bootable: Type.Optional(Type.Boolean()),
   metadata: Type.Optional(fields.metadata),
   // An image's properties have longer values than a volume's metadata.

@@ -91,6 +91,16 @@ type Declare = <const S extends TSchema | undefined = undefined>(
 ) => Route<VolumeCaller>[];
 
 export const scoped = Object.assign(declare, shorthandsOf<Declare>(declare));
+/** A collection's summary listing, and its full one at `/detail`. */
+export const listingRoutes = (
+  path: string,
+  options: Pick<Declaration<undefined>, 'policy' | 'versions'>,
+  list: (full: boolean) => Declaration<undefined>['handle'],
+): Route<VolumeCaller>[] => [
+  ...scoped.get(path, { ...options, handle: list(false) }),
+  ...scoped.get(`${path}/detail`, { ...options, handle: list(true) }),
+];
+
 export const unscoped = route;
 export const collection = collectionsFor<Request, Route<VolumeCaller>[]>();
 

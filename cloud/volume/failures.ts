@@ -68,3 +68,6 @@ export const notFound = (what: string, id: string): Failure =>
   volumeFailure('not-found', { what, id });
 
 export const volumeDialect = faultDialect(volumeFailures);
+
+export const unknownAction = (name: string): Failure =>
+  volumeFailure('refused', { why: `There is no such action: ${name.slice(0, 64)}` });

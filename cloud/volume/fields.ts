@@ -1,6 +1,6 @@
 /** The fields that request bodies share, as schemas. Limits are Cinder's. */
 import Type from 'typebox';
-import { flag, nullable } from '#cloud/api';
+import { flag, nullable, optional } from '#cloud/api';
 import { volumeFailure } from './failures.ts';
 
 export {
@@ -36,7 +36,7 @@ export const specs = Type.Record(
   { additionalProperties: false },
 );
 
-/** Trims a name for storage. An empty name becomes null. */
+/** Trims a name for storage. A missing name becomes null. */
 export function trimmed(value: string | null | undefined): string | null {
   return value === undefined || value === null ? null : value.trim();
 }
@@ -73,3 +73,6 @@ export function parseDictionary(text: string): Record<string, string> {
     why: `the filter ${text.slice(0, 64)} is not a dictionary. Use the form {"key": "value"}`,
   });
 }
+
+export const described = { name: optional(text), description: optional(text) };
+export type Described = Readonly<Partial<Record<keyof typeof described, string | null>>>;

@@ -6,7 +6,7 @@ import type { Db, Tx, VolumeCore } from './core.ts';
 import { notFound } from './failures.ts';
 import { parseMap } from './fields.ts';
 import { refuseReimage, reimageForServer } from './reimage.ts';
-import { findRow } from './rows.ts';
+import { findRow, hasSnapshots } from './rows.ts';
 import { lockRowForOperation } from './status/operations.ts';
 import type { AttachmentRow, VolumeRow, VolumeTables } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
@@ -112,12 +112,7 @@ async function whyNeeded(transaction: Tx, row: VolumeRow): Promise<string | unde
   if (row.operation_id !== null || row.mirror_of || status === 'awaiting-transfer')
     return `it is ${status}`;
   if (attachments.length > 0) return 'it has other attachments';
-  const snapshot = await transaction
-    .selectFrom('volume_snapshot')
-    .select('id')
-    .where('volume_id', '=', row.id)
-    .executeTakeFirst();
-  return snapshot === undefined ? undefined : 'it has snapshots';
+  return (await hasSnapshots(transaction, row.id)) ? 'it has snapshots' : undefined;
 }
 
 async function beginDelete(core: VolumeCore, transaction: Tx, row: VolumeRow): Promise<void> {

@@ -13,10 +13,6 @@ export { volumeMigrations } from './migrations/index.ts';
 export type { MirrorLink, MirrorPeer, VolumeMirrors } from './mirrors/mirror-link.ts';
 export { type BackupCatalog, cataloguedBackup } from './recovery/backup-catalog.ts';
 export type { VolumeRecovery } from './recovery/volume-recovery.ts';
-export { type VolumeSettings, volumeSettings } from './settings.ts';
+export { volumeSettings } from './settings.ts';
 export { currentVolumeUsage } from './status/usage.ts';
-export {
-  type BlockStorage,
-  type BlockStorageOptions,
-  createBlockStorage,
-} from './volume-service.ts';
+export { type BlockStorage, createBlockStorage } from './volume-service.ts';

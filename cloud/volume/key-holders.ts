@@ -41,10 +41,6 @@ export async function holdKey(
   if (keyId) await core.keys.hold(keyId, holder);
 }
 
-export async function releaseKey(
-  core: VolumeCore,
-  keyId: string | null | undefined,
-  holder: KeyHolder,
-): Promise<void> {
+export const releaseKey: typeof holdKey = async (core, keyId, holder) => {
   if (keyId) await core.keys.release(keyId, holder);
-}
+};

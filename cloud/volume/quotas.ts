@@ -1,8 +1,11 @@
 /** Project quotas for volumes, snapshots, backups and groups, and their error messages. */
+import { insertRows } from '#cloud/state';
 import { type Facts, isFailure } from '#common';
 import type { Tx, VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
 import type { VolumeSettings } from './settings.ts';
+import { recordVolumeUsage } from './status/usage.ts';
+import type { VolumeRow } from './tables.ts';
 
 /** Amounts by quota name. */
 export type VolumeQuotaAmounts = Readonly<Record<string, number>>;
@@ -68,7 +71,7 @@ export async function reserveVolumeQuota(
   );
 }
 
-/** Like `hold`, for a resource that exists already. It may exceed the quota. */
+/** Like `reserveVolumeQuota`, for a resource that exists already. It may exceed the quota. */
 export const countExisting: typeof reserveVolumeQuota = (
   core,
   transaction,
@@ -134,4 +137,17 @@ function sentenceOf(facts: Facts): string {
     groups: 'GroupLimitExceeded',
   };
   return `${kind[what] ?? 'OverQuota'}: Maximum number of ${what} allowed (${limit}) exceeded for quota '${name}'.`;
+}
+
+/** Inserts a new volume's row, with its quota and usage record. */
+export async function insertVolume(
+  core: VolumeCore,
+  transaction: Tx,
+  row: VolumeRow,
+  typeName: string,
+): Promise<void> {
+  const amounts = volumeAmounts(typeName, row.size_gib);
+  await reserveVolumeQuota(core, transaction, row.project_id, row.id, amounts);
+  await insertRows(transaction, 'volume', row);
+  await recordVolumeUsage(core, transaction, 'volume', row.id);
 }

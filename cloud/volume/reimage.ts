@@ -4,7 +4,7 @@ import { Failure } from '#common';
 import type { Tx, VolumeCore } from './core.ts';
 import { volumeFailure } from './failures.ts';
 import { refuseWhileCloning } from './resources/volumes.ts';
-import { findRow } from './rows.ts';
+import { findRow, hasSnapshots } from './rows.ts';
 import { failureMessage } from './status/operation-failure.ts';
 import { lockRowForOperation } from './status/operations.ts';
 import type { VolumeRow } from './tables.ts';
@@ -30,12 +30,7 @@ export async function refuseReimage(
   volume: VolumeRow,
   image: ImageSource,
 ): Promise<void> {
-  const snapshot = await transaction
-    .selectFrom('volume_snapshot')
-    .select('id')
-    .where('volume_id', '=', volume.id)
-    .executeTakeFirst();
-  if (snapshot !== undefined)
+  if (await hasSnapshots(transaction, volume.id))
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volume.id} has snapshots. Delete them before reimaging the volume.`,
     });

@@ -1,6 +1,7 @@
 /** Row lookups for requests. A row that the caller may not see is reported as missing. */
+import { updateRows } from '#cloud/state';
 import { isVisible, parameter, type Request } from './caller.ts';
-import type { Db, Tx } from './core.ts';
+import type { Db, Tx, VolumeCore } from './core.ts';
 import { notFound } from './failures.ts';
 import type {
   AttachmentRow,
@@ -8,6 +9,7 @@ import type {
   GroupRow,
   GroupSnapshotRow,
   SnapshotRow,
+  TypeRow,
   VolumeRow,
   VolumeTables,
 } from './tables.ts';
@@ -95,3 +97,41 @@ export async function setOperationColumns(
     : update.where('operation_id', '=', operationId)
   ).execute();
 }
+
+/** The columns of a new row that has no operation yet. */
+export function newRowColumns(nowUs: number, made: 0 | 1) {
+  const idle = { operation_id: null, operation_kind: null, failure: null };
+  return { created_at_us: nowUs, updated_at_us: nowUs, made, ...idle };
+}
+
+/** The columns of a volume that has no source, metadata or group. */
+export const blankVolumeColumns = {
+  bootable: 0,
+  readonly: 0,
+  metadata_json: '{}',
+  image_metadata_json: '{}',
+  snapshot_id: null,
+  source_volid: null,
+  group_id: null,
+};
+
+/** Changes a row and its `updated_at_us`. */
+export async function touchRow<
+  T extends 'volume' | 'volume_snapshot' | 'volume_backup' | 'volume_type',
+>(
+  { clock }: VolumeCore,
+  db: Reader,
+  table: T,
+  id: string,
+  change: Partial<VolumeTables[T]>,
+): Promise<void> {
+  await updateRows(db, table as 'volume', { id }, { ...change, updated_at_us: clock.nowUs() });
+}
+
+export async function hasSnapshots(db: Pick<Tx, 'selectFrom'>, volumeId: string): Promise<boolean> {
+  const snapshots = db.selectFrom('volume_snapshot').select('id').where('volume_id', '=', volumeId);
+  return (await snapshots.executeTakeFirst()) !== undefined;
+}
+
+export const requireType = (db: Reader, id: string): Promise<TypeRow> =>
+  db.selectFrom('volume_type').selectAll().where('id', '=', id).executeTakeFirstOrThrow();

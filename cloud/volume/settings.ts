@@ -1,6 +1,15 @@
 /** Settings of the volume service. */
 import { declareSettings, type SettingsOf } from '#common';
 
+const quota = (what: string, byDefault: number, max: number) =>
+  ({
+    type: 'integer',
+    default: byDefault,
+    min: -1,
+    max,
+    about: `Default quota: ${what}; -1 is no limit.`,
+  }) as const;
+
 export const volumeSettings = declareSettings({
   iscsiByInitiator: {
     type: 'switch',
@@ -59,48 +68,12 @@ export const volumeSettings = declareSettings({
     max: 3650,
     about: 'How long user messages about failed operations are kept.',
   },
-  volumesPerProject: {
-    type: 'integer',
-    default: 10,
-    min: -1,
-    max: 1_000_000,
-    about: 'Default quota: volumes; -1 is no limit.',
-  },
-  snapshotsPerProject: {
-    type: 'integer',
-    default: 10,
-    min: -1,
-    max: 1_000_000,
-    about: 'Default quota: snapshots; -1 is no limit.',
-  },
-  gigabytesPerProject: {
-    type: 'integer',
-    default: 1000,
-    min: -1,
-    max: 1_000_000_000,
-    about: 'Default quota: GiB of volumes and snapshots together; -1 is no limit.',
-  },
-  backupsPerProject: {
-    type: 'integer',
-    default: 10,
-    min: -1,
-    max: 1_000_000,
-    about: 'Default quota: backups; -1 is no limit.',
-  },
-  backupGigabytesPerProject: {
-    type: 'integer',
-    default: 1000,
-    min: -1,
-    max: 1_000_000_000,
-    about: 'Default quota: GiB of backups; -1 is no limit.',
-  },
-  groupsPerProject: {
-    type: 'integer',
-    default: 10,
-    min: -1,
-    max: 1_000_000,
-    about: 'Default quota: volume groups; -1 is no limit.',
-  },
+  volumesPerProject: quota('volumes', 10, 1_000_000),
+  snapshotsPerProject: quota('snapshots', 10, 1_000_000),
+  gigabytesPerProject: quota('GiB of volumes and snapshots together', 1000, 1_000_000_000),
+  backupsPerProject: quota('backups', 10, 1_000_000),
+  backupGigabytesPerProject: quota('GiB of backups', 1000, 1_000_000_000),
+  groupsPerProject: quota('volume groups', 10, 1_000_000),
   mirrorIntervalMs: {
     type: 'integer',
     default: 10_000,
@@ -108,13 +81,7 @@ export const volumeSettings = declareSettings({
     max: 86_400_000,
     about: 'Time between two updates of a volume mirror in another region.',
   },
-  volumeGigabytesMax: {
-    type: 'integer',
-    default: -1,
-    min: -1,
-    max: 1_000_000_000,
-    about: 'Default quota: GiB of one volume; -1 is no limit.',
-  },
+  volumeGigabytesMax: quota('GiB of one volume', -1, 1_000_000_000),
 });
 
 export type VolumeSettings = SettingsOf<typeof volumeSettings>;

@@ -19,11 +19,15 @@ export type OperationColumns = {
   readonly said_status?: string | null | undefined;
 };
 
-export type VolumeRow = OperationColumns & {
+type ResourceColumns = OperationColumns & {
   readonly project_id: string;
   readonly user_id: string;
   readonly name: string | null;
   readonly description: string | null;
+  readonly created_at_us: number;
+};
+
+export type VolumeRow = ResourceColumns & {
   readonly size_gib: number;
   readonly type_id: string;
   readonly zone: string;
@@ -41,22 +45,16 @@ export type VolumeRow = OperationColumns & {
   readonly replication_status?: string | null | undefined;
   /** Also derived: the region that has or is taking the primary. The volume is unusable here. */
   readonly mirror_of?: string | null | undefined;
-  readonly created_at_us: number;
   readonly updated_at_us: number;
 };
 
-export type SnapshotRow = OperationColumns & {
+export type SnapshotRow = ResourceColumns & {
   readonly volume_id: string;
-  readonly project_id: string;
-  readonly user_id: string;
-  readonly name: string | null;
-  readonly description: string | null;
   readonly size_gib: number;
   readonly metadata_json: string;
   readonly group_snapshot_id: string | null;
   /** The progress that a hypervisor has reported. */
   readonly said_progress?: string | null | undefined;
-  readonly created_at_us: number;
   readonly updated_at_us: number;
 };
 
@@ -78,12 +76,8 @@ export type AttachmentRow = {
   readonly attached_at_us: number | null;
 };
 
-export type BackupRow = OperationColumns & {
+export type BackupRow = ResourceColumns & {
   readonly volume_id: string;
-  readonly project_id: string;
-  readonly user_id: string;
-  readonly name: string | null;
-  readonly description: string | null;
   readonly size_gib: number;
   readonly container: string;
   /** The project that owns the container, if it is not the backup's own. */
@@ -101,7 +95,6 @@ export type BackupRow = OperationColumns & {
   readonly volume_json: string;
   readonly zone: string;
   readonly data_at_us: number;
-  readonly created_at_us: number;
   readonly updated_at_us: number;
 };
 
@@ -118,14 +111,9 @@ export type TypeRow = {
   readonly updated_at_us: number;
 };
 
-export type TypeAccessRow = {
+export type ProjectTypeRow = {
   readonly type_id: string;
   readonly project_id: string;
-};
-
-export type DefaultTypeRow = {
-  readonly project_id: string;
-  readonly type_id: string;
 };
 
 export type QosRow = {
@@ -155,11 +143,7 @@ export type GroupTypeRow = {
   readonly specs_json: string;
 };
 
-export type GroupRow = OperationColumns & {
-  readonly project_id: string;
-  readonly user_id: string;
-  readonly name: string | null;
-  readonly description: string | null;
+export type GroupRow = ResourceColumns & {
   readonly group_type_id: string;
   readonly type_ids_json: string;
   readonly zone: string;
@@ -167,17 +151,11 @@ export type GroupRow = OperationColumns & {
   readonly source_group_id: string | null;
   /** Null until a replication action is called: each volume then follows its own type. */
   readonly replication?: 'enabled' | 'disabled' | null | undefined;
-  readonly created_at_us: number;
 };
 
-export type GroupSnapshotRow = OperationColumns & {
+export type GroupSnapshotRow = ResourceColumns & {
   readonly group_id: string;
   readonly group_type_id: string;
-  readonly project_id: string;
-  readonly user_id: string;
-  readonly name: string | null;
-  readonly description: string | null;
-  readonly created_at_us: number;
 };
 
 export type MessageRow = {
@@ -228,8 +206,8 @@ export type VolumeTables = {
   volume_attachment: AttachmentRow;
   volume_backup: BackupRow;
   volume_type: TypeRow;
-  volume_type_access: TypeAccessRow;
-  volume_default_type: DefaultTypeRow;
+  volume_type_access: ProjectTypeRow;
+  volume_default_type: ProjectTypeRow;
   volume_qos: QosRow;
   volume_transfer: TransferRow;
   volume_group_type: GroupTypeRow;

@@ -1,4 +1,5 @@
 /** A load balancer with everything that belongs to it, in memory. */
+import type { EncryptedKey } from '#cloud/network';
 import { notFound } from '../failures.ts';
 import type { immutableFields, mutableFields } from './attributes.ts';
 import type { Values } from './fields.ts';
@@ -41,13 +42,8 @@ export type Monitor = Attributes<'healthmonitor'>;
 export type Policy = Attributes<'l7policy'>;
 export type Rule = Attributes<'l7rule'>;
 
-export interface EncryptedText {
-  readonly payload: string;
-  readonly sealed_key: string;
-}
-
 /** An encrypted PEM copy of a secret in the key manager. */
-export interface Certificate extends ObjectStamps, EncryptedText {
+export interface Certificate extends ObjectStamps, EncryptedKey {
   readonly use: 'identity' | 'authority' | 'revocations';
   readonly reference: string;
 }

@@ -1,5 +1,5 @@
 /** IP address allocation. Each allocated address is a claim in the database. */
-import type { NetworkCore, Tx } from '../core.ts';
+import type { Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import type { FixedIp, Subnet } from '../model/documents.ts';
 import { claim, claimed, unclaim } from '../model/store.ts';
@@ -68,6 +68,10 @@ export async function allocateIp(
       'invalid-ip-for-subnet',
       `IP address ${address} is not a valid IP for the specified subnet.`,
     );
+  return await claimIp(tx, subnet, address, portId);
+}
+
+async function claimIp(tx: Tx, subnet: Subnet, address: string, portId: string): Promise<FixedIp> {
   if (!(await claim(tx, scopeOf(subnet.id), address, portId)))
     throw fail(
       'ip-address-already-allocated',
@@ -82,17 +86,9 @@ export async function allocateSlaac(
   mac: string,
   portId: string,
 ): Promise<FixedIp> {
-  const address = slaacAddress(cidrOf(subnet.cidr), mac);
-  if (!(await claim(tx, scopeOf(subnet.id), address, portId)))
-    throw fail(
-      'ip-address-already-allocated',
-      `IP address ${address} already allocated in subnet ${subnet.id}`,
-    );
-  return { subnet_id: subnet.id, ip_address: address };
+  return await claimIp(tx, subnet, slaacAddress(cidrOf(subnet.cidr), mac), portId);
 }
 
 export async function releaseIp(tx: Tx, fixed: FixedIp, portId: string): Promise<void> {
   await unclaim(tx, scopeOf(fixed.subnet_id), fixed.ip_address, portId);
 }
-
-export type { NetworkCore };

@@ -57,3 +57,10 @@ export function checkPools(subnet: Subnet): void {
     seen.push({ start: start.value, end: end.value, pool });
   }
 }
+
+export function isInPool({ allocation_pools: pools }: Subnet, address: string): boolean {
+  const value = (text: string): bigint => parseIp(text)?.value ?? -1n;
+  return pools.some(
+    ({ start, end }) => value(start) <= value(address) && value(address) <= value(end),
+  );
+}

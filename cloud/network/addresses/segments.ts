@@ -1,14 +1,10 @@
 /** Allocates network segments: network type, physical network and segmentation ID. */
 import type { NetworkCore, Tx } from '../core.ts';
-import { badRequest, fail } from '../failures.ts';
+import { badRequest, fail, invalid } from '../failures.ts';
 import type { Network } from '../model/documents.ts';
 import { claim, claimed, unclaim } from '../model/store.ts';
 
-export interface Segment {
-  readonly 'provider:network_type': string;
-  readonly 'provider:physical_network': string | null;
-  readonly 'provider:segmentation_id': number | null;
-}
+export type Segment = Pick<Network, Extract<keyof Network, `provider:${string}`>>;
 
 const tunnels = ['geneve', 'vxlan', 'gre'];
 
@@ -31,14 +27,11 @@ export async function allocateSegment(
 ): Promise<Segment> {
   const type = spec.type ?? core.settings.tenantNetworkType;
   if (spec.type === undefined && (spec.physical !== undefined || spec.id !== undefined))
-    throw fail('invalid-input', 'Invalid input for operation: network_type required.');
+    throw invalid('network_type required.');
   if (type === 'flat') return await takeFlat(tx, networkId, spec);
   if (type === 'vlan') return await takeVlan(core, tx, networkId, spec);
   if (tunnels.includes(type)) return await takeTunnel(core, tx, networkId, type, spec);
-  throw fail(
-    'invalid-input',
-    `Invalid input for operation: network_type value '${type.slice(0, 32)}' not supported.`,
-  );
+  throw invalid(`network_type value '${type.slice(0, 32)}' not supported.`);
 }
 
 /** Only the segmentation ID can change, and only while nothing is connected to the network. */
@@ -56,17 +49,13 @@ export async function changeSegment(
   const now = segment(type, physical, id);
   for (const name of ['provider:network_type', 'provider:physical_network'] as const)
     if ((spec[name] ?? now[name]) !== now[name])
-      throw fail(
-        'invalid-input',
-        `Invalid input for operation: ${name} of a network cannot be changed.`,
-      );
+      throw invalid(`${name} of a network cannot be changed.`);
   const next = spec['provider:segmentation_id'] ?? id;
   if (next === id || next === null) return now;
   const ports = await core.list(tx, 'port', { by: { network_id: network.id } });
   if (ports.some((port) => port['binding:host_id'] !== ''))
-    throw fail(
-      'invalid-input',
-      'Invalid input for operation: provider:segmentation_id cannot be changed while ports of the network are in use.',
+    throw invalid(
+      'provider:segmentation_id cannot be changed while ports of the network are in use.',
     );
   const candidate = { type, physical: physical ?? undefined, id: next };
   const taken = await allocateSegment(core, tx, network.id, candidate);
@@ -80,16 +69,8 @@ async function takeFlat(
   networkId: string,
   { physical, id }: SegmentSpec,
 ): Promise<Segment> {
-  if (physical === undefined)
-    throw fail(
-      'invalid-input',
-      'Invalid input for operation: physical_network required for flat provider network.',
-    );
-  if (id !== undefined)
-    throw fail(
-      'invalid-input',
-      'Invalid input for operation: segmentation_id prohibited for flat provider network.',
-    );
+  if (physical === undefined) throw invalid('physical_network required for flat provider network.');
+  if (id !== undefined) throw invalid('segmentation_id prohibited for flat provider network.');
   if (!(await claim(tx, 'segment flat', physical, networkId)))
     throw fail(
       'flat-network-in-use',
@@ -113,15 +94,9 @@ async function takeVlan(
   const ranges = vlanRanges(core.settings.vlanRanges);
   if (spec.id !== undefined) {
     if (spec.physical === undefined)
-      throw fail(
-        'invalid-input',
-        'Invalid input for operation: segmentation_id requires physical_network for VLAN provider network.',
-      );
+      throw invalid('segmentation_id requires physical_network for VLAN provider network.');
     if (spec.id < 1 || spec.id > 4_094)
-      throw fail(
-        'invalid-input',
-        'Invalid input for operation: segmentation_id out of range (1 through 4094).',
-      );
+      throw invalid('segmentation_id out of range (1 through 4094).');
     if (!(await claim(tx, `segment vlan ${spec.physical}`, String(spec.id), networkId)))
       throw fail(
         'vlan-id-in-use',
@@ -151,10 +126,7 @@ async function takeTunnel(
   { physical, id }: SegmentSpec,
 ): Promise<Segment> {
   if (physical !== undefined)
-    throw fail(
-      'invalid-input',
-      `Invalid input for operation: provider:physical_network specified for ${type} network.`,
-    );
+    throw invalid(`provider:physical_network specified for ${type} network.`);
   const scope = `segment ${type}`;
   if (id !== undefined) {
     if (id < 1 || id > 16_777_215)

@@ -8,7 +8,6 @@ import { mayUse } from '../model/sharing.ts';
 import { bitsOf, type Cidr, cidrAt, cidrOf, overlaps, renderCidr } from './ip.ts';
 
 export interface PoolRequest {
-  readonly id: string;
   readonly version: 4 | 6;
   readonly actor: Actor;
   readonly poolId: string | undefined;
@@ -51,9 +50,7 @@ export async function allocatePrefix(
   if (prefix === undefined)
     throw fail(
       'subnet-allocation-error',
-      'Failed to allocate subnet: Insufficient prefix space to allocate subnet size /' +
-        length +
-        '.',
+      `Failed to allocate subnet: Insufficient prefix space to allocate subnet size /${length}.`,
     );
   return { cidr: renderCidr(prefix), poolId: pool.id };
 }

@@ -1,10 +1,12 @@
 /** Ports that hold a balancer's VIP or the source address of its health probes. */
+
 import { invalid } from '#cloud/api';
-import { parseIp, versionOf } from '../addresses/ip.ts';
+import { versionOf } from '../addresses/ip.ts';
+import { isInPool } from '../addresses/pools.ts';
 import { systemActor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import type { Network, Port, Subnet } from '../model/documents.ts';
+import type { Network, Port } from '../model/documents.ts';
 import { mayUse } from '../model/sharing.ts';
 import { insertPort } from '../resources/ports/insert-port.ts';
 import { removePort } from '../resources/ports/remove-port.ts';
@@ -89,13 +91,6 @@ async function createPort(core: NetworkCore, tx: Tx, request: VipRequest): Promi
     fixed_ips: [{ subnet_id: subnet.id, ...(address !== null && { ip_address: address }) }],
     rest: { name: `octavia-lb-${balancerId}`, port_security_enabled: true },
   });
-}
-
-function isInPool({ allocation_pools }: Subnet, address: string): boolean {
-  const value = (text: string): bigint => parseIp(text)?.value ?? -1n;
-  return allocation_pools.some(
-    ({ start, end }) => value(start) <= value(address) && value(address) <= value(end),
-  );
 }
 
 export async function releaseVip(core: NetworkCore, tx: Tx, vip: Vip): Promise<void> {

@@ -1,7 +1,6 @@
 /** Refuses a change that would put too many flows into the switches, which all projects share. */
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import type { Kind } from '../model/documents.ts';
 import { compile, flowsMax, flowsOf } from './compile.ts';
 import { type FirewallGroup, type FirewallPolicy, groupsOf } from './documents.ts';
 import { filtersOf } from './filters.ts';
@@ -14,14 +13,14 @@ export async function checkComplexity(
   tx: Tx,
   policy: FirewallPolicy,
 ): Promise<void> {
-  const byId = async <K extends Kind>(kind: K, ids: readonly string[]) =>
-    new Map((await core.list(tx, kind, { ids })).map((one) => [one.id, one]));
-  const firewall_rule = await byId('firewall_rule', policy.firewall_rules);
-  const firewall_group = await byId(
+  const firewall_rule = await core.byId(tx, 'firewall_rule', policy.firewall_rules);
+  const firewall_group = await core.byId(
+    tx,
     'firewall_group',
     [...firewall_rule.values()].flatMap(groupsOf),
   );
-  const port = await byId(
+  const port = await core.byId(
+    tx,
     'port',
     [...firewall_group.values()].flatMap((one) => one.ports),
   );

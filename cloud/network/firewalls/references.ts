@@ -1,10 +1,12 @@
 /** Declarations and reference checks shared by firewall rules, policies and groups. */
+
 import type { Actor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import { type Attributes, mutable, standardFields } from '../model/attributes.ts';
 import { notFound } from '../model/not-found.ts';
 import { flag, name } from '../model/readers.ts';
+import { standardNames } from '../model/resource.ts';
 import type { FirewallKinds } from './documents.ts';
 
 type FirewallKind = keyof FirewallKinds;
@@ -14,11 +16,7 @@ const { tags: _, ...untagged } = standardFields(name);
 export const commonAttributes: Attributes = { ...untagged, shared: mutable(flag, false) };
 
 export const firewallResource = <K extends FirewallKind>(kind: K, collection: string) => ({
-  kind,
-  collection,
-  member: kind,
-  rule: kind,
-  path: `/v2.0/fwaas/${collection}`,
+  ...standardNames(kind, `/v2.0/fwaas/${collection}`),
   indexed: {},
   alsoVisible: async () => [{ by: { shared: 'true' } }],
 });

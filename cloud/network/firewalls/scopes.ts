@@ -21,7 +21,8 @@ export interface Scope {
 
 export type Direction = 'ingress' | 'egress';
 
-export const isRouterPort = (port: Port): boolean => port.device_owner.startsWith('network:router');
+export const isRouterPort = ({ device_owner: owner = '' }: Partial<Port>): boolean =>
+  owner.startsWith('network:router');
 
 export function scopesOf(model: Model, group: FirewallGroup): Scope[] {
   const own = group.ports.flatMap((id) => model.port.get(id) ?? []);

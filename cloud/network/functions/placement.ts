@@ -1,12 +1,10 @@
 /** Decides the hosts of a function's instances. */
+
 import type { Model } from '../ovn/model.ts';
+import type { Chassis } from '../ovn/render.ts';
 import type { FunctionInstance, NetworkFunction } from './interface.ts';
 
-export interface Candidate {
-  readonly hostname: string;
-  readonly physical: readonly string[];
-  readonly instances: number;
-}
+export type Candidate = Omit<Chassis, 'name'> & { readonly instances: number };
 
 export interface Hosts {
   readonly candidates: readonly Candidate[];

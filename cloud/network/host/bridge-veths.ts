@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, ifThere } from '#common';
-import { hasDevice, run, succeeds } from './commands.ts';
+import { addVethArgs, hasDevice, run, succeeds } from './commands.ts';
 import { allowBridged, revokeBridged } from './firewall/forwarding.ts';
 import { removeMesh } from './members/mesh.ts';
 
@@ -25,15 +25,7 @@ export async function ensureBridgeVeth({
 }: BridgeVeth): Promise<void> {
   if (!(await hasDevice(bridge))) await run('ip', ['link', 'add', bridge, 'type', 'bridge']);
   await run('ip', ['link', 'set', bridge, 'up']);
-  if (!(await hasDevice(outer))) {
-    const inner = [
-      'peer',
-      'name',
-      device,
-      ...(namespace === undefined ? [] : ['netns', namespace]),
-    ];
-    await run('ip', ['link', 'add', outer, 'type', 'veth', ...inner]);
-  }
+  if (!(await hasDevice(outer))) await run('ip', addVethArgs(outer, device, namespace));
   await succeeds('ethtool', ['-K', outer, 'tx', 'off']);
   await succeeds('ethtool', ['-K', device, 'tx', 'off'], { namespace });
   await run('ip', ['link', 'set', outer, 'master', bridge, 'up']);

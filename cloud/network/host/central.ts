@@ -17,43 +17,25 @@ export class OvnCentral {
     this.folder = folder;
     this.access = new SouthAccess({ folder, socket: this.southSocket, clock, random });
     const control = (name: string) => `--unixctl=${join(folder, `${name}.ctl`)}`;
+    const daemon = (name: string, program: string, args: readonly string[]) =>
+      new OvsDaemon({ name, program, folder, args }, clock);
     this.daemons = [
-      new OvsDaemon(
-        {
-          name: 'central',
-          program: 'ovsdb-server',
-          folder,
-          args: [`--remote=punix:${this.socket}`, control('central'), join(folder, 'nb.db')],
-        },
-        clock,
-      ),
-      new OvsDaemon(
-        {
-          name: 'south',
-          program: 'ovsdb-server',
-          folder,
-          args: [
-            `--remote=punix:${this.southSocket}`,
-            ...this.access.args,
-            control('south'),
-            join(folder, 'sb.db'),
-          ],
-        },
-        clock,
-      ),
-      new OvsDaemon(
-        {
-          name: 'northd',
-          program: 'ovn-northd',
-          folder,
-          args: [
-            `--ovnnb-db=unix:${this.socket}`,
-            `--ovnsb-db=unix:${this.southSocket}`,
-            control('northd'),
-          ],
-        },
-        clock,
-      ),
+      daemon('central', 'ovsdb-server', [
+        `--remote=punix:${this.socket}`,
+        control('central'),
+        join(folder, 'nb.db'),
+      ]),
+      daemon('south', 'ovsdb-server', [
+        `--remote=punix:${this.southSocket}`,
+        ...this.access.args,
+        control('south'),
+        join(folder, 'sb.db'),
+      ]),
+      daemon('northd', 'ovn-northd', [
+        `--ovnnb-db=unix:${this.socket}`,
+        `--ovnsb-db=unix:${this.southSocket}`,
+        control('northd'),
+      ]),
     ];
   }
 

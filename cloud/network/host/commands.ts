@@ -69,6 +69,12 @@ export async function succeeds(
   );
 }
 
+/** The arguments of `ip` that create a veth pair, with `inner` in `namespace` if one is given. */
+export function addVethArgs(outer: string, inner: string, namespace: string | undefined): string[] {
+  const target = namespace === undefined ? [] : ['netns', namespace];
+  return ['link', 'add', outer, 'type', 'veth', 'peer', 'name', inner, ...target];
+}
+
 export const hasDevice = (device: string, namespace?: string): Promise<boolean> =>
   succeeds('ip', ['link', 'show', 'dev', device], { namespace });
 

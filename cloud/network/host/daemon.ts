@@ -23,14 +23,14 @@ export interface OvsDaemonPlan {
 }
 
 const endMs = 5_000;
-const comesBackMs = 2_000;
+const restartGraceMs = 2_000;
 
 export class OvsDaemon {
   readonly plan: OvsDaemonPlan;
   private readonly clock: Clock;
   private starting: Promise<void> | undefined;
   private lastMonitor: number | undefined;
-  private awaySinceMs: number | undefined;
+  private downSinceMs: number | undefined;
 
   constructor(plan: OvsDaemonPlan, clock: Clock) {
     this.plan = plan;
@@ -50,7 +50,7 @@ export class OvsDaemon {
   /** Starts the daemon unless it runs. Only one of several concurrent callers gets `started`. */
   async ensure(): Promise<'ran' | 'started'> {
     if (this.starting === undefined) {
-      if (this.isThere()) return 'ran';
+      if (this.isRunning()) return 'ran';
       this.starting = this.start().finally(() => {
         this.starting = undefined;
       });
@@ -62,14 +62,14 @@ export class OvsDaemon {
   }
 
   /** Down for 2 s counts as missing: the monitor's delay of 10 s is too long for guests. */
-  private isThere(): boolean {
+  private isRunning(): boolean {
     if (this.pid !== undefined) {
-      this.awaySinceMs = undefined;
+      this.downSinceMs = undefined;
       return true;
     }
     const nowMs = this.clock.monotonicMs();
-    this.awaySinceMs ??= nowMs;
-    return nowMs - this.awaySinceMs < comesBackMs && this.monitor !== undefined;
+    this.downSinceMs ??= nowMs;
+    return nowMs - this.downSinceMs < restartGraceMs && this.monitor !== undefined;
   }
 
   private get monitor(): number | undefined {

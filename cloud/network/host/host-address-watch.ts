@@ -11,7 +11,7 @@ export interface HostAddressWatchParts {
 export class HostAddressWatch {
   private readonly parts: HostAddressWatchParts;
   /** The external address of the last successful preparation. */
-  private done: { readonly leg: string | undefined } | undefined;
+  private done: { readonly address: string | undefined } | undefined;
   private running: Promise<void> | undefined;
 
   constructor(parts: HostAddressWatchParts) {
@@ -19,20 +19,21 @@ export class HostAddressWatch {
   }
 
   check(model: Pick<Model, 'network' | 'subnet'>): void {
-    const leg = hostAddressOf(model.network.values(), model.subnet.values());
+    const address = hostAddressOf(model.network.values(), model.subnet.values());
     // The address of the initial preparation is unknown, so the first check prepares again.
-    if (this.running !== undefined || (this.done !== undefined && this.done.leg === leg)) return;
-    this.running = this.prepare(leg).finally(() => {
+    if (this.running !== undefined || (this.done !== undefined && this.done.address === address))
+      return;
+    this.running = this.prepare(address).finally(() => {
       this.running = undefined;
     });
   }
 
-  private async prepare(leg: string | undefined): Promise<void> {
+  private async prepare(address: string | undefined): Promise<void> {
     // Even the previous address must then be prepared again, which clears the failure.
     this.done = undefined;
     try {
       await this.parts.prepare();
-      this.done = { leg };
+      this.done = { address };
       this.parts.prepared(undefined);
     } catch (error) {
       this.parts.prepared(error);

@@ -7,7 +7,7 @@ const Id = Type.String({ minLength: 1, maxLength: 255 });
 const Text = Type.String({ maxLength: 4_096 });
 
 /** The parts of the model that a metadata endpoint is built from. */
-const Place = Type.Object({
+const MetadataEndpointShape = Type.Object({
   network: Type.Object({ id: Id, mtu: Type.Number() }),
   port: Type.Object({
     id: Id,
@@ -26,7 +26,7 @@ export const DesiredHostStateShape = Type.Object({
     }),
   ),
   peers: Type.Array(Text),
-  places: Type.Array(Place),
+  places: Type.Array(MetadataEndpointShape),
   guarded: Type.Array(Text),
   // A controller of an earlier release omits it.
   outside: Type.Optional(Type.Object({ macs: Type.Array(Text), addresses: Type.Array(Text) })),

@@ -1,6 +1,6 @@
 /** The backend's interface to a local or remote host, and its local implementation. */
 
-import { type Clock, type Logger, messageOf } from '#common';
+import { type Logger, messageOf } from '#common';
 import {
   type ExternalAddresses,
   ExternalTrafficCounter,
@@ -63,7 +63,6 @@ export interface LocalHostParts
   extends SwitchOptions,
     Pick<MetadataParts, 'whoIs'>,
     Pick<InstanceParts, 'install' | 'kinds'> {
-  readonly clock: Clock;
   readonly log: Logger;
   handler(): MetadataHandler | undefined;
 }
@@ -76,7 +75,7 @@ export class LocalHost implements ManagedHost {
   private readonly upkeep: SwitchUpkeep;
   private readonly outside: ExternalTrafficCounter;
   private readonly tunnelAddress: TunnelAddress;
-  private readonly links: MemberMeshes | undefined;
+  private readonly meshes: MemberMeshes | undefined;
   private peers: readonly string[] = [];
   private overlaid: string | undefined;
   private arranging: Promise<void> | undefined;
@@ -98,7 +97,7 @@ export class LocalHost implements ManagedHost {
     this.upkeep = new SwitchUpkeep(this.host);
     this.outside = new ExternalTrafficCounter(this.host);
     this.tunnelAddress = new TunnelAddress(this.host);
-    this.links = parts.member && new MemberMeshes(this.host, parts.member);
+    this.meshes = parts.member && new MemberMeshes(this.host, parts.member);
     this.log = log;
     this.metadata = new MetadataEndpoints({ host: this.host, log, clock, handler, whoIs });
   }
@@ -139,7 +138,7 @@ export class LocalHost implements ManagedHost {
     // A new database has no overlay bridges.
     if (isNew) this.overlaid = undefined;
     try {
-      await this.links?.check(isNew);
+      await this.meshes?.check(isNew);
       await this.guard.check(isNew);
       if (isNew) await this.outside.renew();
       this.settledIn = life;

@@ -3,14 +3,22 @@
  * A short-lived child opens the listening socket there and passes it to this process, so no proxy
  * is needed. The network and the source address, which port security enforces, identify the guest.
  */
+
 import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import * as http from 'node:http';
 import type { Server, Socket } from 'node:net';
 import { type Clock, Failure, ifThere, type Logger, messageOf, Shares } from '#common';
-import { cidrOf } from '../addresses/ip.ts';
 import type { Network, Port, Subnet } from '../model/documents.ts';
-import { ensureNamespace, hasDevice, hasNamespace, run, succeeds } from './commands.ts';
+import { withPrefixLength } from '../ovn/naming.ts';
+import {
+  addVethArgs,
+  ensureNamespace,
+  hasDevice,
+  hasNamespace,
+  run,
+  succeeds,
+} from './commands.ts';
 import { attach, detach } from './host-network.ts';
 import { metadataNamespace, metadataVeth } from './names.ts';
 import type { HostSwitch } from './switch.ts';
@@ -100,19 +108,7 @@ export class MetadataEndpoints {
     if (!(await hasDevice(inner, namespace))) {
       await succeeds('ip', ['link', 'delete', outer], { namespace: host.options.namespace });
       // The veth pair is created in the switch's namespace, and one end is moved.
-      await host.tool(
-        'ip',
-        'link',
-        'add',
-        outer,
-        'type',
-        'veth',
-        'peer',
-        'name',
-        inner,
-        'netns',
-        namespace,
-      );
+      await host.tool('ip', ...addVethArgs(outer, inner, namespace));
     }
     await host.tool('ip', 'link', 'set', outer, 'up');
     await run(
@@ -126,18 +122,9 @@ export class MetadataEndpoints {
     await run('ip', ['address', 'replace', `${address}/32`, 'dev', inner], inside);
     for (const fixed of port.fixed_ips) {
       const subnet = subnets.find((one) => one.id === fixed.subnet_id);
-      if (subnet !== undefined)
-        await run(
-          'ip',
-          [
-            'address',
-            'replace',
-            `${fixed.ip_address}/${cidrOf(subnet.cidr).prefixLength}`,
-            'dev',
-            inner,
-          ],
-          inside,
-        );
+      if (subnet === undefined) continue;
+      const own = withPrefixLength(subnet, fixed.ip_address);
+      await run('ip', ['address', 'replace', own, 'dev', inner], inside);
     }
     await attach(host, outer, {
       id: port.id,

@@ -47,16 +47,7 @@ export async function ensureOverlays(
         (port) => port.startsWith(bridge) && Number(port.slice(bridge.length)) >= peers.length,
       );
     await host.configure(
-      [
-        '--may-exist',
-        'add-br',
-        bridge,
-        '--',
-        'set',
-        'Bridge',
-        bridge,
-        `datapath_type=${host.datapath}`,
-      ],
+      host.addBridgeCommand(bridge),
       ...surplus.map((port) => ['del-port', bridge, port]),
       ...peers.flatMap((peer, at) => tunnel(bridge, `${bridge}${at}`, overlay, peer)),
     );

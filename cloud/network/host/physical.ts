@@ -54,19 +54,8 @@ export async function ensurePhysical(host: HostSwitch): Promise<void> {
     const bridge = nameOf(host, 'pp', name);
     const wire = wireOf(host, name, outside);
     await ensureBridgeVeth(wire);
-    await host.configure(
-      [
-        '--may-exist',
-        'add-br',
-        bridge,
-        '--',
-        'set',
-        'Bridge',
-        bridge,
-        `datapath_type=${host.datapath}`,
-      ],
-      ['--may-exist', 'add-port', bridge, wire.device],
-    );
+    const addPort = ['--may-exist', 'add-port', bridge, wire.device];
+    await host.configure(host.addBridgeCommand(bridge), addPort);
     await host.tool('ip', 'link', 'set', wire.device, 'up');
   }
 }

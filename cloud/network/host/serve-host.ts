@@ -1,6 +1,6 @@
 /** The network of a compute host: supervises its daemons and serves the controller's calls. */
 
-import { type Clock, type Logger, messageOf } from '#common';
+import { messageOf } from '#common';
 import type { CallHandler } from '#wire';
 import { noExternalAddresses } from './flows/external-traffic.ts';
 import { InstanceRoster } from './functions/messages.ts';
@@ -16,11 +16,9 @@ import type { MetadataHandler } from './metadata.ts';
 import { Supervision } from './supervision.ts';
 
 export interface NetworkHostParts extends Omit<LocalHostParts, 'handler' | 'whoIs'> {
-  readonly clock: Clock;
-  readonly log: Logger;
   prepare(): Promise<void>;
   /** Forwards a guest's metadata request to the controller, which identifies the guest. */
-  answer(question: MetadataRequest, ...exchange: Parameters<MetadataHandler>): void;
+  answer(guest: MetadataRequest, ...exchange: Parameters<MetadataHandler>): void;
 }
 
 export interface NetworkHost {
@@ -56,15 +54,15 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
   let working: Promise<unknown> = Promise.resolve();
   let isSupervised = false;
   /** Serializes the work, because two calls must not set up the switch at once. */
-  const alone = <T>(work: () => Promise<T>): Promise<T> => {
+  const serialized = <T>(work: () => Promise<T>): Promise<T> => {
     const next = working.then(work, work);
     working = next.catch(() => undefined);
     return next;
   };
-  const ensure = () => alone(() => host.ensure());
+  const ensure = () => serialized(() => host.ensure());
   let arranged: DesiredHostState | undefined;
   /** The controller sends the desired state only once, so this host retries it. */
-  const arrange = () => alone(async () => arranged && (await host.applyState(arranged)));
+  const arrange = () => serialized(async () => arranged && (await host.applyState(arranged)));
   const supervision = new Supervision({
     clock,
     log,
@@ -99,10 +97,7 @@ export function openNetworkHost(parts: NetworkHostParts): NetworkHost {
       },
       'network-plug': (args) => {
         const { owner, ...port } = readCall(PlugPortShape, args);
-        return host.plug(port, {
-          ...(owner?.uid === undefined ? {} : { uid: owner.uid }),
-          ...(owner?.gid === undefined ? {} : { gid: owner.gid }),
-        });
+        return host.plug(port, owner);
       },
       'network-unplug': (args) => host.unplug(readCall(PortIdShape, args).portId),
       'network-plugged': async () => (host.anyRuns() ? host.plugged() : []),

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type Clock, Failure } from '#common';
 import { addNic, deleteBridgeVeths, ensureBridgeVeth } from './bridge-veths.ts';
 import { ensureAll } from './central.ts';
-import { ensureNamespace, hasDevice, run, succeeds } from './commands.ts';
+import { addVethArgs, ensureNamespace, hasDevice, run, succeeds } from './commands.ts';
 import { OvsDaemon } from './daemon.ts';
 import { prepareDatabase } from './databases.ts';
 import { chooseDatapath, type Datapath, datapath } from './datapath.ts';
@@ -21,7 +21,7 @@ export interface SwitchOptions {
   readonly hostname: string;
   /** Distinguishes this host's devices from those of other clouds and hosts. */
   readonly tag: string;
-  /** The folder of OVN's central databases. */
+  /** The socket of OVN's southbound database. */
   readonly central: string;
   readonly clock: Clock;
   readonly namespace?: string | undefined;
@@ -91,33 +91,17 @@ export class HostSwitch {
     const { folder, clock, namespace } = options;
     const control = (name: string) => `--unixctl=${join(folder, `${name}.ctl`)}`;
     const database = `unix:${this.socket}`;
+    const daemon = (name: string, program: string, args: readonly string[], monitored = false) =>
+      new OvsDaemon({ name, program, folder, namespace, args, monitored }, clock);
     this.daemons = [
-      new OvsDaemon(
-        {
-          name: 'switchdb',
-          program: 'ovsdb-server',
-          folder,
-          namespace,
-          args: [`--remote=punix:${this.socket}`, control('switchdb'), join(folder, 'conf.db')],
-        },
-        clock,
-      ),
-      new OvsDaemon(
-        {
-          name: 'vswitchd',
-          program: 'ovs-vswitchd',
-          folder,
-          namespace,
-          args: [database, control('vswitchd')],
-          monitored: true,
-        },
-        clock,
-      ),
+      daemon('switchdb', 'ovsdb-server', [
+        `--remote=punix:${this.socket}`,
+        control('switchdb'),
+        join(folder, 'conf.db'),
+      ]),
+      daemon('vswitchd', 'ovs-vswitchd', [database, control('vswitchd')], true),
       // ovn-controller has no option for its control socket, and uses OVN_RUNDIR.
-      new OvsDaemon(
-        { name: 'controller', program: 'ovn-controller', folder, namespace, args: [database] },
-        clock,
-      ),
+      daemon('controller', 'ovn-controller', [database]),
     ];
   }
 
@@ -141,6 +125,11 @@ export class HostSwitch {
   async configure(...commands: readonly (readonly string[])[]): Promise<string> {
     const args = commands.flatMap((command, at) => (at === 0 ? [...command] : ['--', ...command]));
     return await run('ovs-vsctl', [`--db=unix:${this.socket}`, '--timeout=15', ...args]);
+  }
+
+  addBridgeCommand(name: string): string[] {
+    const datapathType = `datapath_type=${this.datapath}`;
+    return ['--may-exist', 'add-br', name, '--', 'set', 'Bridge', name, datapathType];
   }
 
   tool(program: string, ...args: readonly string[]): Promise<string> {
@@ -167,7 +156,7 @@ export class HostSwitch {
     if (controller?.pid === undefined) await this.setUp();
     // An adopted switch may have been started with other settings.
     else if (this.setUpIn === undefined) {
-      await this.keepTrackerAlive();
+      await this.disableZeroSnat();
       await ensurePhysical(this);
       await this.addUplink();
     } else if (this.setUpIn !== running || this.configuredAddress !== this.externalAddress)
@@ -190,21 +179,17 @@ export class HostSwitch {
     // Read once and first, so that the next check notices a concurrent change.
     const { names, externalAddress } = this;
     this.controllerSettings = new Map();
-    const bridge = (name: string, ...more: readonly string[]) => [
-      ...['--may-exist', 'add-br', name, '--', 'set', 'Bridge', name],
-      ...[`datapath_type=${this.datapath}`, ...more],
-    ];
     // A separate command, because only later commands can wait for the switch.
     await this.configure(['--no-wait', 'init']);
     await this.configure(
-      bridge(names.integration, 'fail-mode=secure'),
-      bridge(names.external),
+      [...this.addBridgeCommand(names.integration), 'fail-mode=secure'],
+      this.addBridgeCommand(names.external),
       ['set', 'Open_vSwitch', '.', 'other_config:n-handler-threads=1'],
       ['set', 'Open_vSwitch', '.', 'other_config:n-revalidator-threads=1'],
     );
-    await this.keepTrackerAlive();
+    await this.disableZeroSnat();
     await ensurePhysical(this);
-    await this.tell();
+    await this.writeSettings();
     await this.addUplink();
     await this.setExternalAddress(externalAddress);
     this.setUps++;
@@ -216,7 +201,7 @@ export class HostSwitch {
    * (docs/decisions/0014-userspace-tracker.md), so that capability is hidden. The switch publishes
    * it only when its settings change, so the marker differs for each process.
    */
-  private async keepTrackerAlive(): Promise<void> {
+  private async disableZeroSnat(): Promise<void> {
     if (this.datapath !== 'netdev') return;
     const { folder } = this.options;
     const feature = ['dpif/set-dp-features', this.names.integration, 'ct_zero_snat', 'false'];
@@ -233,7 +218,7 @@ export class HostSwitch {
   /** Maps the bridges of GRE and VXLAN networks, which OVN treats as physical networks. */
   async map(overlays: ReadonlyMap<string, string>): Promise<void> {
     this.overlays = overlays;
-    await this.tell();
+    await this.writeSettings();
   }
 
   get bridges(): readonly string[] {
@@ -266,7 +251,7 @@ export class HostSwitch {
     ]);
   }
 
-  private async tell(): Promise<void> {
+  private async writeSettings(): Promise<void> {
     const { settings } = this;
     if (String([...settings]) === String([...this.controllerSettings])) return;
     const pairs = [...settings].map(([name, value]) => `external_ids:${name}="${value}"`);
@@ -288,10 +273,8 @@ export class HostSwitch {
       await this.configure(['--if-exists', 'del-br', bridge]);
       return await this.addressOn(uplink, uplink.device);
     }
-    await this.configure(
-      ['--may-exist', 'add-br', bridge, '--', 'set', 'Bridge', bridge, 'datapath_type=netdev'],
-      ['--may-exist', 'add-port', bridge, uplink.device],
-    );
+    const addPort = ['--may-exist', 'add-port', bridge, uplink.device];
+    await this.configure(this.addBridgeCommand(bridge), addPort);
     await this.addressOn(uplink, bridge);
     // The kernel would answer ARP for the bridge's address here too, with the wrong MAC.
     await this.tool('ip', 'link', 'set', uplink.device, 'arp', 'off', 'up');
@@ -364,19 +347,7 @@ export class HostSwitch {
     const { external: outer } = this.names;
     const { namespace = '' } = this.options;
     const inner = outer.replace('px-', 'pw-');
-    if (!(await hasDevice(outer)))
-      await run('ip', [
-        'link',
-        'add',
-        outer,
-        'type',
-        'veth',
-        'peer',
-        'name',
-        inner,
-        'netns',
-        namespace,
-      ]);
+    if (!(await hasDevice(outer))) await run('ip', addVethArgs(outer, inner, namespace));
     if (this.datapath === 'netdev') await succeeds('ethtool', ['-K', outer, 'tx', 'off']);
     await run('ip', ['address', 'replace', address, 'dev', outer]);
     await run('ip', ['link', 'set', outer, 'up']);

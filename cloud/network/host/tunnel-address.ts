@@ -14,9 +14,7 @@ const checkEveryMs = 10_000;
 /** Longer than the idle timeout of cached flows: a switch learns only from uncached frames. */
 const announceMs = 30_000;
 
-const Neighbours = Type.Array(
-  Type.Object({ dst: Type.String(), state: Type.Array(Type.String()) }),
-);
+const Neighbors = Type.Array(Type.Object({ dst: Type.String(), state: Type.Array(Type.String()) }));
 
 export class TunnelAddress {
   private readonly host: HostSwitch;
@@ -24,7 +22,7 @@ export class TunnelAddress {
   private announcedAtMs = Number.NEGATIVE_INFINITY;
   private announcedMac = '';
   /** The number of consecutive checks that each peer has not answered. */
-  private readonly unheard = new Map<string, number>();
+  private readonly missedChecks = new Map<string, number>();
 
   constructor(host: HostSwitch) {
     this.host = host;
@@ -32,7 +30,7 @@ export class TunnelAddress {
 
   /** Peers that do not answer ARP. One miss does not count, since the host may be starting. */
   get silent(): readonly string[] {
-    return [...this.unheard].filter(([, looks]) => looks > 1).map(([address]) => address);
+    return [...this.missedChecks].filter(([, misses]) => misses > 1).map(([address]) => address);
   }
 
   /** Called periodically with the other hosts' addresses. */
@@ -65,14 +63,15 @@ export class TunnelAddress {
       (await this.host.tool('ip', '-json', 'neigh', 'show', 'dev', device)) || '[]',
     );
     const failed = new Set(
-      (Value.Check(Neighbours, shown) ? shown : [])
+      (Value.Check(Neighbors, shown) ? shown : [])
         .filter(({ state }) => state.includes('FAILED') || state.includes('INCOMPLETE'))
         .map(({ dst }) => dst),
     );
-    for (const address of [...this.unheard.keys(), ...peers])
-      if (!peers.includes(address) || !failed.has(address)) this.unheard.delete(address);
+    for (const address of [...this.missedChecks.keys(), ...peers])
+      if (!peers.includes(address) || !failed.has(address)) this.missedChecks.delete(address);
     for (const address of peers) {
-      if (failed.has(address)) this.unheard.set(address, (this.unheard.get(address) ?? 0) + 1);
+      if (failed.has(address))
+        this.missedChecks.set(address, (this.missedChecks.get(address) ?? 0) + 1);
       await this.host.tool('ip', 'neigh', 'replace', address, 'dev', device, 'use');
     }
   }

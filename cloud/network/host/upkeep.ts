@@ -3,7 +3,7 @@ import { hasDevice } from './commands.ts';
 import { attach } from './host-network.ts';
 import type { AttachedPort, HostSwitch } from './switch.ts';
 
-/** `look` is called every second. */
+/** `check` is called every second. */
 const checksBetween = 5;
 
 type Row = readonly (string | readonly ['map', readonly (readonly [string, string])[]])[];
@@ -28,7 +28,9 @@ export class SwitchUpkeep {
     const present = await this.read();
     if (!this.seeded) this.seed(present.ports);
     this.seeded = true;
-    const lost = [...controllerSettings].filter(([name, value]) => present.told[name] !== value);
+    const lost = [...controllerSettings].filter(
+      ([name, value]) => present.settings[name] !== value,
+    );
     const bridges = this.host.bridges.filter((bridge) => !present.bridges.has(bridge));
     if (lost.length + bridges.length > 0) await this.host.setUp();
     let repaired = rules + lost.length + bridges.length;
@@ -69,7 +71,7 @@ export class SwitchUpkeep {
     return {
       ports: new Map(ports),
       bridges: new Set(bridges.map(([name]) => String(name))),
-      told: mapOf(root[0]?.[0]),
+      settings: mapOf(root[0]?.[0]),
     };
   }
 }

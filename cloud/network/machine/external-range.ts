@@ -5,10 +5,10 @@ import { firstFreeRange } from '../addresses/free-range.ts';
 import { claimRange } from './range-claims.ts';
 
 /** Two clouds with one range would answer for each other's floating IPs, so the second fails. */
-export function refuseTakenRange(leg: string | undefined, own: readonly string[]): void {
-  if (leg === undefined) return;
-  const range = firstFreeRange(leg, []);
-  if (firstFreeRange(leg, addressesOfMachine(own)) !== range) throw rangeTaken(range);
+export function refuseTakenRange(hostAddress: string | undefined, own: readonly string[]): void {
+  if (hostAddress === undefined) return;
+  const range = firstFreeRange(hostAddress, []);
+  if (firstFreeRange(hostAddress, addressesOfMachine(own)) !== range) throw rangeTaken(range);
 }
 
 export const rangeTaken = (range: string): Failure =>
@@ -32,11 +32,11 @@ function addressesOfMachine(except: readonly string[] = []): string[] {
   );
 }
 
-/** The first range from `wanted` on that no interface and no other cloud on this machine uses. */
-export async function chooseRange(wanted: string, claims: Undo | undefined): Promise<string> {
+/** The first range from `preferred` on that no interface or other cloud on this machine uses. */
+export async function chooseRange(preferred: string, claims: Undo | undefined): Promise<string> {
   const taken = addressesOfMachine();
   for (;;) {
-    const range = firstFreeRange(wanted, taken);
+    const range = firstFreeRange(preferred, taken);
     if (claims === undefined || (await claimRange(systemNet, { range, kind: 'chosen' }, claims)))
       return range;
     taken.push(range);

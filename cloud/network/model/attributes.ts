@@ -1,5 +1,5 @@
 /** Attribute declarations as in Neutron's attribute maps, and parsing of request bodies. */
-import { badRequest, fail } from '../failures.ts';
+import { badRequest } from '../failures.ts';
 
 /** Validates a value and returns its stored form, or throws `InvalidValue` with the reason. */
 export type Reader = (value: unknown) => unknown;
@@ -18,13 +18,11 @@ export interface Attribute {
   readonly hidden?: boolean;
   readonly filter: boolean;
   readonly sort: boolean;
-  /** Whether the attribute has its own policy rule, such as `create_network:shared`. */
-  readonly policed?: boolean;
 }
 
 export type Attributes = Readonly<Record<string, Attribute>>;
 
-type Extra = Partial<Pick<Attribute, 'hidden' | 'policed' | 'filter' | 'sort'>>;
+type Extra = Partial<Pick<Attribute, 'hidden' | 'filter' | 'sort'>>;
 
 const declared = (more: Partial<Attribute> & { read: Reader }): Attribute => ({
   post: true,
@@ -100,19 +98,19 @@ export function readBody(attributes: Attributes, body: unknown, verb: 'post' | '
           ? `Cannot update read-only attribute ${name}`
           : `Attribute '${name}' not allowed in POST`,
       );
-    values[name] = readValue(name, attribute, value);
+    values[name] = readValue(name, attribute.read, value);
   }
   if (verb === 'post') fillIn(attributes, values);
   joinProject(values);
   return { values, explicit: new Set(input.map(([name]) => name)) };
 }
 
-function readValue(name: string, attribute: Attribute, value: unknown): unknown {
+export function readValue(name: string, read: Reader, value: unknown): unknown {
   try {
-    return attribute.read(value);
+    return read(value);
   } catch (error) {
     if (error instanceof InvalidValue)
-      throw fail('http-bad-request', `Invalid input for ${name}. Reason: ${error.message}.`);
+      throw badRequest(`Invalid input for ${name}. Reason: ${error.message}.`);
     throw error;
   }
 }

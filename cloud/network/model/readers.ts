@@ -1,5 +1,3 @@
-/** Validators for attribute values, with Neutron's error messages. */
-import { isIP } from 'node:net';
 import { canonicalIp, parseCidr, parseIp, renderCidr, renderIp } from '../addresses/ip.ts';
 import { canonicalMac } from '../addresses/mac.ts';
 import { formatValue, InvalidValue, type Reader } from './attributes.ts';
@@ -194,4 +192,7 @@ export const dnsDomain: Reader = (value) => {
   return read;
 };
 
-export const isAddress = (value: string): boolean => isIP(value) !== 0;
+export const hostRoute = record({
+  destination: { read: cidr, required: true },
+  nexthop: { read: ip, required: true },
+});

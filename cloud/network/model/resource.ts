@@ -1,6 +1,7 @@
 /** The declaration of a resource type, from which `routes.ts` builds its HTTP API. */
-import type { Actor } from '../caller.ts';
-import type { Attributes, Input } from './attributes.ts';
+import { assert } from '#common';
+import { type Actor, systemActor } from '../caller.ts';
+import { type Attributes, type Input, readBody } from './attributes.ts';
 import type { Kind, Kinds } from './documents.ts';
 import type { Db, Tx, Where } from './store.ts';
 
@@ -46,3 +47,22 @@ export interface Resource<K extends Kind = Kind> {
 export type Params = Readonly<Record<string, string>>;
 
 export type TargetOf<K extends Kind> = Partial<Kinds[K]>;
+
+/** Creates a resource for a project as an API request would, but without policy checks. */
+export async function createAsSystem<K extends Kind>(
+  tx: Tx,
+  resource: Resource<K>,
+  projectId: string,
+  body: object,
+): Promise<Kinds[K]> {
+  assert(resource.create !== undefined, 'the resource can be created');
+  const values = { ...readBody(resource.attributes, body, 'post').values, project_id: projectId };
+  const context: WriteContext = { actor: systemActor(projectId), explicit: new Set() };
+  return await resource.create(tx, values, context, {});
+}
+
+/** The names of a resource whose body keys and policy rules follow its kind and its path. */
+export function standardNames<K extends Kind>(kind: K, path: string) {
+  const collection = path.slice(path.lastIndexOf('/') + 1).replaceAll('-', '_');
+  return { kind, member: kind, rule: kind, collection, path };
+}

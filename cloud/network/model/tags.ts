@@ -3,7 +3,7 @@ import Type from 'typebox';
 import type { Caller, Route } from '#cloud/api';
 import { actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
-import { fail } from '../failures.ts';
+import { badRequest, fail } from '../failures.ts';
 import type { Kind, Kinds } from './documents.ts';
 import type { Resource } from './resource.ts';
 import { getInPath, param } from './routes.ts';
@@ -48,8 +48,7 @@ export function tagRoutes<K extends Kind>(
       handle: async (request) => {
         const tag = param(request, 'tag');
         if (tag.length > tagLengthMax)
-          throw fail(
-            'http-bad-request',
+          throw badRequest(
             `Invalid input for tag. Reason: '${tag.slice(0, tagLengthMax)}' exceeds maximum length of ${tagLengthMax}.`,
           );
         await set(request, (tags) => (tags.includes(tag) ? tags : [...tags, tag]));

@@ -33,11 +33,11 @@ export function differenceOf(
   replica: Replica,
   { schema, aside = new Set() }: DiffOptions,
 ): Difference {
-  const { uuids, strangers } = recognise(desired, replica);
-  const living = reachableRows(desired, schema, (key) => aside.has(key) && !uuids.has(key));
+  const { uuids, unknownRows } = matchRows(desired, replica);
+  const reachable = reachableRows(desired, schema, (key) => aside.has(key) && !uuids.has(key));
   const uuidOf = (key: string) => uuids.get(key);
   const names = new Map<string, string>();
-  for (const key of living) if (!uuids.has(key)) names.set(key, `row${names.size}`);
+  for (const key of reachable) if (!uuids.has(key)) names.set(key, `row${names.size}`);
   const refOf = (key: string) => {
     const uuid = uuids.get(key);
     if (uuid !== undefined) return ['uuid', uuid] as const;
@@ -46,13 +46,13 @@ export function differenceOf(
   };
   const operations: object[] = [];
   const touched: string[] = [];
-  for (const key of living) {
+  for (const key of reachable) {
     const { table, columns } = rowOf(desired, key);
     const uuid = uuids.get(key);
     const held = uuid === undefined ? undefined : replica.rows(table).get(uuid);
     const wrong = Object.entries(columns)
       .filter(([, value]) => !aside.has(key) || isReference(value))
-      .map(([name, value]) => [name, withOnly(living, value)] as const)
+      .map(([name, value]) => [name, withOnly(reachable, value)] as const)
       .filter(
         ([name, value]) =>
           held === undefined || canonicalValue(value, uuidOf) !== canonicalWire(held[name]),
@@ -66,9 +66,9 @@ export function differenceOf(
         : { op: 'update', table, where: [['_uuid', '==', ['uuid', uuid]]], row },
     );
   }
-  for (const { table, uuid } of strangers)
+  for (const { table, uuid } of unknownRows)
     operations.push({ op: 'delete', table, where: [['_uuid', '==', ['uuid', uuid]]] });
-  return { operations, touched, removed: strangers.length };
+  return { operations, touched, removed: unknownRows.length };
 }
 
 function rowOf(desired: Desired, key: string): DesiredRow {
@@ -80,21 +80,21 @@ function rowOf(desired: Desired, key: string): DesiredRow {
 const isReference = (value: Value): value is { readonly refs: readonly string[] } =>
   typeof value === 'object' && 'refs' in value;
 
-const withOnly = (living: ReadonlySet<string>, value: Value): Value =>
-  isReference(value) ? { refs: value.refs.filter((key) => living.has(key)) } : value;
+const withOnly = (reachable: ReadonlySet<string>, value: Value): Value =>
+  isReference(value) ? { refs: value.refs.filter((key) => reachable.has(key)) } : value;
 
 /** We own the whole database, so unknown rows and duplicate keys are deleted. */
-function recognise(desired: Desired, replica: Replica) {
+function matchRows(desired: Desired, replica: Replica) {
   const uuids = new Map<string, string>();
-  const strangers: { table: string; uuid: string }[] = [];
+  const unknownRows: { table: string; uuid: string }[] = [];
   for (const table of Object.keys(managedColumns)) {
     for (const [uuid, row] of replica.rows(table)) {
       const key = mapOf(row.external_ids)[keyName];
       const desiredRow = key === undefined ? undefined : desired.rows.get(key);
       if (key === undefined || desiredRow?.table !== table || uuids.has(key))
-        strangers.push({ table, uuid });
+        unknownRows.push({ table, uuid });
       else uuids.set(key, uuid);
     }
   }
-  return { uuids, strangers };
+  return { uuids, unknownRows };
 }

@@ -2,7 +2,7 @@
 import { cidrOf } from '../addresses/ip.ts';
 import type { Subnet } from '../model/documents.ts';
 
-export const withPrefixLength = (subnet: Subnet, address: string) =>
+export const withPrefixLength = (subnet: Pick<Subnet, 'cidr'>, address: string) =>
   `${address}/${cidrOf(subnet.cidr).prefixLength}`;
 
 /** OVN treats each GRE or VXLAN network as a physical network of this name. */

@@ -8,19 +8,19 @@ export function reachableRows(
   schema: Schema,
   isAbsent: (key: string) => boolean,
 ): ReadonlySet<string> {
-  const living = new Set<string>();
+  const reachable = new Set<string>();
   for (const { key, table } of desired.rows.values())
-    if (schema.isRoot(table) && !isAbsent(key)) living.add(key);
+    if (schema.isRoot(table) && !isAbsent(key)) reachable.add(key);
   // Iterating a Set also visits the elements that are added meanwhile.
-  for (const key of living) {
+  for (const key of reachable) {
     const row = desired.rows.get(key);
     if (row === undefined) continue;
     for (const [column, value] of Object.entries(row.columns)) {
       if (typeof value !== 'object' || !('refs' in value)) continue;
       if (!schema.isStrongReference(row.table, column)) continue;
       for (const child of value.refs)
-        if (desired.rows.has(child) && !isAbsent(child)) living.add(child);
+        if (desired.rows.has(child) && !isAbsent(child)) reachable.add(child);
     }
   }
-  return living;
+  return reachable;
 }

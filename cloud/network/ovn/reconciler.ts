@@ -10,7 +10,7 @@ import { Applier, type Database } from './applier.ts';
 import { CommitWatch, incrementNbCfg } from './commit-watch.ts';
 import type { Desired, RowOwner } from './desired.ts';
 import type { Difference } from './difference.ts';
-import { ModelCache } from './model.ts';
+import { type Model, ModelCache } from './model.ts';
 import { type Chassis, render } from './render.ts';
 import { fencedByTerm } from './term-fence.ts';
 
@@ -41,7 +41,7 @@ export interface ReconcilerParts {
   readonly vips?: VipWatch;
   readonly term?: number | undefined;
   /** Called after each pass, so that hosts can follow the model. */
-  rendered(model: Awaited<ReturnType<ModelCache['read']>>): void;
+  rendered(model: Model): void;
 }
 
 export class Reconciler {

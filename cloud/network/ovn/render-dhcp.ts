@@ -84,12 +84,7 @@ function nameServers(subnet: Subnet, options: RenderOptions): string[] {
   );
 }
 
-export function extraOptions(
-  desired: Desired,
-  subnet: Subnet,
-  port: Port,
-  _options: RenderOptions,
-): string | undefined {
+export function extraOptions(desired: Desired, subnet: Subnet, port: Port): string | undefined {
   const extra = port.extra_dhcp_opts
     .filter((one) => one.ip_version === subnet.ip_version)
     .flatMap((one) => {

@@ -22,9 +22,7 @@ export function renderGroups(desired: Desired, model: Model): void {
   const members = new Map<string, Port[]>();
   for (const port of guarded)
     for (const id of port.security_groups) members.set(id, [...(members.get(id) ?? []), port]);
-  const rules = new Map<string, SecurityGroupRule[]>();
-  for (const rule of model.security_group_rule.values())
-    rules.set(rule.security_group_id, [...(rules.get(rule.security_group_id) ?? []), rule]);
+  const rules = Map.groupBy(model.security_group_rule.values(), (rule) => rule.security_group_id);
   renderDrop(desired, guarded);
   for (const group of model.address_group.values()) renderAddresses(desired, group);
   for (const group of model.security_group.values())
@@ -56,6 +54,8 @@ function renderGroup(
 function renderDrop(desired: Desired, guarded: readonly Port[]): void {
   const from = `inport == @${dropGroup}`;
   const to = `outport == @${dropGroup}`;
+  const udp = (ip: string, sourcePort: number, destinationPort: number) =>
+    `${from} && ${ip} && udp.src == ${sourcePort} && udp.dst == ${destinationPort}`;
   const acl = (name: string, direction: string, priority: number, match: string, action: string) =>
     desired.add('ACL', `acl drop ${name}`, {
       direction,
@@ -71,34 +71,10 @@ function renderDrop(desired: Desired, guarded: readonly Port[]): void {
       refs: [
         acl('in', 'to-lport', dropPriority, `${to} && ip`, 'drop'),
         acl('out', 'from-lport', dropPriority, `${from} && ip`, 'drop'),
-        acl(
-          'dhcp',
-          'from-lport',
-          allowPriority,
-          `${from} && ip4 && udp.src == 68 && udp.dst == 67`,
-          'allow',
-        ),
-        acl(
-          'dhcp6',
-          'from-lport',
-          allowPriority,
-          `${from} && ip6 && udp.src == 546 && udp.dst == 547`,
-          'allow',
-        ),
-        acl(
-          'dhcp server',
-          'from-lport',
-          forgePriority,
-          `${from} && ip4 && udp.src == 67 && udp.dst == 68`,
-          'drop',
-        ),
-        acl(
-          'dhcp6 server',
-          'from-lport',
-          forgePriority,
-          `${from} && ip6 && udp.src == 547 && udp.dst == 546`,
-          'drop',
-        ),
+        acl('dhcp', 'from-lport', allowPriority, udp('ip4', 68, 67), 'allow'),
+        acl('dhcp6', 'from-lport', allowPriority, udp('ip6', 546, 547), 'allow'),
+        acl('dhcp server', 'from-lport', forgePriority, udp('ip4', 67, 68), 'drop'),
+        acl('dhcp6 server', 'from-lport', forgePriority, udp('ip6', 547, 546), 'drop'),
       ],
     },
   });

@@ -15,7 +15,7 @@ interface QosTarget {
   /** Restricts the rule to this address behind the port. */
   readonly address?: string;
   /** The port whose chassis applies the rule. */
-  readonly leg?: string;
+  readonly resident?: string;
 }
 
 type Direction = 'egress' | 'ingress';
@@ -27,9 +27,7 @@ export function renderQos(
   ports: readonly Port[],
   options: RenderOptions,
 ): string[] {
-  const policies = new Map<string, QosRule[]>();
-  for (const rule of model.qos_rule.values())
-    policies.set(rule.policyId, [...(policies.get(rule.policyId) ?? []), rule]);
+  const policies = Map.groupBy(model.qos_rule.values(), (rule) => rule.policyId);
   const apply = (target: QosTarget, ...chosen: readonly (string | null | undefined)[]) => {
     const rules = chosen.flatMap((id) => policies.get(id ?? '') ?? []);
     return (['egress', 'ingress'] as const).flatMap((direction) => {
@@ -61,8 +59,8 @@ function renderGateway(
 ): string[] {
   const router = model.router.get(gateway.device_id);
   if (router === undefined) return [];
-  const leg = `cr-lrp-${gateway.id}`;
-  const target = { port: gateway.id, leg };
+  const resident = `cr-lrp-${gateway.id}`;
+  const target = { port: gateway.id, resident };
   const own = router.external_gateway_info?.qos_policy_id;
   const floating = [...model.floatingip.values()].filter((one) => one.router_id === router.id);
   return [
@@ -73,7 +71,7 @@ function renderGateway(
       const address = one.floating_ip_address;
       const far = { ...target, key: one.id, priority: priorities.floating, address };
       // This row shadows the router's, so it inherits the rules that its own policy omits.
-      return apply({ ...far, leg: distributed?.portId ?? leg }, one.qos_policy_id, own);
+      return apply({ ...far, resident: distributed?.portId ?? resident }, one.qos_policy_id, own);
     }),
   ];
 }
@@ -102,7 +100,7 @@ function renderRow(
     ...(target.address === undefined
       ? []
       : [`ip4.${isEgress ? 'src' : 'dst'} == ${target.address}`]),
-    ...(target.leg === undefined ? [] : [`is_chassis_resident("${target.leg}")`]),
+    ...(target.resident === undefined ? [] : [`is_chassis_resident("${target.resident}")`]),
     ...(mark === undefined ? [] : ['ip']),
   ].join(' && ');
   const columns = {

@@ -1,4 +1,5 @@
 /** Routers, their interfaces, gateways, NAT, routes and port forwardings. */
+import { isRouterPort } from '../firewalls/scopes.ts';
 import { renderTransitGuard, renderTransits } from '../functions/transit.ts';
 import type { Port, Router, Subnet } from '../model/documents.ts';
 import type { Value } from '../ovsdb/values.ts';
@@ -13,13 +14,13 @@ const chassisMax = 5;
 const privacyPriority = 1_000;
 
 export function renderRouters(desired: Desired, model: Model, options: RenderOptions): void {
-  const legs = new Map<string, Port[]>();
-  for (const port of model.port.values())
-    if (port.device_owner.startsWith('network:router'))
-      legs.set(port.device_id, [...(legs.get(port.device_id) ?? []), port]);
+  const routerPorts = Map.groupBy(
+    [...model.port.values()].filter(isRouterPort),
+    (port) => port.device_id,
+  );
   for (const router of model.router.values())
     desired.of(subjectOf(router), () =>
-      renderRouter(desired, model, router, legs.get(router.id) ?? [], options),
+      renderRouter(desired, model, router, routerPorts.get(router.id) ?? [], options),
     );
 }
 
@@ -29,12 +30,12 @@ function renderRouter(
   desired: Desired,
   model: Model,
   router: Router,
-  legs: readonly Port[],
+  routerPorts: readonly Port[],
   options: RenderOptions,
 ): void {
-  const gateway = legs.find((port) => port.id === router.gatewayPortId);
-  const inner = legs.filter((port) => port !== gateway);
-  const ports = legs.map((port) =>
+  const gateway = routerPorts.find((port) => port.id === router.gatewayPortId);
+  const inner = routerPorts.filter((port) => port !== gateway);
+  const ports = routerPorts.map((port) =>
     renderInterface(desired, model, port, port === gateway ? options.chassis : undefined, router),
   );
   const transits = renderTransits(desired, model, router.id);
@@ -162,8 +163,8 @@ function renderSnat(
   const keys: string[] = [];
   const shown = gateway.fixed_ips.find((fixed) => !fixed.ip_address.includes(':'))?.ip_address;
   if (router.external_gateway_info?.enable_snat === true && shown !== undefined)
-    for (const leg of inner)
-      for (const { subnet } of subnetsOf(model, leg))
+    for (const port of inner)
+      for (const { subnet } of subnetsOf(model, port))
         if (subnet.ip_version === 4)
           keys.push(
             desired.add(
@@ -212,7 +213,7 @@ function renderSnatGuard(
 ): string[] {
   if (router.external_gateway_info?.enable_snat !== true) return [];
   const cidrs = inner
-    .flatMap((leg) => subnetsOf(model, leg))
+    .flatMap((port) => subnetsOf(model, port))
     .flatMap(({ subnet }) => (subnet.ip_version === 4 ? [subnet.cidr] : []));
   if (cidrs.length === 0) return [];
   const columns = {

@@ -6,7 +6,7 @@ import type { Desired, RowOwner } from './desired.ts';
 import { dhcpDisabledOption } from './dhcp-options.ts';
 import type { Model } from './model.ts';
 import { overlayName } from './naming.ts';
-import type { PortsByNetwork, RenderOptions } from './render.ts';
+import type { RenderOptions } from './render.ts';
 import { dhcpKey, extraOptions, renderDhcp } from './render-dhcp.ts';
 import { namesOf } from './render-names.ts';
 import { renderQos } from './render-qos.ts';
@@ -14,15 +14,17 @@ import { renderQos } from './render-qos.ts';
 export const switchName = (networkId: string) => `pileus-${networkId}`;
 export const emptySet: Value = { set: [] };
 
-export function renderSwitches(
-  desired: Desired,
-  model: Model,
-  ports: PortsByNetwork,
-  options: RenderOptions,
-): void {
-  const subnets = new Map<string, Subnet[]>();
-  for (const subnet of model.subnet.values())
-    subnets.set(subnet.network_id, [...(subnets.get(subnet.network_id) ?? []), subnet]);
+const unsetColumns = {
+  parent_name: emptySet,
+  tag: emptySet,
+  tag_request: emptySet,
+  dhcpv4_options: emptySet,
+  dhcpv6_options: emptySet,
+};
+
+export function renderSwitches(desired: Desired, model: Model, options: RenderOptions): void {
+  const ports = Map.groupBy(model.port.values(), (port) => port.network_id);
+  const subnets = Map.groupBy(model.subnet.values(), (subnet) => subnet.network_id);
   const trunks = trunkTags(model);
   for (const network of model.network.values()) {
     const own = ports.get(network.id) ?? [];
@@ -30,7 +32,7 @@ export function renderSwitches(
     renderDhcp(desired, network, ownSubnets, own, options);
     const pairs = new AddressPairs(own);
     const keys = own.flatMap((port) => {
-      const parts = { network, port, subnets: ownSubnets, trunks, pairs, options };
+      const parts = { network, port, subnets: ownSubnets, trunks, pairs };
       const subject = { kind: 'port', id: port.id } as const;
       return desired.of(subject, () => renderPort(desired, parts, subject)) ?? [];
     });
@@ -72,7 +74,6 @@ interface PortParts {
   readonly subnets: readonly Subnet[];
   readonly trunks: ReadonlyMap<string, Tag>;
   readonly pairs: AddressPairs;
-  readonly options: RenderOptions;
 }
 
 /** Floating IP ports only reserve an address, and are not rendered. */
@@ -87,11 +88,7 @@ function renderPort(desired: Desired, parts: PortParts, subject: RowOwner): stri
   const common = {
     name: port.id,
     enabled: port.admin_state_up,
-    parent_name: emptySet,
-    tag: emptySet,
-    tag_request: emptySet,
-    dhcpv4_options: emptySet,
-    dhcpv6_options: emptySet,
+    ...unsetColumns,
     external_ids,
   };
   const own = port.device_owner.startsWith('network:router')
@@ -137,7 +134,7 @@ function virtualPort({ port, pairs, trunks }: PortParts, addresses: readonly str
 
 function guestPort(
   desired: Desired,
-  { network, port, subnets, trunks, pairs, options }: PortParts,
+  { network, port, subnets, trunks, pairs }: PortParts,
   addresses: readonly string[],
 ) {
   const own = [port.mac_address, ...addresses].join(' ');
@@ -159,7 +156,7 @@ function guestPort(
         /^true$/i.test(one.opt_value),
     );
     if (subnet === undefined || isOff || network['router:external']) return emptySet;
-    return { refs: [extraOptions(desired, subnet, port, options) ?? dhcpKey(subnet)] };
+    return { refs: [extraOptions(desired, subnet, port) ?? dhcpKey(subnet)] };
   };
   return {
     type: '',
@@ -193,11 +190,8 @@ function renderLocalnet(desired: Desired, network: Network, subject: RowOwner): 
     addresses: { set: ['unknown'] },
     port_security: emptySet,
     enabled: true,
-    parent_name: emptySet,
+    ...unsetColumns,
     tag: type === 'vlan' && id !== null ? { set: [id] } : emptySet,
-    tag_request: emptySet,
-    dhcpv4_options: emptySet,
-    dhcpv6_options: emptySet,
   };
   return [desired.add('Logical_Switch_Port', `localnet ${network.id}`, columns, subject)];
 }

@@ -27,24 +27,11 @@ export interface RenderOptions {
 
 export function render(model: Model, options: RenderOptions): Desired {
   const desired = new Desired();
-  const ports = byNetwork(model);
-  renderSwitches(desired, model, ports, options);
+  renderSwitches(desired, model, options);
   renderGroups(desired, model);
   renderRouters(desired, model, options);
   renderBalancers(desired, model, options.selections ?? {});
   renderBackplanes(desired, model);
   renderFirewalls(desired, model);
   return desired;
-}
-
-export type PortsByNetwork = ReadonlyMap<string, readonly import('../model/documents.ts').Port[]>;
-
-function byNetwork(model: Model): PortsByNetwork {
-  const groups = new Map<string, import('../model/documents.ts').Port[]>();
-  for (const port of model.port.values()) {
-    const held = groups.get(port.network_id);
-    if (held === undefined) groups.set(port.network_id, [port]);
-    else held.push(port);
-  }
-  return groups;
 }

@@ -10,11 +10,12 @@ import {
   InvalidValue,
   type Reader,
   readOnly,
+  readValue,
   standardFields,
 } from '../model/attributes.ts';
 import type { AddressGroup } from '../model/documents.ts';
 import { ipOrCidr, listOf, name } from '../model/readers.ts';
-import type { Resource } from '../model/resource.ts';
+import { type Resource, standardNames } from '../model/resource.ts';
 import { AnyBody, getInPath } from '../model/routes.ts';
 import { sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
@@ -42,11 +43,7 @@ const attributes = {
 
 export function addressGroups(core: NetworkCore): Resource<'address_group'> {
   return {
-    kind: 'address_group',
-    member: 'address_group',
-    collection: 'address_groups',
-    path: '/v2.0/address-groups',
-    rule: 'address_group',
+    ...standardNames('address_group', '/v2.0/address-groups'),
     attributes,
     sharedAs: 'address_group',
     indexed: { name: 'name' },
@@ -131,13 +128,7 @@ function readAddresses(request: Request): string[] {
     typeof body.address_group === 'object' && body.address_group !== null
       ? Reflect.get(body.address_group, 'addresses')
       : undefined;
-  try {
-    const read = addresses(body.addresses ?? inside ?? null) as string[];
-    if (read.length === 0) throw badRequest('Addresses are required');
-    return read;
-  } catch (error) {
-    if (error instanceof InvalidValue)
-      throw badRequest(`Invalid input for addresses. Reason: ${error.message}.`);
-    throw error;
-  }
+  const read = readValue('addresses', addresses, body.addresses ?? inside ?? null) as string[];
+  if (read.length === 0) throw badRequest('Addresses are required');
+  return read;
 }

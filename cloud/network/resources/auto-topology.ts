@@ -3,9 +3,8 @@ import type { ApiReply, Caller, Route } from '#cloud/api';
 import { type Actor, actorOf, type Request, route, systemActor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import { readBody } from '../model/attributes.ts';
 import type { Network, Router } from '../model/documents.ts';
-import type { WriteContext } from '../model/resource.ts';
+import { createAsSystem } from '../model/resource.ts';
 import { param } from '../model/routes.ts';
 import { claim, claimant } from '../model/store.ts';
 import { networks } from './networks.ts';
@@ -67,51 +66,25 @@ async function requirements(core: NetworkCore, tx: Tx): Promise<Network> {
 
 async function makeTopology(core: NetworkCore, tx: Tx, project: string): Promise<string> {
   const external = await requirements(core, tx);
-  const actor = systemActor(project);
-  const change: WriteContext = { actor, explicit: new Set() };
-  const values = (attributes: Parameters<typeof readBody>[0], body: object) => ({
-    ...readBody(attributes, body, 'post').values,
-    project_id: project,
+  const created = await createAsSystem(tx, networks(core), project, {
+    name: 'auto_allocated_network',
   });
-  const [network, subnet, router] = [networks(core), subnets(core), routers(core)];
-  const created = await network.create?.(
-    tx,
-    values(network.attributes, { name: 'auto_allocated_network' }),
-    change,
-    {},
-  );
-  if (created === undefined)
-    throw fail(
-      'auto-allocation-failure',
-      'Deployment error: the automatic network could not be created. Create a network and a router manually.',
-    );
   await claim(tx, scope, project, created.id);
   const pools = await core.list(tx, 'subnetpool');
   const pool = pools.find((one) => one.is_default && one.ip_version === 4);
   const subnetInput =
     pool === undefined ? { cidr: await freeRange(core, tx, project) } : { subnetpool_id: pool.id };
-  const leg = await subnet.create?.(
-    tx,
-    values(subnet.attributes, {
-      name: 'auto_allocated_subnet_v4',
-      network_id: created.id,
-      ip_version: 4,
-      ...subnetInput,
-    }),
-    change,
-    {},
-  );
-  const gate = await router.create?.(
-    tx,
-    values(router.attributes, {
-      name: 'auto_allocated_router',
-      external_gateway_info: { network_id: external.id },
-    }),
-    change,
-    {},
-  );
-  if (leg !== undefined && gate !== undefined)
-    await addInterface(core, tx, gate, { subnet_id: leg.id }, actor);
+  const subnet = await createAsSystem(tx, subnets(core), project, {
+    name: 'auto_allocated_subnet_v4',
+    network_id: created.id,
+    ip_version: 4,
+    ...subnetInput,
+  });
+  const router = await createAsSystem(tx, routers(core), project, {
+    name: 'auto_allocated_router',
+    external_gateway_info: { network_id: external.id },
+  });
+  await addInterface(core, tx, router, { subnet_id: subnet.id }, systemActor(project));
   return created.id;
 }
 

@@ -1,14 +1,14 @@
 /** Router flavors and service profiles. OVN is the only driver, so they only gate creation. */
 import type { Caller, Route } from '#cloud/api';
-import { actorOf, route } from '../caller.ts';
+import { actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import { type Input, mutable, readOnly, required } from '../model/attributes.ts';
 import type { Flavor, ServiceProfile } from '../model/documents.ts';
-import { getVisible } from '../model/enforcement.ts';
+import { enforce } from '../model/enforcement.ts';
 import { flag, name, oneOf, text } from '../model/readers.ts';
-import type { Resource } from '../model/resource.ts';
-import { AnyBody, param } from '../model/routes.ts';
+import { type Resource, standardNames } from '../model/resource.ts';
+import { AnyBody, getInPath, param } from '../model/routes.ts';
 import { plainView } from '../model/views.ts';
 
 const routerService = 'L3_ROUTER_NAT';
@@ -33,11 +33,7 @@ const profileAttributes = {
 
 export function flavors(core: NetworkCore): Resource<'flavor'> {
   return {
-    kind: 'flavor',
-    member: 'flavor',
-    collection: 'flavors',
-    path: '/v2.0/flavors',
-    rule: 'flavor',
+    ...standardNames('flavor', '/v2.0/flavors'),
     attributes: flavorAttributes,
     indexed: { name: 'name' },
     alsoVisible: async () => [{}],
@@ -62,11 +58,7 @@ export function flavors(core: NetworkCore): Resource<'flavor'> {
 
 export function serviceProfiles(core: NetworkCore): Resource<'service_profile'> {
   return {
-    kind: 'service_profile',
-    member: 'service_profile',
-    collection: 'service_profiles',
-    path: '/v2.0/service_profiles',
-    rule: 'service_profile',
+    ...standardNames('service_profile', '/v2.0/service_profiles'),
     attributes: profileAttributes,
     indexed: {},
     views: async (_, documents) => documents.map((one) => plainView(profileAttributes, one)),
@@ -131,19 +123,14 @@ export async function checkFlavor(core: NetworkCore, tx: Tx, flavorId: string): 
 
 export function flavorActions(core: NetworkCore): Route<Caller>[] {
   const change = async (
-    request: Parameters<Parameters<typeof route>[0]['handle']>[0],
+    request: Request,
     verb: string,
     next: (tx: Tx, flavor: Flavor) => Promise<string[]>,
   ): Promise<Flavor> => {
     const actor = actorOf(request);
-    if (!actor.may(`${verb}_flavor_service_profile`, {}))
-      throw fail(
-        'policy-not-authorized',
-        `rule:${verb}_flavor_service_profile is disallowed by policy`,
-      );
+    enforce(actor, `${verb}_flavor_service_profile`, {});
     return await core.change(async (tx) => {
-      const id = param(request, 'id');
-      const { document } = await getVisible(core, tx, flavors(core), id, actor);
+      const { document } = await getInPath(core, tx, flavors(core), request);
       return await core.update(tx, 'flavor', document, {
         service_profiles: await next(tx, document),
       });

@@ -1,4 +1,5 @@
 /** Floating IPs: external addresses that are mapped to a port behind a router. */
+import { isFailure } from '#common';
 import type { Actor } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
@@ -12,13 +13,13 @@ import {
 } from '../model/attributes.ts';
 import type { FloatingIp, Port } from '../model/documents.ts';
 import { dnsDomain, dnsName, ip, name, orNull, uuid } from '../model/readers.ts';
-import type { Resource, View, WriteContext } from '../model/resource.ts';
+import { type Resource, standardNames, type View, type WriteContext } from '../model/resource.ts';
 import { plainView } from '../model/views.ts';
 import { beginFloating, endFloating } from '../usage.ts';
 import { routerFor } from './find-router.ts';
 import { forwardingSummary } from './port-forwardings.ts';
 import { insertPort } from './ports/insert-port.ts';
-import { removePort } from './ports/remove-port.ts';
+import { disassociated, removePort } from './ports/remove-port.ts';
 import { statusOf } from './ports/views.ts';
 import { checkQos, checkQosChange } from './qos-choice.ts';
 import { visibleNetwork } from './subnets.ts';
@@ -43,11 +44,7 @@ const attributes = {
 
 export function floatingIps(core: NetworkCore): Resource<'floatingip'> {
   return {
-    kind: 'floatingip',
-    member: 'floatingip',
-    collection: 'floatingips',
-    path: '/v2.0/floatingips',
-    rule: 'floatingip',
+    ...standardNames('floatingip', '/v2.0/floatingips'),
     attributes,
     indexed: {
       port_id: 'port_id',
@@ -70,11 +67,8 @@ async function floatingViews(
   db: Db,
   documents: readonly FloatingIp[],
 ): Promise<View[]> {
-  const ports = new Map(
-    (await core.list(db, 'port', { ids: documents.flatMap((one) => one.port_id ?? []) })).map(
-      (one) => [one.id, one],
-    ),
-  );
+  const ids = documents.flatMap((one) => one.port_id ?? []);
+  const ports = await core.byId(db, 'port', ids);
   const forwardings = await core.list(db, 'port_forwarding', {
     by: { floatingip_id: documents.map(({ id }) => id) },
   });
@@ -147,14 +141,11 @@ async function createFloating(
     device_owner: 'network:floatingip',
     fixed_ips: Object.keys(requested).length === 0 ? undefined : [requested],
   }).catch((error: unknown) => {
-    throw exhaustedOf(error, network.id);
+    const isExhausted = isFailure(error) && error.code === 'ip-address-generation-failure';
+    throw isExhausted ? exhausted(network.id, error) : error;
   });
   const first = external.fixed_ips.find((one) => !one.ip_address.includes(':'));
-  if (first === undefined)
-    throw fail(
-      'external-ip-address-exhausted',
-      `Unable to find any IP address on external network ${network.id}.`,
-    );
+  if (first === undefined) throw exhausted(network.id);
   const floating = await core.insert(tx, 'floatingip', {
     ...(input as unknown as FloatingIp),
     id,
@@ -176,17 +167,13 @@ async function createFloating(
   return await associate(core, tx, floating, { portId, fixed: fixed ?? undefined }, actor);
 }
 
-function exhaustedOf(error: unknown, networkId: string): unknown {
-  const code: unknown =
-    typeof error === 'object' && error !== null ? Reflect.get(error, 'code') : undefined;
-  if (code !== 'ip-address-generation-failure') return error;
-  return fail(
+const exhausted = (networkId: string, cause?: unknown): Error =>
+  fail(
     'external-ip-address-exhausted',
     `Unable to find any IP address on external network ${networkId}.`,
     {},
-    error,
+    cause,
   );
-}
 
 async function updateFloating(
   core: NetworkCore,
@@ -203,11 +190,7 @@ async function updateFloating(
   const touches = explicit.size === 0 || explicit.has('port_id');
   if (!touches && !explicit.has('fixed_ip_address')) return changed;
   if (portId == null && (touches || before.port_id === null))
-    return await core.update(tx, 'floatingip', changed, {
-      port_id: null,
-      fixed_ip_address: null,
-      router_id: null,
-    });
+    return await core.update(tx, 'floatingip', changed, disassociated);
   return await associate(
     core,
     tx,

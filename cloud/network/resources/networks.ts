@@ -2,7 +2,7 @@
 import { allocateSegment, changeSegment, mtuOf } from '../addresses/segments.ts';
 import type { Actor } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
-import { fail, invalid } from '../failures.ts';
+import { badRequest, fail, invalid } from '../failures.ts';
 import {
   createOnly,
   type Input,
@@ -24,7 +24,7 @@ import {
   toNumber,
   uuid,
 } from '../model/readers.ts';
-import type { Resource, View, WriteContext } from '../model/resource.ts';
+import { type Resource, standardNames, type View, type WriteContext } from '../model/resource.ts';
 import { sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { ensureDefaultGroup } from './default-group.ts';
@@ -63,11 +63,7 @@ export const networkAttributes = {
 
 export function networks(core: NetworkCore): Resource<'network'> {
   return {
-    kind: 'network',
-    member: 'network',
-    collection: 'networks',
-    path: '/v2.0/networks',
-    rule: 'network',
+    ...standardNames('network', '/v2.0/networks'),
     attributes: networkAttributes,
     sharedAs: 'network',
     indexed: { name: 'name' },
@@ -173,8 +169,7 @@ function checkedMtu(mtu: number | undefined, mtuMax: number): number {
 
 async function checkOnlyDefault(core: NetworkCore, tx: Tx, network: Network): Promise<void> {
   if (!network['router:external'])
-    throw fail(
-      'http-bad-request',
+    throw badRequest(
       'Only external networks can be default networks. Set router:external, or omit is_default.',
     );
   const others = await core.list(tx, 'network');

@@ -9,7 +9,7 @@ import {
   required,
   standardFields,
 } from '../model/attributes.ts';
-import type { FloatingIp, PortForwarding } from '../model/documents.ts';
+import type { Document, FloatingIp, PortForwarding } from '../model/documents.ts';
 import { integerIn, ip, name, oneOf, orNull, text, uuid } from '../model/readers.ts';
 import type { Params, Resource, View, WriteContext } from '../model/resource.ts';
 import { plainView } from '../model/views.ts';
@@ -93,8 +93,8 @@ async function parentTargets(
   db: Db,
   documents: readonly Partial<PortForwarding>[],
 ): Promise<View[]> {
-  const ids = [...new Set(documents.map((one) => String(one.floatingip_id)))];
-  const byId = new Map((await core.list(db, 'floatingip', { ids })).map((one) => [one.id, one]));
+  const ids = documents.map((one) => String(one.floatingip_id));
+  const byId = await core.byId(db, 'floatingip', ids);
   return documents.map((one) => ({
     'ext_parent:project_id': byId.get(String(one.floatingip_id))?.project_id,
   }));
@@ -116,13 +116,12 @@ async function createForwarding(
       `Floating IP ${floating.id} is associated with port ${floating.port_id} and cannot be used for port forwarding.`,
     );
   const spec = await settle(core, tx, floating, values, undefined);
-  const created = await core.insert(tx, 'port_forwarding', {
+  return await core.insert(tx, 'port_forwarding', {
     ...spec,
     id: core.newId(),
     project_id: floating.project_id,
     description: String(values.description ?? ''),
   });
-  return created;
 }
 
 async function updateForwarding(
@@ -139,23 +138,13 @@ async function updateForwarding(
   });
 }
 
-type Settled = Pick<
-  PortForwarding,
-  | 'floatingip_id'
-  | 'protocol'
-  | 'external_port_range'
-  | 'internal_port_range'
-  | 'internal_ip_address'
-  | 'internal_port_id'
->;
-
 async function settle(
   core: NetworkCore,
   tx: Tx,
   floating: FloatingIp,
   values: Input,
   before: PortForwarding | undefined,
-): Promise<Settled> {
+): Promise<Omit<PortForwarding, keyof Document>> {
   const external = rangeOf('external', values, before?.external_port_range);
   const internal = rangeOf('internal', values, before?.internal_port_range);
   if (

@@ -1,10 +1,8 @@
 /** The initial external network. It is created once, and not recreated after a deletion. */
 import { cidrOf } from '../addresses/ip.ts';
-import { systemActor } from '../caller.ts';
 import type { NetworkCore } from '../core.ts';
-import { readBody } from '../model/attributes.ts';
 import type { Kinds } from '../model/documents.ts';
-import type { WriteContext } from '../model/resource.ts';
+import { createAsSystem } from '../model/resource.ts';
 import { claim, claimant } from '../model/store.ts';
 import { networks } from './networks.ts';
 import { subnets } from './subnets.ts';
@@ -21,33 +19,16 @@ export async function ensurePublic(
   if ((await claimant(core.db, ...marker)) !== undefined) return;
   await core.change(async (tx) => {
     if (!(await claim(tx, ...marker, 'first start'))) return;
-    const change: WriteContext = { actor: systemActor(projectId), explicit: new Set() };
-    const values = (attributes: Parameters<typeof readBody>[0], body: object) => ({
-      ...readBody(attributes, body, 'post').values,
-      project_id: projectId,
+    const created = await createAsSystem(tx, networks(core), projectId, {
+      name: 'public',
+      description: 'Reachable from the machine that this cloud runs on.',
+      'router:external': true,
+      is_default: true,
+      'provider:network_type': 'flat',
+      'provider:physical_network': publicPhysical,
     });
-    const [network, subnet] = [networks(core), subnets(core)];
-    const created = await network.create?.(
-      tx,
-      values(network.attributes, {
-        name: 'public',
-        description: 'Reachable from the machine that this cloud runs on.',
-        'router:external': true,
-        is_default: true,
-        'provider:network_type': 'flat',
-        'provider:physical_network': publicPhysical,
-      }),
-      change,
-      {},
-    );
-    if (created === undefined) return;
     const subnetInput = { network_id: created.id, ip_version: 4, cidr: range, enable_dhcp: false };
-    await subnet.create?.(
-      tx,
-      values(subnet.attributes, { ...subnetInput, name: 'public' }),
-      change,
-      {},
-    );
+    await createAsSystem(tx, subnets(core), projectId, { ...subnetInput, name: 'public' });
   }, 'network subnets');
 }
 
@@ -62,8 +43,10 @@ export function hostAddressOf(
 ): string | undefined {
   const flat = [...networks].find((one) => one['provider:physical_network'] === publicPhysical);
   if (flat === undefined) return undefined;
-  const leg = [...subnets].find(
+  const subnet = [...subnets].find(
     (one) => one.network_id === flat.id && one.ip_version === 4 && one.gateway_ip !== null,
   );
-  return leg === undefined ? undefined : `${leg.gateway_ip}/${cidrOf(leg.cidr).prefixLength}`;
+  return subnet === undefined
+    ? undefined
+    : `${subnet.gateway_ip}/${cidrOf(subnet.cidr).prefixLength}`;
 }

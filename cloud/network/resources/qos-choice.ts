@@ -1,8 +1,10 @@
 /** Checks the caller's right to assign or remove a QoS policy. */
+
 import type { Actor } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
-import { sharedWith } from '../model/sharing.ts';
+import { notFound } from '../model/not-found.ts';
+import { mayUse } from '../model/sharing.ts';
 
 export async function checkQos(
   core: NetworkCore,
@@ -12,11 +14,8 @@ export async function checkQos(
 ): Promise<void> {
   if (id === null) return;
   const policy = await core.find(tx, 'qos_policy', id);
-  const shared = await sharedWith(core, tx, 'qos_policy', actor.projectId);
-  const visible =
-    policy !== undefined &&
-    (actor.isAdmin || policy.project_id === actor.projectId || shared.has(id));
-  if (!visible) throw fail('qos-policy-not-found', `QoS policy ${id} could not be found.`);
+  if (policy === undefined || !(await mayUse(core, tx, policy, 'qos_policy', actor)))
+    throw notFound('qos_policy', id);
 }
 
 /** A caller who cannot see the current policy cannot replace it: an administrator imposed it. */

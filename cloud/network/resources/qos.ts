@@ -13,7 +13,7 @@ import {
 } from '../model/attributes.ts';
 import type { QosPolicy, QosRule } from '../model/documents.ts';
 import { flag, integerIn, name, oneOf, toNumber } from '../model/readers.ts';
-import type { Params, Resource, View } from '../model/resource.ts';
+import type { Resource, View } from '../model/resource.ts';
 import { param, resourceRoutes } from '../model/routes.ts';
 import { sharedWith } from '../model/sharing.ts';
 import { claim, unclaim } from '../model/store.ts';
@@ -106,8 +106,7 @@ async function removePolicy(core: NetworkCore, tx: Tx, policy: QosPolicy): Promi
 }
 
 function ruleView(rule: QosRule): View {
-  const view = plainView({ id: readOnly(), ...ofRule[rule.type] }, rule);
-  return view;
+  return plainView({ id: readOnly(), ...ofRule[rule.type] }, rule);
 }
 
 function rulesOfType(core: NetworkCore, type: string): Resource<'qos_rule'> {
@@ -123,7 +122,7 @@ function rulesOfType(core: NetworkCore, type: string): Resource<'qos_rule'> {
     views: async (_, documents) => documents.filter((rule) => rule.type === type).map(ruleView),
     targets: (db, documents, actor) => policyTargets(core, db, documents, actor),
     create: async (tx, values, _, params) => {
-      const policy = await policyAt(core, tx, params);
+      const policy = await core.get(tx, 'qos_policy', params.policy_id ?? '');
       await checkUnique(core, tx, policy.id, type, String(values.direction), undefined);
       await core.touch(tx, 'qos_policy', policy.id);
       return await core.insert(tx, 'qos_rule', {
@@ -159,18 +158,13 @@ async function policyTargets(
   documents: readonly Partial<QosRule>[],
   actor: Actor,
 ): Promise<View[]> {
-  const ids = [...new Set(documents.map((rule) => String(rule.policyId)))];
-  const byId = new Map((await core.list(db, 'qos_policy', { ids })).map((one) => [one.id, one]));
+  const ids = documents.map((rule) => String(rule.policyId));
+  const byId = await core.byId(db, 'qos_policy', ids);
   const shared = await sharedWith(core, db, 'qos_policy', actor.projectId);
   return documents.map((rule) => ({
     shared: shared.has(String(rule.policyId)),
     project_id: byId.get(String(rule.policyId))?.project_id,
-    ext_parent_project: undefined,
   }));
-}
-
-async function policyAt(core: NetworkCore, tx: Tx, params: Params): Promise<QosPolicy> {
-  return await core.get(tx, 'qos_policy', params.policy_id ?? '');
 }
 
 /** A policy has at most one rule per type and direction. */

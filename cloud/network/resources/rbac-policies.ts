@@ -1,10 +1,12 @@
 /** RBAC policies, which share an object with another project or with all. */
+
 import type { NetworkCore, Tx } from '../core.ts';
-import { fail } from '../failures.ts';
+import { fail, invalid } from '../failures.ts';
 import { type Input, mutable, readOnly, required, standardFields } from '../model/attributes.ts';
+import { insertCounted } from '../model/counted.ts';
 import type { Kind, Network, RbacPolicy } from '../model/documents.ts';
 import { name, notEmpty, oneOf, uuid } from '../model/readers.ts';
-import type { Resource, WriteContext } from '../model/resource.ts';
+import { type Resource, standardNames, type WriteContext } from '../model/resource.ts';
 import { mayUse } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { checkRbacUnused } from './rbac-dependents.ts';
@@ -34,11 +36,7 @@ const attributes = {
 
 export function rbacPolicies(core: NetworkCore): Resource<'rbac_policy'> {
   return {
-    kind: 'rbac_policy',
-    member: 'rbac_policy',
-    collection: 'rbac_policies',
-    path: '/v2.0/rbac-policies',
-    rule: 'rbac_policy',
+    ...standardNames('rbac_policy', '/v2.0/rbac-policies'),
     attributes,
     indexed: { object_id: 'object_id' },
     views: async (_, documents) => documents.map((policy) => plainView(attributes, policy)),
@@ -64,30 +62,24 @@ async function createPolicy(
   const object = await core.find(tx, kind, input.object_id);
   const isOwn = actor.isAdmin || object?.project_id === actor.projectId;
   if (object !== undefined && !isOwn && (await mayUse(core, tx, object, kind, actor)))
-    throw fail(
-      'invalid-input',
-      'Invalid input for operation: Only admins can manipulate policies on objects they do not own.',
-    );
+    throw invalid('Only admins can manipulate policies on objects they do not own.');
   if (object === undefined || !isOwn)
     // Another project's object must be indistinguishable from a missing one.
     throw fail(
       'resource-not-found',
       `The resource could not be found: ${input.object_type} ${input.object_id}`,
     );
-  if (input.action === 'access_as_external') {
-    if (input.object_type !== 'network')
-      throw fail(
-        'bad-request',
-        `Bad rbac_policy request: action 'access_as_external' is not valid for ${input.object_type}.`,
-      );
-  }
+  if (input.action === 'access_as_external' && input.object_type !== 'network')
+    throw fail(
+      'bad-request',
+      `Bad rbac_policy request: action 'access_as_external' is not valid for ${input.object_type}.`,
+    );
   const others = await core.list(tx, 'rbac_policy', { by: { object_id: input.object_id } });
   if (
     others.some((one) => one.action === input.action && one.target_tenant === input.target_tenant)
   )
     throw fail('duplicate-rbac-policy', 'An RBAC policy already exists with those values.');
-  const policy = await core.insert(tx, 'rbac_policy', { ...input, id: core.newId() });
-  await core.count(tx, 'rbac_policy', policy);
+  const policy = await insertCounted(core, tx, 'rbac_policy', values);
   await core.touch(tx, kind, object.id);
   if (
     input.action === 'access_as_external' &&

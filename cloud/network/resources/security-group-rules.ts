@@ -1,4 +1,5 @@
 /** Rules of security groups. */
+
 import { parseCidr, renderCidr } from '../addresses/ip.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
@@ -11,8 +12,15 @@ import {
   standardFields,
 } from '../model/attributes.ts';
 import type { SecurityGroup, SecurityGroupRule } from '../model/documents.ts';
+import { notFound } from '../model/not-found.ts';
 import { name, oneOf, orNull, text, uuid } from '../model/readers.ts';
-import type { Resource, TargetOf, View, WriteContext } from '../model/resource.ts';
+import {
+  type Resource,
+  standardNames,
+  type TargetOf,
+  type View,
+  type WriteContext,
+} from '../model/resource.ts';
 import { mayUse } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 
@@ -112,11 +120,7 @@ export const ruleView = (rule: SecurityGroupRule): View => plainView(attributes,
 
 export function securityGroupRules(core: NetworkCore): Resource<'security_group_rule'> {
   return {
-    kind: 'security_group_rule',
-    member: 'security_group_rule',
-    collection: 'security_group_rules',
-    path: '/v2.0/security-group-rules',
-    rule: 'security_group_rule',
+    ...standardNames('security_group_rule', '/v2.0/security-group-rules'),
     attributes,
     indexed: { security_group_id: 'security_group_id', remote_group_id: 'remote_group_id' },
     views: async (_, documents) => documents.map(ruleView),
@@ -134,10 +138,8 @@ async function groupTargets(
   db: Db,
   documents: readonly TargetOf<'security_group_rule'>[],
 ): Promise<View[]> {
-  const ids = [...new Set(documents.map((rule) => String(rule.security_group_id)))];
-  const groups = new Map(
-    (await core.list(db, 'security_group', { ids })).map((one) => [one.id, one]),
-  );
+  const ids = documents.map((rule) => String(rule.security_group_id));
+  const groups = await core.byId(db, 'security_group', ids);
   return documents.map((rule) => ({
     'security_group:project_id': groups.get(String(rule.security_group_id))?.project_id,
   }));
@@ -156,18 +158,12 @@ async function createRule(
   if (rule.remote_group_id !== null) {
     const remote = await core.find(tx, 'security_group', rule.remote_group_id);
     if (remote === undefined || !(await mayUse(core, tx, remote, 'security_group', actor)))
-      throw fail(
-        'security-group-not-found',
-        `Security group ${rule.remote_group_id} does not exist`,
-      );
+      throw notFound('security_group', rule.remote_group_id);
   }
   if (rule.remote_address_group_id !== null) {
     const remote = await core.find(tx, 'address_group', rule.remote_address_group_id);
     if (remote === undefined || !(await mayUse(core, tx, remote, 'address_group', actor)))
-      throw fail(
-        'address-group-not-found',
-        `Address group ${rule.remote_address_group_id} could not be found.`,
-      );
+      throw notFound('address_group', rule.remote_address_group_id);
   }
   await checkNew(core, tx, rule);
   const cidr = rule.remote_ip_prefix === null ? undefined : parseCidr(rule.remote_ip_prefix);

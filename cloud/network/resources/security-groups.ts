@@ -4,9 +4,10 @@ import type { Actor } from '../caller.ts';
 import type { Db, NetworkCore, Tx } from '../core.ts';
 import { fail } from '../failures.ts';
 import { type Input, mutable, readOnly, standardFields } from '../model/attributes.ts';
+import { insertCounted } from '../model/counted.ts';
 import type { SecurityGroup } from '../model/documents.ts';
 import { flag, name } from '../model/readers.ts';
-import type { Resource, View, WriteContext } from '../model/resource.ts';
+import { type Resource, standardNames, type View, type WriteContext } from '../model/resource.ts';
 import { sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { addEgress, ensureDefaultGroup, isDefaultGroup } from './default-group.ts';
@@ -22,11 +23,7 @@ const attributes = {
 
 export function securityGroups(core: NetworkCore): Resource<'security_group'> {
   return {
-    kind: 'security_group',
-    member: 'security_group',
-    collection: 'security_groups',
-    path: '/v2.0/security-groups',
-    rule: 'security_group',
+    ...standardNames('security_group', '/v2.0/security-groups'),
     attributes,
     sharedAs: 'security_group',
     indexed: { name: 'name' },
@@ -63,8 +60,7 @@ async function createGroup(core: NetworkCore, tx: Tx, values: Input): Promise<Se
   if (input.name.toLowerCase() === 'default')
     throw fail('security-group-default-already-exists', 'Default security group already exists.');
   await ensureDefaultGroup(core, tx, input.project_id);
-  const group = await core.insert(tx, 'security_group', { ...input, id: core.newId() });
-  await core.count(tx, 'security_group', group);
+  const group = await insertCounted(core, tx, 'security_group', values);
   await addEgress(core, tx, group);
   return group;
 }

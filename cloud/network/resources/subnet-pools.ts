@@ -27,7 +27,7 @@ import {
   toNumber,
   uuid,
 } from '../model/readers.ts';
-import type { Resource, WriteContext } from '../model/resource.ts';
+import { type Resource, standardNames, type WriteContext } from '../model/resource.ts';
 import { AnyBody, getInPath } from '../model/routes.ts';
 import { mayUse, sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
@@ -58,11 +58,7 @@ const scopeAttributes = {
 
 export function subnetPools(core: NetworkCore): Resource<'subnetpool'> {
   return {
-    kind: 'subnetpool',
-    member: 'subnetpool',
-    collection: 'subnetpools',
-    path: '/v2.0/subnetpools',
-    rule: 'subnetpool',
+    ...standardNames('subnetpool', '/v2.0/subnetpools'),
     attributes: poolAttributes,
     sharedAs: 'subnetpool',
     indexed: { name: 'name', address_scope_id: 'address_scope_id' },
@@ -235,11 +231,7 @@ async function updatePool(
 
 export function addressScopes(core: NetworkCore): Resource<'address_scope'> {
   return {
-    kind: 'address_scope',
-    member: 'address_scope',
-    collection: 'address_scopes',
-    path: '/v2.0/address-scopes',
-    rule: 'address_scope',
+    ...standardNames('address_scope', '/v2.0/address-scopes'),
     attributes: scopeAttributes,
     sharedAs: 'address_scope',
     indexed: { name: 'name' },

@@ -22,6 +22,7 @@ import { notFound } from '../model/not-found.ts';
 import {
   cidr,
   flag,
+  hostRoute,
   integerIn,
   ip,
   listOf,
@@ -33,7 +34,13 @@ import {
   toNumber,
   uuid,
 } from '../model/readers.ts';
-import type { Resource, TargetOf, View, WriteContext } from '../model/resource.ts';
+import {
+  type Resource,
+  standardNames,
+  type TargetOf,
+  type View,
+  type WriteContext,
+} from '../model/resource.ts';
 import { mayUse, sharedWith } from '../model/sharing.ts';
 import { plainView } from '../model/views.ts';
 import { removePort } from './ports/remove-port.ts';
@@ -43,10 +50,6 @@ const modes = orNull(oneOf(['dhcpv6-stateful', 'dhcpv6-stateless', 'slaac']));
 const poolReader = record({
   start: { read: ip, required: true },
   end: { read: ip, required: true },
-});
-const routeReader = record({
-  destination: { read: cidr, required: true },
-  nexthop: { read: ip, required: true },
 });
 
 const attributes = {
@@ -65,7 +68,7 @@ const attributes = {
     sort: false,
   }),
   dns_nameservers: mutable(listOf(ip, 5), [], { filter: false, sort: false }),
-  host_routes: mutable(listOf(routeReader, 20), [], { filter: false, sort: false }),
+  host_routes: mutable(listOf(hostRoute, 20), [], { filter: false, sort: false }),
   enable_dhcp: mutable(flag, true),
   ipv6_ra_mode: createOnly(modes, null),
   ipv6_address_mode: createOnly(modes, null),
@@ -77,11 +80,7 @@ const attributes = {
 
 export function subnets(core: NetworkCore): Resource<'subnet'> {
   return {
-    kind: 'subnet',
-    member: 'subnet',
-    collection: 'subnets',
-    path: '/v2.0/subnets',
-    rule: 'subnet',
+    ...standardNames('subnet', '/v2.0/subnets'),
     attributes,
     indexed: { network_id: 'network_id', name: 'name', subnetpool_id: 'subnetpool_id' },
     views: (db, documents, actor) => subnetViews(core, db, documents, actor),
@@ -127,8 +126,8 @@ export async function networkTargets(
   documents: readonly TargetOf<'subnet' | 'port'>[],
   actor: Actor,
 ): Promise<View[]> {
-  const ids = [...new Set(documents.map((one) => String(one.network_id)))];
-  const byId = new Map((await core.list(db, 'network', { ids })).map((one) => [one.id, one]));
+  const ids = documents.map((one) => String(one.network_id));
+  const byId = await core.byId(db, 'network', ids);
   const shared = await sharedWith(core, db, 'network', actor.projectId);
   return documents.map((one) => ({
     'network:project_id': byId.get(String(one.network_id))?.project_id,
@@ -166,7 +165,6 @@ async function createSubnet(
   const fromPool = input.cidr == null || input.subnetpool_id != null || byDefault === true;
   const taken = fromPool
     ? await allocatePrefix(core, tx, {
-        id,
         version,
         actor,
         poolId: input.subnetpool_id ?? undefined,
@@ -226,9 +224,8 @@ async function checkFree(core: NetworkCore, tx: Tx, network: Network, spec: stri
   const others = await core.list(tx, 'subnet', { by: { network_id: network.id } });
   const other = others.find((one) => overlaps(cidrOf(one.cidr), cidrOf(spec)));
   if (other !== undefined)
-    throw fail(
-      'invalid-input',
-      `Invalid input for operation: Requested subnet with cidr: ${spec} for network: ${network.id} overlaps with another subnet.`,
+    throw invalid(
+      `Requested subnet with cidr: ${spec} for network: ${network.id} overlaps with another subnet.`,
     );
 }
 

@@ -1,24 +1,25 @@
 /** Trunks: a guest's port that carries other networks as VLANs. */
+
 import type { Caller, Route } from '#cloud/api';
-import type { Actor } from '../caller.ts';
-import { actorOf, type Request, route } from '../caller.ts';
+import { type Actor, actorOf, type Request, route } from '../caller.ts';
 import type { NetworkCore, Tx } from '../core.ts';
 import { badRequest, fail } from '../failures.ts';
 import {
   createOnly,
   type Input,
-  InvalidValue,
   mutable,
   type Reader,
   readOnly,
+  readValue,
   required,
   standardFields,
 } from '../model/attributes.ts';
+import { insertCounted } from '../model/counted.ts';
 import type { Port, SubPort, Trunk } from '../model/documents.ts';
 import { enforce } from '../model/enforcement.ts';
 import { notFound } from '../model/not-found.ts';
 import { flag, integerIn, listOf, name, oneOf, record, toNumber, uuid } from '../model/readers.ts';
-import type { Resource } from '../model/resource.ts';
+import { type Resource, standardNames } from '../model/resource.ts';
 import { AnyBody, getInPath } from '../model/routes.ts';
 import { plainView } from '../model/views.ts';
 import { statusOf } from './ports/views.ts';
@@ -49,20 +50,12 @@ const attributes = {
 
 export function trunks(core: NetworkCore): Resource<'trunk'> {
   return {
-    kind: 'trunk',
-    member: 'trunk',
-    collection: 'trunks',
-    path: '/v2.0/trunks',
-    rule: 'trunk',
+    ...standardNames('trunk', '/v2.0/trunks'),
     attributes,
     indexed: { name: 'name', port_id: 'port_id' },
     views: async (db, documents) => {
-      const parents = new Map(
-        (await core.list(db, 'port', { ids: documents.map((one) => one.port_id) })).map((one) => [
-          one.id,
-          one,
-        ]),
-      );
+      const ids = documents.map((one) => one.port_id);
+      const parents = await core.byId(db, 'port', ids);
       return documents.map((trunk) => {
         const parent = parents.get(trunk.port_id);
         return {
@@ -76,8 +69,7 @@ export function trunks(core: NetworkCore): Resource<'trunk'> {
       checkUnique(input.sub_ports);
       await usablePort(core, tx, input.port_id, actor);
       await checkSubPorts(core, tx, input.port_id, [], input.sub_ports, actor);
-      const trunk = await core.insert(tx, 'trunk', { ...input, id: core.newId() });
-      await core.count(tx, 'trunk', trunk);
+      const trunk = await insertCounted(core, tx, 'trunk', values);
       await own(core, tx, trunk, trunk.sub_ports);
       return trunk;
     },
@@ -242,11 +234,5 @@ export function trunkActions(core: NetworkCore): Route<Caller>[] {
 }
 
 function readSubPorts(read: Reader, request: Request): SubPort[] {
-  try {
-    return read((request.body as Input).sub_ports ?? null) as SubPort[];
-  } catch (error) {
-    if (error instanceof InvalidValue)
-      throw badRequest(`Invalid input for sub_ports. Reason: ${error.message}.`);
-    throw error;
-  }
+  return readValue('sub_ports', read, (request.body as Input).sub_ports ?? null) as SubPort[];
 }

@@ -1,10 +1,11 @@
 /** Saves unreplicated writes as an ordinary snapshot before the volume is overwritten. */
+
 import { createHash } from 'node:crypto';
 import { findRow, insertRows } from '#cloud/state';
 import { isoSeconds } from '#common';
 import type { VolumeCore } from '../core.ts';
 import { countExisting, snapshotAmounts } from '../quotas.ts';
-import { managedResourceColumns } from '../resources/manage/manageable-routes.ts';
+import { newRowColumns } from '../rows.ts';
 import { addUserMessage } from '../status/messages.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
@@ -24,7 +25,7 @@ export async function keepDivergence(
   await core.changeOf(project_id, async (transaction) => {
     if ((await findRow(transaction, 'volume_snapshot', { id })) !== undefined) return;
     await insertRows(transaction, 'volume_snapshot', {
-      ...managedResourceColumns(core),
+      ...newRowColumns(core.clock.nowUs(), 1),
       id,
       name,
       description: `Includes writes that had not reached region ${from} at the failover`,

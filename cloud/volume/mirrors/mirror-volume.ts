@@ -1,8 +1,10 @@
 /** Describes a volume to another region, and creates its rows there. Types match by name. */
+
 import { findRow, insertRows, updateRows } from '#cloud/state';
 import type { Tx, VolumeCore } from '../core.ts';
 import { parseList, parseMap } from '../fields.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
+import { requireType } from '../rows.ts';
 import { regionSpec } from '../specs.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
@@ -22,11 +24,7 @@ export async function describeVolume(
   id: string,
 ): Promise<Pick<OfferedVolume, 'row' | 'type' | 'qos' | 'group'>> {
   const row = await requireVolumeRow({ db }, id);
-  const type = await db
-    .selectFrom('volume_type')
-    .selectAll()
-    .where('id', '=', row.type_id)
-    .executeTakeFirstOrThrow();
+  const type = await requireType(db, row.type_id);
   const qos =
     type.qos_id === null ? undefined : await findRow(db, 'volume_qos', { id: type.qos_id });
   const group =

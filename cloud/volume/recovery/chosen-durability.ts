@@ -2,6 +2,7 @@
  * Records durability `local` in volumes of older releases, whose type chose it. Without that record
  * they would become `replicated` on several machines.
  */
+import { findRows } from '#cloud/state';
 import { isFailure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import { engineTypeSettings } from '../specs.ts';
@@ -10,11 +11,7 @@ export async function findLocalVolumes({ db }: VolumeCore): Promise<string[]> {
   const ids: string[] = [];
   for (const type of await db.selectFrom('volume_type').select(['id', 'specs_json']).execute()) {
     if (engineTypeSettings(type.specs_json).durability !== 'local') continue;
-    const rows = await db
-      .selectFrom('volume')
-      .select('id')
-      .where('type_id', '=', type.id)
-      .execute();
+    const rows = await findRows(db, 'volume', { type_id: type.id }, ['id']);
     for (const { id } of rows) ids.push(id);
   }
   return ids;

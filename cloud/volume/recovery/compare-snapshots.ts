@@ -5,8 +5,7 @@ import type { VolumeCore } from '../core.ts';
 import { uuidPattern } from '../fields.ts';
 import { isMirrorPin } from '../mirrors/mirror-rules.ts';
 import { countExisting, snapshotAmounts } from '../quotas.ts';
-import { managedResourceColumns } from '../resources/manage/manageable-routes.ts';
-import { findRow } from '../rows.ts';
+import { findRow, newRowColumns } from '../rows.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { SnapshotRow, VolumeRow } from '../tables.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
@@ -125,7 +124,7 @@ async function adoptSnapshot(
     size_gib: gibOf(snapshot.sizeBytes),
     metadata_json: '{}',
     group_snapshot_id: null,
-    ...managedResourceColumns(core),
+    ...newRowColumns(core.clock.nowUs(), 1),
     created_at_us: snapshot.createdUs,
   };
   await core.changeOf(row.project_id, async (transaction) => {

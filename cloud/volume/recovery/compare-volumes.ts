@@ -1,4 +1,5 @@
 /** Compares the database's volumes with the store: data, size, key and owner. */
+
 import {
   type Difference,
   type Differences,
@@ -6,6 +7,7 @@ import {
   orUnchecked,
   unlessMissing,
 } from '#cloud/operations';
+import { updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { countExisting, snapshotAmounts, volumeAmounts } from '../quotas.ts';
@@ -139,7 +141,8 @@ async function transfer(
   to: { readonly projectId: string; readonly userId: string },
 ): Promise<string> {
   await requireProject(core, to.projectId);
-  const owner = { project_id: to.projectId, user_id: to.userId };
+  const project_id = to.projectId;
+  const owner = { project_id, user_id: to.userId };
   await core.changeOf(to.projectId, async (transaction) => {
     const volume = await amendIn(core, transaction, row.id, owner);
     const typeName = await typeNameOf(transaction, volume.type_id);
@@ -153,11 +156,7 @@ async function transfer(
       await countExisting(core, transaction, to.projectId, id, snapshotAmounts(typeName, size_gib));
       await recordVolumeUsage(core, transaction, 'snapshot', id);
     }
-    await transaction
-      .updateTable('volume_attachment')
-      .set({ project_id: to.projectId })
-      .where('volume_id', '=', row.id)
-      .execute();
+    await updateRows(transaction, 'volume_attachment', { volume_id: row.id }, { project_id });
     await transaction.deleteFrom('volume_transfer').where('volume_id', '=', row.id).execute();
     if (volume.encryption_key_id !== null)
       await core.keys.move(transaction, volume.encryption_key_id, to);

@@ -1,4 +1,5 @@
 /** The inputs and shared steps of comparing the volume tables with the store. */
+import type { VolumeKeys } from '#cloud/api';
 import type { Difference } from '#cloud/operations';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -29,12 +30,7 @@ export interface VolumeStore {
 
 export interface RecoveredKeys {
   /** Recreates a missing secret from the store's copy. False if neither has the key. */
-  recover(spec: {
-    readonly id: string;
-    readonly name: string;
-    readonly projectId: string;
-    readonly userId: string;
-  }): Promise<boolean>;
+  recover(spec: Parameters<VolumeKeys['ensure']>[0]): Promise<boolean>;
   hasCopy(id: string): Promise<boolean>;
   /** Destroys the copy of a key that the database does not have. */
   destroyLost(id: string): Promise<void>;

@@ -5,8 +5,7 @@
 import type { Adoption, Difference } from '#cloud/operations';
 import { Failure } from '#common';
 import { countExisting, volumeAmounts } from '../quotas.ts';
-import { managedResourceColumns } from '../resources/manage/manageable-routes.ts';
-import { findRow } from '../rows.ts';
+import { blankVolumeColumns, findRow, newRowColumns } from '../rows.ts';
 import { typeAllowsMultiattach } from '../specs.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
@@ -51,6 +50,7 @@ async function adoptVolume(
   const keyId = stored.encryption?.keyId ?? null;
   const type = await typeFor(core, projectId, keyId);
   const row: VolumeRow = {
+    ...blankVolumeColumns,
     id,
     project_id: projectId,
     user_id: userId,
@@ -59,16 +59,9 @@ async function adoptVolume(
     size_gib: gibOf(stored.sizeBytes),
     type_id: type.id,
     zone: core.settings.zone,
-    bootable: 0,
-    readonly: 0,
     multiattach: typeAllowsMultiattach(type) ? 1 : 0,
     encryption_key_id: keyId,
-    metadata_json: '{}',
-    image_metadata_json: '{}',
-    snapshot_id: null,
-    source_volid: null,
-    group_id: null,
-    ...managedResourceColumns(core),
+    ...newRowColumns(core.clock.nowUs(), 1),
     created_at_us: stored.createdUs,
   };
   await recoverVolumeKey(comparison, row);

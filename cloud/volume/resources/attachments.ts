@@ -165,17 +165,10 @@ function refuseSharedBoot(request: Request, volume: { readonly project_id: strin
     throw volumeFailure('forbidden-action', { action });
 }
 
-const statusOfStage: Readonly<Record<string, string>> = {
-  reserved: 'reserved',
-  attaching: 'attaching',
-  attached: 'attached',
-  detaching: 'detaching',
-};
-
 function attachmentSummary(row: AttachmentRow): View {
   return {
     id: row.id,
-    status: statusOfStage[row.stage] ?? row.stage,
+    status: row.stage,
     instance: row.server_id,
     volume_id: row.volume_id,
   };

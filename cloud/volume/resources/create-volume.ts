@@ -9,12 +9,11 @@ import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { asOfName, retainedInstant } from '../instants.ts';
 import { findObject, fromObjectName } from '../object-sources.ts';
-import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../quotas.ts';
+import { insertVolume, refuseTooLarge } from '../quotas.ts';
 import { imageMetadata } from '../reimage.ts';
-import { visibleRow } from '../rows.ts';
+import { blankVolumeColumns, newRowColumns, visibleRow } from '../rows.ts';
 import { typeAllowsMultiattach } from '../specs.ts';
 import { beginRowOperation } from '../status/operations.ts';
-import { recordVolumeUsage } from '../status/usage.ts';
 import type { TypeRow, VolumeRow } from '../tables.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import type { CreateInput } from '../workflows/create-volume.ts';
@@ -25,8 +24,7 @@ import { defaultType, findType, visibleType } from './types/types.ts';
 import { volumeView } from './volume-views.ts';
 
 const volumeFields = {
-  name: fields.optional(fields.text),
-  description: fields.optional(fields.text),
+  ...fields.described,
   display_name: fields.optional(fields.text),
   display_description: fields.optional(fields.text),
   volume_type: fields.optional(fields.text),
@@ -58,9 +56,7 @@ type VolumeSpec = Static<typeof createBody>['volume'];
 interface Source {
   readonly input: CreateInput['source'];
   readonly kind: string;
-  /**
-   * The minimum size. It is also the default, except for an image, which needs an explicit size.
-   */
+  /** The minimum size. It is also the default, except for an image. */
   readonly gib?: number;
   readonly typeId?: string;
   readonly image?: ImageSource;
@@ -90,15 +86,7 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       await refuseTooLarge(core, projectId, row.size_gib);
       await core.changeOf(projectId, async (transaction) => {
         await refuseLeaving(transaction, request, { source: source.input, copy: row });
-        await reserveVolumeQuota(
-          core,
-          transaction,
-          projectId,
-          row.id,
-          volumeAmounts(type.name, row.size_gib),
-        );
-        await transaction.insertInto('volume').values(row).execute();
-        await recordVolumeUsage(core, transaction, 'volume', row.id);
+        await insertVolume(core, transaction, row, type.name);
         await beginRowOperation(core, transaction, request, {
           table: 'volume',
           id: row.id,
@@ -313,8 +301,8 @@ function rowOf(
     throw volumeFailure('invalid-input', { why: `Availability zone '${zone}' is invalid.` });
   const encrypted = encryptionOf(type) !== undefined || Boolean(source.row.encryption_key_id);
   const id = core.newId();
-  const now = core.clock.nowUs();
   return {
+    ...blankVolumeColumns,
     id,
     project_id: projectOf(request),
     user_id: callerOf(request).userId,
@@ -323,20 +311,9 @@ function rowOf(
     size_gib: sizeGib,
     type_id: type.id,
     zone: core.settings.zone,
-    bootable: 0,
     multiattach: typeAllowsMultiattach(type) ? 1 : 0,
-    readonly: 0,
     metadata_json: JSON.stringify(spec.metadata ?? {}),
-    image_metadata_json: '{}',
-    snapshot_id: null,
-    source_volid: null,
-    group_id: null,
-    created_at_us: now,
-    updated_at_us: now,
-    made: 0,
-    operation_id: null,
-    operation_kind: null,
-    failure: null,
+    ...newRowColumns(core.clock.nowUs(), 0),
     ...source.row,
     // The request overrides the source.
     ...(spec.metadata ? { metadata_json: JSON.stringify(spec.metadata) } : {}),

@@ -5,7 +5,7 @@ import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
-import { targetOf, visibleRow } from '../rows.ts';
+import { targetOf, touchRow, visibleRow } from '../rows.ts';
 import { relabel } from '../status/usage.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 
@@ -100,11 +100,7 @@ async function changeMetadata(
     const after = make(fields.parseMap(row.metadata_json));
     if (Object.keys(after).length > 128)
       throw volumeFailure('refused', { why: 'Maximum number of metadata items exceeds 128' });
-    await transaction
-      .updateTable(table)
-      .set({ metadata_json: JSON.stringify(after), updated_at_us: core.clock.nowUs() })
-      .where('id', '=', row.id)
-      .execute();
+    await touchRow(core, transaction, table, row.id, { metadata_json: JSON.stringify(after) });
     await relabel(transaction, table === 'volume' ? 'volume' : 'snapshot', row.id);
     return after;
   });

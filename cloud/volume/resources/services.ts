@@ -17,6 +17,14 @@ import { poolOf } from './volume-views.ts';
 
 const binaries = ['cinder-scheduler', 'cinder-volume', 'cinder-backup'];
 
+const changeBody = Type.Object({
+  host: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
+  binary: Type.Optional(Type.String({ maxLength: 255 })),
+  service: Type.Optional(Type.String({ maxLength: 255 })),
+  backend_id: fields.optional(fields.text),
+  disabled_reason: fields.optional(fields.text),
+});
+
 export function serviceRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   return [
     ...scoped.get('/os-services', {
@@ -25,13 +33,7 @@ export function serviceRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     }),
     ...scoped.put('/os-services/:action', {
       policy: 'volume_extension:services:update',
-      body: Type.Object({
-        host: Type.Optional(Type.String({ minLength: 1, maxLength: 255 })),
-        binary: Type.Optional(Type.String({ maxLength: 255 })),
-        service: Type.Optional(Type.String({ maxLength: 255 })),
-        backend_id: fields.optional(fields.text),
-        disabled_reason: fields.optional(fields.text),
-      }),
+      body: changeBody,
       handle: (request) => changeService(core, request),
     }),
     ...scoped.get('/scheduler-stats/get_pools', {
@@ -107,13 +109,7 @@ async function listServices(core: VolumeCore, request: Request): Promise<ApiRepl
 
 async function changeService(
   core: VolumeCore,
-  request: Request<{
-    host?: string;
-    binary?: string;
-    service?: string;
-    backend_id?: string | null;
-    disabled_reason?: string | null;
-  }>,
+  request: Request<Type.Static<typeof changeBody>>,
 ): Promise<ApiReply> {
   const what = parameter(request, 'action');
   const { host = '', disabled_reason: reason } = request.body;

@@ -5,7 +5,7 @@ import type { Route } from '#cloud/api';
 import { updateRows } from '#cloud/state';
 import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
-import { volumeFailure } from '../failures.ts';
+import { unknownAction, volumeFailure } from '../failures.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { overrideStatus } from '../status/status-override.ts';
@@ -32,10 +32,7 @@ export function snapshotActionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     handle: async (request) => {
       const [name = ''] = Object.keys(request.body);
       const rule = Object.hasOwn(rules, name) ? rules[name] : undefined;
-      if (rule === undefined)
-        throw volumeFailure('refused', {
-          why: `There is no such action: ${name.slice(0, 64)}`,
-        });
+      if (rule === undefined) throw unknownAction(name);
       if (!request.may(rule, await target(request)))
         throw volumeFailure('forbidden-action', { action: rule });
       await run(core, request, name);

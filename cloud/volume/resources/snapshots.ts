@@ -2,7 +2,15 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
-import { callerOf, flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
+import {
+  callerOf,
+  flagOf,
+  listingRoutes,
+  parameter,
+  type Request,
+  scoped,
+  type VolumeCaller,
+} from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
@@ -10,7 +18,7 @@ import { asOfName, retainedInstant } from '../instants.ts';
 import { listRows, type Page } from '../listing.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { reserveVolumeQuota, snapshotAmounts } from '../quotas.ts';
-import { targetOf, visibleRow } from '../rows.ts';
+import { newRowColumns, targetOf, visibleRow } from '../rows.ts';
 import { beginRowOperation } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
@@ -23,8 +31,7 @@ import { refuseFrozen } from './frozen.ts';
 import { refuseWhileCloning } from './volumes.ts';
 
 const described = {
-  name: fields.optional(fields.text),
-  description: fields.optional(fields.text),
+  ...fields.described,
   display_name: fields.optional(fields.text),
   display_description: fields.optional(fields.text),
 };
@@ -50,19 +57,12 @@ export function snapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     status,
     body: { snapshot: snapshotView(request, row) },
   });
-  const list = (view: typeof snapshotDetail) => async (request: Request) =>
+  const list = (full: boolean) => async (request: Request) =>
     pageReply(request, 'snapshots', await listSnapshots(core, request), (row) =>
-      view(request, row),
+      full ? snapshotDetail(request, row) : snapshotSummary(request, row),
     );
   return [
-    ...scoped.get('/snapshots', {
-      policy: 'volume:get_all_snapshots',
-      handle: list(snapshotSummary),
-    }),
-    ...scoped.get('/snapshots/detail', {
-      policy: 'volume:get_all_snapshots',
-      handle: list(snapshotDetail),
-    }),
+    ...listingRoutes('/snapshots', { policy: 'volume:get_all_snapshots' }, list),
     ...scoped.post('/snapshots', {
       policy: 'volume:create_snapshot',
       body: createBody,
@@ -167,7 +167,6 @@ async function beginSnapshot(
     table: 'volume_snapshot',
     id: row.id,
     kind,
-    workflow: kind,
     input: { snapshotId: row.id, volumeId: volume.id, ...(atMs === undefined ? {} : { atMs }) },
     projectId: volume.project_id,
   });
@@ -184,7 +183,6 @@ export async function writeSnapshot(
 ): Promise<SnapshotRow> {
   await refuseFrozen(core, transaction);
   refuseMirror(volume);
-  const now = core.clock.nowUs();
   const row: SnapshotRow = {
     id: core.newId(),
     volume_id: volume.id,
@@ -192,12 +190,7 @@ export async function writeSnapshot(
     user_id: callerOf(request).userId,
     size_gib: volume.size_gib,
     ...more,
-    created_at_us: now,
-    updated_at_us: now,
-    made: 0,
-    operation_id: null,
-    operation_kind: null,
-    failure: null,
+    ...newRowColumns(core.clock.nowUs(), 0),
   };
   const amounts = snapshotAmounts(await typeNameOf(transaction, volume.type_id), volume.size_gib);
   await reserveVolumeQuota(core, transaction, volume.project_id, row.id, amounts);
@@ -228,7 +221,6 @@ export async function beginSnapshotDelete(
     table: 'volume_snapshot',
     id: row.id,
     kind: 'snapshot.delete',
-    workflow: 'snapshot.delete',
     input: { snapshotId: row.id, volumeId: row.volume_id },
     projectId: row.project_id,
   });

@@ -4,12 +4,13 @@ import { Buffer } from 'node:buffer';
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
-import { deleteRows, findRows, insertRows, updateRows } from '#cloud/state';
+import { deleteRows, findRow, findRows, insertRows, updateRows } from '#cloud/state';
 import { randomHex } from '#common';
 import {
   callerOf,
   flagOf,
   isVisible,
+  listingRoutes,
   parameter,
   projectOf,
   type Request,
@@ -20,7 +21,7 @@ import type { Db, Tx, VolumeCore } from '../core.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { reserveVolumeQuota, snapshotAmounts, volumeAmounts } from '../quotas.ts';
-import { findRow, visibleRow } from '../rows.ts';
+import { visibleRow } from '../rows.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { TransferRow, VolumeRow } from '../tables.ts';
@@ -62,16 +63,7 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
     };
   };
   return [
-    ...scoped.get(path, {
-      policy: 'volume:get_all_transfers',
-      ...versions,
-      handle: list(false),
-    }),
-    ...scoped.get(`${path}/detail`, {
-      policy: 'volume:get_all_transfers',
-      ...versions,
-      handle: list(true),
-    }),
+    ...listingRoutes(path, { policy: 'volume:get_all_transfers', ...versions }, list),
     ...scoped.post(path, {
       policy: 'volume:create_transfer',
       ...versions,
@@ -124,14 +116,10 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
 }
 
 async function visibleTransfer(db: Db | Tx, request: Request, id: string): Promise<TransferRow> {
-  const row = await findTransfer(db, id);
+  const row = await findRow(db, 'volume_transfer', { id });
   if (row === undefined || !isVisible(request, { project_id: row.source_project_id }))
     throw notFound('Transfer', id);
   return row;
-}
-
-function findTransfer(db: Db | Tx, id: string): Promise<TransferRow | undefined> {
-  return db.selectFrom('volume_transfer').selectAll().where('id', '=', id).executeTakeFirst();
 }
 
 async function listTransfers(db: Db, request: Request): Promise<TransferRow[]> {
@@ -139,12 +127,8 @@ async function listTransfers(db: Db, request: Request): Promise<TransferRow[]> {
   const all = caller.isAdmin && flagOf(request.query.get('all_tenants'), 'all_tenants');
   let query = db.selectFrom('volume_transfer').selectAll().orderBy('created_at_us').limit(1000);
   if (!all) query = query.where('source_project_id', '=', caller.projectId ?? '');
-  for (const [parameterName, column] of [
-    ['name', 'name'],
-    ['volume_id', 'volume_id'],
-    ['id', 'id'],
-  ] as const) {
-    const value = request.query.get(parameterName);
+  for (const column of ['name', 'volume_id', 'id'] as const) {
+    const value = request.query.get(column);
     if (value !== null) query = query.where(column, '=', value);
   }
   return await query.execute();
@@ -196,14 +180,14 @@ async function accept(
 ): Promise<TransferRow> {
   const projectId = projectOf(request);
   const accepted = await core.changeOf(projectId, async (transaction) => {
-    const row = await findTransfer(transaction, transferId);
+    const row = await findRow(transaction, 'volume_transfer', { id: transferId });
     if (row === undefined) throw notFound('Transfer', transferId);
     const presented = Buffer.from(hashOf(row.salt, key));
     if (!timingSafeEqual(presented, Buffer.from(row.key_hash)))
       throw volumeFailure('refused', {
         why: `Invalid auth key: Attempt to transfer ${transferId} with invalid auth key.`,
       });
-    const volume = await findRow(transaction, 'volume', row.volume_id);
+    const volume = await findRow(transaction, 'volume', { id: row.volume_id });
     if (volume === undefined) throw notFound('Volume', row.volume_id);
     await refuseUnfit(core, transaction, volume);
     await move(core, transaction, request, volume, row.no_snapshots === 1);

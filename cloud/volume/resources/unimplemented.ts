@@ -1,13 +1,12 @@
 /** Unimplemented parts of Cinder's API. They say so explicitly, because a 404 is ambiguous. */
 import Type from 'typebox';
 import type { Method, Route } from '#cloud/api';
-import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
+import { listingRoutes, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 
-/** Each entry has a path, its methods and a description of the feature. */
 export const unimplementedVolumePaths: readonly (readonly [
   what: string,
   path: string,
@@ -39,16 +38,7 @@ function clusterRoutes(): Route<VolumeCaller>[] {
   const list = () => ({ body: { clusters: [] } });
   const missing = (id: string) => volumeFailure('not-found', { what: 'Cluster', id });
   return [
-    ...scoped.get('/clusters', {
-      policy: 'clusters:get_all',
-      versions,
-      handle: list,
-    }),
-    ...scoped.get('/clusters/detail', {
-      policy: 'clusters:get_all',
-      versions,
-      handle: list,
-    }),
+    ...listingRoutes('/clusters', { policy: 'clusters:get_all', versions }, () => list),
     ...scoped.get('/clusters/:cluster', {
       policy: 'clusters:get',
       versions,

@@ -1,11 +1,10 @@
 /** `POST /volumes/{id}/action`: dispatches on the one action in the body. */
 import Type from 'typebox';
-import type { ApiReply, Route } from '#cloud/api';
-import { parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
+import type { Route } from '#cloud/api';
+import { parameter, scoped, type VolumeCaller } from '../caller.ts';
 import type { VolumeCore } from '../core.ts';
-import { volumeFailure } from '../failures.ts';
+import { unknownAction, volumeFailure } from '../failures.ts';
 import { targetOf, visibleRow } from '../rows.ts';
-import type { VolumeRow } from '../tables.ts';
 import type { Action } from './actions/action.ts';
 import { adminActions } from './actions/administration.ts';
 import { attachActions } from './actions/attach.ts';
@@ -33,9 +32,7 @@ export function volumeActionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       const [name = ''] = Object.keys(request.body);
       const action = actions.get(name);
       if (action === undefined || request.version.minor < (action.since ?? 0))
-        throw volumeFailure('refused', {
-          why: `There is no such action: ${name.slice(0, 64)}`,
-        });
+        throw unknownAction(name);
       const volume = await visibleRow(core.db, request, 'volume', parameter(request, 'volume_id'));
       if (!request.may(action.policy, { project_id: volume.project_id }))
         throw volumeFailure('forbidden-action', { action: action.policy });
@@ -46,5 +43,3 @@ export function volumeActionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     },
   });
 }
-
-export type { ApiReply, Request, VolumeRow };

@@ -1,6 +1,13 @@
 import { type ApiReply, closedObject, type Route, requestedSoftDeleteMs } from '#cloud/api';
 import { findRows, updateRows } from '#cloud/state';
-import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../caller.ts';
+import {
+  flagOf,
+  listingRoutes,
+  parameter,
+  type Request,
+  scoped,
+  type VolumeCaller,
+} from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
@@ -18,8 +25,7 @@ import { listVolumes } from './volume-list.ts';
 import { volumeDetail, volumeSummary, volumeView } from './volume-views.ts';
 
 const changeable = {
-  name: fields.optional(fields.text),
-  description: fields.optional(fields.text),
+  ...fields.described,
   display_name: fields.optional(fields.text),
   display_description: fields.optional(fields.text),
   metadata: fields.optional(fields.metadata),
@@ -37,21 +43,12 @@ export function volumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const detail = async (request: Request, row: VolumeRow): Promise<ApiReply> => ({
     body: { volume: volumeDetail(core, request, await shown(row)) },
   });
+  const list = (full: boolean) => async (request: Request) =>
+    pageReply(request, 'volumes', await listVolumes(core, request), (details) =>
+      full ? volumeDetail(core, request, details) : volumeSummary(request, details),
+    );
   return [
-    ...scoped.get('/volumes', {
-      policy: 'volume:get_all',
-      handle: async (request) =>
-        pageReply(request, 'volumes', await listVolumes(core, request), (details) =>
-          volumeSummary(request, details),
-        ),
-    }),
-    ...scoped.get('/volumes/detail', {
-      policy: 'volume:get_all',
-      handle: async (request) =>
-        pageReply(request, 'volumes', await listVolumes(core, request), (details) =>
-          volumeDetail(core, request, details),
-        ),
-    }),
+    ...listingRoutes('/volumes', { policy: 'volume:get_all' }, list),
     ...scoped.get('/volumes/summary', {
       policy: 'volume:get_all',
       versions: { from: '3.12' },
@@ -139,7 +136,6 @@ export async function beginDelete(
   how: {
     readonly cascade: boolean;
     readonly force: boolean;
-    readonly withGroup?: boolean;
     /** The deletion is deferred, and the volume can be restored until then. */
     readonly isRestorable?: boolean;
     /** Restorable for this long, and not counted against the quota meanwhile. */
@@ -173,7 +169,6 @@ export async function beginDelete(
     table: 'volume',
     id: row.id,
     kind,
-    workflow: kind,
     input: {
       volumeId: row.id,
       cascade: how.cascade,
@@ -203,12 +198,9 @@ export async function refuseWhileCloning(
     });
 }
 
-function refuseUnlessDeletable(
-  details: VolumeDetails,
-  how: { readonly force: boolean; readonly withGroup?: boolean },
-): void {
+function refuseUnlessDeletable(details: VolumeDetails, how: { readonly force: boolean }): void {
   const { row, status } = details;
-  if (row.group_id !== null && how.withGroup !== true)
+  if (row.group_id !== null)
     throw volumeFailure('invalid-volume', {
       why: `Volume cannot be deleted while in group ${row.group_id}. Remove it from the group first.`,
     });

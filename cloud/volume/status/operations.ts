@@ -1,10 +1,12 @@
 /** Locks a row for an operation and unlocks it, in the transactions that begin and end it. */
 
+import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { callerOf, type Request } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import { refuseMirrorById } from '../mirrors/mirror-rules.ts';
 import { type OperatedTable, setOperationColumns } from '../rows.ts';
+import type { VolumeTables } from '../tables.ts';
 import { addUserMessage } from './messages.ts';
 import { failureMessage, type Operation } from './operation-failure.ts';
 
@@ -13,7 +15,8 @@ export interface RowOperationSpec {
   readonly id: string;
   /** Determines the row's status while the operation runs (`status.ts`). */
   readonly kind: string;
-  readonly workflow: string;
+  /** Defaults to `kind`. */
+  readonly workflow?: string;
   readonly input: object;
   readonly projectId: string;
 }
@@ -37,7 +40,7 @@ export async function beginRowOperation(
   const { table, id, kind } = beginning;
   const operation = await core.operations.start(
     {
-      workflow: beginning.workflow,
+      workflow: beginning.workflow ?? kind,
       input: beginning.input,
       projectId: beginning.projectId,
       userId: callerOf(request).userId,
@@ -80,11 +83,12 @@ export async function lockRowForOperation(
 /** Unlocks the row. A failure is stored in it, and its project gets a user message. */
 export async function finishRowOperation(
   core: VolumeCore,
-  transaction: Tx,
+  untyped: AnyTransaction,
   table: OperatedTable,
   id: string,
   operation: Operation,
 ): Promise<void> {
+  const transaction = tablesOf<VolumeTables>(untyped);
   const failure = operation.state === 'succeeded' ? null : failureMessage(operation);
   await setOperationColumns(transaction, table, id, { operation_id: null, failure }, operation.id);
   if (failure === null || operation.projectId === undefined) return;
@@ -97,3 +101,11 @@ export async function finishRowOperation(
     requestId: operation.requestId ?? '',
   });
 }
+
+/** Records that the operation, which holds the row, has created its resource. */
+export const markCreated = (tx: AnyTransaction, table: OperatedTable, id: string, by: Operation) =>
+  setOperationColumns(tablesOf(tx), table, id, { made: 1 }, by.id);
+
+/** Unlocks a row without recording the operation's outcome in it. */
+export const unlockRow = (tx: Tx, table: OperatedTable, id: string, by: Operation) =>
+  setOperationColumns(tx, table, id, { operation_id: null }, by.id);

@@ -27,13 +27,9 @@ const volumeFailed: Readonly<Record<string, string>> = {
   'volume.delete': 'error_deleting',
 };
 
-export interface AttachmentState {
-  readonly stage: string;
-}
-
 export function volumeStatus(
   volume: OperationColumns & Pick<VolumeRow, 'mirror_of'>,
-  attachments: readonly AttachmentState[],
+  attachments: readonly { readonly stage: string }[],
   transferring: boolean,
 ): string {
   const working = kindOf(volumeKinds, volume.operation_kind);
@@ -57,21 +53,21 @@ export function volumeStatus(
 }
 
 export function snapshotStatus(snapshot: OperationColumns): string {
-  return simpleStatus(snapshot, 'available', {
+  return simpleStatus(snapshot, {
     'snapshot.delete': ['deleting', 'error_deleting'],
     'volume.unmanage': ['unmanaging', 'error'],
   });
 }
 
 export function groupStatus(group: OperationColumns): string {
-  return simpleStatus(group, 'available', {
+  return simpleStatus(group, {
     'group.delete': ['deleting', 'error_deleting'],
     'group.update': ['updating', 'error'],
   });
 }
 
 export function backupStatus(backup: BackupRow): string {
-  return simpleStatus(backup, 'available', {
+  return simpleStatus(backup, {
     'backup.delete': ['deleting', 'error_deleting'],
     'backup.restore': ['restoring', 'available'],
   });
@@ -79,14 +75,13 @@ export function backupStatus(backup: BackupRow): string {
 
 function simpleStatus(
   row: OperationColumns,
-  ready: string,
   kinds: Readonly<Record<string, readonly [working: string, failed: string]>>,
 ): string {
   const statuses = kinds[row.operation_kind ?? ''] ?? ['creating', 'error'];
   if (row.operation_id !== null) return statuses[0];
   if (row.said_status) return row.said_status;
   if (row.made === 0) return 'error';
-  return row.failure === null ? ready : statuses[1];
+  return row.failure === null ? 'available' : statuses[1];
 }
 
 function kindOf(kinds: Readonly<Record<string, string>>, kind: string | null): string | undefined {

@@ -11,15 +11,7 @@ export async function recordOf(
   backupId: string,
 ): Promise<{ readonly record: EngineBackupRecord; readonly store: EngineBackupStore }> {
   const row = await findRow(core.db, 'volume_backup', backupId);
-  if (row === undefined || row.record_json === null)
-    throw new Failure(
-      'missing',
-      'backup-row-missing',
-      'The backup was deleted during the operation. Choose another backup',
-      {
-        facts: { backupId },
-      },
-    );
+  if (row === undefined || row.record_json === null) throw backupDeleted(backupId);
   return { record: parseRecord(row.record_json), store: storeOf(core, row) };
 }
 
@@ -50,3 +42,11 @@ export async function backupsSharingContainer(
 export function parseRecord(text: string): EngineBackupRecord {
   return JSON.parse(text) as EngineBackupRecord;
 }
+
+export const backupDeleted = (backupId: string): Failure =>
+  new Failure(
+    'missing',
+    'backup-row-missing',
+    'The backup was deleted during the operation. Choose another backup',
+    { facts: { backupId } },
+  );

@@ -6,17 +6,23 @@
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, type Operation, type Workflow } from '#cloud/operations';
 import { deleteRows, tablesOf, updateRows } from '#cloud/state';
-import { Failure, isFailure } from '#common';
+import { isFailure } from '#common';
 import { restoredColumns } from '../backed-up-volume.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { holdKey, releaseKey } from '../key-holders.ts';
 import { catalogued } from '../recovery/backup-catalog.ts';
-import { findRow, setOperationColumns } from '../rows.ts';
+import { findRow, touchRow } from '../rows.ts';
 import { addUserMessage } from '../status/messages.ts';
-import { finishRowOperation } from '../status/operations.ts';
+import { finishRowOperation, markCreated, unlockRow } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { BackupRow, VolumeTables } from '../tables.ts';
-import { backupsSharingContainer, parseRecord, recordOf, storeOf } from './backup-records.ts';
+import {
+  backupDeleted,
+  backupsSharingContainer,
+  parseRecord,
+  recordOf,
+  storeOf,
+} from './backup-records.ts';
 import { makeVolume, transferTimeoutMs } from './create-volume.ts';
 import { ignoreMissingResource } from './missing.ts';
 import { replacementSteps } from './replace-content.ts';
@@ -31,14 +37,7 @@ export function backupWorkflows(core: VolumeCore): readonly Workflow[] {
 async function theBackup(core: VolumeCore, backupId: string): Promise<BackupRow> {
   const row = await findRow(core.db, 'volume_backup', backupId);
   if (row !== undefined) return row;
-  throw new Failure(
-    'missing',
-    'backup-row-missing',
-    'The backup was deleted during the operation. Choose another backup',
-    {
-      facts: { backupId },
-    },
-  );
+  throw backupDeleted(backupId);
 }
 
 function createWorkflow(core: VolumeCore): Workflow {
@@ -88,18 +87,10 @@ function createWorkflow(core: VolumeCore): Workflow {
           return {
             commit: async (untyped) => {
               const transaction = tablesOf<VolumeTables>(untyped);
-              await setOperationColumns(
-                transaction,
-                'volume_backup',
-                backupId,
-                { made: 1 },
-                operation.id,
-              );
-              await transaction
-                .updateTable('volume_backup')
-                .set({ record_json: JSON.stringify(record), updated_at_us: core.clock.nowUs() })
-                .where('id', '=', backupId)
-                .execute();
+              await markCreated(transaction, 'volume_backup', backupId, operation);
+              await touchRow(core, transaction, 'volume_backup', backupId, {
+                record_json: JSON.stringify(record),
+              });
               if (whyFull !== undefined)
                 await recordFull(core, transaction, { row, operation, reason: whyFull });
             },
@@ -110,13 +101,7 @@ function createWorkflow(core: VolumeCore): Workflow {
     ended: async (untyped, operation, { backupId, volumeId }) => {
       const transaction = tablesOf<VolumeTables>(untyped);
       await finishRowOperation(core, transaction, 'volume_backup', backupId, operation);
-      await setOperationColumns(
-        transaction,
-        'volume',
-        volumeId,
-        { operation_id: null },
-        operation.id,
-      );
+      await unlockRow(transaction, 'volume', volumeId, operation);
     },
   });
 }
@@ -203,13 +188,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { backupId }) =>
-      finishRowOperation(
-        core,
-        tablesOf<VolumeTables>(transaction),
-        'volume_backup',
-        backupId,
-        operation,
-      ),
+      finishRowOperation(core, transaction, 'volume_backup', backupId, operation),
   });
 }
 
@@ -251,13 +230,7 @@ function restoreWorkflow(core: VolumeCore): Workflow {
     ended: async (untyped, operation, { backupId, volumeId }) => {
       const transaction = tablesOf<VolumeTables>(untyped);
       await finishRowOperation(core, transaction, 'volume', volumeId, operation);
-      await setOperationColumns(
-        transaction,
-        'volume_backup',
-        backupId,
-        { operation_id: null },
-        operation.id,
-      );
+      await unlockRow(transaction, 'volume_backup', backupId, operation);
     },
   });
 }

@@ -4,7 +4,7 @@ import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { reserveVolumeQuota, volumeAmounts } from '../quotas.ts';
-import type { Reader } from '../rows.ts';
+import { type Reader, requireType, touchRow } from '../rows.ts';
 import { finishRowOperation } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
@@ -32,11 +32,7 @@ function extendWorkflow(core: VolumeCore): Workflow {
           return {
             commit: async (untyped) => {
               const transaction = tablesOf<VolumeTables>(untyped);
-              await transaction
-                .updateTable('volume')
-                .set({ size_gib: toGib, updated_at_us: core.clock.nowUs() })
-                .where('id', '=', volumeId)
-                .execute();
+              await touchRow(core, transaction, 'volume', volumeId, { size_gib: toGib });
               await recordVolumeUsage(core, transaction, 'volume', volumeId);
             },
           };
@@ -70,15 +66,10 @@ function revertWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, transaction, 'volume', volumeId, operation),
   });
 }
 
 export async function typeNameOf(db: Reader, typeId: string): Promise<string> {
-  const row = await db
-    .selectFrom('volume_type')
-    .select('name')
-    .where('id', '=', typeId)
-    .executeTakeFirstOrThrow();
-  return row.name;
+  return (await requireType(db, typeId)).name;
 }

@@ -1,16 +1,17 @@
 /** Creates a volume from any source, in one step of the engine. */
+
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, rerunLater, type Workflow } from '#cloud/operations';
-import { tablesOf } from '#cloud/state';
+import { findRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { VolumeCore } from '../core.ts';
 import type { EngineReplacement, EngineTypeSettings } from '../engine.ts';
 import { ensureVolumeKey, holdBackupKey, releaseKey } from '../key-holders.ts';
 import { isReplicated, replicationTargets, targetOf } from '../mirrors/mirror-rules.ts';
-import { findRow, type Reader, setOperationColumns } from '../rows.ts';
+import { findRow, type Reader, requireType } from '../rows.ts';
 import { engineQos, engineTypeSettings, findUnmetSpec } from '../specs.ts';
-import { finishRowOperation } from '../status/operations.ts';
-import type { VolumeRow, VolumeTables } from '../tables.ts';
+import { finishRowOperation, markCreated } from '../status/operations.ts';
+import type { VolumeRow } from '../tables.ts';
 import { recordOf } from './backup-records.ts';
 import { ignoreMissingResource } from './missing.ts';
 
@@ -63,14 +64,7 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
           const created = await makeVolume(core, row, input.source, { signal, progress });
           if (!created) return rerunLater(operation, core.clock);
           return {
-            commit: (transaction) =>
-              setOperationColumns(
-                tablesOf<VolumeTables>(transaction),
-                'volume',
-                row.id,
-                { made: 1 },
-                operation.id,
-              ),
+            commit: (transaction) => markCreated(transaction, 'volume', row.id, operation),
           };
         },
         undo: async ({ input: { volumeId } }) => {
@@ -82,7 +76,7 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, transaction, 'volume', volumeId, operation),
   });
 }
 
@@ -139,16 +133,8 @@ export async function typeSettingsOf(
   core: VolumeCore,
   typeId: string,
 ): Promise<EngineTypeSettings> {
-  const type = await core.db
-    .selectFrom('volume_type')
-    .select(['specs_json', 'qos_id'])
-    .where('id', '=', typeId)
-    .executeTakeFirstOrThrow();
-  const qos = await core.db
-    .selectFrom('volume_qos')
-    .selectAll()
-    .where('id', '=', type.qos_id ?? '')
-    .executeTakeFirst();
+  const type = await requireType(core.db, typeId);
+  const [qos] = await findRows(core.db, 'volume_qos', { id: type.qos_id ?? '' });
   return { qos: engineQos(qos), ...engineTypeSettings(type.specs_json) };
 }
 
@@ -167,11 +153,7 @@ async function engineSource(core: VolumeCore, from: CreateInput['source']) {
 
 /** The only backend must meet the type's extra specs, as in Cinder's capabilities filter. */
 async function refuseUnfit(core: VolumeCore, typeId: string): Promise<void> {
-  const type = await core.db
-    .selectFrom('volume_type')
-    .select('specs_json')
-    .where('id', '=', typeId)
-    .executeTakeFirstOrThrow();
+  const type = await requireType(core.db, typeId);
   const target = isReplicated(type) ? targetOf(type, await replicationTargets(core)) : undefined;
   const unfit = findUnmetSpec(type.specs_json, target !== undefined);
   if (unfit === undefined) return;

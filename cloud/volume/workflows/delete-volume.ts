@@ -16,7 +16,7 @@ import { reinstateVolumeQuota } from '../quotas.ts';
 import { findRow, setOperationColumns } from '../rows.ts';
 import { refuseConnected, whyConnected } from '../status/connected.ts';
 import { addUserMessage } from '../status/messages.ts';
-import { finishRowOperation } from '../status/operations.ts';
+import { finishRowOperation, unlockRow } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
 import { ignoreMissingResource } from './missing.ts';
@@ -103,7 +103,7 @@ function deleteWorkflow(core: VolumeCore): Workflow {
       removeStep(core),
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, transaction, 'volume', volumeId, operation),
   });
 }
 
@@ -141,13 +141,7 @@ function discardWorkflow(core: VolumeCore): Workflow {
       }
       // A cancellation is no failure. A retired volume counts against its quota again.
       if (isOwn) await reinstateVolumeQuota(core, transaction, volumeId);
-      await setOperationColumns(
-        transaction,
-        'volume',
-        volumeId,
-        { operation_id: null },
-        operation.id,
-      );
+      await unlockRow(transaction, 'volume', volumeId, operation);
     },
   });
 }
@@ -210,13 +204,17 @@ async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<string[]
 
 /** The snapshots that the volume's backups and mirror keep as the base of their next delta. */
 export async function pinsOf(core: VolumeCore, volumeId: string): Promise<string[]> {
+  return [...(await backupPinsOf(core, volumeId)), ...(await mirrorPinsOf(core, volumeId))];
+}
+
+export async function backupPinsOf(core: VolumeCore, volumeId: string): Promise<string[]> {
   const rows = await core.db
     .selectFrom('volume_backup')
     .select('pin_id')
     .where('volume_id', '=', volumeId)
     .where('pin_id', '<>', '')
     .execute();
-  return [...rows.map(({ pin_id }) => pin_id), ...(await mirrorPinsOf(core, volumeId))];
+  return rows.map(({ pin_id }) => pin_id);
 }
 
 /** Deletes all rows of a volume, and releases its quota. */

@@ -6,7 +6,7 @@ import type { VolumeCore } from '../core.ts';
 import { setOperationColumns } from '../rows.ts';
 import { refuseConnected } from '../status/connected.ts';
 import { failureMessage } from '../status/operation-failure.ts';
-import { finishRowOperation } from '../status/operations.ts';
+import { finishRowOperation, markCreated } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeTables } from '../tables.ts';
 import { refuseOtherSnapshots, removeData, removeRows } from './delete-volume.ts';
@@ -83,13 +83,7 @@ function createGroupSnapshot(core: VolumeCore): Workflow {
             commit: async (untyped) => {
               const transaction = tablesOf<VolumeTables>(untyped);
               for (const { id } of snapshots)
-                await setOperationColumns(
-                  transaction,
-                  'volume_snapshot',
-                  id,
-                  { made: 1 },
-                  operation.id,
-                );
+                await markCreated(transaction, 'volume_snapshot', id, operation);
             },
           };
         },
@@ -156,12 +150,6 @@ function deleteGroupSnapshot(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { groupSnapshotId }) =>
-      finishRowOperation(
-        core,
-        tablesOf<VolumeTables>(transaction),
-        'volume_group_snapshot',
-        groupSnapshotId,
-        operation,
-      ),
+      finishRowOperation(core, transaction, 'volume_group_snapshot', groupSnapshotId, operation),
   });
 }

@@ -1,10 +1,8 @@
 /** A volume's content is replaced by a clone of an image's disk. */
 import Type, { type Static } from 'typebox';
 import { declareWorkflow, rerunLater, type Workflow } from '#cloud/operations';
-import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { finishRowOperation } from '../status/operations.ts';
-import type { VolumeTables } from '../tables.ts';
 import { makeVolume } from './create-volume.ts';
 import { replacementSteps } from './replace-content.ts';
 
@@ -38,6 +36,6 @@ export function reimageWorkflow(core: VolumeCore): Workflow {
       },
     ),
     ended: (transaction, operation, { volumeId }) =>
-      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, transaction, 'volume', volumeId, operation),
   });
 }

@@ -1,14 +1,13 @@
 /** Key rotation: the volume's data key is wrapped by a new key, and the data stays as it is. */
+
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { type AnyTransaction, tablesOf, updateRows } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { ensureVolumeKey, releaseKey } from '../key-holders.ts';
 import { finishRowOperation } from '../status/operations.ts';
-import { recordVolumeUsage } from '../status/usage.ts';
-import type { VolumeTables } from '../tables.ts';
 import { requireVolumeRow } from './create-volume.ts';
 import { ignoreMissingResource } from './missing.ts';
+import { setVolume } from './retype.ts';
 
 const minuteMs = 60_000;
 
@@ -32,14 +31,16 @@ export function rekeyWorkflow(core: VolumeCore): Workflow {
           await ensureVolumeKey(core, { ...row, encryption_key_id: toKeyId });
           await core.engine.rekey(volumeId, toKeyId);
           return {
-            commit: (transaction) => setKey(core, transaction, volumeId, toKeyId),
+            commit: (transaction) =>
+              setVolume(core, transaction, volumeId, { encryption_key_id: toKeyId }),
           };
         },
         undo: async ({ input: { volumeId, fromKeyId, toKeyId } }) => {
           await ignoreMissingResource(() => core.engine.rekey(volumeId, fromKeyId));
           await releaseKey(core, toKeyId, { kind: 'volumes', id: volumeId });
           return {
-            commit: (transaction) => setKey(core, transaction, volumeId, fromKeyId),
+            commit: (transaction) =>
+              setVolume(core, transaction, volumeId, { encryption_key_id: fromKeyId }),
           };
         },
       },
@@ -54,17 +55,6 @@ export function rekeyWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, transaction, 'volume', volumeId, operation),
   });
-}
-
-async function setKey(
-  core: VolumeCore,
-  untyped: AnyTransaction,
-  volumeId: string,
-  keyId: string,
-): Promise<void> {
-  const transaction = tablesOf<VolumeTables>(untyped);
-  await updateRows(transaction, 'volume', { id: volumeId }, { encryption_key_id: keyId });
-  await recordVolumeUsage(core, transaction, 'volume', volumeId);
 }

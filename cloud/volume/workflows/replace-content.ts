@@ -12,9 +12,9 @@ import { rerunLater, type Step, type StepContext, unlessMissing } from '#cloud/o
 import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { isFailure } from '#common';
 import type { VolumeCore } from '../core.ts';
-import type { EngineReplacement, EngineVolume } from '../engine.ts';
+import type { EngineReplacement } from '../engine.ts';
 import { releaseKey } from '../key-holders.ts';
-import { setOperationColumns } from '../rows.ts';
+import { setOperationColumns, touchRow } from '../rows.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow, VolumeTables } from '../tables.ts';
 import { requireVolumeRow, transferTimeoutMs } from './create-volume.ts';
@@ -45,7 +45,8 @@ export function replacementSteps<I extends VolumeOperationInput>(
     undo: async (step) => {
       await prepare.undo?.(step);
       const { input, operation } = step;
-      if ((await findContent(core, input.volumeId))?.state === 'ready') return undefined;
+      if ((await unlessMissing(core.engine.get(input.volumeId)))?.state === 'ready')
+        return undefined;
       // The volume's creation failed, or an earlier release deleted the content at the start.
       return {
         commit: (transaction) =>
@@ -89,7 +90,7 @@ export function fillStep<I extends VolumeOperationInput>(
       await core.engine.settleReplacement(row.id, operation.id, 'old');
       const { encryption_key_id: keyId } = await filling.columns(input);
       // In a restored database, the operation may be one whose swap had become final.
-      const inUse = (await findContent(core, row.id))?.encryption?.keyId;
+      const inUse = (await unlessMissing(core.engine.get(row.id)))?.encryption?.keyId;
       if (keyId !== row.encryption_key_id && keyId !== inUse)
         await releaseKey(core, keyId, { kind: 'volumes', id: row.id });
       return undefined;
@@ -127,15 +128,7 @@ async function recordSwap(
   columns: Partial<VolumeRow>,
 ): Promise<void> {
   const transaction = tablesOf<VolumeTables>(untyped);
-  await transaction
-    .updateTable('volume')
-    .set({ ...columns, made: 1, updated_at_us: core.clock.nowUs() })
-    .where('id', '=', volumeId)
-    .execute();
+  await touchRow(core, transaction, 'volume', volumeId, { ...columns, made: 1 });
   await clearBackupPins(transaction, volumeId);
   await recordVolumeUsage(core, transaction, 'volume', volumeId);
-}
-
-function findContent(core: VolumeCore, volumeId: string): Promise<EngineVolume | undefined> {
-  return unlessMissing(core.engine.get(volumeId));
 }

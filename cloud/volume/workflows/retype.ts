@@ -124,7 +124,7 @@ export function migratedColumns({ toTypeId, toKeyId, multiattach }: Migration): 
   return { type_id: toTypeId, encryption_key_id: toKeyId, multiattach: multiattach ? 1 : 0 };
 }
 
-async function setVolume(
+export async function setVolume(
   core: VolumeCore,
   untyped: AnyTransaction,
   volumeId: string,

@@ -2,11 +2,10 @@
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
-import type { VolumeCore } from '../core.ts';
-import { findRow, setOperationColumns } from '../rows.ts';
-import { finishRowOperation } from '../status/operations.ts';
+import type { Tx, VolumeCore } from '../core.ts';
+import { findRow } from '../rows.ts';
+import { finishRowOperation, markCreated } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
-import type { VolumeTables } from '../tables.ts';
 import { ignoreMissingResource } from './missing.ts';
 
 const input = Type.Object({
@@ -34,13 +33,7 @@ function createWorkflow(core: VolumeCore): Workflow {
           await core.engine.snapshot(volumeId, { id: snapshotId, ...when });
           return {
             commit: (transaction) =>
-              setOperationColumns(
-                tablesOf<VolumeTables>(transaction),
-                'volume_snapshot',
-                snapshotId,
-                { made: 1 },
-                operation.id,
-              ),
+              markCreated(transaction, 'volume_snapshot', snapshotId, operation),
           };
         },
         undo: async ({ input: { snapshotId, volumeId } }) => {
@@ -50,13 +43,7 @@ function createWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { snapshotId }) =>
-      finishRowOperation(
-        core,
-        tablesOf<VolumeTables>(transaction),
-        'volume_snapshot',
-        snapshotId,
-        operation,
-      ),
+      finishRowOperation(core, transaction, 'volume_snapshot', snapshotId, operation),
   });
 }
 
@@ -77,21 +64,11 @@ function deleteWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { snapshotId }) =>
-      finishRowOperation(
-        core,
-        tablesOf<VolumeTables>(transaction),
-        'volume_snapshot',
-        snapshotId,
-        operation,
-      ),
+      finishRowOperation(core, transaction, 'volume_snapshot', snapshotId, operation),
   });
 }
 
-async function removeRow(
-  core: VolumeCore,
-  transaction: Parameters<typeof setOperationColumns>[0],
-  snapshotId: string,
-): Promise<void> {
+async function removeRow(core: VolumeCore, transaction: Tx, snapshotId: string): Promise<void> {
   const row = await findRow(transaction, 'volume_snapshot', snapshotId);
   if (row === undefined) return;
   await transaction.deleteFrom('volume_snapshot').where('id', '=', snapshotId).execute();

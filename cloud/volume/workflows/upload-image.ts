@@ -1,12 +1,10 @@
 /** Creates an image from a snapshot of a volume, by reference. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { holdKey } from '../key-holders.ts';
 import { findRow } from '../rows.ts';
 import { finishRowOperation } from '../status/operations.ts';
-import type { VolumeTables } from '../tables.ts';
 import { transferTimeoutMs } from './create-volume.ts';
 import { ignoreMissingResource } from './missing.ts';
 
@@ -60,6 +58,6 @@ export function uploadImageWorkflow(core: VolumeCore): Workflow {
       },
     ],
     ended: (transaction, operation, { volumeId }) =>
-      finishRowOperation(core, tablesOf<VolumeTables>(transaction), 'volume', volumeId, operation),
+      finishRowOperation(core, transaction, 'volume', volumeId, operation),
   });
 }

@@ -41,7 +41,7 @@ export class Instance {
   private readonly folder: InstanceFolder;
   private readonly daemon: ConfinedDaemon;
   private readonly outbox: Outbox;
-  private wanted: Assignment;
+  private assignment: Assignment;
   private progress: InstanceProgress = {};
   private loaded: { kind: FunctionKind; driver: FunctionDriver<unknown> } | undefined;
   private linked = '';
@@ -56,7 +56,7 @@ export class Instance {
   constructor(parts: InstanceParts, desired: Assignment) {
     const { host, root, log } = parts;
     this.parts = parts;
-    this.wanted = desired;
+    this.assignment = desired;
     this.folder = new InstanceFolder(root, desired.id);
     this.daemon = new ConfinedDaemon(
       this.folder,
@@ -67,7 +67,7 @@ export class Instance {
   }
 
   assign(desired: Assignment): void {
-    this.wanted = desired;
+    this.assignment = desired;
     if (this.running === undefined) this.schedule(0, true);
   }
 
@@ -90,10 +90,10 @@ export class Instance {
     if (this.isClosed) return;
     if (isNew) this.refusal = undefined;
     this.timer = this.parts.host.options.clock.after(delayMs, () => {
-      const { wanted } = this;
-      this.running = this.pass(wanted).then((pauseMs) => {
+      const { assignment } = this;
+      this.running = this.pass(assignment).then((pauseMs) => {
         this.running = undefined;
-        this.schedule(wanted === this.wanted ? pauseMs : 0, wanted !== this.wanted);
+        this.schedule(assignment === this.assignment ? pauseMs : 0, assignment !== this.assignment);
       });
     });
   }
@@ -229,7 +229,7 @@ export class Instance {
 
   private sandbox(kind: FunctionKind): Sandbox {
     const { host } = this.parts;
-    const { id } = this.wanted;
+    const { id } = this.assignment;
     const folder = this.folder.path('run');
     return {
       host,

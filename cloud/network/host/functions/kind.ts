@@ -1,10 +1,12 @@
 /** The interface between the engine and a kind of function (docs/network-functions.md). */
+
 import type { FileHandle } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import type { Static, TSchema } from 'typebox';
 import type { Clock } from '#common';
 import type { Feature } from '#common/system/distribution';
 import type { HostSwitch } from '../switch.ts';
+import type { Assignment } from './messages.ts';
 
 /** Where the daemon sees the files of its kind, read-only. */
 export const configFolder = '/config';
@@ -56,16 +58,7 @@ export interface Observation {
   readonly events?: readonly unknown[];
 }
 
-export interface FunctionPort {
-  readonly id: string;
-  /** The name of its device in the namespace. */
-  readonly device: string;
-  readonly macAddress: string;
-  readonly mtu: number;
-  /** With prefix lengths. */
-  readonly addresses: readonly string[];
-  readonly routes: readonly { readonly destination: string; readonly nexthop: string }[];
-}
+export type FunctionPort = Assignment['ports'][number];
 
 export interface Sandbox {
   readonly clock: Clock;

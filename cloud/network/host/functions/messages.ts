@@ -14,9 +14,11 @@ export const Assignment = Type.Object({
   ports: Type.Array(
     Type.Object({
       id: Id,
+      /** The name of its device in the namespace. */
       device: Type.String({ pattern: '^[a-z0-9-]{1,15}$' }),
       macAddress: Address,
       mtu: Type.Integer(),
+      /** With prefix lengths. */
       addresses: Type.Array(Address),
       routes: Type.Array(Type.Object({ destination: Address, nexthop: Address })),
     }),

@@ -3,6 +3,7 @@
  * libvirt's guests, and the interface that leads to a bare-metal node. A veth pair connects the
  * bridge to the switch. The machine's IP stack accepts nothing from it.
  */
+
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { basename } from 'node:path';
@@ -10,13 +11,8 @@ import { Failure, ifThere } from '#common';
 import { ensureBridgeVeth } from '../bridge-veths.ts';
 import { run, succeeds } from '../commands.ts';
 import { revokeBridged } from '../firewall/forwarding.ts';
+import type { PlugPort } from '../host-network.ts';
 import { tapOf } from '../names.ts';
-
-export interface BridgedPort {
-  readonly id: string;
-  readonly mtu: number;
-  readonly nic?: string;
-}
 
 const devices = '/sys/class/net';
 const prefixOf = (tag: string) => `pg${hash('sha256', tag).slice(0, 5)}`;
@@ -28,7 +24,7 @@ const masterOf = (device: string) =>
 /** Returns the bridge's name. The veth's inner end is named like the port's tap. */
 export async function ensurePortBridge(
   { tag, namespace }: { readonly tag: string; readonly namespace?: string | undefined },
-  { id, mtu, nic }: BridgedPort,
+  { id, mtu, nic }: Pick<PlugPort, 'id' | 'mtu' | 'nic'>,
 ): Promise<string> {
   const bridge = bridgeOf(tag, id);
   const outer = outerOf(bridge);

@@ -1,6 +1,5 @@
-/**
- * Allocates a port's fixed IPs: those requested, or one per IP version. They are sorted as text.
- */
+/** Allocates a port's fixed IPs, sorted as text: those requested, or one per IP version. */
+
 import {
   allocateFreeIp,
   allocateIp,
@@ -8,7 +7,7 @@ import {
   releaseIp,
   usesSlaac,
 } from '../../addresses/allocation.ts';
-import { cidrOf, contains, parseIp } from '../../addresses/ip.ts';
+import { containsIp } from '../../balancing/topology.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail, invalid } from '../../failures.ts';
 import type { FixedIp, Network, Subnet } from '../../model/documents.ts';
@@ -119,7 +118,7 @@ async function takeRequested(
     throw invalid('IP allocation requires subnet_id or ip_address.');
   const subnet =
     subnetId === undefined
-      ? subnets.find((one) => within(one, String(address)))
+      ? subnets.find((one) => containsIp(one, String(address)))
       : subnets.find((one) => one.id === subnetId);
   if (subnet === undefined) {
     if (subnetId === undefined)
@@ -144,17 +143,8 @@ async function takeRequested(
     return await allocateSlaac(tx, subnet, port.mac, port.portId);
   }
   const fixed = await allocateFreeIp(tx, subnet, port.portId);
-  if (fixed === undefined)
-    throw fail(
-      'ip-address-generation-failure',
-      `No more IP addresses available on network ${network.id}.`,
-    );
+  if (fixed === undefined) throw exhausted(network);
   return fixed;
-}
-
-function within(subnet: Subnet, address: string): boolean {
-  const ip = parseIp(address);
-  return ip !== undefined && contains(cidrOf(subnet.cidr), ip);
 }
 
 export async function changeAddresses(

@@ -4,10 +4,16 @@ import { canonicalMac } from '../../addresses/mac.ts';
 import { guardBalancerPort } from '../../balancing/vip-ports.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
+import { isRouterPort } from '../../firewalls/scopes.ts';
 import { functionOwner } from '../../functions/declarations.ts';
 import type { Input } from '../../model/attributes.ts';
 import type { AddressPair, DhcpOption, Network, Port } from '../../model/documents.ts';
-import type { Resource, View, WriteContext } from '../../model/resource.ts';
+import {
+  type Resource,
+  standardNames,
+  type View,
+  type WriteContext,
+} from '../../model/resource.ts';
 import { mayUse } from '../../model/sharing.ts';
 import { unclaim } from '../../model/store.ts';
 import { ensureDefaultGroup } from '../default-group.ts';
@@ -18,16 +24,12 @@ import { refuseUsedByVpn } from '../vpn/gateways.ts';
 import { changeAddresses } from './addressing.ts';
 import { portAttributes } from './attributes.ts';
 import { allocateMac, insertPort } from './insert-port.ts';
-import { removePort } from './remove-port.ts';
+import { disassociated, removePort } from './remove-port.ts';
 import { portViews } from './views.ts';
 
 export function ports(core: NetworkCore): Resource<'port'> {
   return {
-    kind: 'port',
-    member: 'port',
-    collection: 'ports',
-    path: '/v2.0/ports',
-    rule: 'port',
+    ...standardNames('port', '/v2.0/ports'),
     attributes: portAttributes,
     indexed: {
       network_id: 'network_id',
@@ -118,18 +120,13 @@ async function createPort(
   return created;
 }
 
-const isRouterPort = ({ device_owner: owner = '' }: Partial<Port>): boolean =>
-  owner.startsWith('network:router');
-
 async function checkGroups(
   core: NetworkCore,
   tx: Tx,
   ids: readonly string[],
   { actor }: WriteContext,
 ): Promise<void> {
-  const byId = new Map(
-    (await core.list(tx, 'security_group', { ids })).map((one) => [one.id, one]),
-  );
+  const byId = await core.byId(tx, 'security_group', ids);
   for (const id of ids) {
     const group = byId.get(id);
     if (group === undefined || !(await mayUse(core, tx, group, 'security_group', actor)))
@@ -190,7 +187,7 @@ async function updatePort(
       .filter((id) => !fixed.some(({ subnet_id }) => subnet_id === id));
     await refuseUsedByVpn(core, tx, before.device_id, await core.list(tx, 'subnet', { ids }));
   }
-  await checkFloating(
+  await releaseFloating(
     core,
     tx,
     before,
@@ -275,8 +272,8 @@ async function changeMac(
   return mac;
 }
 
-/** A fixed IP cannot be removed while a floating IP maps to it. */
-async function checkFloating(
+/** Disassociates the floating IPs of fixed IPs that the port no longer has. */
+async function releaseFloating(
   core: NetworkCore,
   tx: Tx,
   port: Port,
@@ -284,11 +281,7 @@ async function checkFloating(
 ): Promise<void> {
   for (const floating of await core.list(tx, 'floatingip', { by: { port_id: port.id } }))
     if (floating.fixed_ip_address !== null && !addresses.includes(floating.fixed_ip_address))
-      await core.update(tx, 'floatingip', floating, {
-        port_id: null,
-        fixed_ip_address: null,
-        router_id: null,
-      });
+      await core.update(tx, 'floatingip', floating, disassociated);
 }
 
 function refuseFunctionPort({ id, name, project_id, device_owner }: Port): void {

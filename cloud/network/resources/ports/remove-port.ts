@@ -7,13 +7,11 @@ import type { Port } from '../../model/documents.ts';
 import { unclaim } from '../../model/store.ts';
 import { removeTapsOf } from '../../taps/mirroring.ts';
 
+export const disassociated = { port_id: null, fixed_ip_address: null, router_id: null };
+
 export async function removePort(core: NetworkCore, tx: Tx, port: Port): Promise<void> {
   for (const floating of await core.list(tx, 'floatingip', { by: { port_id: port.id } }))
-    await core.update(tx, 'floatingip', floating, {
-      port_id: null,
-      fixed_ip_address: null,
-      router_id: null,
-    });
+    await core.update(tx, 'floatingip', floating, disassociated);
   for (const forwarding of await core.list(tx, 'port_forwarding', { by: { port_id: port.id } }))
     await core.remove(tx, forwarding);
   await removeFirewallPort(core, tx, port.id);

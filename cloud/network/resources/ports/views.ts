@@ -12,8 +12,8 @@ export async function portViews(
   db: Db,
   documents: readonly Port[],
 ): Promise<View[]> {
-  const ids = [...new Set(documents.map((port) => port.network_id))];
-  const networks = new Map((await core.list(db, 'network', { ids })).map((one) => [one.id, one]));
+  const ids = documents.map((port) => port.network_id);
+  const networks = await core.byId(db, 'network', ids);
   const trunks = documents.length === 0 ? [] : await core.list(db, 'trunk');
   const parents = new Map(trunks.map((trunk) => [trunk.port_id, trunk]));
   const subPorts = trunks.flatMap((trunk) => trunk.sub_ports.map((sub) => sub.port_id));

@@ -1,21 +1,21 @@
 /** Router actions: interfaces and extra routes. */
+
 import type { Caller, Route } from '#cloud/api';
 import { actorOf, type Request, route } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { badRequest } from '../../failures.ts';
-import type { Input } from '../../model/attributes.ts';
-import { InvalidValue } from '../../model/attributes.ts';
+import { type Input, readValue } from '../../model/attributes.ts';
 import type { HostRoute, Router } from '../../model/documents.ts';
 import { enforce } from '../../model/enforcement.ts';
+import { hostRoute } from '../../model/readers.ts';
 import { AnyBody, emitChange, getInPath, param } from '../../model/routes.ts';
 import { addInterface, type InterfaceAnswer, removeInterface } from './interfaces.ts';
-import { checkRoutes, routeReader, routers, routerView } from './routers.ts';
+import { checkRoutes, routers, routerView } from './routers.ts';
 
 export function routerActions(core: NetworkCore): Route<Caller>[] {
   const resource = routers(core);
   const action = (
     name: string,
-    rule: string,
     run: (tx: Tx, router: Router, request: Request) => Promise<unknown>,
   ) =>
     route.put(`/v2.0/routers/:id/${name}`, {
@@ -26,7 +26,7 @@ export function routerActions(core: NetworkCore): Route<Caller>[] {
         const body = await core.change(
           async (tx) => {
             const { document, target } = await getInPath(core, tx, resource, request);
-            enforce(actor, rule, target);
+            enforce(actor, name, target);
             const answer = await run(tx, document, request);
             await core.touch(tx, 'router', document.id);
             await emitChange(core, tx, resource, document, actor, name);
@@ -38,22 +38,22 @@ export function routerActions(core: NetworkCore): Route<Caller>[] {
       },
     });
   return [
-    action('add_router_interface', 'add_router_interface', async (tx, router, request) =>
+    action('add_router_interface', async (tx, router, request) =>
       answerOf(
         router,
         await addInterface(core, tx, router, request.body as Input, actorOf(request)),
       ),
     ),
-    action('remove_router_interface', 'remove_router_interface', async (tx, router, request) =>
+    action('remove_router_interface', async (tx, router, request) =>
       answerOf(router, await removeInterface(core, tx, router, request.body as Input)),
     ),
-    action('add_extraroutes', 'add_extraroutes', (tx, router, request) =>
+    action('add_extraroutes', (tx, router, request) =>
       changeRoutes(core, tx, router, request, (held, input) => [
         ...held.filter((one) => !input.some((other) => same(one, other))),
         ...input,
       ]),
     ),
-    action('remove_extraroutes', 'remove_extraroutes', (tx, router, request) =>
+    action('remove_extraroutes', (tx, router, request) =>
       changeRoutes(core, tx, router, request, (held, input) =>
         held.filter((one) => !input.some((other) => same(one, other))),
       ),
@@ -87,17 +87,8 @@ async function changeRoutes(
   const fields: unknown =
     typeof body === 'object' && body !== null ? Reflect.get(body, 'routes') : undefined;
   if (!Array.isArray(fields)) throw badRequest("Unable to find 'routes' in request body");
-  const routes = next(router.routes, fields.map(readRoute));
+  const requested = fields.map((one) => readValue('routes', hostRoute, one) as HostRoute);
+  const routes = next(router.routes, requested);
   await checkRoutes(core, tx, router, routes);
   return { router: routerView(core, await core.update(tx, 'router', router, { routes })) };
-}
-
-function readRoute(value: unknown): HostRoute {
-  try {
-    return routeReader(value) as HostRoute;
-  } catch (error) {
-    if (error instanceof InvalidValue)
-      throw badRequest(`Invalid input for routes. Reason: ${error.message}.`);
-    throw error;
-  }
 }

@@ -2,7 +2,9 @@
  * Restricts router interfaces on another project's subnet. A router that takes the gateway IP, or
  * advertises itself over IPv6, receives all of the subnet's outbound traffic.
  */
-import { cidrOf, contains, parseIp } from '../../addresses/ip.ts';
+
+import { isInPool } from '../../addresses/pools.ts';
+import { containsIp } from '../../balancing/topology.ts';
 import type { Actor } from '../../caller.ts';
 import type { NetworkCore } from '../../core.ts';
 import { fail } from '../../failures.ts';
@@ -30,13 +32,6 @@ async function mayBeGateway(core: NetworkCore, db: Db, placement: Placement): Pr
     (policy) => policy.action === 'access_as_shared' && policy.target_tenant === projectId,
   );
 }
-
-const numberOf = (address: string): bigint => parseIp(address)?.value ?? -1n;
-
-const isInPool = ({ allocation_pools: pools }: Subnet, address: string): boolean =>
-  pools.some(
-    ({ start, end }) => numberOf(start) <= numberOf(address) && numberOf(address) <= numberOf(end),
-  );
 
 const isAdvertised = (subnet: Subnet): boolean => subnet.ipv6_ra_mode !== null;
 
@@ -124,10 +119,8 @@ async function findProblem(core: NetworkCore, port: Port): Promise<string | unde
   if ((await findObjection(core, db, port, rights)) === undefined) return undefined;
   // Routes and floating IPs that depend on the interface would prevent its removal.
   const subnets = await core.list(db, 'subnet', { ids: port.fixed_ips.map((ip) => ip.subnet_id) });
-  const isBehind = (address: string | null) => {
-    const ip = parseIp(address ?? '');
-    return ip !== undefined && subnets.some(({ cidr }) => contains(cidrOf(cidr), ip));
-  };
+  const isBehind = (address: string | null) =>
+    subnets.some((one) => containsIp(one, address ?? ''));
   const floating = await core.list(db, 'floatingip', { by: { router_id: router.id } });
   const commands = [
     ...(router.routes.some(({ nexthop }) => isBehind(nexthop))

@@ -1,7 +1,7 @@
 /** Router interfaces, added and removed by subnet (which takes the gateway IP) or by port. */
 
-import { cidrOf, contains, overlaps, parseIp } from '../../addresses/ip.ts';
-import { interfaceOwner } from '../../balancing/topology.ts';
+import { cidrOf, overlaps } from '../../addresses/ip.ts';
+import { containsIp, interfaceOwner } from '../../balancing/topology.ts';
 import type { Actor } from '../../caller.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { badRequest, fail } from '../../failures.ts';
@@ -172,10 +172,7 @@ async function checkUnused(core: NetworkCore, tx: Tx, router: Router, leg: Port)
       );
   }
   for (const { nexthop } of router.routes) {
-    const hop = parseIp(nexthop);
-    const behind = subnets.find(
-      (subnet) => hop !== undefined && contains(cidrOf(subnet.cidr), hop),
-    );
+    const behind = subnets.find((subnet) => containsIp(subnet, nexthop));
     if (behind !== undefined)
       throw fail(
         'router-interface-in-use-by-route',

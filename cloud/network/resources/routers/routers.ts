@@ -1,5 +1,5 @@
 /** The router resource. */
-import { cidrOf, contains, parseIp } from '../../addresses/ip.ts';
+import { containsIp } from '../../balancing/topology.ts';
 import type { NetworkCore, Tx } from '../../core.ts';
 import { fail } from '../../failures.ts';
 import {
@@ -12,10 +12,9 @@ import {
 } from '../../model/attributes.ts';
 import type { HostRoute, Router } from '../../model/documents.ts';
 import {
-  cidr,
   fixedIps,
   flag,
-  ip,
+  hostRoute,
   listOf,
   name,
   orNull,
@@ -23,7 +22,12 @@ import {
   text,
   uuid,
 } from '../../model/readers.ts';
-import type { Resource, View, WriteContext } from '../../model/resource.ts';
+import {
+  type Resource,
+  standardNames,
+  type View,
+  type WriteContext,
+} from '../../model/resource.ts';
 import { plainView } from '../../model/views.ts';
 import { checkFlavor } from '../flavors.ts';
 import { changeGateway, removeGateway, setGateway } from './gateways.ts';
@@ -41,17 +45,12 @@ const gatewayReader = orNull((value) =>
       })(value),
 );
 
-export const routeReader = record({
-  destination: { read: cidr, required: true },
-  nexthop: { read: ip, required: true },
-});
-
 export const routerAttributes = {
   ...standardFields(name),
   admin_state_up: mutable(flag, true),
   status: readOnly({ filter: false }),
   external_gateway_info: mutable(gatewayReader, null, { filter: false, sort: false }),
-  routes: { ...mutable(listOf(routeReader, 256), [], { filter: false, sort: false }) },
+  routes: mutable(listOf(hostRoute, 256), [], { filter: false, sort: false }),
   distributed: optionalField(orNull(flag), { put: true }),
   ha: optionalField(orNull(flag), { put: true }),
   flavor_id: createOnly(orNull(uuid), null),
@@ -62,11 +61,7 @@ export const routerAttributes = {
 
 export function routers(core: NetworkCore): Resource<'router'> {
   return {
-    kind: 'router',
-    member: 'router',
-    collection: 'routers',
-    path: '/v2.0/routers',
-    rule: 'router',
+    ...standardNames('router', '/v2.0/routers'),
     attributes: routerAttributes,
     indexed: { name: 'name' },
     views: async (_, documents) => documents.map((router) => routerView(core, router)),
@@ -136,7 +131,6 @@ async function updateRouter(
   const { external_gateway_info: gateway, ...input } = values as Partial<Router>;
   refuseUnsupported(input);
   const { distributed, ha, enable_ndp_proxy, ...rest } = input;
-  void [distributed, ha, enable_ndp_proxy];
   if (rest.routes !== undefined) await checkRoutes(core, tx, before, rest.routes);
   const changed = await core.update(tx, 'router', before, rest);
   if (gateway === undefined) return changed;
@@ -156,9 +150,7 @@ export async function checkRoutes(
   const subnets = await core.list(tx, 'subnet', { ids });
   const own = ports.flatMap((port) => port.fixed_ips.map((fixed) => fixed.ip_address));
   for (const { destination, nexthop } of routes) {
-    const hop = parseIp(nexthop);
-    const near = hop !== undefined && subnets.some((subnet) => contains(cidrOf(subnet.cidr), hop));
-    if (!near)
+    if (!subnets.some((subnet) => containsIp(subnet, nexthop)))
       throw fail(
         'bad-request',
         `Invalid format for routes: [{'destination': '${destination}', 'nexthop': '${nexthop}'}], the nexthop is not connected with router`,

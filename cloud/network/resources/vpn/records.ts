@@ -10,6 +10,7 @@ import { insertCounted } from '../../model/counted.ts';
 import type { Document, Kind, Kinds } from '../../model/documents.ts';
 import { notFound } from '../../model/not-found.ts';
 import { name } from '../../model/readers.ts';
+import { standardNames } from '../../model/resource.ts';
 import { visibleNetwork } from '../subnets.ts';
 import type { Cipher, SiteConnection, VpnKinds } from './documents.ts';
 
@@ -17,11 +18,7 @@ const { tags: _, ...untagged } = standardFields(name);
 export const commonAttributes: Attributes = untagged;
 
 export const vpnResource = <K extends keyof VpnKinds>(kind: K, path: string) => ({
-  kind,
-  member: kind,
-  rule: kind,
-  collection: path.replaceAll('-', '_'),
-  path: `/v2.0/vpn/${path}`,
+  ...standardNames(kind, `/v2.0/vpn/${path}`),
   indexed: {},
 });
 

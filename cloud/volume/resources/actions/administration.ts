@@ -1,6 +1,7 @@
 /** Administrative volume actions, such as resetting the status. */
+
 import Type from 'typebox';
-import { isFailure } from '#common';
+import { unlessMissing } from '#cloud/operations';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
@@ -94,22 +95,12 @@ export function adminActions(core: VolumeCore): readonly Action[] {
 
 /** Clears the status override, and sets the volume's state by whether the engine has it. */
 async function recheckVolume(core: VolumeCore, id: string): Promise<void> {
-  const there = await isThere(core, id);
+  const exists = (await unlessMissing(core.engine.get(id))) !== undefined;
   await core.change((transaction) =>
     setOperationColumns(transaction, 'volume', id, {
-      made: there ? 1 : 0,
-      failure: there ? null : 'The volume is not in the store.',
+      made: exists ? 1 : 0,
+      failure: exists ? null : 'The volume is not in the store.',
       said_status: null,
     }),
   );
-}
-
-async function isThere(core: VolumeCore, id: string): Promise<boolean> {
-  try {
-    await core.engine.get(id);
-    return true;
-  } catch (error) {
-    if (isFailure(error) && error.kind === 'missing') return false;
-    throw error;
-  }
 }

@@ -5,7 +5,7 @@ import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
-import { visibleRow } from '../../rows.ts';
+import { touchRow, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import { snapshotStatus } from '../../status/status.ts';
 import type { VolumeRow } from '../../tables.ts';
@@ -17,11 +17,7 @@ import { type Action, accepted, action } from './action.ts';
 
 export function changeActions(core: VolumeCore): readonly Action[] {
   const set = (volume: VolumeRow, change: Partial<VolumeRow>) =>
-    core.db
-      .updateTable('volume')
-      .set({ ...change, updated_at_us: core.clock.nowUs() })
-      .where('id', '=', volume.id)
-      .execute();
+    touchRow(core, core.db, 'volume', volume.id, change);
   return [
     action({
       name: 'os-extend',
@@ -111,7 +107,6 @@ async function beginExtend(
       table: 'volume',
       id: volumeId,
       kind: 'volume.extend',
-      workflow: 'volume.extend',
       input: { volumeId, fromGib, toGib },
       projectId: volume.project_id,
     });
@@ -147,7 +142,6 @@ async function beginRevert(core: VolumeCore, request: Request, snapshotId: strin
       table: 'volume',
       id: volumeId,
       kind: 'volume.revert',
-      workflow: 'volume.revert',
       input: { volumeId, snapshotId },
       projectId: volume.project_id,
     });

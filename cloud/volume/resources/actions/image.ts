@@ -8,7 +8,7 @@ import type { VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseReimage, reimageInput } from '../../reimage.ts';
-import { visibleRow } from '../../rows.ts';
+import { touchRow, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import type { VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
@@ -27,13 +27,8 @@ const uploadBody = Type.Object({
 });
 
 export function imageActions(core: VolumeCore): readonly Action[] {
-  const setMetadata = async (volume: VolumeRow, metadata: Record<string, string>) => {
-    await core.db
-      .updateTable('volume')
-      .set({ image_metadata_json: JSON.stringify(metadata), updated_at_us: core.clock.nowUs() })
-      .where('id', '=', volume.id)
-      .execute();
-  };
+  const setMetadata = (volume: VolumeRow, metadata: Record<string, string>) =>
+    touchRow(core, core.db, 'volume', volume.id, { image_metadata_json: JSON.stringify(metadata) });
   return [
     action({
       name: 'os-volume_upload_image',
@@ -136,7 +131,6 @@ async function upload(
       table: 'volume',
       id: volume.id,
       kind: 'volume.upload',
-      workflow: 'volume.upload',
       input: { volumeId: volume.id, imageId },
       projectId: volume.project_id,
     }),
@@ -195,7 +189,6 @@ async function beginReimage(
       table: 'volume',
       id: volumeId,
       kind: 'volume.reimage',
-      workflow: 'volume.reimage',
       input: reimageInput(volumeId, image),
       projectId: volume.project_id,
     });

@@ -1,13 +1,12 @@
 /** Volume actions that retype and rotate the key. */
 import Type from 'typebox';
-import { findRow } from '#cloud/state';
 import type { Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseWithoutTarget } from '../../mirrors/mirror-rules.ts';
 import { reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
-import { visibleRow } from '../../rows.ts';
+import { hasSnapshots, visibleRow } from '../../rows.ts';
 import { typeAllowsMultiattach } from '../../specs.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import type { VolumeRow } from '../../tables.ts';
@@ -57,7 +56,7 @@ async function beginRetype(
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
     const { status, type: before } = await volumeDetailsOf(transaction, volume);
-    refuseUnlessThere(volume, status, 'retype');
+    refuseUnlessUsable(volume, status, 'retype');
     if (before === undefined || before.id === type.id)
       throw volumeFailure('invalid-input', {
         why: `New volume_type same as original: ${type.name}.`,
@@ -105,8 +104,7 @@ async function refuseUnlessCopied(
     throw volumeFailure('refused', {
       why: 'Volume migration failed: Retype requires migration but is not allowed. Set the migration policy to on-demand.',
     });
-  const snapshot = await findRow(transaction, 'volume_snapshot', { volume_id: volume.id }, ['id']);
-  if (snapshot !== undefined)
+  if (await hasSnapshots(transaction, volume.id))
     throw volumeFailure('invalid-volume', { why: 'Volume must not have snapshots.' });
   await refuseWhileCloning(transaction, 'source_volid', volume.id);
 }
@@ -115,7 +113,7 @@ async function beginRekey(core: VolumeCore, request: Request, volumeId: string):
   await core.change(async (transaction) => {
     const volume = await visibleRow(transaction, request, 'volume', volumeId);
     const { status } = await volumeDetailsOf(transaction, volume);
-    refuseUnlessThere(volume, status, 'rotate its key');
+    refuseUnlessUsable(volume, status, 'rotate its key');
     if (volume.encryption_key_id === null)
       throw volumeFailure('invalid-volume', {
         why: `Volume ${volumeId} is not encrypted. Retype it to an encrypted type first.`,
@@ -124,14 +122,13 @@ async function beginRekey(core: VolumeCore, request: Request, volumeId: string):
       table: 'volume',
       id: volumeId,
       kind: 'volume.rekey',
-      workflow: 'volume.rekey',
       input: { volumeId, fromKeyId: volume.encryption_key_id, toKeyId: core.newId() },
       projectId: volume.project_id,
     });
   });
 }
 
-function refuseUnlessThere(volume: VolumeRow, status: string, to: string): void {
+function refuseUnlessUsable(volume: VolumeRow, status: string, to: string): void {
   if (status === 'available' || status === 'in-use') return;
   throw volumeFailure('invalid-volume', {
     why: `Volume ${volume.id} status must be available or in-use to ${to}, but current status is: ${status}.`,

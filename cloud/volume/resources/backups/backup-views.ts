@@ -50,14 +50,11 @@ export async function readDependents(
   rows: readonly BackupRow[],
 ): Promise<ReadonlySet<string>> {
   if (rows.length === 0) return new Set();
+  const ids = rows.map((row) => row.id);
   const children = await db
     .selectFrom('volume_backup')
     .select('parent_id')
-    .where(
-      'parent_id',
-      'in',
-      rows.map((row) => row.id),
-    )
+    .where('parent_id', 'in', ids)
     .execute();
   return new Set(children.flatMap(({ parent_id }) => (parent_id === null ? [] : [parent_id])));
 }

@@ -9,6 +9,7 @@ import { backedUpVolume } from '../../backed-up-volume.ts';
 import {
   callerOf,
   flagOf,
+  listingRoutes,
   parameter,
   projectOf,
   type Request,
@@ -17,12 +18,12 @@ import {
 } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import type { EngineBackupRecord } from '../../engine.ts';
-import { volumeFailure } from '../../failures.ts';
+import { unknownAction, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { holdKey } from '../../key-holders.ts';
 import { listRows, type Page } from '../../listing.ts';
 import { backupAmounts, reserveVolumeQuota } from '../../quotas.ts';
-import { setOperationColumns, targetOf, visibleRow } from '../../rows.ts';
+import { newRowColumns, setOperationColumns, targetOf, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import { overrideStatus } from '../../status/status-override.ts';
 import { recordVolumeUsage, relabel } from '../../status/usage.ts';
@@ -86,11 +87,7 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     );
   };
   return [
-    ...scoped.get('/backups', { policy: 'backup:get_all', handle: list(false) }),
-    ...scoped.get('/backups/detail', {
-      policy: 'backup:get_all',
-      handle: list(true),
-    }),
+    ...listingRoutes('/backups', { policy: 'backup:get_all' }, list),
     ...scoped.post('/backups', {
       policy: 'backup:create',
       body: createBackupBody,
@@ -113,8 +110,7 @@ export function backupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       target,
       body: closedObject({
         backup: closedObject({
-          name: fields.optional(fields.text),
-          description: fields.optional(fields.text),
+          ...fields.described,
           metadata: fields.optional(fields.metadata),
         }),
       }),
@@ -215,7 +211,6 @@ export async function beginBackupDelete(
     table: 'volume_backup',
     id: row.id,
     kind: 'backup.delete',
-    workflow: 'backup.delete',
     input: { backupId: row.id, volumeId: row.volume_id, force },
     projectId: row.project_id,
   });
@@ -232,8 +227,7 @@ async function backupAction(
     'os-force_delete': 'volume_extension:backup_admin_actions:force_delete',
   };
   const rule = Object.hasOwn(rules, name) ? rules[name] : undefined;
-  if (rule === undefined)
-    throw volumeFailure('refused', { why: `There is no such action: ${name.slice(0, 64)}` });
+  if (rule === undefined) throw unknownAction(name);
   if (!request.may(rule)) throw volumeFailure('forbidden-action', { action: rule });
   await core.change(async (transaction) => {
     const row = await theBackup(request, transaction);
@@ -311,12 +305,7 @@ async function importRecord(
     volume_json: JSON.stringify(document.volume ?? {}),
     zone: core.settings.zone,
     data_at_us: document.data_at_us,
-    created_at_us: now,
-    updated_at_us: now,
-    made: 1,
-    operation_id: null,
-    operation_kind: null,
-    failure: null,
+    ...newRowColumns(now, 1),
   };
   await core.changeOf(projectId, async (transaction) => {
     const present = await findRow(transaction, 'volume_backup', { id: row.id }, ['id']);

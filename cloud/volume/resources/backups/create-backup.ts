@@ -8,7 +8,7 @@ import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { backupAmounts, reserveVolumeQuota } from '../../quotas.ts';
-import { visibleRow } from '../../rows.ts';
+import { newRowColumns, visibleRow } from '../../rows.ts';
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
 import { snapshotStatus } from '../../status/status.ts';
 import { recordVolumeUsage } from '../../status/usage.ts';
@@ -20,8 +20,7 @@ export const createBackupBody = closedObject({
   backup: closedObject({
     volume_id: fields.uuid,
     container: fields.optional(Type.String({ maxLength: 255, pattern: '^[^/]*$' })),
-    name: fields.optional(fields.text),
-    description: fields.optional(fields.text),
+    ...fields.described,
     incremental: Type.Optional(fields.flagOrNull),
     force: Type.Optional(fields.flagOrNull),
     snapshot_id: fields.optional(fields.uuid),
@@ -76,12 +75,7 @@ export async function beginBackup(
       volume_json: backupAttributesOf(volume),
       zone: core.settings.zone,
       data_at_us: snapshot?.created_at_us ?? now,
-      created_at_us: now,
-      updated_at_us: now,
-      made: 0,
-      operation_id: null,
-      operation_kind: null,
-      failure: null,
+      ...newRowColumns(now, 0),
     };
     if (parent !== undefined && parent.container !== row.container)
       throw volumeFailure('invalid-backup', {
@@ -94,7 +88,6 @@ export async function beginBackup(
       table: 'volume_backup',
       id,
       kind: 'backup.create',
-      workflow: 'backup.create',
       input: { backupId: id, volumeId: volume.id },
       projectId: row.project_id,
     });

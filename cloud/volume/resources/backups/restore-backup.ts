@@ -1,14 +1,12 @@
 /** Restores a backup into a new or an existing volume. */
 
-import { findRow, insertRows } from '#cloud/state';
 import { restoredColumns, restoredNames } from '../../backed-up-volume.ts';
 import { callerOf, projectOf, type Request } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
-import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
-import { visibleRow } from '../../rows.ts';
+import { insertVolume, refuseTooLarge } from '../../quotas.ts';
+import { blankVolumeColumns, hasSnapshots, newRowColumns, visibleRow } from '../../rows.ts';
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
-import { recordVolumeUsage } from '../../status/usage.ts';
 import type { BackupRow, VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 import { defaultType } from '../types/types.ts';
@@ -26,8 +24,8 @@ export async function beginRestore(
   if (spec.volume_id) return await overwrite(core, request, backup, spec.volume_id);
   const type = await defaultType(core, projectId);
   await refuseTooLarge(core, projectId, backup.size_gib);
-  const now = core.clock.nowUs();
   const row: VolumeRow = {
+    ...blankVolumeColumns,
     id: core.newId(),
     project_id: projectId,
     user_id: callerOf(request).userId,
@@ -36,34 +34,14 @@ export async function beginRestore(
     size_gib: backup.size_gib,
     type_id: type.id,
     zone: core.settings.zone,
-    bootable: 0,
     multiattach: 0,
-    readonly: 0,
-    metadata_json: '{}',
-    image_metadata_json: '{}',
-    snapshot_id: null,
-    source_volid: null,
-    group_id: null,
     encryption_key_id: backup.encryption_key_id,
-    created_at_us: now,
-    updated_at_us: now,
-    made: 0,
-    operation_id: null,
-    operation_kind: null,
-    failure: null,
+    ...newRowColumns(core.clock.nowUs(), 0),
     ...restoredColumns(backup.volume_json),
     ...(spec.name ? {} : restoredNames(backup.volume_json)),
   };
   await core.changeOf(projectId, async (transaction) => {
-    await reserveVolumeQuota(
-      core,
-      transaction,
-      projectId,
-      row.id,
-      volumeAmounts(type.name, row.size_gib),
-    );
-    await insertRows(transaction, 'volume', row);
-    await recordVolumeUsage(core, transaction, 'volume', row.id);
+    await insertVolume(core, transaction, row, type.name);
     await beginRowOperation(core, transaction, request, {
       table: 'volume',
       id: row.id,
@@ -114,8 +92,7 @@ async function overwrite(
 
 /** A restore replaces the whole content, which would orphan the volume's snapshots. */
 async function refuseWithSnapshots(transaction: Tx, volumeId: string): Promise<void> {
-  const snapshot = await findRow(transaction, 'volume_snapshot', { volume_id: volumeId }, ['id']);
-  if (snapshot !== undefined)
+  if (await hasSnapshots(transaction, volumeId))
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volumeId} has snapshots: restore into a new volume instead.`,
     });

@@ -5,7 +5,14 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
-import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
+import {
+  flagOf,
+  listingRoutes,
+  parameter,
+  type Request,
+  scoped,
+  type VolumeCaller,
+} from '../../caller.ts';
 import type { Db, Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
@@ -25,29 +32,25 @@ import {
 import { findGroupType } from './group-types.ts';
 
 const path = '/consistencygroups';
-const described = {
-  name: fields.optional(fields.text),
-  description: fields.optional(fields.text),
-};
 const idList = Type.String({ maxLength: 65_536 });
 /** Clients also send a project, a user and a status, which are ignored. */
 const createBody = Type.Object({
   consistencygroup: Type.Object({
-    ...described,
+    ...fields.described,
     volume_types: Type.String({ minLength: 1, maxLength: 4_096 }),
     availability_zone: fields.optional(fields.text),
   }),
 });
 const copyBody = Type.Object({
   'consistencygroup-from-src': Type.Object({
-    ...described,
+    ...fields.described,
     cgsnapshot_id: fields.optional(fields.uuid),
     source_cgid: fields.optional(fields.uuid),
   }),
 });
 const changeBody = Type.Object({
   consistencygroup: Type.Object({
-    ...described,
+    ...fields.described,
     add_volumes: fields.optional(idList),
     remove_volumes: fields.optional(idList),
   }),
@@ -100,11 +103,7 @@ export function consistencyGroupRoutes(core: VolumeCore): Route<VolumeCaller>[] 
     },
   };
   return [
-    ...scoped.get(path, { policy: 'group:get_all', handle: list(summary) }),
-    ...scoped.get(`${path}/detail`, {
-      policy: 'group:get_all',
-      handle: list(detail),
-    }),
+    ...listingRoutes(path, { policy: 'group:get_all' }, (full) => list(full ? detail : summary)),
     ...scoped.post(path, {
       policy: 'group:create',
       body: createBody,

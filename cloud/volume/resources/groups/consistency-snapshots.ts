@@ -2,7 +2,7 @@
 import { sql } from 'kysely';
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
-import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
+import { listingRoutes, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Db, Tx, VolumeCore } from '../../core.ts';
 import { notFound } from '../../failures.ts';
 import * as fields from '../../fields.ts';
@@ -21,8 +21,7 @@ const path = '/cgsnapshots';
 const createBody = Type.Object({
   cgsnapshot: Type.Object({
     consistencygroup_id: fields.uuid,
-    name: fields.optional(fields.text),
-    description: fields.optional(fields.text),
+    ...fields.described,
   }),
 });
 
@@ -39,22 +38,15 @@ export function consistencySnapshotRoutes(core: VolumeCore): Route<VolumeCaller>
   });
   const list = (full: boolean) => async (request: Request) => {
     const typeId = await consistentTypeId(db);
-    const { page, words } = await listGroupSnapshots(core, request, [
+    const { page, statuses } = await listGroupSnapshots(core, request, [
       sql<boolean>`group_type_id = ${typeId}`,
     ]);
     return pageReply(request, 'cgsnapshots', page, (row) =>
-      full ? detail(row, words.get(row.id) ?? '') : summary(row),
+      full ? detail(row, statuses.get(row.id) ?? '') : summary(row),
     );
   };
   return [
-    ...scoped.get(path, {
-      policy: 'group:get_all_group_snapshots',
-      handle: list(false),
-    }),
-    ...scoped.get(`${path}/detail`, {
-      policy: 'group:get_all_group_snapshots',
-      handle: list(true),
-    }),
+    ...listingRoutes(path, { policy: 'group:get_all_group_snapshots' }, list),
     ...scoped.post(path, {
       policy: 'group:create_group_snapshot',
       body: createBody,

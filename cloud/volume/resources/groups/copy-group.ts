@@ -6,19 +6,16 @@ import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseMirror } from '../../mirrors/mirror-rules.ts';
-import { reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
-import { visibleRow } from '../../rows.ts';
+import { insertVolume, reserveVolumeQuota } from '../../quotas.ts';
+import { newRowColumns, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import { groupSnapshotStatus } from '../../status/status.ts';
-import { recordVolumeUsage } from '../../status/usage.ts';
 import type { GroupRow, VolumeRow } from '../../tables.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
 import type { CreateInput } from '../../workflows/create-volume.ts';
 import { newGroup, volumesOf } from './group-changes.ts';
 
-interface GroupSource {
-  readonly name?: string | null;
-  readonly description?: string | null;
+interface GroupSource extends fields.Described {
   readonly group_snapshot_id?: string | null;
   readonly source_group_id?: string | null;
 }
@@ -101,7 +98,6 @@ async function beginCopy(
   copy: Copy,
 ): Promise<void> {
   if (copy.source.kind === 'volume') refuseMirror(copy.volume);
-  const now = core.clock.nowUs();
   const id = core.newId();
   const row: VolumeRow = {
     ...copy.volume,
@@ -117,23 +113,14 @@ async function beginCopy(
     group_id: group.id,
     replication_status: null,
     mirror_of: null,
-    created_at_us: now,
-    updated_at_us: now,
-    made: 0,
-    operation_id: null,
-    operation_kind: null,
-    failure: null,
+    ...newRowColumns(core.clock.nowUs(), 0),
     ...copy.row,
   };
-  const amounts = volumeAmounts(await typeNameOf(transaction, row.type_id), row.size_gib);
-  await reserveVolumeQuota(core, transaction, row.project_id, row.id, amounts);
-  await insertRows(transaction, 'volume', row);
-  await recordVolumeUsage(core, transaction, 'volume', row.id);
+  await insertVolume(core, transaction, row, await typeNameOf(transaction, row.type_id));
   await beginRowOperation(core, transaction, request, {
     table: 'volume',
     id: row.id,
     kind: 'volume.create',
-    workflow: 'volume.create',
     input: { volumeId: row.id, source: copy.source },
     projectId: row.project_id,
   });

@@ -7,7 +7,7 @@ import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseMirror } from '../../mirrors/mirror-rules.ts';
 import { reserveVolumeQuota } from '../../quotas.ts';
-import { findRow, visibleRow } from '../../rows.ts';
+import { findRow, hasSnapshots, visibleRow } from '../../rows.ts';
 import { findUnmetSpec } from '../../specs.ts';
 import { refuseConnected } from '../../status/connected.ts';
 import { beginRowOperation, lockRowForOperation } from '../../status/operations.ts';
@@ -16,16 +16,12 @@ import { volumeDetailsOf } from '../../volume-details.ts';
 import { visibleType } from '../types/types.ts';
 import { visibleGroupType } from './group-types.ts';
 
-export interface NewGroup {
-  readonly name?: string | null;
-  readonly description?: string | null;
+export interface NewGroup extends fields.Described {
   readonly group_type: string;
   readonly volume_types: readonly string[];
 }
 
-export interface GroupChanges {
-  readonly name?: string | null;
-  readonly description?: string | null;
+export interface GroupChanges extends fields.Described {
   /** Comma-separated IDs. */
   readonly add_volumes?: string | null;
   readonly remove_volumes?: string | null;
@@ -144,11 +140,7 @@ export async function beginGroupDelete(
   withVolumes: boolean,
 ): Promise<void> {
   const volumes = await volumesOf(transaction, group.id);
-  const snapshot = await transaction
-    .selectFrom('volume_group_snapshot')
-    .select('id')
-    .where('group_id', '=', group.id)
-    .executeTakeFirst();
+  const [snapshot] = await findRows(transaction, 'volume_group_snapshot', { group_id: group.id });
   if (snapshot !== undefined)
     throw volumeFailure('refused', {
       why: `Group ${group.id} has dependent group snapshots. Delete them first.`,
@@ -162,7 +154,6 @@ export async function beginGroupDelete(
     table: 'volume_group',
     id: group.id,
     kind: 'group.delete',
-    workflow: 'group.delete',
     input: { groupId: group.id, volumeIds: volumes.map(({ id }) => id) },
     projectId: group.project_id,
   });
@@ -172,12 +163,7 @@ export async function beginGroupDelete(
 
 async function refuseUndeletable(transaction: Tx, volume: VolumeRow): Promise<void> {
   const { status } = await volumeDetailsOf(transaction, volume);
-  const snapshot = await transaction
-    .selectFrom('volume_snapshot')
-    .select('id')
-    .where('volume_id', '=', volume.id)
-    .executeTakeFirst();
-  if (snapshot !== undefined || !['available', 'error'].includes(status))
+  if ((await hasSnapshots(transaction, volume.id)) || !['available', 'error'].includes(status))
     throw volumeFailure('refused', {
       why: `Volume ${volume.id} in the group is ${status} or has dependent snapshots. Detach the volume and delete its snapshots first.`,
     });

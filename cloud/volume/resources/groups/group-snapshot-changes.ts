@@ -14,10 +14,8 @@ import { volumeDetailsOf } from '../../volume-details.ts';
 import { writeSnapshot } from '../snapshots.ts';
 import { volumesOf } from './group-changes.ts';
 
-export interface NewGroupSnapshot {
+export interface NewGroupSnapshot extends fields.Described {
   readonly group_id: string;
-  readonly name?: string | null;
-  readonly description?: string | null;
 }
 
 /** One operation snapshots all volumes at the same instant. */
@@ -69,7 +67,6 @@ export async function createGroupSnapshot(
       table: 'volume_group_snapshot',
       id: row.id,
       kind,
-      workflow: kind,
       input: { groupSnapshotId: row.id, snapshots },
       projectId: row.project_id,
     });
@@ -90,7 +87,6 @@ export async function beginGroupSnapshotDelete(
     table: 'volume_group_snapshot',
     id: row.id,
     kind,
-    workflow: kind,
     input: { groupSnapshotId: row.id },
     projectId: row.project_id,
   });
@@ -100,7 +96,7 @@ export async function listGroupSnapshots(
   core: VolumeCore,
   request: Request,
   where: readonly RawBuilder<boolean>[] = [],
-): Promise<{ page: Page<GroupSnapshotRow>; words: ReadonlyMap<string, string> }> {
+): Promise<{ page: Page<GroupSnapshotRow>; statuses: ReadonlyMap<string, string> }> {
   const { query } = request;
   const status = query.get('status');
   const statuses = new Map<string, string>();
@@ -113,7 +109,7 @@ export async function listGroupSnapshots(
       return batch.filter((row) => status === null || statuses.get(row.id) === status);
     },
   });
-  return { page, words: statuses };
+  return { page, statuses };
 }
 
 export async function statusOf(core: VolumeCore, row: GroupSnapshotRow): Promise<string> {

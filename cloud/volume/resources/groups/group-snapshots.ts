@@ -1,7 +1,7 @@
 /** Snapshots of all volumes of a group. */
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
-import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
+import { listingRoutes, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import * as fields from '../../fields.ts';
 import { targetOf, visibleRow } from '../../rows.ts';
@@ -18,10 +18,6 @@ import {
 
 const versions = { from: '3.14' };
 const path = '/group_snapshots';
-const described = {
-  name: fields.optional(fields.text),
-  description: fields.optional(fields.text),
-};
 
 export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
@@ -29,27 +25,18 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const theSnapshot = (request: Request, from: typeof db | Tx = db) =>
     visibleRow(from, request, 'volume_group_snapshot', parameter(request, 'group_snapshot_id'));
   const list = (full: boolean) => async (request: Request) => {
-    const { page, words } = await listGroupSnapshots(core, request);
+    const { page, statuses } = await listGroupSnapshots(core, request);
     return pageReply(request, 'group_snapshots', page, (row) =>
-      full ? detail(request, row, words.get(row.id) ?? '') : summary(row),
+      full ? detail(request, row, statuses.get(row.id) ?? '') : summary(row),
     );
   };
   return [
-    ...scoped.get(path, {
-      policy: 'group:get_all_group_snapshots',
-      versions,
-      handle: list(false),
-    }),
-    ...scoped.get(`${path}/detail`, {
-      policy: 'group:get_all_group_snapshots',
-      versions,
-      handle: list(true),
-    }),
+    ...listingRoutes(path, { policy: 'group:get_all_group_snapshots', versions }, list),
     ...scoped.post(path, {
       policy: 'group:create_group_snapshot',
       versions,
       body: closedObject({
-        group_snapshot: closedObject({ group_id: fields.uuid, ...described }),
+        group_snapshot: closedObject({ group_id: fields.uuid, ...fields.described }),
       }),
       handle: async (request) => ({
         status: 202,
@@ -74,7 +61,10 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       versions,
       target,
       body: closedObject({
-        group_snapshot: Type.Object(described, { additionalProperties: false, minProperties: 1 }),
+        group_snapshot: Type.Object(fields.described, {
+          additionalProperties: false,
+          minProperties: 1,
+        }),
       }),
       handle: async (request) => {
         const row = await theSnapshot(request);

@@ -22,8 +22,7 @@ import { onDuplicate, onForeignKey } from '../constraint-errors.ts';
 const versions = { from: '3.11' };
 const path = '/group_types';
 const typeFields = {
-  name: fields.optional(fields.text),
-  description: fields.optional(fields.text),
+  ...fields.described,
   is_public: Type.Optional(fields.flagOrNull),
   group_specs: fields.optional(fields.specs),
 };

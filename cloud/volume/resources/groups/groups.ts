@@ -1,9 +1,16 @@
 /** Generic volume groups. */
 import Type, { type Static } from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
-import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
+import {
+  flagOf,
+  listingRoutes,
+  parameter,
+  type Request,
+  scoped,
+  type VolumeCaller,
+} from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
-import { volumeFailure } from '../../failures.ts';
+import { unknownAction, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { listRows } from '../../listing.ts';
 import { targetOf, visibleRow } from '../../rows.ts';
@@ -26,8 +33,7 @@ const versions = { from: '3.13' };
 const uuids = Type.String({ maxLength: 65_536 });
 const createBody = closedObject({
   group: closedObject({
-    name: fields.optional(fields.text),
-    description: fields.optional(fields.text),
+    ...fields.described,
     group_type: fields.requiredName,
     volume_types: Type.Array(fields.requiredName, {
       minItems: 1,
@@ -40,8 +46,7 @@ const createBody = closedObject({
 const updateBody = closedObject({
   group: Type.Object(
     {
-      name: fields.optional(fields.text),
-      description: fields.optional(fields.text),
+      ...fields.described,
       add_volumes: fields.optional(uuids),
       remove_volumes: fields.optional(uuids),
     },
@@ -67,16 +72,7 @@ export function groupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     return pageReply(request, 'groups', page, (row) => views.get(row.id) ?? {});
   };
   return [
-    ...scoped.get('/groups', {
-      policy: 'group:get_all',
-      versions,
-      handle: list(false),
-    }),
-    ...scoped.get('/groups/detail', {
-      policy: 'group:get_all',
-      versions,
-      handle: list(true),
-    }),
+    ...listingRoutes('/groups', { policy: 'group:get_all', versions }, list),
     ...scoped.post('/groups', {
       policy: 'group:create',
       versions,
@@ -116,8 +112,7 @@ export function groupRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       versions: { from: '3.14' },
       body: closedObject({
         'create-from-src': closedObject({
-          name: fields.optional(fields.text),
-          description: fields.optional(fields.text),
+          ...fields.described,
           group_snapshot_id: fields.optional(fields.uuid),
           source_group_id: fields.optional(fields.uuid),
         }),
@@ -155,7 +150,7 @@ async function groupAction(
   };
   const rule = Object.hasOwn(rules, name) ? rules[name] : undefined;
   if (rule === undefined || (name.includes('replication') && request.version.minor < 38))
-    throw volumeFailure('refused', { why: `There is no such action: ${name.slice(0, 64)}` });
+    throw unknownAction(name);
   if (!request.may(rule, { project_id: group.project_id }))
     throw volumeFailure('forbidden-action', { action: rule });
   if (name === 'delete') {

@@ -6,7 +6,7 @@ import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { reserveVolumeQuota, snapshotAmounts } from '../../quotas.ts';
-import { visibleRow } from '../../rows.ts';
+import { newRowColumns, visibleRow } from '../../rows.ts';
 import { snapshotStatus } from '../../status/status.ts';
 import { recordVolumeUsage } from '../../status/usage.ts';
 import type { SnapshotRow } from '../../tables.ts';
@@ -15,14 +15,13 @@ import { onDuplicate } from '../constraint-errors.ts';
 import { snapshotView } from '../snapshots.ts';
 import { refuseWhileCloning } from '../volumes.ts';
 import { byReference, manageableSnapshots, snapshotsOf } from './manageable.ts';
-import { manageableRoutes, managedResourceColumns } from './manageable-routes.ts';
+import { manageableRoutes } from './manageable-routes.ts';
 
 const body = closedObject({
   snapshot: closedObject({
     ref: Type.Unknown(),
     volume_id: fields.uuid,
-    name: fields.optional(fields.text),
-    description: fields.optional(fields.text),
+    ...fields.described,
     metadata: fields.optional(fields.metadata),
   }),
 });
@@ -62,7 +61,7 @@ async function manage(
     size_gib: candidate.sizeGib,
     metadata_json: JSON.stringify(spec.metadata ?? {}),
     group_snapshot_id: null,
-    ...managedResourceColumns(core),
+    ...newRowColumns(core.clock.nowUs(), 1),
   };
   const amounts = snapshotAmounts(await typeNameOf(core.db, volume.type_id), row.size_gib);
   const taken = () => volumeFailure('invalid-snapshot', { why: 'it is already managed' });

@@ -1,19 +1,23 @@
 /** Managing and unmanaging the engine's volumes. No data is copied. */
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
-import { findRow, insertRows } from '#cloud/state';
 import { callerOf, projectOf, type Request, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { reserveVolumeQuota, volumeAmounts } from '../../quotas.ts';
-import { visibleRow } from '../../rows.ts';
+import { insertVolume } from '../../quotas.ts';
+import {
+  blankVolumeColumns,
+  hasSnapshots,
+  newRowColumns,
+  type Reader,
+  visibleRow,
+} from '../../rows.ts';
 import { typeAllowsMultiattach } from '../../specs.ts';
-import { recordVolumeUsage } from '../../status/usage.ts';
 import type { VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 import { typeSettingsOf } from '../../workflows/create-volume.ts';
-import { removeRows } from '../../workflows/delete-volume.ts';
+import { backupPinsOf, removeRows } from '../../workflows/delete-volume.ts';
 import { ignoreMissingResource } from '../../workflows/missing.ts';
 import { onDuplicate } from '../constraint-errors.ts';
 import { encryptionOf } from '../types/type-encryption.ts';
@@ -21,15 +25,14 @@ import { defaultType, visibleType } from '../types/types.ts';
 import { volumeDetail } from '../volume-views.ts';
 import { refuseWhileCloning } from '../volumes.ts';
 import { bootableOf, byReference, checkHost, manageableVolumes } from './manageable.ts';
-import { manageableRoutes, managedResourceColumns } from './manageable-routes.ts';
+import { manageableRoutes } from './manageable-routes.ts';
 
 const body = closedObject({
   volume: closedObject({
     ref: Type.Unknown(),
     host: fields.optional(fields.text),
     cluster: fields.optional(fields.text),
-    name: fields.optional(fields.text),
-    description: fields.optional(fields.text),
+    ...fields.described,
     volume_type: fields.optional(fields.text),
     availability_zone: fields.optional(fields.text),
     metadata: fields.optional(fields.metadata),
@@ -71,6 +74,7 @@ async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Pro
     throw volumeFailure('invalid-input', { why: `Availability zone '${zone}' is invalid.` });
   const candidate = byReference(await manageableVolumes(core, request), spec.ref);
   const row: VolumeRow = {
+    ...blankVolumeColumns,
     id: candidate.id,
     project_id: projectId,
     user_id: callerOf(request).userId,
@@ -81,14 +85,9 @@ async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Pro
     zone,
     bootable: bootableOf(spec.bootable),
     multiattach: typeAllowsMultiattach(type) ? 1 : 0,
-    readonly: 0,
     metadata_json: JSON.stringify(spec.metadata ?? {}),
-    image_metadata_json: '{}',
-    snapshot_id: null,
-    source_volid: null,
-    group_id: null,
     encryption_key_id: null,
-    ...managedResourceColumns(core),
+    ...newRowColumns(core.clock.nowUs(), 1),
   };
   const taken = () =>
     volumeFailure('invalid-volume', {
@@ -96,15 +95,7 @@ async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Pro
     });
   await onDuplicate(taken, () =>
     core.changeOf(projectId, async (transaction) => {
-      await reserveVolumeQuota(
-        core,
-        transaction,
-        projectId,
-        row.id,
-        volumeAmounts(type.name, row.size_gib),
-      );
-      await insertRows(transaction, 'volume', row);
-      await recordVolumeUsage(core, transaction, 'volume', row.id);
+      await insertVolume(core, transaction, row, type.name);
     }),
   );
   await core.engine.change(row.id, await typeSettingsOf(core, type.id));
@@ -113,24 +104,18 @@ async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Pro
 
 /** Deletes the rows, and leaves the volume in the engine under the administrator's project. */
 export async function unmanage(core: VolumeCore, request: Request, id: string): Promise<void> {
-  const check = async (from: VolumeCore['db'] | Parameters<typeof removeRows>[1]) => {
+  const check = async (from: Reader) => {
     const row = await visibleRow(from, request, 'volume', id);
     const { status } = await volumeDetailsOf(from, row);
     if (row.encryption_key_id !== null)
       throw volumeFailure('refused', { why: 'Unmanaging encrypted volumes is not supported.' });
-    const snapshot = await findRow(from, 'volume_snapshot', { volume_id: id }, ['id']);
-    if (status !== 'available' || row.group_id !== null || snapshot !== undefined)
+    if (status !== 'available' || row.group_id !== null || (await hasSnapshots(from, id)))
       throw volumeFailure('invalid-volume', {
         why: 'Volume status must be available or error or error_restoring or error_extending or error_managing and must not be migrating, attached, belong to a group, have snapshots, awaiting a transfer, or be disassociated from snapshots after volume transfer.',
       });
   };
   await check(core.db);
-  const pins = await core.db
-    .selectFrom('volume_backup')
-    .select('pin_id')
-    .where('volume_id', '=', id)
-    .where('pin_id', '<>', '')
-    .execute();
+  const pins = await backupPinsOf(core, id);
   // The engine's project only affects listings, so a refusal below loses nothing.
   await core.engine.change(id, { project: projectOf(request) });
   await core.change(async (transaction) => {
@@ -138,6 +123,5 @@ export async function unmanage(core: VolumeCore, request: Request, id: string): 
     await refuseWhileCloning(transaction, 'source_volid', id);
     await removeRows(core, transaction, id);
   });
-  for (const { pin_id: pin } of pins)
-    await ignoreMissingResource(() => core.engine.deleteSnapshot(id, pin));
+  for (const pin of pins) await ignoreMissingResource(() => core.engine.deleteSnapshot(id, pin));
 }

@@ -1,7 +1,13 @@
-/** The routes and default columns that managed volumes and snapshots share. */
+/** The routes that managed volumes and snapshots share. */
 import type { TSchema } from 'typebox';
 import type { ApiReply, Route } from '#cloud/api';
-import { type BodyOf, type Request, scoped, type VolumeCaller } from '../../caller.ts';
+import {
+  type BodyOf,
+  listingRoutes,
+  type Request,
+  scoped,
+  type VolumeCaller,
+} from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { type Manageable, manageableView } from './manageable.ts';
 
@@ -26,16 +32,7 @@ export function manageableRoutes<const S extends TSchema>(
     },
   });
   const at = (path: string, versions: { readonly versions?: { readonly from: string } }) => [
-    ...scoped.get(path, {
-      policy: policies.list,
-      ...versions,
-      handle: listed(false),
-    }),
-    ...scoped.get(`${path}/detail`, {
-      policy: policies.list,
-      ...versions,
-      handle: listed(true),
-    }),
+    ...listingRoutes(path, { policy: policies.list, ...versions }, listed),
     ...scoped.post(path, {
       policy: policies.manage,
       ...versions,
@@ -47,17 +44,4 @@ export function manageableRoutes<const S extends TSchema>(
     ...at(`/manageable_${kind.plural}`, { versions: { from: '3.8' } }),
     ...at(kind.olderPath, {}),
   ];
-}
-
-/** The columns of a resource that exists and has no running operation. */
-export function managedResourceColumns(core: VolumeCore) {
-  const now = core.clock.nowUs();
-  return {
-    created_at_us: now,
-    updated_at_us: now,
-    made: 1,
-    operation_id: null,
-    operation_kind: null,
-    failure: null,
-  };
 }

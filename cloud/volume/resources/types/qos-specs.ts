@@ -1,12 +1,14 @@
 /** QoS specs: the I/O limits of volume types. */
+
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
-import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
+import { deleteRows, findRow, insertRows, sortedRows, updateRows } from '#cloud/state';
 import { flagOf, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { listRows } from '../../listing.ts';
+import type { Reader } from '../../rows.ts';
 import type { QosRow } from '../../tables.ts';
 import { linksOf, pageReply, type View } from '../../views.ts';
 import { onDuplicate } from '../constraint-errors.ts';
@@ -188,14 +190,8 @@ function typeIdOf(request: Request): string {
 const save = (core: VolumeCore, row: QosRow) =>
   updateRows(core.db, 'volume_qos', { id: row.id }, row);
 
-function typesWith(db: Pick<VolumeCore['db'], 'selectFrom'>, qosId: string) {
-  return db
-    .selectFrom('volume_type')
-    .select(['id', 'name'])
-    .where('qos_id', '=', qosId)
-    .orderBy('name')
-    .execute();
-}
+const typesWith = (db: Reader, qosId: string) =>
+  sortedRows(db, 'volume_type', { qos_id: qosId }, ['name']);
 
 async function associate(transaction: Tx, qosId: string, typeId: string): Promise<void> {
   const type = await findRow(transaction, 'volume_type', { id: typeId }, ['id', 'qos_id']);
@@ -208,9 +204,6 @@ async function associate(transaction: Tx, qosId: string, typeId: string): Promis
 }
 
 async function disassociate(transaction: Tx, qosId: string, typeId?: string): Promise<void> {
-  const update = transaction
-    .updateTable('volume_type')
-    .set({ qos_id: null })
-    .where('qos_id', '=', qosId);
-  await (typeId === undefined ? update : update.where('id', '=', typeId)).execute();
+  const where = typeId === undefined ? { qos_id: qosId } : { qos_id: qosId, id: typeId };
+  await updateRows(transaction, 'volume_type', where, { qos_id: null });
 }

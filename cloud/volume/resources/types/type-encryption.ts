@@ -1,4 +1,5 @@
 /** Encryption of the volumes of a type. */
+
 import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
@@ -6,6 +7,7 @@ import { parameter, type Request, scoped, type VolumeCaller } from '../../caller
 import type { VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { touchRow } from '../../rows.ts';
 import type { TypeRow } from '../../tables.ts';
 import { visibleType } from './types.ts';
 
@@ -36,14 +38,9 @@ export function typeEncryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
   const theType = (request: Request) => visibleType(db, request, parameter(request, 'type_id'));
   const save = (row: TypeRow, encryption: Encryption | null) =>
-    db
-      .updateTable('volume_type')
-      .set({
-        encryption_json: encryption === null ? null : JSON.stringify(encryption),
-        updated_at_us: core.clock.nowUs(),
-      })
-      .where('id', '=', row.id)
-      .execute();
+    touchRow(core, db, 'volume_type', row.id, {
+      encryption_json: encryption === null ? null : JSON.stringify(encryption),
+    });
   return [
     ...scoped.get(path, {
       policy: 'volume_extension:volume_type_encryption:get',

@@ -1,10 +1,12 @@
 /** Extra specs of volume types. */
+
 import { propertyRoutes, type Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { touchRow } from '../../rows.ts';
 import { isTrue, refuseBadSpecs, visibleSpecs } from '../../specs.ts';
 import type { TypeRow } from '../../tables.ts';
 import { visibleType } from './types.ts';
@@ -39,11 +41,7 @@ export function typeSpecRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       refuseBadSpecs(input);
       if (isTrue(specs.multiattach ?? undefined) && isTrue(specs.cacheable ?? undefined))
         throw volumeFailure('refused', { why: 'cacheable cannot be set with multiattach.' });
-      await core.db
-        .updateTable('volume_type')
-        .set({ specs_json: JSON.stringify(specs), updated_at_us: core.clock.nowUs() })
-        .where('id', '=', row.id)
-        .execute();
+      await touchRow(core, core.db, 'volume_type', row.id, { specs_json: JSON.stringify(specs) });
       return specs;
     },
     missing: (request, key) =>

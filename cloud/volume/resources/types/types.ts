@@ -156,8 +156,7 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     update: {
       body: closedObject({
         volume_type: closedObject({
-          name: fields.optional(fields.text),
-          description: fields.optional(fields.text),
+          ...fields.described,
           is_public: Type.Optional(fields.flagOrNull),
         }),
       }),
