@@ -165,7 +165,6 @@ async function frontEndSpecs(
   return qos === undefined || qos.consumer === 'back-end' ? null : parseMap(qos.specs_json);
 }
 
-/** Builds the connection data from the engine's credentials. */
 export function connectionData(
   core: VolumeCore,
   credentials: EngineCredentials,

@@ -122,7 +122,6 @@ export function isVisible(request: Request, row: Owned): boolean {
   return caller.isAdmin || row.project_id === caller.projectId;
 }
 
-/** Parses a boolean in a body or a query. */
 export const flagOf = (value: unknown, name: string, absent = false): boolean =>
   readFlag(value, absent, (text) =>
     volumeFailure('invalid-input', { why: `${name}=${text} is not a boolean` }),

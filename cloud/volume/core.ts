@@ -37,7 +37,6 @@ export interface VolumeCoreOptions extends ServiceParts {
   readonly host: string;
   /** The devices' capacity, for the pool statistics. */
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
-  /** The address of the NBD server. */
   readonly nbd: { readonly host: string; readonly port: number; readonly socketPath: string };
   /** Serves an attachment over iSCSI at NBD's host until it is deleted. Idempotent. */
   readonly exportIscsi?: (

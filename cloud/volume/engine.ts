@@ -67,7 +67,6 @@ export interface EngineSnapshot {
   readonly sizeBytes: number;
 }
 
-/** An NBD client's credentials. */
 export interface EngineCredentials {
   readonly id: string;
   readonly volume: string;
@@ -258,7 +257,6 @@ export interface BackupStores {
   open(project: string, container: string): EngineBackupStore;
 }
 
-/** Checks the projects that a request names. */
 export interface Projects {
   exists(projectId: string): Promise<boolean>;
 }

@@ -171,7 +171,6 @@ export type MessageRow = {
   readonly forget_at_us: number;
 };
 
-/** The services that an administrator has disabled. */
 export type DisabledServiceRow = {
   readonly id: string;
   readonly reason: string | null;

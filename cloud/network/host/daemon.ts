@@ -18,7 +18,6 @@ export interface OvsDaemonPlan {
   /** Holds its PID file, control socket and log. */
   readonly folder: string;
   readonly namespace?: string | undefined;
-  /** Runs with `--monitor`, which restarts it after a crash. */
   readonly monitored?: boolean;
 }
 

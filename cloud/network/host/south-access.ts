@@ -114,7 +114,6 @@ export class SouthAccess {
     return created;
   }
 
-  /** A connection to the database as this chassis. */
   async connect(chassis: string): Promise<TLSSocket> {
     await this.prepare();
     const ca = await this.authorityOf();

@@ -36,7 +36,6 @@ export class Schema {
     return this.tables.get(table)?.isRoot === true;
   }
 
-  /** Whether this column holds strong references. */
   isStrongReference(table: string, column: string): boolean {
     const base = this.tables.get(table)?.columns.get(column);
     return [base?.key, base?.value].some((one) => one?.type === 'uuid' && !one.isWeak);

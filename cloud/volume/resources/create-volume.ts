@@ -216,7 +216,6 @@ async function fromObject(core: VolumeCore, request: Request, uri: string): Prom
   };
 }
 
-/** The columns that a clone inherits from its source. */
 function inherited(volume: VolumeRow): Partial<VolumeRow> {
   return {
     bootable: volume.bootable,

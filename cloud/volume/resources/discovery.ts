@@ -94,7 +94,6 @@ const extensionView = ([alias, name]: readonly [string, string]) => ({
   links: [],
 });
 
-/** The filters that each listing supports. */
 export const resourceFilters: Readonly<Record<string, readonly string[]>> = {
   volume: [
     'name',

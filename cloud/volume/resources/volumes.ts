@@ -214,7 +214,6 @@ function refuseUnlessDeletable(details: VolumeDetails, how: { readonly force: bo
   });
 }
 
-/** Reads all pages. */
 async function allVolumes(core: VolumeCore, request: Request): Promise<readonly VolumeDetails[]> {
   const all: VolumeDetails[] = [];
   const query = new URLSearchParams(request.query);

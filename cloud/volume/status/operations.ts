@@ -53,7 +53,6 @@ export async function beginRowOperation(
   return operation.id;
 }
 
-/** Locks a further row for an operation. */
 export async function lockRowForOperation(
   transaction: Tx,
   table: OperatedTable,

@@ -63,9 +63,7 @@ export function createVolumeWorkflow(core: VolumeCore): Workflow {
           await refuseUnfit(core, row.type_id);
           const created = await makeVolume(core, row, input.source, { signal, progress });
           if (!created) return rerunLater(operation, core.clock);
-          return {
-            commit: (transaction) => markCreated(transaction, 'volume', row.id, operation),
-          };
+          return { commit: (transaction) => markCreated(transaction, 'volume', row.id, operation) };
         },
         undo: async ({ input: { volumeId } }) => {
           await ignoreMissingResource(() => core.engine.delete(volumeId, { force: true }));
@@ -116,7 +114,6 @@ export async function makeVolume(
   return true;
 }
 
-/** The engine's parameters for a volume's new content. */
 export function contentFor(row: VolumeRow) {
   const { id, encryption_key_id: keyId } = row;
   return {

@@ -9,7 +9,6 @@ import type { Model } from '../../ovn/model.ts';
 import { run } from '../commands.ts';
 import type { HostSwitch } from '../switch.ts';
 
-/** Marks our flows. */
 const cookie = '0x70696c';
 /** There is one check per second. */
 const checksAfterStart = 10;

@@ -1,6 +1,8 @@
 /** Snapshots of all volumes of a group. */
+
 import Type from 'typebox';
 import { type ApiReply, closedObject, type Route } from '#cloud/api';
+import { updateRows } from '#cloud/state';
 import { listingRoutes, parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import * as fields from '../../fields.ts';
@@ -69,14 +71,11 @@ export function groupSnapshotRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       handle: async (request) => {
         const row = await theSnapshot(request);
         const { name, description } = request.body.group_snapshot;
-        await db
-          .updateTable('volume_group_snapshot')
-          .set({
-            name: name === undefined ? row.name : fields.trimmed(name),
-            description: description === undefined ? row.description : fields.trimmed(description),
-          })
-          .where('id', '=', row.id)
-          .execute();
+        const change = {
+          name: name === undefined ? row.name : fields.trimmed(name),
+          description: description === undefined ? row.description : fields.trimmed(description),
+        };
+        await updateRows(db, 'volume_group_snapshot', { id: row.id }, change);
         return { status: 202 };
       },
     }),
