@@ -1,5 +1,6 @@
 /** A network service for tests, with tokens of the form `project/role,role/user`. */
 
+import type { NewEvent } from '#cloud/journal';
 import { PayloadCipher } from '#cloud/secret';
 import type { State } from '#cloud/state';
 import { usageMigrations } from '#cloud/usage';
@@ -7,7 +8,6 @@ import { defaultsOf } from '#common';
 import { parseTestToken, startServiceCloud } from '../../api/testing/service-cloud.ts';
 import type { EngineName } from '../../state/testing/engines.ts';
 import { checkUsage } from '../../usage/testing/check-usage.ts';
-import type { NewEvent } from '../core.ts';
 import { type NetworkTables, networkMigrations } from '../migrations.ts';
 import { createNetworks, type Networks } from '../networks.ts';
 import { type NetworkSettings, networkSettings } from '../settings.ts';

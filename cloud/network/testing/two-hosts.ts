@@ -1,7 +1,10 @@
 /** A network service on real OVN with two hosts, and guests on them; for tests as root. */
+
 import { join } from 'node:path';
 import { systemNet } from '#common';
-import type { ConnectOptions, HostPlan, ServerPort } from '../index.ts';
+import type { HostPlan } from '../host/backend.ts';
+import type { ServerPort } from '../index.ts';
+import type { ConnectOptions } from '../networks.ts';
 import type { NetworkSettings } from '../settings.ts';
 import { type Guest, Lab, sh } from './lab.ts';
 import { type Json, openTestNetwork, type TestNetwork } from './test-network.ts';

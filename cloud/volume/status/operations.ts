@@ -1,5 +1,6 @@
 /** Locks a row for an operation and unlocks it, in the transactions that begin and end it. */
 
+import type { Operation } from '#cloud/operations';
 import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { callerOf, type Request } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -8,7 +9,7 @@ import { refuseMirrorById } from '../mirrors/mirror-rules.ts';
 import { type OperatedTable, setOperationColumns } from '../rows.ts';
 import type { VolumeTables } from '../tables.ts';
 import { addUserMessage } from './messages.ts';
-import { failureMessage, type Operation } from './operation-failure.ts';
+import { failureMessage } from './operation-failure.ts';
 
 export interface RowOperationSpec {
   readonly table: OperatedTable;
