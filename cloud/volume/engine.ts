@@ -228,7 +228,6 @@ export interface VolumeObjects {
   bytes(source: SourceObject): EngineBytes;
 }
 
-/** The part of the image service that volumes use. */
 export interface VolumeImages {
   /** Fails with `missing` if the caller may not see it, and `conflict` if it is not active. */
   find(imageId: string, token: string): Promise<ImageSource>;

@@ -60,7 +60,6 @@ export async function visibleRow<T extends keyof Owned>(
   return row;
 }
 
-/** The policy target of the row that the path names. */
 export function targetOf<T extends keyof Owned>(db: Db, table: T, name: string) {
   return async (request: Request) => {
     const row = await visibleRow(db, request, table, parameter(request, name));

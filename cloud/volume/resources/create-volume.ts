@@ -52,7 +52,6 @@ const createBody = closedObject({
 });
 type VolumeSpec = Static<typeof createBody>['volume'];
 
-/** The resolved and validated source of the content. */
 interface Source {
   readonly input: CreateInput['source'];
   readonly kind: string;

@@ -127,7 +127,6 @@ const deletable = new Set([
   'error_extending',
 ]);
 
-/** Starts the deletion, or fails with the reason why it is not possible. */
 export async function beginDelete(
   core: VolumeCore,
   transaction: Tx,
