@@ -4,7 +4,6 @@ import type { CloudStatus } from './cloud-status.ts';
 import { acceptLossCommand } from './device-problems.ts';
 import type { MachinesSummary } from './machine-status.ts';
 import type { ClusterMachineStatus } from './machine-types.ts';
-import { rebalanceRemedy } from './storage-loss.ts';
 
 export function machineProblems(
   { machines, redundancy }: MachinesSummary,
@@ -42,10 +41,10 @@ function downProblem({ name, since, kind, devices, maintenance }: ClusterMachine
 export function placementProblems({ machines }: MachinesSummary): string[] {
   return machines.flatMap(({ name, ifLost }) =>
     ifLost.consequences
-      .filter(({ remedy }) => remedy === rebalanceRemedy)
+      .filter(({ needsRebalance }) => needsRebalance)
       .map(
-        ({ text }) =>
-          `machine ${name} is a single point of failure: ${text}. Remedy: ${rebalanceRemedy}`,
+        ({ text, remedy }) =>
+          `machine ${name} is a single point of failure: ${text}. Remedy: ${remedy}`,
       ),
   );
 }

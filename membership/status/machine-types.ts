@@ -16,6 +16,8 @@ export interface Consequence {
   /** A clause in the conditional: "2 servers would restart on other machines". */
   readonly text: string;
   readonly remedy?: string;
+  /** There are enough failure domains, and a rebalance of the ring would avoid it. */
+  readonly needsRebalance?: true;
 }
 
 export interface LossForecast {

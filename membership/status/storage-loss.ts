@@ -19,7 +19,6 @@ export interface Loss {
 }
 
 const storageSubject = 'storage';
-export const rebalanceRemedy = 'disperse the replicas: pileus ring apply --wait';
 const recoverRemedy = 'bring back the machines and devices that are down';
 
 /** A cache for each ring's latest state. The dashboard polls every machine each second. */
@@ -42,9 +41,7 @@ function consequencesOf(state: StorageState, loss: Loss): Consequence[] {
   if (lost.size === 0) return [];
   if (view.devices.every((device) => device === undefined || lost.has(device.id))) {
     const text = `all replicas are in this ${loss.of}, so only backups would remain`;
-    return [
-      { subject: storageSubject, severity: 'data-loss', text, remedy: remedyFor(state, loss) },
-    ];
+    return [{ subject: storageSubject, severity: 'data-loss', text, ...remedyFor(state, loss) }];
   }
   const missing = new Set([...lost, ...state.unusable]);
   const coded = state.codes.flatMap((code) => {
@@ -72,22 +69,24 @@ function ofReplicas(state: StorageState, loss: Loss, missing: ReadonlySet<number
       },
     ];
   const text = `${stopped} partitions would have no majority without it`;
-  const remedy = exposure.withoutQuorum(loss.devices) > 0 ? remedyFor(state, loss) : recoverRemedy;
-  if (exposure.withMajorityOn(loss.devices) === 0) return [{ severity: 'outage', text, remedy }];
+  const advice =
+    exposure.withoutQuorum(loss.devices) > 0 ? remedyFor(state, loss) : { remedy: recoverRemedy };
+  if (exposure.withMajorityOn(loss.devices) === 0) return [{ severity: 'outage', text, ...advice }];
   return [
-    { severity: 'data-loss', text: `${text}, and acknowledged writes could be lost`, remedy },
+    { severity: 'data-loss', text: `${text}, and acknowledged writes could be lost`, ...advice },
   ];
 }
 
-function remedyFor({ view, replicas }: StorageState, { of }: Loss): string {
+function remedyFor({ view, replicas }: StorageState, { of }: Loss): Partial<Effect> {
   const domains = view.devices.flatMap((device) => {
     if (device === undefined || device.weight === 0) return [];
     const { id, zone, region } = device;
     return { device: id, machine: machineOf(device), zone: `${region} ${zone}`, region }[of];
   });
   if (new Set(domains).size < redundantDomainsMin)
-    return `store data in three ${of}s: docs/operator/machines.md`;
-  return replicas < redundantDomainsMin ? 'pileus ring apply --replicas 3 --wait' : rebalanceRemedy;
+    return { remedy: `store data in three ${of}s: docs/operator/machines.md` };
+  if (replicas < redundantDomainsMin) return { remedy: 'pileus ring apply --replicas 3 --wait' };
+  return { remedy: 'disperse the replicas: pileus ring apply --wait', needsRebalance: true };
 }
 
 function ofCode({ k, m }: Code, effect: CodeEffect, { of }: Loss): Effect {
