@@ -1,4 +1,4 @@
-/** Parses and formats sizes and durations with units. */
+/** Parses, formats and adds sizes and durations. */
 
 /** Parses `256MiB`, `1G` or `512`. K, KB and KiB all mean 1,024. Undefined if invalid. */
 export function parseBytes(text: string): number | undefined {
@@ -49,3 +49,6 @@ export function renderBytes(count: number): string {
   }
   return `${Number.isInteger(value) ? value : value.toFixed(1)} ${units[unit]}`;
 }
+
+export const sumOf = (numbers: readonly number[]): number =>
+  numbers.reduce((sum, one) => sum + one, 0);

@@ -16,7 +16,11 @@ export interface Clock {
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
 }
 
-function sleepOn(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
+function sleepOn(
+  clock: Pick<Clock, 'after'>,
+  delayMs: number,
+  signal?: AbortSignal,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     const stop = () => {
       timer.cancel();
@@ -35,6 +39,14 @@ function sleepOn(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<v
   });
 }
 
+/** A sleeper is awaited, so its timer must keep the process alive. */
+const sleepTimers: Pick<Clock, 'after'> = {
+  after(delayMs, run) {
+    const handle = setTimeout(run, delayMs);
+    return { cancel: () => clearTimeout(handle) };
+  },
+};
+
 export const systemClock: Clock = {
   // Unlike `performance`, `Date` follows an administrator's correction of the clock.
   nowUs: () => Date.now() * 1000,
@@ -44,24 +56,7 @@ export const systemClock: Clock = {
     handle.unref();
     return { cancel: () => clearTimeout(handle) };
   },
-  // A sleeper is awaited, so unlike `after` it must keep the process alive.
-  sleep: (delayMs, signal) =>
-    new Promise((resolve, reject) => {
-      const stop = () => {
-        clearTimeout(handle);
-        reject(
-          new Failure('closed', 'sleep-aborted', 'The wait was cancelled', {
-            cause: signal?.reason,
-          }),
-        );
-      };
-      const handle = setTimeout(() => {
-        signal?.removeEventListener('abort', stop);
-        resolve();
-      }, delayMs);
-      if (signal?.aborted === true) stop();
-      else signal?.addEventListener('abort', stop, { once: true });
-    }),
+  sleep: (delayMs, signal) => sleepOn(sleepTimers, delayMs, signal),
 };
 
 interface Pending {

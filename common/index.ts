@@ -39,7 +39,6 @@ export * from './shares/pacer.ts';
 export * from './shares/shares.ts';
 export * from './shares/time-slices.ts';
 export * from './snappy.ts';
-export { returnFreeMemory } from './system/free-memory.ts';
 export { dieWithParent } from './system/parent-death.ts';
 export * from './tallies.ts';
 export * from './text.ts';
@@ -52,8 +51,8 @@ export * from './time/retry.ts';
 export * from './time/steady-time.ts';
 export * from './undo.ts';
 export * from './utf8.ts';
-export { Budget, type BudgetLimits, threadProcessorMs, type Usage } from './work/budget.ts';
-export { shrinkCaches, shrinkWhenIdle } from './work/idle-caches.ts';
+export { Budget, threadProcessorMs, type Usage } from './work/budget.ts';
+export { shrinkWhenIdle } from './work/idle-caches.ts';
 export { inParallel } from './work/in-parallel.ts';
 export { type RepeatableTask, runInlineFirst } from './work/inline-first.ts';
 export type { ProcessContext } from './work/process-context.ts';
@@ -63,7 +62,6 @@ export {
   type TaskContext,
   type TaskFunction,
   type TaskHost,
-  type TaskOptions,
   type TaskPool,
 } from './work/task.ts';
 export { threadPool } from './work/thread-pool.ts';

@@ -5,6 +5,7 @@ import { userInfo } from 'node:os';
 import type { Clock } from './clock.ts';
 import { type Disk, joinPath, readWhole, replaceWhole } from './disk.ts';
 import { Failure, isFailure, systemCodeOf } from './failure.ts';
+import { ifThere } from './if-there.ts';
 import type { Logger } from './log.ts';
 import { type Random, randomHex } from './random.ts';
 import { loadMapping, type Mapping } from './system/mapping.ts';
@@ -161,12 +162,7 @@ function removeOrphan(path: string, name: string, mapping: Mapping): void {
 }
 
 function nameNow(folder: string): string | undefined {
-  try {
-    return fs.readFileSync(joinPath(folder, nameFile), 'latin1');
-  } catch (error) {
-    if (systemCodeOf(error) === 'ENOENT') return undefined;
-    throw error;
-  }
+  return ifThere(() => fs.readFileSync(joinPath(folder, nameFile), 'latin1'));
 }
 
 const fullCodes = ['ENOSPC', 'EDQUOT', 'ENOMEM'];
@@ -207,12 +203,9 @@ class MappedFiles implements KeptMemory {
   }
 
   list(): string[] {
-    try {
-      return fs.readdirSync(this.own.path).filter((name) => name !== holderFile);
-    } catch (error) {
-      if (systemCodeOf(error) !== 'ENOENT') throw error;
-      return [];
-    }
+    return (ifThere(() => fs.readdirSync(this.own.path)) ?? []).filter(
+      (name) => name !== holderFile,
+    );
   }
 
   read(name: string, target: Uint8Array, position: number): number {

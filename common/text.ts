@@ -78,5 +78,15 @@ function firstInvalidLine(bytes: Buffer): number {
   return line;
 }
 
+/** Undefined if the text is not JSON. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
+
 const unreadable = (message: string, cause?: unknown): Failure =>
   new Failure('invalid', 'unreadable-text', message, { cause });

@@ -77,7 +77,6 @@ export interface RingProgress {
 /** The data at risk that `pileus disk accept-loss` reports. */
 export interface LossReport {
   readonly devices: readonly string[];
-  /** The number of partitions in the ring. */
   readonly partitions: number;
   /** Partitions with a majority of their replicas on `devices`. */
   readonly partitionsAtRisk: number;

@@ -7,7 +7,7 @@ import { ifThere } from '#common/if-there';
 import { decodeRingFile } from '#ring';
 import type { ClusterMap } from './cluster-map.ts';
 import { ringChangeStore } from './folder/change-file.ts';
-import { type DataFolder, writePrivate } from './folder/data-folder.ts';
+import { type DataFolder, entriesOf, writePrivate } from './folder/data-folder.ts';
 import { readDevicesInUse } from './folder/devices-in-use.ts';
 
 /** Stores a counter, because concurrent joins get their IDs before any map lists them. */
@@ -40,8 +40,7 @@ function nextDeviceId(folder: DataFolder, { ring, next, nodes }: ClusterMap): nu
 function traces(folder: DataFolder): number[] {
   const change = ringChangeStore(folder).load();
   const rings = change === undefined ? [] : [change.from, change.target];
-  const devices = folder.path('devices');
-  const folders = fs.existsSync(devices) ? fs.readdirSync(devices) : [];
+  const folders = entriesOf(folder.path('devices'));
   return [
     ...rings.map((text) => decodeRingFile(Buffer.from(text, 'base64')).devices.length),
     // `d5` has the id 4.

@@ -29,17 +29,19 @@ export interface Endpoints {
 /** Which services a data folder runs. */
 export type ServiceSet = 'all' | 'storage';
 
-/** The endpoints that `--only storage` leaves out. */
-export type NonStorageEndpoint =
-  | 'image'
-  | 'network'
-  | 'compute'
-  | 'placement'
-  | 'orchestration'
-  | 'baremetal'
-  | 'metric'
-  | 'rating'
-  | 'load_balancer'
-  | 'alarming';
+/** The endpoints that `--only storage` leaves out. Their names are also their catalog types. */
+export const nonStorageEndpoints = [
+  'image',
+  'network',
+  'compute',
+  'placement',
+  'orchestration',
+  'baremetal',
+  'metric',
+  'rating',
+  'load_balancer',
+  'alarming',
+] as const;
+type NonStorageEndpoint = (typeof nonStorageEndpoints)[number];
 
 export type PublishedEndpoints = Omit<Endpoints, NonStorageEndpoint> & Partial<Endpoints>;

@@ -10,7 +10,7 @@ import { Value } from 'typebox/value';
 import { joinPath, KeyedLocks, type Logger, messageOf, replaceWhole, systemDisk } from '#common';
 import { unlessHung } from '#common/system/unless-hung';
 import { type ClusterMap, decodeMap, encodeMap, loadMap, MapFile, saveMap } from './cluster-map.ts';
-import type { DataFolder } from './folder/data-folder.ts';
+import { type DataFolder, entriesOf } from './folder/data-folder.ts';
 import { type DevicesInUse, readDevicesInUse, writeDevicesInUse } from './folder/devices-in-use.ts';
 import { noteRestored, scrubDeviceFiles } from './folder/file-copies.ts';
 
@@ -159,9 +159,7 @@ function readDevices(folder: DataFolder): Promise<DeviceFiles[]> {
 }
 
 function devicesIn(folder: DataFolder): string[] {
-  const devices = folder.path('devices');
-  if (!fs.existsSync(devices)) return [];
-  return fs.readdirSync(devices).filter((name) => /^d[1-9][0-9]{0,4}$/.test(name));
+  return entriesOf(folder.path('devices')).filter((name) => /^d[1-9][0-9]{0,4}$/.test(name));
 }
 
 /** Undefined for a missing or unreadable file. The other devices have copies. */

@@ -4,8 +4,8 @@ export const portBaseDefault = 8080;
 export const portBaseMax = 65_000;
 
 /**
- * Offsets from the port base. A service's offset is never reused; 4 to 6 are free. The storage
- * nodes of `prepare` count up from `storage`.
+ * Offsets from the port base. A service's offset is never reused. `failover/managed/plan.ts` has 4
+ * to 6 and 11. The storage nodes of `prepare` count up from `storage`.
  */
 const offsets = {
   swift: 0,
@@ -26,11 +26,10 @@ export function portOf(base: number, service: Service): number {
   return base + offsets[service];
 }
 
-/** Where a service of a cloud listens. */
-export const addressOf = (
-  base: { readonly host: string; readonly portBase: number },
-  service: Service,
-) => ({ host: base.host, port: portOf(base.portBase, service) });
+export const addressOf = (base: BaseAddress, service: Service) => ({
+  host: base.host,
+  port: portOf(base.portBase, service),
+});
 
 export interface BaseAddress {
   readonly portBase: number;

@@ -16,6 +16,7 @@ import { Value } from 'typebox/value';
 import { Agent, request } from 'undici';
 import type { Clock } from '../clock.ts';
 import { Failure, isFailure, messageOf } from '../failure.ts';
+import { tryParseJson } from '../text.ts';
 import { retryDelayMs, systemTrust } from './outgoing.ts';
 
 export interface AcmeParts {
@@ -282,13 +283,8 @@ const notAcme = (url: string): Failure =>
 
 /** Undefined unless the text is JSON of this schema. */
 export function parseAs<T extends TSchema>(schema: T, text: string): Static<T> | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return Value.Check(schema, value) ? (value as Static<T>) : undefined;
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  const value = tryParseJson(text);
+  return value !== undefined && Value.Check(schema, value) ? (value as Static<T>) : undefined;
 }
 
 function parsed<T extends TSchema>(schema: T, { url, text }: Response): Static<T> {

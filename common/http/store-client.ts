@@ -87,10 +87,10 @@ export async function retryRequest<Response extends StoreResponse>(
 }
 
 export async function readBody(
-  body: AsyncIterable<Buffer>,
+  body: AsyncIterable<Uint8Array>,
   limit: { readonly bytesMax: number; tooLarge(): Error },
 ): Promise<Buffer> {
-  const chunks: Buffer[] = [];
+  const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of body) {
     bytes += chunk.length;

@@ -20,12 +20,9 @@ export interface JobName {
 }
 
 /** Times are in ISO 8601. */
-export interface JobStatus extends JobName {
+export interface JobStatus extends JobName, Omit<RoundProgress, 'done'> {
   readonly state: 'running' | 'paused' | 'idle';
   readonly done?: number | undefined;
-  readonly total?: number | undefined;
-  readonly unit?: string | undefined;
-  readonly pausedBecause?: string | undefined;
   /** When the round began, or when this process resumed it. */
   readonly startedAt?: string | undefined;
   readonly expectedEndAt?: string | undefined;

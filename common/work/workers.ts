@@ -60,7 +60,7 @@ export function startWorker(work: BackgroundWork, options: WorkerOptions): Runni
 export interface PeriodicWork extends Pick<WorkerOptions, 'clock' | 'log'> {
   readonly name: string;
   readonly everyMs: number;
-  run(signal: AbortSignal): Promise<void>;
+  run(signal: AbortSignal): Promise<unknown>;
 }
 
 /** Runs until `opened` closes. Failures are logged, and appear in `status` when they last. */

@@ -18,7 +18,7 @@ type Hooks = 'addStatus' | 'addCalls' | 'addToControlPlane' | 'addJoinStep' | 'o
 export interface FailoverMember
   extends Pick<MemberContext, 'folder' | 'only' | 'salt' | 'peers' | Hooks> {
   readonly context: FailoverContext;
-  readonly leadership: Omit<Leadership, 'follow' | 'switchover'>;
+  readonly leadership: Omit<Leadership, 'switchover'>;
   readonly shared: Pick<MemberContext['shared'], 'get' | 'set' | 'follow'>;
   readonly membership: Pick<MemberContext['membership'], 'map'>;
   readonly cluster: Pick<MemberContext['cluster'], 'tables'>;

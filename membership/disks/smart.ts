@@ -2,6 +2,7 @@
 
 import { promises as fs } from 'node:fs';
 import { join } from 'node:path';
+import { tryParseJson } from '#common';
 import { operatorPath } from '#common/system/environment';
 import { tryTool } from '#common/system/tools';
 import type { Drive, SmartStatus } from '#wire';
@@ -30,7 +31,8 @@ export async function runSmartctl(program: string, { path }: Drive): Promise<str
 
 /** A report without a verdict, as from a drive in standby, leaves the last one in place. */
 export function withSmart(drive: Drive, output: string, checkedUs: number): Drive {
-  const report = parsed(output);
+  // Older versions print no JSON, and a killed run leaves half a document.
+  const report = tryParseJson(output);
   const passed = at(report, 'smart_status', 'passed');
   if (typeof passed !== 'boolean') return drive;
   const table = at(report, 'ata_smart_attributes', 'table');
@@ -62,16 +64,6 @@ export function withSmart(drive: Drive, output: string, checkedUs: number): Driv
 }
 
 const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
-
-function parsed(output: string): unknown {
-  try {
-    return JSON.parse(output);
-  } catch (error) {
-    // Older versions print no JSON, and a killed run leaves half a document.
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
-}
 
 function at(document: unknown, ...path: readonly string[]): unknown {
   return path.reduce<unknown>(

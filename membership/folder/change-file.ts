@@ -7,12 +7,7 @@ import { type DataFolder, writePrivate } from './data-folder.ts';
 
 const ChangeFile = Type.Object({
   version: Type.Literal(1),
-  state: Type.Union([
-    Type.Literal('running'),
-    Type.Literal('undoing'),
-    Type.Literal('done'),
-    Type.Literal('undone'),
-  ]),
+  state: Type.Enum(['running', 'undoing', 'done', 'undone']),
   /** A change that is being undone can be paused too. */
   paused: Type.Boolean(),
   /** The initial and the target ring file, in base64. */

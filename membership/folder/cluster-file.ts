@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random, randomUuid, systemCodeOf } from '#common';
-import type { DataFolder } from './data-folder.ts';
+import type { BaseAddress } from '../ports.ts';
+import { type DataFolder, entriesOf } from './data-folder.ts';
 import { findMemberId } from './member-id.ts';
 
 /**
@@ -119,17 +120,12 @@ function refuseStrangers(folder: DataFolder): undefined {
   );
 }
 
-const entriesOf = (path: string): string[] => (fs.existsSync(path) ? fs.readdirSync(path) : []);
-
 /** Disks are mounted on the devices' folders before the first start. */
 const areNew = (devices: string): boolean =>
   entriesOf(devices).every((device) =>
     entriesOf(join(devices, device)).every((name) => name === 'lost+found'),
   );
 
-export function newCluster(
-  random: Random,
-  options: { portBase: number; host: string },
-): ClusterFile {
+export function newCluster(random: Random, options: BaseAddress): ClusterFile {
   return { formatVersion: dataFormatVersion, clusterId: randomUuid(random), ...options };
 }

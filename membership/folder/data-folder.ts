@@ -13,7 +13,6 @@ import * as fs from 'node:fs';
 import { connect } from 'node:net';
 import { join, resolve } from 'node:path';
 import { Failure, systemCodeOf } from '#common/failure';
-import { type Random, randomHex } from '#common/random';
 import { findProcess, startTimeOf } from '#common/system/processes';
 import { tryLockFolder, unlockFolder } from './folder-lock.ts';
 import { machineClock } from './machine-clock.ts';
@@ -42,6 +41,13 @@ export function writePrivate(path: string, content: string | Uint8Array): void {
   syncFolder(join(path, '..'));
 }
 
+export function writeIfChanged(path: string, text: string): void {
+  if (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== text) writePrivate(path, text);
+}
+
+export const entriesOf = (path: string): string[] =>
+  fs.existsSync(path) ? fs.readdirSync(path) : [];
+
 /** Makes the entries of a directory durable. */
 export function syncFolder(path: string): void {
   const handle = fs.openSync(path, 'r');
@@ -60,10 +66,6 @@ export function ensureSecret(folder: DataFolder, name: string, make: () => strin
   const value = make();
   writePrivate(path, `${value}\n`);
   return value;
-}
-
-export function randomSecret(random: Random, bytes = 24): string {
-  return randomHex(random, bytes);
 }
 
 /** The guests' folder of one of the compute hosts on this machine. */
@@ -92,7 +94,7 @@ export function findOtherPid(folder: DataFolder, own = process.pid): number | un
 const lockWaitMsMax = 20_000;
 const probeMsMax = 1_000;
 
-/** `here`: `findRunning` names it. `elsewhere`: it runs in another PID namespace. */
+/** `here`: `findRunningPid` names it. `elsewhere`: it runs in another PID namespace. */
 export type Occupant = 'here' | 'elsewhere';
 
 /** Locks the folder unless another process runs on it. `own` is this process, or its supervisor. */

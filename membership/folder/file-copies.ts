@@ -8,7 +8,7 @@ import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { type Clock, type Logger, type RunningWorker, startWorker, systemCodeOf } from '#common';
 import { unlessHung } from '#common/system/unless-hung';
-import { type DataFolder, writePrivate } from './data-folder.ts';
+import { type DataFolder, entriesOf, writePrivate } from './data-folder.ts';
 import { machineClock } from './machine-clock.ts';
 
 const magic = 'pileus-kept 1';
@@ -38,7 +38,7 @@ export async function scrubDeviceFiles(folder: DataFolder): Promise<string[]> {
   if (!isOurs(folder)) return [];
   const restored: string[] = [];
   await Promise.all(
-    list(folder.path('devices')).map(async (device) => {
+    entriesOf(folder.path('devices')).map(async (device) => {
       const name = `devices/${device}/device.json`;
       const read = () => readDeviceFile(folder.path(name));
       if (keepFile(folder, name, await unlessHung(folder.path('devices', device), read)))
@@ -76,7 +76,7 @@ export function startFileScrubber(folder: DataFolder, clock: Clock, log: Logger)
 }
 
 function namesIn(folder: DataFolder): string[] {
-  const below = (part: string) => list(folder.path(part)).map((name) => `${part}/${name}`);
+  const below = (part: string) => entriesOf(folder.path(part)).map((name) => `${part}/${name}`);
   const files = [
     'pileus.json',
     'member-id',
@@ -85,10 +85,6 @@ function namesIn(folder: DataFolder): string[] {
     ...below('replicator'),
   ];
   return files.filter((name) => !name.endsWith('.new'));
-}
-
-function list(path: string): string[] {
-  return fs.existsSync(path) ? fs.readdirSync(path) : [];
 }
 
 /** Returns true if the file was restored. */

@@ -61,7 +61,6 @@ export function checkDevicePaths(paths: readonly string[]): void {
   );
 }
 
-/** Fails if the path cannot hold a new device. */
 export function checkDevicePath({ clusterId, path, mounted = false }: NewDevicePath): void {
   const target = resolve(path);
   // Checked first, so that a caller who may only add disks learns nothing about other folders.

@@ -8,8 +8,8 @@ import * as fs from 'node:fs';
 import type { KeyStore } from '#block-gateway';
 import type { Differences } from '#cloud/operations';
 import type { StoredKeys } from '#cloud/secret/stored-keys';
-import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random } from '#common';
-import { type DataFolder, ensureSecret, randomSecret } from './data-folder.ts';
+import { decryptGcm, encryptGcm, Failure, gcmNonceBytes, type Random, randomHex } from '#common';
+import { type DataFolder, ensureSecret } from './data-folder.ts';
 
 const keyBytes = 32;
 const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;
@@ -53,7 +53,7 @@ export function volumeKeys(
         'Invalid volume key ID. Use only letters, digits, - and _',
       );
     const copy = await copies.find(keyId);
-    const make = () => copy?.key.toString('hex') ?? randomSecret(random, keyBytes);
+    const make = () => copy?.key.toString('hex') ?? randomHex(random, keyBytes);
     const key = Buffer.from(ensureSecret(folder, nameOf(keyId), make), 'hex');
     if (copy === undefined) await copies.put(keyId, { key, projectId: '' });
   };

@@ -1,22 +1,17 @@
 /** The addresses at which a compute-only host reaches the cloud: configured, or learned later. */
 import * as fs from 'node:fs';
 import { Failure, ifThere, messageOf } from '#common';
+import type { ClusterPort } from '../cluster-port.ts';
 import { type Greeting, readGreeting } from './greeting.ts';
 
-interface Address {
-  readonly host: string;
-  readonly port: number;
-}
-
 export class KnownMembers {
-  /** The address in use. */
-  current: Address;
-  private readonly configured: Address;
+  current: ClusterPort;
+  private readonly configured: ClusterPort;
   private readonly file: string;
   private known: Greeting;
   private turn = 0;
 
-  constructor(configured: Address, file: string) {
+  constructor(configured: ClusterPort, file: string) {
     this.configured = configured;
     this.current = configured;
     this.file = file;

@@ -15,8 +15,7 @@ import {
 } from 'node:tls';
 import { type Address, type Logger, messageOf, type Net } from '#common';
 import { lastingFingerprint, type TlsIdentity } from '#wire';
-import type { HostSessions } from '../cluster-port.ts';
-import { alpn, memberServerName } from '../cluster-port.ts';
+import { alpn, type HostSessions, memberServerName } from '../cluster-port.ts';
 import type { MemberSlot } from '../members/member-slot.ts';
 
 export interface ListenerParts {
@@ -124,9 +123,8 @@ export class HostsListener {
 
   /** Routes a connection by its protocol and its certificate. */
   private async lead(socket: TLSSocket): Promise<void> {
-    const { nodes, gateway, control } = this.parts;
+    const { nodes, gateway, control, members } = this.parts;
     if (socket.alpnProtocol === alpn.join) return await nodes.admit(socket);
-    const { members } = this.parts;
     if (socket.alpnProtocol === alpn.memberJoin && members !== undefined)
       return await members.admit(socket);
     const member = socket.alpnProtocol === alpn.member ? members?.hooks() : undefined;

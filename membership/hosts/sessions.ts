@@ -35,14 +35,13 @@ const Hello = Type.Object({
 const membersWaitMs = 3_000;
 
 interface Session {
-  readonly asking: RpcClient;
+  readonly client: RpcClient;
   readonly isMember: boolean;
   readonly sinceUs: number;
   leave(): void;
 }
 
 export class HostSessions {
-  /** The failing background work of the hosts. */
   readonly work: PeerWork;
   private readonly parts: SessionParts;
   private readonly joined = new Map<string, Session>();
@@ -55,11 +54,8 @@ export class HostSessions {
     this.parts = parts;
     this.work = new PeerWork(parts.context.clock, parts.context.log);
     this.metadata = createHttpServer((request, response) => {
-      const [, network = '', address = ''] = [
-        '',
-        request.headers['pileus-network'],
-        request.headers['pileus-address'],
-      ].map(String);
+      const network = String(request.headers['pileus-network']);
+      const address = String(request.headers['pileus-address']);
       const host = this.hostOf.get(request.socket) ?? '';
       request.url = (request.url ?? '').slice(metadataPath.length);
       const answer = async () =>
@@ -158,7 +154,7 @@ export class HostSessions {
       ...(network === undefined ? {} : { network }),
     });
     const member = {
-      asking: client,
+      client,
       isMember: own !== undefined,
       sinceUs: this.parts.context.clock.nowUs(),
       leave: () => {
@@ -182,9 +178,9 @@ export class HostSessions {
   /** Compute-only hosts must know a new member before the others fail. */
   private async announceMembers(): Promise<void> {
     const { members, context } = this.parts;
-    for (const [host, { asking, isMember }] of this.joined)
+    for (const [host, { client, isMember }] of this.joined)
       try {
-        if (!isMember) await asking.call('hello', await members?.greeting());
+        if (!isMember) await client.call('hello', await members?.greeting());
       } catch (error) {
         context.log.warn(
           { host },

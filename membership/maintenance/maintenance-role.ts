@@ -49,16 +49,8 @@ export const maintenanceRole: MemberRole = async (member, opened) => {
   };
   const run = (signal: AbortSignal) => unlessStopped(turn.within(pass), signal);
   repeat({ clock, name: 'maintenance', everyMs: 1_000, log, run }, opened);
-  repeat(
-    {
-      clock,
-      name: 'automatic drain',
-      everyMs: 2_000,
-      log,
-      run: (stop) => drain.pass(stop),
-    },
-    opened,
-  );
+  const drainPass = (signal: AbortSignal) => drain.pass(signal);
+  repeat({ clock, name: 'automatic drain', everyMs: 2_000, log, run: drainPass }, opened);
   new Gauge({
     name: 'pileus_machine_maintenance',
     help: '1 for a machine in maintenance, or one that a rolling upgrade is restarting.',

@@ -33,7 +33,6 @@ export interface LocalFiles {
   save(path: string, content: string): Promise<void>;
   /** Returns true if the file was corrupt, and has been restored from its backup copy. */
   repair(path: string): boolean;
-  /** Why the local document is invalid. */
   findError(path: string): string | undefined;
 }
 

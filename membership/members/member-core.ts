@@ -62,7 +62,6 @@ export class MemberCore {
   /** Notified when the record or the leadership changes. */
   readonly changes: Listeners;
   readonly closing = new AbortController();
-  /** When this process started. */
   readonly startedUs: number;
   private readonly store: MemberStore;
   /** Members whose last heartbeat showed an older record, and that were not sent this one. */

@@ -3,7 +3,6 @@ import type { Duplex } from 'node:stream';
 import type { Cluster } from '#cluster';
 import type { Undo } from '#common';
 import type { HostLeases } from '#compute-hooks';
-import type { CertificateAndKey, TlsIdentity } from '#wire';
 import type { CallTable, HandlersOf } from '#wire/operator/call-table';
 import type { ControlHandler } from '#wire/operator/protocol';
 import type { membershipCallTable } from '../call-table.ts';
@@ -14,27 +13,13 @@ import type { ServiceSet } from '../endpoints.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import type { Membership } from '../membership.ts';
 import type { BaseAddress } from '../ports.ts';
+import type { MemberEntry } from '../record/cluster-record.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
 import type { RingControl } from './controller/ring-control.ts';
 import type { Program } from './member-parts.ts';
 
-export interface Member {
-  readonly name: string;
-  /** Random. A machine that replaces a removed member of the same name has another. */
-  readonly id: string;
-  /**
-   * Its `MembershipContext.name`, which names its gateway in volume heads: `pileus` on the first
-   * machine, otherwise `name`, with a suffix if a removed member had it.
-   */
-  readonly processName: string;
-  readonly host: string;
-  readonly portBase: number;
-  readonly zone: number;
-  readonly region: number;
-  /** As typed in `join --zone`. */
-  readonly availabilityZone?: string;
-}
+export type Member = Omit<MemberEntry, 'state' | 'devices' | 'isPlaced'>;
 
 /** Calls and streams between members, over mutual TLS. A member can also call itself. */
 export interface Peers {
@@ -75,11 +60,9 @@ export interface Election {
 export interface Leadership {
   /** The controller of the newest term that took effect. It may be dead, or have resigned. */
   current(): Controller | undefined;
-  /** Whether this member leads now. */
   isLeading(): boolean;
   /** The highest term that this member has seen. */
   highestTerm(): number;
-  follow(listener: () => void): () => void;
   /**
    * Makes this member the controller: takes the newest cluster record from a majority, stores it
    * under `term`, runs `prepare`, and starts the control plane without waiting for it. A member may
@@ -124,7 +107,6 @@ export interface SharedAddress {
   listen(host: string): Promise<{ close(): void }>;
 }
 
-/** A machine that requests to join. */
 export interface JoiningMember extends Member {
   readonly version: string;
   /** From `server/start/join-details.ts` on that machine. */
@@ -148,7 +130,7 @@ export interface ControllerMember {
 
 export interface MemberContext {
   readonly folder: DataFolder;
-  readonly place: BaseAddress;
+  readonly baseAddress: BaseAddress;
   readonly only: ServiceSet;
   readonly context: MembershipContext;
   readonly salt: Buffer;
@@ -164,25 +146,8 @@ export interface MemberContext {
   readonly control: Pick<HostSessions, 'takeHost'> & {
     call(name: string, ...call: Parameters<ControlHandler>): Promise<unknown>;
   };
-  /**
-   * This member's current certificate, for its address, with the common name `ID.member`. Also in
-   * `secrets/member.pem` and `member.key`.
-   */
-  readonly tls: TlsIdentity;
-  /**
-   * The cluster CA. It also signs the certificates of storage nodes and compute hosts, whose common
-   * names have no dot.
-   */
-  readonly ca: CertificateAndKey;
-  /** Called after `tls` was renewed. */
-  onRenewal(listener: () => void): void;
   /** Whether this member can serve objects and is not about to stop (`/health/serving`). */
   isServing(): boolean;
-  /**
-   * True on one member, normally: the controller, or another after a minute without one. For
-   * idempotent work that one member should do.
-   */
-  runsClusterWork(): boolean;
   /** `status` merges all members' parts, so a line about one machine must name it. */
   addStatus(part: () => Promise<Partial<ControlStatus>>): void;
   /** Operator calls that run on the member where the command is typed. */

@@ -61,7 +61,7 @@ export class MemberStatus {
   async whole(): Promise<CloudStatus> {
     const { core, compose, supervisor, endpoints } = this.parts;
     const remote = this.ofController();
-    let status = await unlessLate(this.parts.core.clock, hedgeMs, remote);
+    let status = await unlessLate(core.clock, hedgeMs, remote);
     if (status === undefined) {
       const own = await compose();
       const isDown = own.machines.some(({ controller, state }) => controller && state === 'down');
@@ -105,11 +105,11 @@ export class MemberStatus {
   }
 
   private async ofController(): Promise<CloudStatus | undefined> {
-    const { controller, record, mesh } = this.parts.core;
+    const { controller, record, mesh, clock } = this.parts.core;
     if (controller === undefined || record.isLeading) return undefined;
     try {
       return await unlessLate(
-        this.parts.core.clock,
+        clock,
         wholeMsMax,
         mesh.of<StatusCalls>(controller, 'status').whole(),
       );
@@ -120,9 +120,9 @@ export class MemberStatus {
   }
 
   private async gather<T>(call: (peer: StatusCalls) => Promise<T>): Promise<T[]> {
-    const { mesh } = this.parts.core;
+    const { mesh, clock } = this.parts.core;
     const answers = await mesh.gather('status', (peer: StatusCalls) =>
-      unlessLate(this.parts.core.clock, remoteWaitMs, call(peer)),
+      unlessLate(clock, remoteWaitMs, call(peer)),
     );
     return [...answers.values()].filter((answer) => answer !== undefined);
   }

@@ -39,12 +39,7 @@ export async function openMemberStorage(
   const { membership, mesh, record, clock, log } = core;
   const epochs = { current: membership.map.epoch, least: membership.map.epoch };
   const address = addressOf(mesh.self, 'storage');
-  const served = {
-    devices: membership.local,
-    address,
-    ringEpochs: epochs,
-  };
-  const endStale = await serve(served);
+  const endStale = await serve({ devices: membership.local, address, ringEpochs: epochs });
   const adopt = async () => {
     const { map } = record.value;
     if (map.epoch > membership.map.epoch) await membership.adopt(decodeMap(map, 'ring/record'));

@@ -1,15 +1,16 @@
 /** The reachable voters, which decide whether another member could become the controller. */
 import type { Peers } from './member-interfaces.ts';
 
+function votersOf(peers: Peers): readonly string[] {
+  const all = peers.list().map(({ name }) => name);
+  return all.length < 3 ? all.slice(0, 1) : all;
+}
+
 export function hasQuorum(peers: Peers): boolean {
-  const all = peers.list();
-  const voters = all.length < 3 ? all.slice(0, 1) : all;
-  return 2 * voters.filter(({ name }) => peers.isReachable(name)).length > voters.length;
+  const voters = votersOf(peers);
+  return 2 * voters.filter((name) => peers.isReachable(name)).length > voters.length;
 }
 
 export function reachableSuccessors(peers: Peers): string[] {
-  const all = peers.list().map(({ name }) => name);
-  return (all.length < 3 ? all.slice(0, 1) : all).filter(
-    (name) => name !== peers.self.name && peers.isReachable(name),
-  );
+  return votersOf(peers).filter((name) => name !== peers.self.name && peers.isReachable(name));
 }

@@ -40,7 +40,6 @@ export class ApiNodeStartup {
     return epoch;
   }
 
-  /** Called when the controller is unreachable. */
   onUnreachable(): void {
     this.contacted.resolve();
   }

@@ -35,7 +35,6 @@ export interface NodeCallsParts {
   readonly address: { readonly host: string; readonly port: number };
 }
 
-/** The request of a joining machine. */
 const Joining = Type.Object({
   secret: Type.String({ maxLength: 100 }),
   version: Type.String({ maxLength: 63 }),
@@ -116,7 +115,8 @@ function lineOf(
 /** The machine serves `joining` and `welcome`. Its token is consumed before it gets anything. */
 export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<void> {
   const { folder, random, clusterId, membership, change } = parts;
-  const client = new RpcClient(socket, { clock: membership.clock });
+  const { clock } = membership;
+  const client = new RpcClient(socket, { clock });
   const joining = await client.call('joining', {});
   if (!Value.Check(Joining, joining))
     throw new Failure(
@@ -145,14 +145,8 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   const { name, zone, region = 1 } = invited;
   if (membership.map.nodes.some((one) => one.name === name))
     return refuse(`Another machine has already joined as ${name}. Create a token for another name`);
-  const authority = await ensureCa(folder, { clock: membership.clock, random, clusterId });
-  const issued = await issueCertificate({
-    authority,
-    random,
-    clock: membership.clock,
-    name,
-    hosts: [host],
-  });
+  const authority = await ensureCa(folder, { clock, random, clusterId });
+  const issued = await issueCertificate({ authority, random, clock, name, hosts: [host] });
   const devices = parts.deviceIds.allocate(membership.map, joining.devices);
   await parts.shareFiles();
   await client.call('welcome', {

@@ -59,14 +59,14 @@ export class NodeRepair {
 
   private async open(map: ClusterMap): Promise<Running> {
     const { folder, devices, connect, context } = this.parts;
-    const { name, log, metrics, settings } = context;
+    const { name, log, metrics, settings, clock } = context;
     const membership = new Membership({
       map,
       connect,
       log,
       member: name,
       local: new Map(devices),
-      clock: this.parts.context.clock,
+      clock,
       // The node has already stored the map.
       saveMap: () => undefined,
     });
@@ -77,7 +77,7 @@ export class NodeRepair {
       ring: membership.view,
       devices: membership.devices,
       epoch: map.epoch,
-      clock: this.parts.context.clock,
+      clock,
       settings: settings.replicator,
       // A folder named `replicator` marks the data folder of a cloud or an API node.
       cursors: await openCursors(folder.path('scrub')),

@@ -20,12 +20,12 @@ type NamedNode = Pick<Static<typeof Hello>, 'name' | 'role'>;
 
 const MapTaken = Type.Object({ epoch: Type.Integer() });
 
-interface Link {
+interface NodeSession {
   readonly role: 'storage' | 'front';
   readonly version: string;
   readonly abilities: readonly string[];
   readonly sinceUs: number;
-  readonly asking: RpcClient;
+  readonly client: RpcClient;
   epoch: number;
 }
 
@@ -37,7 +37,7 @@ export class NodeSessions implements MapPublisher {
   readonly work: PeerWork;
   private readonly membership: Membership;
   private readonly log: Logger;
-  private readonly links = new Map<string, Link>();
+  private readonly links = new Map<string, NodeSession>();
   /** Why each node of an incompatible release was refused. */
   private readonly refused = new Map<string, string>();
   /** The nodes with a newer map than this process, and their epochs. */
@@ -71,9 +71,9 @@ export class NodeSessions implements MapPublisher {
       return await this.refuse(hello, mismatch);
     }
     this.refused.delete(name);
-    this.links.get(name)?.asking.close();
+    this.links.get(name)?.client.close();
     const sinceUs = this.membership.clock.nowUs();
-    const link: Link = { abilities: [], ...hello, sinceUs, asking: client, epoch: 0 };
+    const link: NodeSession = { abilities: [], ...hello, sinceUs, client, epoch: 0 };
     this.links.set(name, link);
     this.reported.set(name, link.abilities);
     this.log.info({ node: name, version: hello.version }, 'a node has joined');
@@ -99,7 +99,7 @@ export class NodeSessions implements MapPublisher {
     return names;
   }
 
-  find(name: string): Pick<Link, 'version' | 'sinceUs' | 'epoch'> | undefined {
+  find(name: string): Pick<NodeSession, 'version' | 'sinceUs' | 'epoch'> | undefined {
     return this.links.get(name);
   }
 
@@ -110,7 +110,7 @@ export class NodeSessions implements MapPublisher {
 
   async call(name: string, call: string, args: unknown): Promise<unknown> {
     const link = this.links.get(name);
-    if (link !== undefined) return link.asking.call(call, args);
+    if (link !== undefined) return link.client.call(call, args);
     const message = `Node ${name} is not connected. Check it with \`pileus status\``;
     throw new Failure('unreachable', 'node-unreachable', message);
   }
@@ -142,7 +142,7 @@ export class NodeSessions implements MapPublisher {
   dismiss(name: string): void {
     this.reported.delete(name);
     this.refused.delete(name);
-    this.links.get(name)?.asking.close();
+    this.links.get(name)?.client.close();
   }
 
   close(): void {
@@ -151,14 +151,14 @@ export class NodeSessions implements MapPublisher {
     // A member that leads again reuses this object.
     this.closing.abort();
     this.closing = new AbortController();
-    for (const { asking } of this.links.values()) asking.close();
+    for (const { client } of this.links.values()) client.close();
   }
 
-  private async sendMap(name: string, link: Link, map: ClusterMap): Promise<boolean> {
+  private async sendMap(name: string, link: NodeSession, map: ClusterMap): Promise<boolean> {
     if (link.epoch >= map.epoch) return true;
     const signal = AbortSignal.timeout(mapMsMax);
     try {
-      const taken = await link.asking.call('map', { map: encodeMap(map) }, { signal });
+      const taken = await link.client.call('map', { map: encodeMap(map) }, { signal });
       if (Value.Check(MapTaken, taken)) {
         link.epoch = Math.max(link.epoch, taken.epoch);
         if (taken.epoch > this.membership.map.epoch) this.ahead.set(name, taken.epoch);

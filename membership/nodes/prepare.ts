@@ -2,10 +2,10 @@
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { stringify } from 'yaml';
-import { Failure, type Random, randomUuid } from '#common';
+import { Failure, type Random, randomHex, randomUuid } from '#common';
 import { buildClusterRing, encodeRingFile, parseRingSpec } from '#ring';
 import { createCa, issueCertificate } from '#wire';
-import { randomSecret, writePrivate } from '../folder/data-folder.ts';
+import { writePrivate } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { machineClock } from '../folder/machine-clock.ts';
 import { portOf } from '../ports.ts';
@@ -86,19 +86,14 @@ export async function prepareCluster(
     devices: Array.from({ length: devices }, () => id++),
   }));
   writeRingOf(options, nodes, folder);
-  writePrivate(join(folder, 'secrets', 'salt'), `${randomSecret(random)}\n`);
+  writePrivate(join(folder, 'secrets', 'salt'), `${randomHex(random, 24)}\n`);
   const cluster = randomUuid(random);
   const named = [...nodes, { name: 'front', host: options.front.host }];
   await writeCertificates({ folder, cluster, named }, random);
   return writeFiles(options, nodes, folder, cluster);
 }
 
-interface StorageNode {
-  readonly name: string;
-  readonly host: string;
-  readonly port: number;
-  readonly zone: number;
-  readonly region: number;
+interface StorageNode extends Required<Omit<PreparedMachine, 'devices'>> {
   readonly socket?: string;
   readonly devices: readonly number[];
 }
@@ -131,7 +126,8 @@ interface CertificatesFor {
 
 async function writeCertificates(parts: CertificatesFor, random: Random): Promise<void> {
   const { folder, cluster, named } = parts;
-  const authority = await createCa({ cluster, clock: machineClock, random });
+  const signer = { clock: machineClock, random };
+  const authority = await createCa({ ...signer, cluster });
   // The controller needs the CA to verify and to issue certificates.
   fs.mkdirSync(join(folder, 'front', 'secrets'), { recursive: true, mode: 0o700 });
   for (const secrets of ['secrets', 'front/secrets']) {
@@ -139,13 +135,7 @@ async function writeCertificates(parts: CertificatesFor, random: Random): Promis
     writePrivate(join(folder, secrets, 'authority.key'), authority.key);
   }
   for (const { name, host } of named) {
-    const issued = await issueCertificate({
-      authority,
-      name,
-      hosts: [host],
-      clock: machineClock,
-      random,
-    });
+    const issued = await issueCertificate({ ...signer, authority, name, hosts: [host] });
     writePrivate(join(folder, 'secrets', `${name}.pem`), issued.certificate);
     writePrivate(join(folder, 'secrets', `${name}.key`), issued.key);
   }

@@ -15,12 +15,18 @@ export interface MemberDevice {
 
 export interface MemberEntry {
   readonly name: string;
+  /** Random. A machine that replaces a removed member of the same name has another. */
   readonly id: string;
+  /**
+   * Its `MembershipContext.name`, which names its gateway in volume heads: `pileus` on the first
+   * machine, otherwise `name`, with a suffix if a removed member had it.
+   */
   readonly processName: string;
   readonly host: string;
   readonly portBase: number;
   readonly zone: number;
   readonly region: number;
+  /** As typed in `join --zone`. */
   readonly availabilityZone?: string;
   /** `joining`: admitted, and not yet seen running. `leaving`: its devices are being drained. */
   readonly state: 'joining' | 'active' | 'leaving';

@@ -3,6 +3,7 @@
  * partition, so the second may fail.
  */
 
+import { sumOf } from '#common';
 import { buildClusterRing, machineOf, type Ring, type RingDevice } from '#ring';
 import { deviceName } from '../folder/device-name.ts';
 import { weightedDevices } from '../ring/code-width.ts';
@@ -47,7 +48,6 @@ export function formRing(options: FormOptions): Ring | undefined {
 
 const owns = (member: MemberEntry | undefined, id: number) =>
   member?.devices.some((one) => one.id === id) === true;
-const sumOf = (numbers: readonly number[]) => numbers.reduce((sum, one) => sum + one, 0);
 
 /**
  * A weight is a size in GiB. Where an operator has chosen other weights, new devices get the same

@@ -2,8 +2,7 @@
 import { Failure } from '#common';
 import type { Replicator } from '#replicator';
 import type { RingPlan } from '../call-types.ts';
-import type { Membership } from '../membership.ts';
-import { nodeName } from '../membership.ts';
+import { type Membership, nodeName } from '../membership.ts';
 import { planRing } from '../ring/ring-plan.ts';
 import { findUnhealthy } from '../ring/unhealthy-devices.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';

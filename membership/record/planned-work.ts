@@ -1,14 +1,11 @@
 /** Maintenance and rolling upgrades in the cluster record (docs/formats/cluster-record.md). */
 import { Failure } from '#common/failure';
-import type { Release, UpgradeStep } from '../call-types.ts';
+import type { MaintenanceStatus, Release, UpgradeReport } from '../call-types.ts';
 import type { MachineKind } from '../status/machine-types.ts';
 
-export interface MaintenanceEntry {
+export interface MaintenanceEntry extends Omit<MaintenanceStatus, 'pending'> {
   readonly machine: string;
   readonly kind: MachineKind;
-  readonly state: 'entering' | 'active';
-  readonly since: string;
-  readonly reason: string | null;
   readonly leaveServers: boolean;
 }
 
@@ -23,12 +20,9 @@ export interface UpgradeRequest {
   readonly timeoutS: number;
 }
 
-export interface UpgradeEntry extends UpgradeRequest {
-  readonly state: 'running' | 'failed' | 'done';
-  readonly done: readonly string[];
-  /** `step` applies to the first. */
-  readonly remaining: readonly string[];
-  readonly step: UpgradeStep;
+export interface UpgradeEntry
+  extends UpgradeRequest,
+    Pick<UpgradeReport, 'state' | 'done' | 'remaining' | 'step'> {
   /** When the step began. Stored, so that a controller that keeps restarting still times out. */
   readonly sinceUs?: number;
   /** That member's launch ID before its restart. */

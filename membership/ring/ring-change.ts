@@ -44,7 +44,6 @@ interface PlannedChange {
 
 const stepMs = 200;
 const idleMs = 1000;
-/** The interval at which drained devices are checked for remaining data. */
 const clearedEveryMs = 1000;
 const base64 = (ring: Ring) => encodeRingFile(ring).toString('base64');
 const ringIn = (text: string) => decodeRingFile(Buffer.from(text, 'base64'));
@@ -97,9 +96,10 @@ export class RingChange {
 
   /** Returns to the ring before the wave. Its owners have taken part in every write. */
   async abandonWave(signal: AbortSignal): Promise<void> {
-    await this.parts.membership.change((map) => {
-      return withRing(map, withIdleDevices(map.ring, map.next ?? map.ring));
-    }, signal);
+    await this.parts.membership.change(
+      (map) => withRing(map, withIdleDevices(map.ring, map.next ?? map.ring)),
+      signal,
+    );
   }
 
   get isRunning(): boolean {

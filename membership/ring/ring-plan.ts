@@ -145,10 +145,10 @@ function neededNodes(ring: Ring, nodeOf: PlanParts['nodeOf']): RingPlan['exposur
   return [...nodes].flatMap(([node, partitions]) => (partitions > 0 ? [{ node, partitions }] : []));
 }
 
-function countShort(ring: Ring, unwell: UnhealthyDevices): number {
-  if (unwell.size === 0) return 0;
+function countShort(ring: Ring, unhealthy: UnhealthyDevices): number {
+  if (unhealthy.size === 0) return 0;
   let short = 0;
   for (let partition = 0; partition < ring.partitionCount; partition++)
-    if (ring.primaries(partition).some(({ id }) => unwell.has(id))) short += 1;
+    if (ring.primaries(partition).some(({ id }) => unhealthy.has(id))) short += 1;
   return short;
 }

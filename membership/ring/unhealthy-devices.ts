@@ -9,14 +9,14 @@ export type UnhealthyDevices = ReadonlyMap<number, string>;
 export async function findUnhealthy(
   devices: ReadonlyMap<number, DeviceService>,
 ): Promise<UnhealthyDevices> {
-  const unwell = new Map<number, string>();
+  const unhealthy = new Map<number, string>();
   await Promise.all(
     [...devices].map(async ([id, device]) => {
       const why = await whyUnhealthy(device);
-      if (why !== undefined) unwell.set(id, `${deviceName(id)} ${why}`);
+      if (why !== undefined) unhealthy.set(id, `${deviceName(id)} ${why}`);
     }),
   );
-  return unwell;
+  return unhealthy;
 }
 
 async function whyUnhealthy(device: DeviceService): Promise<string | undefined> {

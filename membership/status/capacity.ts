@@ -1,4 +1,5 @@
 /** Raw and usable capacity, from the devices that respond. Pure. */
+import { sumOf } from '#common';
 import type { Ring } from '#ring';
 import type { RingDeviceStatus } from './cloud-status.ts';
 import type { CapacityStatus } from './machine-types.ts';
@@ -9,7 +10,6 @@ export type DeviceUsage = Pick<
 >;
 type Placement = Pick<Ring, 'rows' | 'partitionCount'>;
 
-const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, one) => sum + one, 0);
 const knownShares = new WeakMap<Placement, ReadonlyMap<number, number>>();
 
 /**

@@ -65,7 +65,6 @@ export interface RingDeviceStatus {
   readonly refilled?: { readonly done: number; readonly partitions: number };
   /** Damage that the device has detected. */
   readonly notice?: string;
-  /** Why the status request failed. */
   readonly error?: string;
   /** The machine is unreachable, so `failed` does not imply a bad disk. */
   readonly offline?: true;
@@ -75,7 +74,6 @@ export interface RingDeviceStatus {
   readonly outdated?: true;
   /** Stopped by `pileus disk stop`. */
   readonly stopped?: true;
-  /** It has not finished opening. */
   readonly opening?: true;
   /** Control characters in its texts are escaped. */
   readonly disk?: DiskStatus;
@@ -142,7 +140,6 @@ export interface CloudStatus {
   readonly failingWork: readonly NodeWork[];
   /** The clouds that `pileus region join` has connected, including this one. */
   readonly joinedRegions?: readonly JoinedRegionStatus[];
-  /** The replica count of the current ring. */
   readonly replicas: number;
   /** Damage that was found and repaired. */
   readonly repaired: readonly string[];

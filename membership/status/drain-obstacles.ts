@@ -1,5 +1,6 @@
 /** Whether the other machines can take a dead machine's replicas and fragments. Pure. */
 import type { Code } from '#cluster';
+import { sumOf } from '#common';
 import { renderBytes } from '#common/amounts';
 import {
   buildClusterRing,
@@ -40,7 +41,6 @@ const devicesOf = (ring: Ring, weights: Weights = {}): RingDevice[] =>
   ring.devices.flatMap((one) => (one ? { ...one, weight: weights[one.id] ?? one.weight } : []));
 const weighted = (ring: Ring, weights: Weights = {}): RingDevice[] =>
   devicesOf(ring, weights).filter(({ weight }) => weight > 0);
-const sumOf = (numbers: readonly number[]): number => numbers.reduce((sum, one) => sum + one, 0);
 
 /** `goal` with other weights, and with as few moves from `ring` as possible. */
 export function reweigh({ ring, goal }: { ring: Ring; goal: Ring }, weights: Weights): Ring {

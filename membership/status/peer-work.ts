@@ -15,12 +15,10 @@ import {
 import type { CallHandler, RpcClient } from '#wire';
 
 export interface NodeWork extends FailingWork {
-  /** The process that runs it. */
   readonly node: string;
 }
 
 export interface NodeJob extends JobStatus {
-  /** The machine that runs it. */
   readonly node: string;
 }
 
@@ -91,11 +89,11 @@ export class PeerWork {
   /** Polls until the connection ends. A call that the peer does not implement is not repeated. */
   async follow(node: string, client: Peer): Promise<void> {
     await Promise.all([
-      this.poll({ node, asking: client, call: 'failing-work' }, this.reports, (answer) => {
+      this.poll({ node, client, call: 'failing-work' }, this.reports, (answer) => {
         Value.Assert(Report, answer);
         return answer.map((work) => ({ ...work, node }));
       }),
-      this.poll({ node, asking: client, call: 'jobs' }, this.jobReports, (answer) => {
+      this.poll({ node, client, call: 'jobs' }, this.jobReports, (answer) => {
         Value.Assert(Jobs, answer);
         return answer.map((job) => ({ ...job, node }));
       }),
@@ -103,18 +101,18 @@ export class PeerWork {
   }
 
   private async poll<T>(
-    { node, asking, call }: { node: string; asking: Peer; call: string },
+    { node, client, call }: { node: string; client: Peer; call: string },
     reports: Map<object, T>,
     parse: (answer: unknown) => T,
   ): Promise<void> {
     const ended = new AbortController();
-    void asking.ended.then(() => ended.abort());
+    void client.ended.then(() => ended.abort());
     try {
       for (;;) {
         await this.clock.sleep(pollMs, ended.signal);
         const signal = AbortSignal.timeout(answerMsMax);
         try {
-          reports.set(asking, parse(await asking.call(call, {}, { signal })));
+          reports.set(client, parse(await client.call(call, {}, { signal })));
         } catch (error) {
           // A slow node keeps its last report.
           if (!signal.aborted && !isFailure(error, 'busy')) throw error;
@@ -124,7 +122,7 @@ export class PeerWork {
       if (!ended.signal.aborted)
         this.log.info({ node, call, err: error }, 'the node does not report its background work');
     } finally {
-      reports.delete(asking);
+      reports.delete(client);
     }
   }
 }

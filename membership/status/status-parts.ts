@@ -9,7 +9,6 @@ import type {
 import type { MachineReport } from './machine-types.ts';
 import type { NodeJob } from './peer-work.ts';
 
-/** The control plane's part of `status`. */
 export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datapaths'> {
   /** These make the cloud unhealthy. */
   readonly faults: readonly string[];
@@ -28,7 +27,6 @@ export interface ControlStatus extends Pick<CloudStatus, 'accelerators' | 'datap
   readonly jobs: readonly NodeJob[];
 }
 
-/** Joins the parts that several services report. */
 export function joinStatus(parts: readonly Partial<ControlStatus>[]): ControlStatus {
   return {
     faults: parts.flatMap((part) => part.faults ?? []),

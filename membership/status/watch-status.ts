@@ -34,7 +34,6 @@ import type { ControlStatus } from './status-parts.ts';
 
 export interface StatusParts {
   readonly membership: Pick<Membership, 'clock' | 'map' | 'view' | 'devices' | 'nodeOf' | 'member'>;
-  /** This machine's address. */
   readonly host: string;
   ring(): RingProgress;
   readonly cluster: Cluster;
@@ -58,7 +57,6 @@ export interface StatusParts {
 const irreparableShown = 20;
 const failingWorkShown = 20;
 
-/** Returns a function that collects the status. */
 export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
   const { clock } = parts.membership;
   const startedMs = clock.monotonicMs();

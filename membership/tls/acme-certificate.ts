@@ -33,7 +33,7 @@ import { findPair, writePair } from './certificates.ts';
 export interface AcmeCertificateParts {
   readonly net: Net;
   readonly folder: DataFolder;
-  readonly place: BaseAddress;
+  readonly baseAddress: BaseAddress;
   readonly settings: ApiSettings;
   readonly clock: Clock;
   readonly log: Logger;
@@ -78,10 +78,10 @@ export class AcmeCertificate {
 
   constructor(parts: AcmeCertificateParts) {
     this.parts = parts;
-    const { settings, place, folder } = parts;
+    const { settings, baseAddress, folder } = parts;
     const names =
       settings.acmeNames === '' ? publicNamesOf(settings) : settings.acmeNames.split(/, ?/);
-    this.names = names.length > 0 ? names : [place.host];
+    this.names = names.length > 0 ? names : [baseAddress.host];
     this.attemptPath = folder.path('secrets', 'acme-attempt.json');
     const address = this.names.find((name) => isIP(name) !== 0);
     if (address !== undefined)
@@ -185,7 +185,7 @@ export class AcmeCertificate {
     attempt: Attempt,
     renewed: CertificateAndKey | undefined,
   ): Promise<CertificateAndKey> {
-    const { place, settings, log } = this.parts;
+    const { baseAddress, settings, log } = this.parts;
     if (attempt.order !== undefined) {
       try {
         return { certificate: await client.download(attempt.order.url), key: attempt.order.key };
@@ -197,7 +197,7 @@ export class AcmeCertificate {
     const replaces = renewed && (await certificateId(renewed.certificate));
     const order = await client.authorize(
       this.names,
-      serveAt(this.parts.net, place.host, settings.acmePort),
+      serveAt(this.parts.net, baseAddress.host, settings.acmePort),
       replaces,
     );
     const { csr, key } = await requestCertificate(this.names);
@@ -280,7 +280,7 @@ export class AcmeCertificate {
       acmeContact,
       acmePort,
       acmeTrustFile,
-      this.parts.place.host,
+      this.parts.baseAddress.host,
       ...this.names,
     ].join(' ');
     const stored = parseAs(Attempt, ifThere(() => fs.readFileSync(this.attemptPath, 'utf8')) ?? '');

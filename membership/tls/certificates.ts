@@ -4,7 +4,7 @@
  */
 import { createHash, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
-import { type Clock, type Logger, type ProcessContext, startWorker, type Undo } from '#common';
+import { type Clock, type Logger, type ProcessContext, repeat, type Undo } from '#common';
 import {
   type CertificateAndKey,
   createCa,
@@ -27,7 +27,6 @@ const renewDays = 365;
 const caRenewDays = 3 * 365;
 const checkEveryMs = 3_600_000;
 
-/** What the signing of a certificate needs. */
 export type SigningContext = Pick<ProcessContext, 'clock' | 'random' | 'clusterId'>;
 
 export const isRenewalDue = (certificate: string, clock: Clock, days = renewDays): boolean =>
@@ -85,13 +84,8 @@ export function keepRenewed(
   }: { renew(): Promise<TlsIdentity>; readonly log: Logger; readonly clock: Clock },
   opened: Undo,
 ): TlsIdentity {
-  const step = async () => {
-    Object.assign(tls, await renew());
-    return 'idle' as const;
-  };
-  const options = { clock, log, restRatio: 0, idleMs: checkEveryMs };
-  const worker = startWorker({ name: 'certificate renewal', step }, options);
-  opened.add(() => worker.stop());
+  const run = async () => Object.assign(tls, await renew());
+  repeat({ clock, log, name: 'certificate renewal', everyMs: checkEveryMs, run }, opened);
   return tls;
 }
 

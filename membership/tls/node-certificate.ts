@@ -33,23 +33,20 @@ export interface NodeCertificateParts {
 
 const answerMsMax = 10_000;
 
+export function readRequired(path: string): Buffer {
+  try {
+    return fs.readFileSync(path);
+  } catch (cause) {
+    const message = `${path} cannot be read: ${messageOf(cause)}`;
+    throw new Failure('missing', 'file-unreadable', message, { cause });
+  }
+}
+
 export function readNodeCertificate({
   secrets,
   name,
 }: Pick<NodeCertificateParts, 'secrets' | 'name'>): TlsIdentity {
-  const read = (file: string) => {
-    const path = join(secrets, file);
-    try {
-      return fs.readFileSync(path, 'utf8');
-    } catch (cause) {
-      throw new Failure(
-        'missing',
-        'file-unreadable',
-        `${path} cannot be read: ${messageOf(cause)}`,
-        { cause },
-      );
-    }
-  };
+  const read = (file: string) => readRequired(join(secrets, file)).toString('utf8');
   return {
     authority: read('authority.pem'),
     certificate: read(`${name}.pem`),

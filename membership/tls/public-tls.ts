@@ -23,7 +23,7 @@ import {
 } from '#common';
 import { type CertificateAndKey, issueCertificate } from '#wire';
 import type { MembershipContext } from '../context.ts';
-import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
+import { type DataFolder, writeIfChanged } from '../folder/data-folder.ts';
 import type { BaseAddress } from '../ports.ts';
 import { ensureCa, findPair, writePair } from './certificates.ts';
 
@@ -42,7 +42,7 @@ const warnDays = 14;
 
 export interface PublicTlsParts {
   readonly folder: DataFolder;
-  readonly place: BaseAddress;
+  readonly baseAddress: BaseAddress;
   /** This process's certificate, if `prepare` wrote one. */
   readonly prepared?: PublicTls | undefined;
   readonly sharedAddress?: () => string | undefined;
@@ -52,11 +52,9 @@ export interface ListenersTls {
   readonly tls: ServerTls;
   readonly authority?: string | undefined;
   report(): CertificateReport;
-  /** Reloads the certificate now. */
   refresh?(): Promise<void>;
 }
 
-/** The certificate's part of `status`. */
 export interface CertificateReport {
   /** Clients reject the certificate. */
   readonly outages: readonly string[];
@@ -190,7 +188,7 @@ export function expiryReport(
 }
 
 async function publicTls(
-  { folder, place, prepared, sharedAddress }: PublicTlsParts,
+  { folder, baseAddress, prepared, sharedAddress }: PublicTlsParts,
   context: MembershipContext,
 ): Promise<PublicTls> {
   const { certificateFile, keyFile } = context.settings.api;
@@ -200,8 +198,8 @@ async function publicTls(
   const parts = { clock: context.clock, random: context.random };
   const authority = await ensureCa(folder, context);
   const names = [
-    place.host,
-    sharedAddress?.() ?? place.host,
+    baseAddress.host,
+    sharedAddress?.() ?? baseAddress.host,
     ...publicNamesOf(context.settings.api),
   ];
   const hosts = [...new Set([...names, '127.0.0.1', '::1', 'localhost', hostname()])];
@@ -249,11 +247,7 @@ export function clientCa(
   authority: string | undefined,
 ): { ca?: string } {
   const path = folder.path('ca.pem');
-  if (
-    authority !== undefined &&
-    (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== authority)
-  )
-    writePrivate(path, authority);
+  if (authority !== undefined) writeIfChanged(path, authority);
   if (api.publicCaFile !== '') return { ca: resolve(folder.root, api.publicCaFile) };
   // A proxy that sets HTTP headers terminates TLS, with a certificate of its own.
   const isTerminated =

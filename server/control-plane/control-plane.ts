@@ -7,8 +7,7 @@ import type { ServiceSet } from '#membership/endpoints';
 import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { ControllerMember } from '#membership/members/member-interfaces';
-import type { BaseAddress } from '#membership/ports';
-import { addressOf } from '#membership/ports';
+import { addressOf, type BaseAddress } from '#membership/ports';
 import { clientCa } from '#membership/tls/public-tls';
 import { accountOf } from '#proxy/authenticator';
 import { catalogAt, catalogOriginOf, publishedEndpoints } from '../interfaces/endpoints.ts';
@@ -38,7 +37,7 @@ import { Services } from './services/services.ts';
 
 export interface ControlPlaneParts {
   readonly folder: DataFolder;
-  readonly place: BaseAddress;
+  readonly baseAddress: BaseAddress;
   readonly salt: Buffer;
   readonly only: ServiceSet;
   /** True under `pileus up`, which installs packages and maintains `openrc` and `clouds.yaml`. */
@@ -105,7 +104,7 @@ export async function openIdentity(parts: IdentityParts, opened: Undo): Promise<
   followStoredBytes(
     {
       ...common,
-      notes: objects.duties,
+      notes: objects.workIndex,
       projectIds: () => identity.projectIds(),
       totalsOf: (projectId) => objects.accounts.usage(accountOf(projectId)),
     },
@@ -134,7 +133,7 @@ export async function openServices(
   parts: OpenedIdentity & { readonly objectApi: ObjectApi },
   opened: Undo,
 ): Promise<OpenedControlPlane> {
-  const { place, core, data, access, objectApi } = parts;
+  const { baseAddress, core, data, access, objectApi } = parts;
   const { identity, admin } = core;
   const { objects, tls } = data;
   const services = new Services(parts, opened);
@@ -186,7 +185,7 @@ export async function openServices(
     listen: async () => {
       await services.listenBeforeApi();
       const api = await core.listen({
-        ...addressOf(place, 'identity'),
+        ...addressOf(baseAddress, 'identity'),
         ...secure,
         socketPath: parts.apiSocket,
         services: services.joined('apis'),

@@ -33,13 +33,14 @@ import {
 import { createQuotas, type Quotas } from '#cloud/quotas';
 import { openState, type State, type StateOptions } from '#cloud/state';
 import { listUsage, withLabels } from '#cloud/usage';
-import { Failure, type Logger, systemClock, systemDisk, type Undo } from '#common';
+import { type Logger, systemClock, systemDisk, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { identityFiles } from '#membership/folder/identity-files';
 import type { ServerContext } from '../process/context.ts';
 import type { FirstStartConfig } from './first-start.ts';
 import { readPolicies } from './policy-file.ts';
 import { allMigrations } from './services/migrations.ts';
+import { servicesStarting } from './services/outages.ts';
 
 export type ListenOptions = Pick<
   ApiServerOptions,
@@ -89,16 +90,10 @@ export interface ControlCoreParts {
 export async function openControlCore(
   folder: DataFolder,
   context: ServerContext,
-  {
-    catalog,
-    catalogOrigin,
-    database,
-    firstKey,
-    identityChanged,
-    replicateIdentity,
-  }: ControlCoreParts,
+  parts: ControlCoreParts,
   opened: Undo,
 ): Promise<ControlCore> {
+  const { catalog, catalogOrigin, database, firstKey, identityChanged, replicateIdentity } = parts;
   const { settings, random, metrics } = context;
   const policies = readPolicies(folder.path('policy.yaml'));
   const log = context.log.child({ room: 'controller' });
@@ -185,12 +180,7 @@ export async function openControlCore(
   // A true cycle: the server mounts the services, and they call each other through the server.
   let server: ApiServer | undefined;
   const started = (): ApiServer => {
-    if (server === undefined)
-      throw new Failure(
-        'busy',
-        'services-starting',
-        'The services are still starting. Retry in a few seconds',
-      );
+    if (server === undefined) throw servicesStarting();
     return server;
   };
   const listeners: ((record: AuditRecord) => void)[] = [];

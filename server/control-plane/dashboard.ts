@@ -22,7 +22,6 @@ export interface DashboardOptions {
   readonly s3Endpoint: string;
   /** The same on all API nodes, so that each can decrypt the others' cookies. */
   readonly salt: Buffer;
-  /** The file that configures single sign-on. */
   readonly signOnsPath: string;
   readonly api: ApiServer;
   readonly live: LiveUpdates;

@@ -19,10 +19,6 @@ import { locationOf } from '#membership/status/device-problems';
 import { workProblem } from '#membership/status/failing-work';
 import { downServices, outageText, publicOutageText } from '#membership/status/service-problems';
 
-export interface AdminListener {
-  close(): Promise<void>;
-}
-
 export interface AdminParts {
   readonly metrics: Pick<Metrics, 'contentType' | 'metrics'>;
   readonly status: () => Promise<CloudStatus>;
@@ -40,7 +36,7 @@ const memberStatusMsMax = 800;
 export async function listenAdmin(
   address: Address & { host: string },
   parts: AdminParts,
-): Promise<AdminListener> {
+): Promise<{ close(): Promise<void> }> {
   const app = adminRoutes(parts);
   try {
     await app.listen(address);

@@ -35,7 +35,7 @@ export async function openClusterPort(
   opened.add(() => links.close());
   membership.publishTo([links]);
   parts.replicator.shareWith(() => repairingNodes(membership, links));
-  const address = addressOf(parts.place, 'hosts');
+  const address = addressOf(parts.baseAddress, 'hosts');
   const shareFiles = async () => members?.hooks()?.shareFiles();
   const nodeParts = { ...parts, random, clusterId, address, shareFiles };
   const listener = new HostsListener({

@@ -48,7 +48,7 @@ export async function openDataPlane(
   const { settings } = context;
   const storage = { ...parts, ...(await openStorage(parts, context, opened)) };
   const listenersTls = await openListenersTls(parts, context, opened);
-  const endpoints = endpointsAt(parts.place, settings.api);
+  const endpoints = endpointsAt(parts.baseAddress, settings.api);
   const objects = { ...storage, ...openObjects(storage, context, opened) };
   const gateway = await openVolumes(objects, context, opened);
   const plane = { ...objects, gateway, listenersTls, endpoints };
@@ -75,13 +75,13 @@ export async function openDataPlane(
 }
 
 async function openListenersTls(
-  { folder, place, tls: prepared, members }: DataPlaneParts,
+  { folder, baseAddress, tls: prepared, members }: DataPlaneParts,
   context: ServerContext,
   opened: Undo,
 ): Promise<ListenersTls | undefined> {
   if (!context.settings.api.tls) return undefined;
   const sharedAddress = () => members?.hooks()?.sharedAddress();
-  return await openPublicTls({ folder, place, prepared, sharedAddress }, context, opened);
+  return await openPublicTls({ folder, baseAddress, prepared, sharedAddress }, context, opened);
 }
 
 function storageCalls(

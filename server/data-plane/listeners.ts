@@ -1,7 +1,7 @@
 /** The data plane's listeners. `start/start-planes.ts` decides when each of them opens. */
 import { trustedProxiesOf } from '#cloud/api/settings';
-import type { Undo } from '#common';
-import { ensureSecret, randomSecret } from '#membership/folder/data-folder';
+import { randomHex, type Undo } from '#common';
+import { ensureSecret } from '#membership/folder/data-folder';
 import { addressOf } from '#membership/ports';
 import type { ControlPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
 import { dispatch } from '../operator/dispatch.ts';
@@ -12,21 +12,21 @@ import type { OpenedDataPlane } from './data-plane.ts';
 
 /** S3 and Swift, at their own ports. */
 export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<ObjectApi> {
-  const { folder, place, salt, objects, authenticator, traffic, isPaused } = plane;
+  const { folder, baseAddress, salt, objects, authenticator, traffic, isPaused } = plane;
   const served = { objects, authenticator, traffic, isPaused, stored: plane.control.stored };
   return plane.workers.listen(
-    { folder, place, salt, tls: plane.listenersTls?.tls, served },
+    { folder, baseAddress, salt, tls: plane.listenersTls?.tls, served },
     opened,
   );
 }
 
 /** NBD and the cluster port. */
 export async function listenForVolumes(
-  { gateway, place, clusterPort }: OpenedDataPlane,
+  { gateway, baseAddress, clusterPort }: OpenedDataPlane,
   { log }: ServerContext,
   opened: Undo,
 ): Promise<void> {
-  const nbd = await gateway.listen(place);
+  const nbd = await gateway.listen(baseAddress);
   opened.add(() => nbd.close());
   opened.add(() => clusterPort.listener.close());
   // The control plane retries, and reports a failure as an outage of its service `hosts`.
@@ -37,17 +37,17 @@ export async function listenForVolumes(
 
 /** The admin port: health and metrics. */
 export async function listenForMonitors(
-  { folder, place, control, members, data, allMetrics }: OpenedDataPlane,
+  { folder, baseAddress, control, members, data, allMetrics }: OpenedDataPlane,
   { settings, random, metrics }: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const ofBothPlanes = async () =>
     (await Promise.all([(await allMetrics()).metrics(), control.metrics()])).join('\n');
-  const listener = await listenAdmin(addressOf(place, 'admin'), {
+  const listener = await listenAdmin(addressOf(baseAddress, 'admin'), {
     metrics: { contentType: metrics.contentType, metrics: ofBothPlanes },
     status: () => members?.hooks()?.status() ?? data.status(),
     isServing: () => members?.hooks()?.isServing(),
-    metricsToken: ensureSecret(folder, 'metrics-token', () => randomSecret(random)),
+    metricsToken: ensureSecret(folder, 'metrics-token', () => randomHex(random, 24)),
     proxies: trustedProxiesOf(settings.api),
   });
   opened.add(() => listener.close());

@@ -12,7 +12,7 @@ import type { Supervisor } from '../process/supervisor.ts';
 
 export interface DataPlaneParts {
   readonly folder: DataFolder;
-  readonly place: BaseAddress;
+  readonly baseAddress: BaseAddress;
   readonly only: ServiceSet;
   readonly membership: Membership;
   /** Its calls wait for the control plane, or fail `busy`, while that is starting. */

@@ -28,8 +28,8 @@ export async function openStatus(
   parts: StatusParts,
   context: ServerContext,
 ): Promise<() => Promise<CloudStatus>> {
-  const { folder, place, membership, links, control, regions, listenersTls: tls } = parts;
-  const warnings = await addressWarnings(place.host, context.settings.api);
+  const { folder, baseAddress, membership, links, control, regions, listenersTls: tls } = parts;
+  const warnings = await addressWarnings(baseAddress.host, context.settings.api);
   const failingWork = async () => [
     ...(await processFailingWork(context)).map((work) => ({ ...work, node: context.name })),
     ...links.work.failing(),
@@ -38,7 +38,7 @@ export async function openStatus(
   meterWork(failingWork, context.metrics, context.clock);
   const watched = watchStatus({
     ...parts,
-    host: place.host,
+    host: baseAddress.host,
     failingWork,
     jobs: parts.disks.jobs,
     endpoints: publishedEndpoints(parts.endpoints, parts.only),

@@ -32,5 +32,4 @@ export async function prepareHost(operations: Operations, settings: Settings): P
   await operations.start({ workflow: 'host.packages', input: {}, resource: packagesResource });
 }
 
-/** The resource of the installing operations. */
 export const packagesResource = { type: 'host', id: 'packages' } as const;

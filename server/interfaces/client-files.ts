@@ -1,19 +1,13 @@
 /** Writes `openrc` and `clouds.yaml` into the data folder. */
-import * as fs from 'node:fs';
 import { stringify } from 'yaml';
-import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
+import { type DataFolder, writeIfChanged } from '#membership/folder/data-folder';
 import type { CloudInfo } from '../operator/call-results.ts';
 
-/** The region's name in the catalog. */
 const region = 'RegionOne';
 
 export function writeClientFiles(folder: DataFolder, info: CloudInfo): void {
-  writeChanged(folder.path('openrc'), renderOpenrc(info));
-  writeChanged(folder.path('clouds.yaml'), renderCloudsYaml(info));
-}
-
-function writeChanged(path: string, text: string): void {
-  if (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== text) writePrivate(path, text);
+  writeIfChanged(folder.path('openrc'), renderOpenrc(info));
+  writeIfChanged(folder.path('clouds.yaml'), renderCloudsYaml(info));
 }
 
 export function renderOpenrc(info: CloudInfo): string {

@@ -5,10 +5,10 @@ import { settingsOf } from '../settings.ts';
 import { catalogAt, endpointsAt } from './endpoints.ts';
 
 const apiOf = (api: object) => settingsOf({ api }).api;
-const place = { host: '0.0.0.0', portBase: 8080 };
+const baseAddress = { host: '0.0.0.0', portBase: 8080 };
 
 test('a public host keeps the ports', () => {
-  expect(endpointsAt(place, apiOf({ publicHost: '2001:db8::1', tls: true }))).toMatchObject({
+  expect(endpointsAt(baseAddress, apiOf({ publicHost: '2001:db8::1', tls: true }))).toMatchObject({
     identity: 'https://[2001:db8::1]:8082/v3',
     nbd: 'nbd://[2001:db8::1]:8088',
     health: 'http://127.0.0.1:8089/health',
@@ -16,7 +16,7 @@ test('a public host keeps the ports', () => {
 });
 
 test('one public URL serves every API', () => {
-  const endpoints = endpointsAt(place, apiOf({ publicUrl: 'https://Cloud.example:443/' }));
+  const endpoints = endpointsAt(baseAddress, apiOf({ publicUrl: 'https://Cloud.example:443/' }));
   for (const url of [
     endpoints.s3,
     endpoints.swift_auth_v1,

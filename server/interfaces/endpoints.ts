@@ -2,25 +2,24 @@
 
 import type { ApiSettings } from '#cloud/api/settings';
 import type { CatalogEntry } from '#cloud/identity';
-import type {
-  Endpoints,
-  NonStorageEndpoint,
-  PublishedEndpoints,
-  ServiceSet,
+import {
+  type Endpoints,
+  nonStorageEndpoints,
+  type PublishedEndpoints,
+  type ServiceSet,
 } from '#membership/endpoints';
 import type { ControllerMember } from '#membership/members/member-interfaces';
-import type { BaseAddress } from '#membership/ports';
-import { portOf, type Service } from '#membership/ports';
+import { type BaseAddress, isWildcard, portOf, type Service } from '#membership/ports';
 import type { Settings } from '../settings.ts';
 
 const publicOrigin = (setting: string): string | undefined => URL.parse(setting)?.origin;
 
 /** The addresses given to clients: the public ones if set, otherwise the listening ones. */
-export function endpointsAt(place: BaseAddress, settings: ApiSettings): Endpoints {
+export function endpointsAt(baseAddress: BaseAddress, settings: ApiSettings): Endpoints {
   // A wildcard address is for listening; clients on this machine reach it by loopback.
-  const local = place.host === '0.0.0.0' || place.host === '::' ? '127.0.0.1' : place.host;
+  const local = isWildcard(baseAddress.host) ? '127.0.0.1' : baseAddress.host;
   const at = (service: Service, host: string = settings.publicHost || local): string =>
-    `${host.includes(':') ? `[${host}]` : host}:${portOf(place.portBase, service)}`;
+    `${host.includes(':') ? `[${host}]` : host}:${portOf(baseAddress.portBase, service)}`;
   const direct = (service: Service): string =>
     `${settings.tls ? 'https' : 'http'}://${at(service)}`;
   const proxied = publicOrigin(settings.publicUrl);
@@ -52,21 +51,8 @@ export function endpointsAt(place: BaseAddress, settings: ApiSettings): Endpoint
   };
 }
 
-/** The endpoints that `--only storage` omits. Their names are also their catalog types. */
-const beyondStorage: readonly string[] = [
-  'image',
-  'network',
-  'compute',
-  'placement',
-  'orchestration',
-  'baremetal',
-  'metric',
-  'rating',
-  'load_balancer',
-  'alarming',
-] satisfies NonStorageEndpoint[];
+const beyondStorage: readonly string[] = nonStorageEndpoints;
 
-/** The endpoints of the enabled services. */
 export function publishedEndpoints(endpoints: Endpoints, only: ServiceSet): PublishedEndpoints {
   if (only === 'all') return endpoints;
   const offered = Object.entries(endpoints).filter(([name]) => !beyondStorage.includes(name));

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { NbdServer, VolumesOfGateway } from '#block-gateway';
 import type { Iscsi } from '#block-gateway/iscsi';
 import type { FileKeys } from '#membership/folder/volume-keys';
-import type { addressOf } from '#membership/ports';
+import type { BaseAddress } from '#membership/ports';
 
 export type FindMember = (gateway: string) => string | undefined;
 
@@ -24,5 +24,5 @@ export interface Gateway extends Pick<NbdServer, 'accept'> {
   follow(): Promise<void>;
   /** Serves an attachment over iSCSI, for as long as the attachment exists. */
   readonly exportIscsi: Iscsi['ensure'];
-  listen(place: Parameters<typeof addressOf>[0]): Promise<{ close(): Promise<void> }>;
+  listen(baseAddress: BaseAddress): Promise<{ close(): Promise<void> }>;
 }

@@ -61,7 +61,6 @@ export interface ControlPlane extends IdentitySource, HostSessions {
   failingWork(): Promise<readonly NodeWork[]>;
   /** The key of an encrypted volume; undefined if the key manager has none with this id. */
   findVolumeKey(keyId: string): Promise<Buffer | undefined>;
-  /** The ID of the project `service`. */
   serviceProject(): Promise<string>;
   /** Whether a compute host may open a disk. */
   readonly isDiskAt: NonNullable<VolumeExportsOptions['isAt']>;

@@ -40,7 +40,7 @@ export function objectCalls(
       mayReadObject({ ...rules, objects: service, identity }, account, container),
     accounts: methodsOf(accounts, ['usage', 'listContainers']),
     containers: methodsOf(containers, ['open', 'resolve', 'create', 'list']),
-    duties: methodsOf(workIndex, ['readCursor', 'writeCursor']),
+    workIndex: methodsOf(workIndex, ['readCursor', 'writeCursor']),
     objects: methodsOf(objects, ['get', 'put', 'delete', 'lend', 'hold']),
     keys: methodsOf(keys, ['makeKey', 'openKey']),
   };

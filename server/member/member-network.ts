@@ -20,7 +20,7 @@ import { guestPortsOf } from '../host/guest-ports.ts';
 import type { RoleMember } from './role-member.ts';
 
 export function openNetworkOf(
-  { folder, place, peers, context }: RoleMember,
+  { folder, baseAddress, peers, context }: RoleMember,
   { name, tag, tunnel }: NonNullable<Greeting['identity']>,
   connectForMetadata: () => Promise<Duplex>,
 ): NetworkHost {
@@ -46,7 +46,7 @@ export function openNetworkOf(
     userspace: settings.datapath === 'userspace',
     uplink: uplinkOf(tunnel, cluster, settings.tunnelNic),
     physical: physicalNetworksOf(settings.physicalNetworks),
-    guestPorts: guestPortsOf(settings.guestPorts, place.portBase),
+    guestPorts: guestPortsOf(settings.guestPorts, baseAddress.portBase),
     member: {
       publicBridge,
       endpoints: async () => ({

@@ -8,18 +8,17 @@
  */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
-import { Failure, messageOf, Undo } from '#common';
+import { Failure, messageOf, repeat, Undo } from '#common';
 import { socketsOf } from '#membership/folder/sockets';
 import { addDeviceCalls } from '#membership/members/controller/add-device';
 import { CallRouter } from '#membership/members/controller/call-router';
 import { watchClusterWork } from '#membership/members/controller/cluster-work';
 import type { ControllerClient } from '#membership/members/controller/controller-client';
-import { ControllerRole, repeatStep } from '#membership/members/controller/controller-role';
+import { ControllerRole } from '#membership/members/controller/controller-role';
 import { memberCalls } from '#membership/members/controller/member-calls';
 import { ringControl } from '#membership/members/controller/ring-control';
 import { followJoin } from '#membership/members/joining/join-progress';
 import type { JoinRequest, JoinResponse } from '#membership/members/joining/join-request';
-import { Listeners } from '#membership/members/listeners';
 import { MemberCore } from '#membership/members/member-core';
 import type { ControllerMember } from '#membership/members/member-interfaces';
 import { shareRepair } from '#membership/members/member-repair';
@@ -98,7 +97,6 @@ export class RunningMember {
   private readonly router: CallRouter<ControlCalls>;
   private readonly address: MemberAddress;
   private readonly data: () => DataPlane;
-  private readonly renewals: Listeners;
   private readonly roles = new Undo();
   private readonly added = {
     joinSteps: [] as (() => Promise<string | undefined>)[],
@@ -115,7 +113,6 @@ export class RunningMember {
     this.parts = parts;
     this.core = core;
     this.transport = transport;
-    this.renewals = new Listeners(context.log);
     this.role = new ControllerRole({
       core,
       process,
@@ -132,7 +129,7 @@ export class RunningMember {
     this.address = new MemberAddress({
       ...common,
       leadership,
-      listen: (host) => listenAlsoAt(host, dataPlane.place, context),
+      listen: (host) => listenAlsoAt(host, dataPlane.baseAddress, context),
       refreshCertificates: async () => listenersTls?.refresh?.(),
       refreshClientFiles: () => this.access.follow(),
     });
@@ -172,18 +169,13 @@ export class RunningMember {
 
   /** A member that is still joining opens its roles later. */
   async start(): Promise<void> {
-    const { core, roles } = this;
+    const { roles } = this;
+    const { clock, log } = this.core;
     await this.role.start(() => this.openRoles(), roles);
-    repeatStep(
-      core,
-      { name: 'shared address', idleMs: 1_000, run: () => this.address.follow() },
-      roles,
-    );
-    repeatStep(
-      core,
-      { name: 'certificate renewal', idleMs: dayMs, run: () => this.renew() },
-      roles,
-    );
+    const follow = () => this.address.follow();
+    repeat({ clock, log, name: 'shared address', everyMs: 1_000, run: follow }, roles);
+    const renew = () => this.renew();
+    repeat({ clock, log, name: 'certificate renewal', everyMs: dayMs, run: renew }, roles);
   }
 
   /** For `up`: waits briefly for the others, and for the control plane if it starts here. */
@@ -264,15 +256,15 @@ export class RunningMember {
   }
 
   private roleContext(): RoleMember {
-    const { core, transport, added, address, control } = this;
+    const { core, added, address, control } = this;
     const { leadership, reconciler, shared, joinChecks } = this.role;
     const policies = parseCodingPolicies(this.parts.context.settings.proxy.erasurePolicies);
     const { context, dataPlane } = this.parts;
-    const { folder, place, only, salt, membership } = dataPlane;
+    const { folder, baseAddress, only, salt, membership } = dataPlane;
     const { cluster, objects, gateway, recorder } = dataPlane;
     return {
       folder,
-      place,
+      baseAddress,
       only,
       context,
       salt,
@@ -290,15 +282,7 @@ export class RunningMember {
       peers: core.mesh,
       ring: ringControl(core, { ...dataPlane, policies }, reconciler),
       status: this.hooks.status,
-      get tls() {
-        return transport.certificate.tls;
-      },
-      get ca() {
-        return transport.certificate.ca;
-      },
       isServing: this.hooks.isServing,
-      runsClusterWork: this.hooks.runsClusterWork,
-      onRenewal: (listener) => this.renewals.add(listener),
       addStatus: (part) => this.status.roles.push(part),
       addCalls: (handlers) => this.router.add('here', handlers),
       addControllerCalls: (handlers) => this.router.add('atController', handlers),
@@ -312,10 +296,8 @@ export class RunningMember {
   private async renew(): Promise<void> {
     const { transport } = this;
     const { context, dataPlane } = this.parts;
-    const before = transport.certificate.tls.certificate;
     const now = await ensureMemberCertificate(dataPlane.folder, this.core.mesh.self, context);
     // In place, for the devices' listener.
     transport.certificate = { ...now, tls: Object.assign(transport.certificate.tls, now.tls) };
-    if (transport.certificate.tls.certificate !== before) this.renewals.notify();
   }
 }

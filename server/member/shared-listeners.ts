@@ -9,15 +9,15 @@ const publicServices: readonly Service[] = ['swift', 's3', 'identity', 'dashboar
 
 export async function listenAlsoAt(
   host: string,
-  place: BaseAddress,
+  baseAddress: BaseAddress,
   { workers }: ServerContext,
 ): Promise<{ close(): void }> {
   const opened = new Undo();
-  if (isWildcard(place.host)) return { close: () => {} };
+  if (isWildcard(baseAddress.host)) return { close: () => {} };
   try {
     for (const service of publicServices) {
       const isShared = workers !== undefined && workerServices.some((one) => one === service);
-      opened.add(await acceptAlsoAt({ ...addressOf(place, service), isShared }, host));
+      opened.add(await acceptAlsoAt({ ...addressOf(baseAddress, service), isShared }, host));
     }
     opened.add(async () => {
       await workers?.each((worker: ObjectWorkerCalls) => worker.removeAddress(host));

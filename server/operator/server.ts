@@ -1,7 +1,6 @@
 /** The server of the control socket. */
-import * as fs from 'node:fs';
 import * as http from 'node:http';
-import { Failure, isFailure, type Logger, messageOf, systemNet } from '#common';
+import { Failure, isFailure, type Logger, listenPrivately, messageOf } from '#common';
 import type { ControlHandler, ControlLine } from '#wire/operator/protocol';
 
 /** `stack plan` sends a template with its files. */
@@ -20,9 +19,7 @@ export async function serveControl(path: string, call: Call, log: Logger): Promi
       response.destroy();
     });
   });
-  fs.rmSync(path, { force: true });
-  await systemNet.listen(server, { path });
-  fs.chmodSync(path, 0o600);
+  await listenPrivately(server, path);
   return {
     close: () =>
       new Promise((resolve) => {

@@ -11,7 +11,7 @@ import type { ServerContext } from '../process/context.ts';
 import { closeServer, listenForApi, serveObjects } from './api-listener.ts';
 
 interface PortParts {
-  readonly place: BaseAddress;
+  readonly baseAddress: BaseAddress;
   readonly listenersTls: ListenersTls | undefined;
   route(): HttpRoute;
 }
@@ -24,12 +24,12 @@ interface ApiPortParts extends PortParts {
 
 /** A separate control plane also gets a socket for its own requests to S3 and Swift. */
 export async function listenAtApiPort(
-  { place, listenersTls, route, folder, objectApi, controlPlane }: ApiPortParts,
+  { baseAddress, listenersTls, route, folder, objectApi, controlPlane }: ApiPortParts,
   { settings }: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const listener = await listenForApi({
-    address: addressOf(place, 'identity'),
+    address: addressOf(baseAddress, 'identity'),
     tls: listenersTls?.tls,
     proxies: trustedProxiesOf(settings.api),
     route,
@@ -48,12 +48,12 @@ export async function listenAtApiPort(
 
 /** Only on a member. On a single machine the control plane listens at this port itself. */
 export async function listenAtDashboardPort(
-  { place, listenersTls, route }: PortParts,
+  { baseAddress, listenersTls, route }: PortParts,
   { settings }: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const listener = await listenForApi({
-    address: addressOf(place, 'dashboard'),
+    address: addressOf(baseAddress, 'dashboard'),
     tls: listenersTls?.tls,
     proxies: trustedProxiesOf(settings.api),
     route,

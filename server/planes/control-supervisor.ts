@@ -146,7 +146,6 @@ export class ControlPlaneSupervisor implements ControlPlaneProcess {
     return { name: 'control plane', state, pid: child?.pid, restarts, lastEnd };
   }
 
-  /** Describes why the control plane is unavailable. */
   problem(): string {
     const { child, lastEnd, parts } = this;
     if (this.closing.signal.aborted) return 'control plane is stopping';

@@ -39,7 +39,6 @@ export interface ServedControlPlane {
   startWork(): Promise<void>;
 }
 
-/** The control plane's root RPC object. */
 export interface ControlRoot {
   ping(): Promise<void>;
   /** Opens the database and identity. */

@@ -12,7 +12,6 @@ import { remoteControlPlane } from './remote-control-plane.ts';
 
 export interface LocalControlPlaneOptions {
   readonly folder: DataFolder;
-  /** Whether it gets a process of its own. */
   readonly isSeparate: boolean;
   readonly retriesFirstStart: boolean;
 }

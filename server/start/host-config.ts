@@ -1,10 +1,10 @@
 /** The settings file that `pileus host add` writes and `pileus run compute` reads. */
 import { dirname, resolve } from 'node:path';
 import { type Static, Type } from 'typebox';
-import { Value } from 'typebox/value';
-import { Failure, parseSettings } from '#common';
+import { parseSettings } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
 import { type Settings, settingsSections } from '../settings.ts';
+import { checkConfig } from './node-config.ts';
 
 const HostConfig = Type.Object(
   {
@@ -39,15 +39,8 @@ export function readHostConfig(path: string): HostConfig {
   return readYamlFile(path, { code: 'bad-settings', read: (document) => configIn(document, path) });
 }
 
-function configIn(document: unknown, path: string): HostConfig {
-  if (!Value.Check(HostConfig, document)) {
-    const first = Value.Errors(HostConfig, document)[0];
-    throw new Failure(
-      'invalid',
-      'bad-settings',
-      `${path}: ${first?.instancePath || 'the document'} ${first?.message ?? 'is wrong'}`,
-    );
-  }
+function configIn(input: unknown, path: string): HostConfig {
+  const document = checkConfig(HostConfig, input, path);
   const at = (relative: string) => resolve(dirname(path), relative);
   return {
     ...document,

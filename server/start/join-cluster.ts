@@ -59,11 +59,11 @@ export async function writeMemberFolder(
     const message = `The other members cannot connect to ${host}. Give one address of this machine, or leave --host out`;
     throw new Failure('invalid', 'bad-address', message);
   }
-  const place = { host, portBase: choice.portBase ?? invitation.port - portOf(0, 'hosts') };
-  await checkMachine(folder, place);
-  await checkMemberPorts(place);
+  const baseAddress = { host, portBase: choice.portBase ?? invitation.port - portOf(0, 'hosts') };
+  await checkMachine(folder, baseAddress);
+  await checkMemberPorts(baseAddress);
   const application: JoinRequest = {
-    ...place,
+    ...baseAddress,
     secret: invitation.secret,
     id: findMemberId(folder) ?? randomHex(systemRandom, 8),
     version,
@@ -83,7 +83,7 @@ export async function writeMemberFolder(
   await saveRecord(folder, state);
   saveMap(folder, decodeMap(map, 'the controller'));
   linkDevices(folder, choice.devices, ids);
-  const cluster = { formatVersion: dataFormatVersion, clusterId: map.clusterId, ...place };
+  const cluster = { formatVersion: dataFormatVersion, clusterId: map.clusterId, ...baseAddress };
   const file = only === 'all' ? cluster : { ...cluster, only };
   writePrivate(folder.path('pileus.json'), `${JSON.stringify(file, null, 2)}\n`);
 }

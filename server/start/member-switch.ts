@@ -77,7 +77,7 @@ export class MemberSwitch implements MemberSlot {
     await listenAtDashboardPort({ ...plane, route: () => route }, context, opened).catch(
       (error: unknown) => {
         const outages = [
-          `the dashboard does not listen on ${plane.place.host}: ${messageOf(error)}`,
+          `the dashboard does not listen on ${plane.baseAddress.host}: ${messageOf(error)}`,
         ];
         member.status.roles.push(async () => ({ outages }));
       },
@@ -125,8 +125,10 @@ export class MemberSwitch implements MemberSlot {
   private async becomeMember(plane: OpenedDataPlane, ownHost: string): Promise<RunningMember> {
     const { context } = this;
     const { folder, membership } = plane;
-    const place = isWildcard(plane.place.host) ? { ...plane.place, host: ownHost } : plane.place;
-    await ensureFree(context.net, addressOf(place, 'storage'));
+    const baseAddress = isWildcard(plane.baseAddress.host)
+      ? { ...plane.baseAddress, host: ownHost }
+      : plane.baseAddress;
+    await ensureFree(context.net, addressOf(baseAddress, 'storage'));
     const { checkFirstMember, writeFirstMember } = await import(
       '#membership/members/joining/first-member'
     );
@@ -136,7 +138,7 @@ export class MemberSwitch implements MemberSlot {
       await plane.change.stop();
       const member = await membership.whileUnchanged(async () => {
         await writeFirstMember(
-          { folder, place, map: membership.map, checkSettings: readSettings },
+          { folder, baseAddress, map: membership.map, checkSettings: readSettings },
           context,
         );
         return this.open(plane);

@@ -1,6 +1,6 @@
 /** The settings file of `pileus run storage` and `pileus run api`. */
 import { dirname, resolve } from 'node:path';
-import { type Static, Type } from 'typebox';
+import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure } from '#common';
 import { readYamlFile } from '#common/documents/yaml-file';
@@ -54,15 +54,19 @@ export function readNodeConfig(path: string): NodeConfig {
   return readYamlFile(path, { code: 'bad-settings', read: (document) => configIn(document, path) });
 }
 
-function configIn(document: unknown, path: string): NodeConfig {
-  if (!Value.Check(NodeConfig, document)) {
-    const first = Value.Errors(NodeConfig, document)[0];
-    throw new Failure(
-      'invalid',
-      'bad-settings',
-      `${path}: ${first?.instancePath || 'the document'} ${first?.message ?? 'is wrong'}`,
-    );
-  }
+export function checkConfig<S extends TSchema>(
+  schema: S,
+  document: unknown,
+  path: string,
+): Static<S> {
+  if (Value.Check(schema, document)) return document;
+  const [first] = Value.Errors(schema, document);
+  const message = `${path}: ${first?.instancePath || 'the document'} ${first?.message ?? 'is wrong'}`;
+  throw new Failure('invalid', 'bad-settings', message);
+}
+
+function configIn(input: unknown, path: string): NodeConfig {
+  const document = checkConfig(NodeConfig, input, path);
   const at = (relative: string) => resolve(dirname(path), relative);
   return {
     ...document,

@@ -1,12 +1,10 @@
-/**
- * Opens the cloud of `pileus up`, alone or as a member: the folder, the devices, then the planes.
- */
-import * as fs from 'node:fs';
+/** Opens the cloud of `pileus up`, alone or as a member: folder, devices, then the planes. */
 import {
   createLogger,
   createMetrics,
   messageOf,
   type Random,
+  randomHex,
   systemClock,
   systemNet,
   Undo,
@@ -22,12 +20,7 @@ import {
   findCluster,
   newCluster,
 } from '#membership/folder/cluster-file';
-import {
-  type DataFolder,
-  ensureSecret,
-  randomSecret,
-  writePrivate,
-} from '#membership/folder/data-folder';
+import { type DataFolder, ensureSecret, writeIfChanged } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
 import { scrubFiles, startFileScrubber } from '#membership/folder/file-copies';
 import { linkDevices } from '#membership/folder/link-device';
@@ -37,10 +30,8 @@ import { Membership, noSuchDevice } from '#membership/membership';
 import { connectNodes, openControllerCertificate } from '#membership/nodes/node-connections';
 import type { BaseAddress } from '#membership/ports';
 import { ensureMap } from '#membership/ring/first-map';
-import type { CloudStatus } from '#membership/status/cloud-status';
 import { readFirstStart } from '../control-plane/first-start.ts';
 import { openDevices } from '../data-plane/devices.ts';
-import type { CloudInfo } from '../operator/call-results.ts';
 import { localControlPlane } from '../planes/local-control-plane.ts';
 import { firstProcessName, type ServerContext } from '../process/context.ts';
 import type { Supervisor } from '../process/supervisor.ts';
@@ -49,11 +40,9 @@ import { followCluster } from '../workers/create-stores.ts';
 import { startWorkers } from '../workers/worker-threads.ts';
 import { prepareChecksums } from './prepare-checksums.ts';
 import { type CloudStartOptions, chooseListenAddress, chooseServiceSet } from './start-check.ts';
-import { startPlanes } from './start-planes.ts';
+import { type RunningPlanes, startPlanes } from './start-planes.ts';
 
-export interface RunningCloud {
-  info(): Promise<CloudInfo>;
-  status(): Promise<CloudStatus>;
+export interface RunningCloud extends RunningPlanes {
   /** Closes everything in reverse order of opening. */
   close(): Promise<void>;
 }
@@ -61,7 +50,6 @@ export interface RunningCloud {
 export interface CloudComponents {
   readonly random: Random;
   readonly supervisor: Supervisor;
-  /** Receives a description of each start step. */
   readonly onStep: (what: string) => void;
 }
 
@@ -81,11 +69,11 @@ export async function openCloud(
   const opened = new Undo();
   try {
     const existing = findCluster(folder);
-    const place = chooseListenAddress(existing, choice);
+    const baseAddress = chooseListenAddress(existing, choice);
     const only = chooseServiceSet(existing, choice);
-    const cluster = existing ?? firstCluster(components.random, place);
+    const cluster = existing ?? firstCluster(components.random, baseAddress);
     // Written first, so that the next start can resume an interrupted first start.
-    remember(folder, cluster, existing ?? place, only);
+    remember(folder, cluster, existing ?? baseAddress, only);
     const isMember = findMemberId(folder) !== undefined;
     const self = isMember
       ? (await import('#membership/members/member-core')).prepareMember(folder, log, readSettings)
@@ -108,7 +96,7 @@ export async function openCloud(
     // A member starts it only as the controller.
     if (!isMember) controlPlane.process.start();
     const salt = Buffer.from(
-      ensureSecret(folder, 'salt', () => randomSecret(components.random)),
+      ensureSecret(folder, 'salt', () => randomHex(components.random, 24)),
       'hex',
     );
     await restoreNewerMap(folder, cluster.clusterId, log);
@@ -146,7 +134,15 @@ export async function openCloud(
     };
     onStep('opening the services');
     const stoppable = new OwnDevices({ devices, membership, log, open: openDevice });
-    const parts = { folder, place, only, membership, openDevice, salt, soleCoordinator: !isMember };
+    const parts = {
+      folder,
+      baseAddress,
+      only,
+      membership,
+      openDevice,
+      salt,
+      soleCoordinator: !isMember,
+    };
     const planes = await startPlanes(
       {
         ...parts,
@@ -163,8 +159,11 @@ export async function openCloud(
     );
     const keeping = startFileScrubber(folder, systemClock, log);
     opened.add(() => keeping.stop());
-    remember(folder, { ...cluster, firstBuckets: [] }, place, only);
-    log.info({ cluster: cluster.clusterId, place, restarts: supervisor.restarts }, 'up');
+    remember(folder, { ...cluster, firstBuckets: [] }, baseAddress, only);
+    log.info(
+      { cluster: cluster.clusterId, place: baseAddress, restarts: supervisor.restarts },
+      'up',
+    );
     return {
       ...planes,
       close: async () => {
@@ -180,28 +179,25 @@ export async function openCloud(
   }
 }
 
-const firstCluster = (random: Random, place: BaseAddress): ClusterFile => ({
-  ...newCluster(random, place),
+const firstCluster = (random: Random, baseAddress: BaseAddress): ClusterFile => ({
+  ...newCluster(random, baseAddress),
   firstBuckets: [...readFirstStart().buckets],
 });
 
 function remember(
   folder: DataFolder,
   cluster: ClusterFile,
-  place: BaseAddress,
+  baseAddress: BaseAddress,
   only: ServiceSet,
 ): void {
-  const formatVersion = dataFormatVersion;
   const { firstBuckets = [] } = cluster;
   const file: ClusterFile = {
-    formatVersion,
+    formatVersion: dataFormatVersion,
     clusterId: cluster.clusterId,
-    portBase: place.portBase,
-    host: place.host,
+    portBase: baseAddress.portBase,
+    host: baseAddress.host,
     ...(only === 'all' ? {} : { only }),
     ...(firstBuckets.length === 0 ? {} : { firstBuckets }),
   };
-  const path = folder.path('pileus.json');
-  const text = `${JSON.stringify(file, null, 2)}\n`;
-  if (!fs.existsSync(path) || fs.readFileSync(path, 'utf8') !== text) writePrivate(path, text);
+  writeIfChanged(folder.path('pileus.json'), `${JSON.stringify(file, null, 2)}\n`);
 }

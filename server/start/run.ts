@@ -6,8 +6,7 @@ import { join } from 'node:path';
 import {
   createLogger,
   createMetrics,
-  Failure,
-  messageOf,
+  type Failure,
   systemClock,
   systemNet,
   systemRandom,
@@ -26,7 +25,11 @@ import { connectNodes } from '#membership/nodes/node-connections';
 import { NodeRepair } from '#membership/nodes/node-repair';
 import { fitsSocket, localSocketAt, nodeSocketName } from '#membership/nodes/node-socket';
 import { addressOf, portOf } from '#membership/ports';
-import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
+import {
+  openNodeCertificate,
+  readNodeCertificate,
+  readRequired,
+} from '#membership/tls/node-certificate';
 import { decodeRingFile } from '#ring';
 import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import type { ServerContext } from '../process/context.ts';
@@ -39,16 +42,6 @@ import { notifySystemdReady } from './start-steps.ts';
 import { openStorageNode } from './storage-node.ts';
 
 type Print = (line: string) => void;
-
-function read(path: string): Buffer {
-  try {
-    return fs.readFileSync(path);
-  } catch (error) {
-    throw new Failure('missing', 'file-unreadable', `${path} cannot be read: ${messageOf(error)}`, {
-      cause: error,
-    });
-  }
-}
 
 /** An API node with a copy of the first node's certificate follows the address in it. */
 function controllerOf(config: NodeConfig): ClusterPort | undefined {
@@ -63,7 +56,7 @@ function controllerOf(config: NodeConfig): ClusterPort | undefined {
 }
 
 function saltOf(config: NodeConfig): Buffer {
-  return Buffer.from(read(join(config.secrets, 'salt')).toString('utf8').trim(), 'hex');
+  return Buffer.from(readRequired(join(config.secrets, 'salt')).toString('utf8').trim(), 'hex');
 }
 
 function hasSalt(config: NodeConfig): boolean {
@@ -160,7 +153,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
     opened.add(() => repair.close());
     await repair.follow(node.map());
     const adopt = async (map: ClusterMap) => {
-      await node.takeUp(map);
+      await node.adopt(map);
       nearby?.endStale();
       await endStale();
       await repair.follow(node.map());
@@ -192,9 +185,9 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
     const folder = dataFolder(config.data);
     const context = await startWorkers(contextOf(config), { folder, devices: 0 }, opened);
     const salt = saltOf(config);
-    const place = { host: config.host, portBase: config.port };
+    const baseAddress = { host: config.host, portBase: config.port };
     const controller = controllerOf(config);
-    const controllers = () => [controller ?? addressOf(place, 'hosts')];
+    const controllers = () => [controller ?? addressOf(baseAddress, 'hosts')];
     const tls = openNodeCertificate({ ...context, secrets: config.secrets, controllers }, opened);
     const membership = membershipOf(config, context, { tls, isFollower: controller !== undefined });
     opened.add(() => membership.close());
@@ -210,14 +203,12 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
         refusal.abort(mismatch);
         opening.onUnreachable();
       };
-      const takeUp = (map: ClusterMap) => opening.receive(map);
-      const unheard = () => opening.onUnreachable();
       const parts = {
         name,
         role: 'front',
         controllers,
-        adopt: takeUp,
-        onUnreachable: unheard,
+        adopt: (map: ClusterMap) => opening.receive(map),
+        onUnreachable: () => opening.onUnreachable(),
         refused,
       } as const;
       stayConnected(
@@ -234,7 +225,7 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
       {
         folder,
         nodeTls: tls,
-        place,
+        baseAddress,
         membership,
         salt,
         soleCoordinator: false,
@@ -265,7 +256,7 @@ function membershipOf(
     clusterId,
     epoch: 1,
     nodes: config.nodes,
-    ring: decodeRingFile(read(config.ring ?? join(config.data, 'ring', 'storage.ring.gz'))),
+    ring: decodeRingFile(readRequired(config.ring ?? join(config.data, 'ring', 'storage.ring.gz'))),
   };
   if (known === undefined) saveMap(folder, map);
   const salt = saltOf(config);

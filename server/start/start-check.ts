@@ -70,7 +70,6 @@ export function chooseServiceSet(
   );
 }
 
-/** Returns which services will run. */
 export async function checkStart(
   folder: DataFolder,
   choice: CloudStartOptions,
@@ -79,16 +78,16 @@ export async function checkStart(
   scrubFiles(folder);
   const cluster = findCluster(folder);
   const only = chooseServiceSet(cluster, choice);
-  const place = chooseListenAddress(cluster, choice);
-  const hasMoved = place.host !== cluster?.host || place.portBase !== cluster.portBase;
+  const baseAddress = chooseListenAddress(cluster, choice);
+  const hasMoved = baseAddress.host !== cluster?.host || baseAddress.portBase !== cluster.portBase;
   if (hasMoved && findMemberId(folder) !== undefined) {
     const message = `The other members know this one at ${cluster?.host}, port base ${cluster?.portBase}. To move it, remove it with \`pileus node remove\` and join it again`;
     throw new Failure('conflict', 'member-address', message);
   }
   checkDevices(folder, choice);
   if (choice.region !== undefined) await checkRegion(folder, choice.region);
-  await checkMachine(folder, place, cluster);
-  if (findMemberId(folder) !== undefined) await checkMemberPorts(place);
+  await checkMachine(folder, baseAddress, cluster);
+  if (findMemberId(folder) !== undefined) await checkMemberPorts(baseAddress);
   return only;
 }
 
@@ -115,10 +114,9 @@ function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: CloudS
   throw new Failure('invalid', 'too-few-devices', message);
 }
 
-/** Checks the folder, its free space and the ports. */
 export async function checkMachine(
   folder: DataFolder,
-  place: BaseAddress,
+  baseAddress: BaseAddress,
   cluster?: ClusterFile,
 ): Promise<void> {
   makeFolder(folder);
@@ -129,9 +127,9 @@ export async function checkMachine(
     const message = `The disk is full: ${renderBytes(space.freeBytes)} are free and at least ${renderBytes(freeBytesMin)} are needed. Free some space, or choose another folder with --data`;
     throw new Failure('busy', 'disk-full', message, { facts });
   }
-  const isChosen = place.portBase !== cluster?.portBase;
+  const isChosen = baseAddress.portBase !== cluster?.portBase;
   for (const service of isChosen ? [...essential, ...optional] : essential)
-    await refuseTaken({ host: place.host, port: portOf(place.portBase, service) });
+    await refuseTaken({ host: baseAddress.host, port: portOf(baseAddress.portBase, service) });
 }
 
 /** Checks the ports at which the other members connect. */

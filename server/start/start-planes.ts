@@ -39,7 +39,7 @@ export async function startPlanes(
   context: ServerContext,
   opened: Undo,
 ): Promise<RunningPlanes> {
-  const { folder, place, only, salt, supervisor } = parts;
+  const { folder, baseAddress, only, salt, supervisor } = parts;
   const { process: controlProcess } = controlPlane;
   const isRestart = (supervisor?.restarts ?? 0) > 0;
   // A member, and a data plane that crashed, serve objects without waiting for the control plane.
@@ -63,7 +63,7 @@ export async function startPlanes(
   const preparesMachine = supervisor !== undefined;
   const input = {
     data: plane.data,
-    parts: { place, only, salt, pid, preparesMachine, apiSocket: socketsOf(folder).api },
+    parts: { baseAddress, only, salt, pid, preparesMachine, apiSocket: socketsOf(folder).api },
     context: { clusterId: context.clusterId, name: controlPlaneName, settings: context.settings },
   };
   controlProcess.allowOpening(() => members.current?.controlInput(input) ?? input);

@@ -31,6 +31,5 @@ export function notifySystemdReady(): void {
   };
   const { failure } = tryToolSync(['systemd-notify', '--ready'], options);
   if (failure !== undefined)
-    process.stderr.write(`cannot notify systemd of readiness: ${failure.message}
-`);
+    process.stderr.write(`cannot notify systemd of readiness: ${failure.message}\n`);
 }

@@ -13,10 +13,9 @@ import type { NodeConfig } from './node-config.ts';
 export interface OpenedStorageNode {
   readonly devices: ReadonlyMap<number, OwnDevice>;
   readonly epochs: RingEpochs;
-  /** The latest map received. */
   map(): ClusterMap | undefined;
   /** Opens new devices, and from then on refuses clients with an older map. */
-  takeUp(map: ClusterMap): Promise<void>;
+  adopt(map: ClusterMap): Promise<void>;
 }
 
 export async function openStorageNode(
@@ -36,7 +35,7 @@ export async function openStorageNode(
     devices,
     epochs,
     map: () => known,
-    takeUp: async (map) => {
+    adopt: async (map) => {
       if (map.term !== undefined && map.term < (known?.term ?? 0)) return;
       if (map.epoch < epochs.current) return;
       const added = own(map).filter((id) => !devices.has(id));

@@ -1,6 +1,4 @@
-/**
- * The main function of `pileus up` under its supervisor. The caller has claimed the data folder.
- */
+/** The main function of `pileus up` under its supervisor. The caller holds the data folder. */
 import { dieWithParent, systemClock, systemRandom } from '#common';
 import { watchIdleMemory } from '#common/system/idle-memory';
 import { type DataFolder, releaseDataFolder } from '#membership/folder/data-folder';

@@ -50,15 +50,15 @@ export function createStores(
       threads,
     });
   const settings = { ...context.settings, storage: { ...storage, ...shares } };
-  return new WorkerStores(threads, (place) => openStore(folder, place, { ...context, settings }));
+  return new WorkerStores(threads, (spec) => openStore(folder, spec, { ...context, settings }));
 }
 
 export function openStore(
   folder: DataFolder,
-  storePlace: StoreOpenSpec,
+  spec: StoreOpenSpec,
   { settings, random, log, metrics }: StoreContext,
 ): Promise<DeviceStore> {
-  const { device, store, ...place } = storePlace;
+  const { device, store, ...location } = spec;
   const shared = ofWorker.get(metrics);
   assert(shared !== undefined, 'a worker calls createStores before it opens a store');
   const storeLog = log.child({
@@ -67,10 +67,10 @@ export function openStore(
     ...(store > 0 && { store }),
   });
   const { indexFolder } = settings.storage;
-  const site = { threads: shared.threads, folder, place: storePlace, indexFolder, random };
-  return shared.disks.open(storePlace, ({ disk, watch, turns }) =>
+  const site = { threads: shared.threads, folder, spec, indexFolder, random };
+  return shared.disks.open(spec, ({ disk, watch, turns }) =>
     openDevice({
-      ...place,
+      ...location,
       hasPeers: () => isReplicated(loadMap(folder)),
       settings: settings.storage,
       disk,
@@ -81,7 +81,7 @@ export function openStore(
       metrics,
       indexSite: indexSiteOf({ ...site, watch, log: storeLog }),
       readCache: shared.readCache,
-      openFilesShare: shared.openFiles.join(place.folder),
+      openFilesShare: shared.openFiles.join(location.folder),
     }),
   );
 }

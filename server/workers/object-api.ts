@@ -6,8 +6,7 @@ import { type Cluster, createCluster, ownedTables } from '#cluster';
 import { type ServerTls, systemClock, systemDisk, type ThreadCalls, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { Membership } from '#membership/membership';
-import type { BaseAddress } from '#membership/ports';
-import { addressOf } from '#membership/ports';
+import { addressOf, type BaseAddress } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
 import { createObjectService, type ImportHost, type ObjectService } from '#objects';
 import { createS3Server, createSwiftServer, defaultEncryptionOf, queueExpiry } from '#proxy';
@@ -91,7 +90,7 @@ export function createObjects(
 }
 
 export interface ObjectListenerParts extends Omit<ApiParts, 'membership'> {
-  readonly place: BaseAddress;
+  readonly baseAddress: BaseAddress;
   readonly tls: ServerTls | undefined;
   readonly served: Pick<
     Parameters<typeof createS3Server>[0],
@@ -100,14 +99,14 @@ export interface ObjectListenerParts extends Omit<ApiParts, 'membership'> {
 }
 
 export async function listenForObjects(
-  { folder, place, salt, tls, served, workers }: ObjectListenerParts,
+  { folder, baseAddress, salt, tls, served, workers }: ObjectListenerParts,
   { settings, random, log, metrics }: ServerContext,
   opened: Undo,
 ): Promise<ObjectApi> {
   const listenerOf = (service: 's3' | 'swift') => ({
     ...served,
     ...(tls && { tls }),
-    address: { ...addressOf(place, service), isShared: workers !== undefined },
+    address: { ...addressOf(baseAddress, service), isShared: workers !== undefined },
     workers: workers && {
       threads: workers.threads,
       iamChanges: workers.counters.iamChanges,

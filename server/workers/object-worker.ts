@@ -57,11 +57,11 @@ export async function openObjectWorker(
       membership.member = member;
       return membership.adopt(decodeMap(map, 'the main thread'));
     },
-    listen: (place, pair) =>
-      listeners.open(place, async (opened) => {
+    listen: (baseAddress, pair) =>
+      listeners.open(baseAddress, async (opened) => {
         tls = pair && new ServerTls(pair);
         const served = { objects, stored, traffic, authenticator: identity.authenticator };
-        await listenForObjects({ ...api, place, tls, served }, context, opened);
+        await listenForObjects({ ...api, baseAddress, tls, served }, context, opened);
         const watching = startWorker(objects.shards.watch, pace);
         opened.add(() => watching.stop());
       }),

@@ -84,9 +84,10 @@ export class ObjectWorkers implements RingFollower {
     const { workers, log } = this.context;
     if (workers === undefined)
       return await listenForObjects({ ...parts, workers }, this.context, opened);
-    const { place, tls } = parts;
+    const { baseAddress, tls } = parts;
     // With SO_REUSEPORT, another cloud could otherwise listen on the same ports unnoticed.
-    for (const service of workerServices) await ensureFree(systemNet, addressOf(place, service));
+    for (const service of workerServices)
+      await ensureFree(systemNet, addressOf(baseAddress, service));
     const own = new Undo();
     opened.add(async () => {
       await Promise.all([own.run(), this.each((worker) => worker.closeListeners())]);
@@ -96,7 +97,7 @@ export class ObjectWorkers implements RingFollower {
     const step = async () => {
       if (isListening) return 'idle' as const;
       await this.each(async (worker) => {
-        await worker.listen(place, tls?.pair);
+        await worker.listen(baseAddress, tls?.pair);
         // It may have been renewed meanwhile.
         if (tls !== undefined) await worker.replaceCertificate(tls.pair);
       });

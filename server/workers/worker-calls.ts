@@ -53,7 +53,7 @@ export interface WorkerCalls {
 export interface ObjectWorkerCalls {
   openObjects(start: ObjectsStart): Promise<void>;
   follow(map: MapFile, member: string | undefined): Promise<void>;
-  listen(place: BaseAddress, pair: KeyAndCertificate | undefined): Promise<void>;
+  listen(baseAddress: BaseAddress, pair: KeyAndCertificate | undefined): Promise<void>;
   /** A cluster's shared address. */
   addAddress(host: string): Promise<void>;
   removeAddress(host: string): Promise<void>;

@@ -1,7 +1,6 @@
 /** A worker thread's S3 and Swift listeners, at the machine's and the cluster's addresses. */
 import { acceptAlsoAt, KeyedLocks, Undo } from '#common';
-import type { BaseAddress } from '#membership/ports';
-import { addressOf } from '#membership/ports';
+import { addressOf, type BaseAddress } from '#membership/ports';
 
 export const workerServices = ['s3', 'swift'] as const;
 
@@ -9,17 +8,17 @@ export class WorkerListeners {
   private readonly own = new Undo();
   private readonly shared = new Map<string, Undo>();
   private readonly inOrder = new KeyedLocks();
-  private place: BaseAddress | undefined;
+  private baseAddress: BaseAddress | undefined;
 
   /** Does nothing if it listens already. */
-  open(place: BaseAddress, listen: (opened: Undo) => Promise<unknown>): Promise<void> {
+  open(baseAddress: BaseAddress, listen: (opened: Undo) => Promise<unknown>): Promise<void> {
     return this.inOrder.within('', async () => {
-      if (this.place !== undefined) return;
+      if (this.baseAddress !== undefined) return;
       // Close the listeners left by a failed attempt.
       await this.closeAll();
       await listen(this.own);
-      for (const [host, opened] of this.shared) await acceptAt(place, host, opened);
-      this.place = place;
+      for (const [host, opened] of this.shared) await acceptAt(baseAddress, host, opened);
+      this.baseAddress = baseAddress;
     });
   }
 
@@ -29,7 +28,7 @@ export class WorkerListeners {
       await this.shared.get(host)?.run();
       const opened = new Undo();
       this.shared.set(host, opened);
-      if (this.place !== undefined) await acceptAt(this.place, host, opened);
+      if (this.baseAddress !== undefined) await acceptAt(this.baseAddress, host, opened);
     });
   }
 
@@ -45,12 +44,12 @@ export class WorkerListeners {
   }
 
   private async closeAll(): Promise<void> {
-    this.place = undefined;
+    this.baseAddress = undefined;
     for (const opened of [...this.shared.values(), this.own]) await opened.run();
   }
 }
 
-async function acceptAt(place: BaseAddress, host: string, opened: Undo): Promise<void> {
+async function acceptAt(baseAddress: BaseAddress, host: string, opened: Undo): Promise<void> {
   for (const service of workerServices)
-    opened.add(await acceptAlsoAt({ ...addressOf(place, service), isShared: true }, host));
+    opened.add(await acceptAlsoAt({ ...addressOf(baseAddress, service), isShared: true }, host));
 }

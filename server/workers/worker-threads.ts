@@ -1,10 +1,17 @@
 /** Starts and stops the worker threads of a process. A failed worker ends the process. */
 import { Worker } from 'node:worker_threads';
-import { type FailingWork, type Metrics, mergeMetrics, ThreadCalls, type Undo } from '#common';
+import {
+  type FailingWork,
+  type Metrics,
+  mergeMetrics,
+  systemClock,
+  ThreadCalls,
+  type Undo,
+  unlessLate,
+} from '#common';
 import { connectThreads, SharedTransport } from '#common/threads/shared-transport';
 // Workers inherit its counter only if it exists before they start.
 import '#common/work/client-calls';
-import { systemClock, unlessLate } from '#common';
 import { watchDescriptors } from '#common/system/open-files';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { nodeJobs } from '#membership/status/jobs';
@@ -17,7 +24,6 @@ import { meterWorker } from './worker-metrics.ts';
 
 export interface WorkersOptions {
   readonly folder: DataFolder;
-  /** The number of devices of this process. */
   readonly devices: number;
   readonly shrinksCaches?: boolean;
 }

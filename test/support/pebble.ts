@@ -112,7 +112,7 @@ export async function startPebble(program = 'pebble') {
       new AcmeCertificate({
         net: systemNet,
         folder: dataFolder(join(scratch, folder)),
-        place: { host: '127.0.0.1', portBase: port },
+        baseAddress: { host: '127.0.0.1', portBase: port },
         settings: { ...defaultsOf(apiSettings), ...settings, ...changes },
         log: silentLogger,
         clock,

@@ -74,12 +74,9 @@ export class ControllerSession {
   }
 
   private async serve(session: NonNullable<ControllerSession['current']>): Promise<void> {
-    const { log } = this.member.context;
+    const { clock, log } = this.member.context;
     this.current = session;
-    const ungreeted = this.member.context.clock.after(
-      greetingMs,
-      () => this.current === session && this.drop(),
-    );
+    const ungreeted = clock.after(greetingMs, () => this.current === session && this.drop());
     const calls: Record<string, CallHandler> = {
       hello: async (args) => {
         const greeted = await this.host.greeted(readGreeting(args, this.term));
@@ -97,7 +94,7 @@ export class ControllerSession {
     try {
       session.socket = await this.connect('compute-host');
       if (this.current !== session) return;
-      await serveCalls(session.socket, calls, { clock: this.member.context.clock, log }).ended;
+      await serveCalls(session.socket, calls, { clock, log }).ended;
     } catch (error) {
       // `status` reports a missing controller.
       log.debug(`the compute host cannot reach the controller: ${messageOf(error)}`);

@@ -1,6 +1,6 @@
 /** What makes a member a possible controller: its leadership, the reconciler and admission. */
 import type { Duplex } from 'node:stream';
-import { startWorker, type Undo } from '#common';
+import { repeat, type Undo } from '#common';
 import { type AdmissionParts, admit } from '../joining/admission.ts';
 import type { JoinRequest } from '../joining/join-request.ts';
 import type { MemberCore } from '../member-core.ts';
@@ -72,12 +72,10 @@ export class ControllerRole {
     const shareFiles = async () => {
       if (core.controller !== undefined && core.hasQuorum()) await shared.shareFiles();
     };
-    repeatStep(core, { name: 'leadership', idleMs: 1_000, run: resume }, opened);
-    repeatStep(
-      core,
-      { name: 'distribution of shared files', idleMs: 3_000, run: shareFiles },
-      opened,
-    );
+    const { clock, log } = core;
+    repeat({ clock, log, name: 'leadership', everyMs: 1_000, run: resume }, opened);
+    const name = 'distribution of shared files';
+    repeat({ clock, log, name, everyMs: 3_000, run: shareFiles }, opened);
   }
 
   /** Has the controller admit a machine, and returns the cluster record for it. */
@@ -90,19 +88,6 @@ function startControllerWork(parts: ControllerRoleParts, reconciler: Reconciler,
   parts.data.change.start(work);
   work.add(parts.disconnectNodes);
   const run = (signal: AbortSignal) => reconciler.step(signal);
-  repeatStep(parts.core, { name: 'forming the ring', idleMs: 500, run }, work);
-}
-
-export function repeatStep(
-  { clock, log }: MemberCore,
-  {
-    name,
-    idleMs,
-    run,
-  }: { name: string; idleMs: number; run(signal: AbortSignal): Promise<unknown> },
-  opened: Undo,
-): void {
-  const step = (signal: AbortSignal) => run(signal).then(() => 'idle' as const);
-  const worker = startWorker({ name, step }, { clock, log, restRatio: 0, idleMs });
-  opened.add(() => worker.stop());
+  const { clock, log } = parts.core;
+  repeat({ clock, log, name: 'forming the ring', everyMs: 500, run }, work);
 }

@@ -62,16 +62,6 @@ export class MemberLeadership implements Leadership {
     return this.parts.core.record.state.promised.term;
   }
 
-  follow(listener: () => void): () => void {
-    const describe = () => JSON.stringify([this.current(), this.isLeading()]);
-    let known = describe();
-    return this.parts.core.changes.add(() => {
-      if (known === describe()) return;
-      known = describe();
-      listener();
-    });
-  }
-
   lead(
     term: number,
     { lost = [], prepare, rewriteMap }: Parameters<Leadership['lead']>[1] = {},
@@ -193,11 +183,9 @@ export class MemberLeadership implements Leadership {
   }
 
   private async stopProcess(how: 'orderly' | 'kill'): Promise<void> {
-    const limit = this.parts.core.clock.after(
-      how === 'kill' ? 0 : relaysMsMax,
-      this.parts.cutRelays,
-    );
-    await this.parts.process.stop(how);
+    const { core, cutRelays, process } = this.parts;
+    const limit = core.clock.after(how === 'kill' ? 0 : relaysMsMax, cutRelays);
+    await process.stop(how);
     limit.cancel();
   }
 }

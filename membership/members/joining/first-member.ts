@@ -28,10 +28,15 @@ export function checkFirstMember(computeHosts: number): void {
 export async function writeFirstMember(
   {
     folder,
-    place,
+    baseAddress,
     map,
     checkSettings,
-  }: { folder: DataFolder; place: BaseAddress; map: ClusterMap; checkSettings: CheckSettings },
+  }: {
+    folder: DataFolder;
+    baseAddress: BaseAddress;
+    map: ClusterMap;
+    checkSettings: CheckSettings;
+  },
   { random, log, name: processName }: MembershipContext,
 ): Promise<void> {
   const isTaken = (candidate: string) => map.nodes.some((node) => node.name === candidate);
@@ -42,7 +47,7 @@ export async function writeFirstMember(
     name,
     id: randomHex(random, 8),
     processName,
-    ...place,
+    ...baseAddress,
     zone,
     region,
     state: 'active',

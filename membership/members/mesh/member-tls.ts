@@ -1,19 +1,18 @@
 /** The mesh's TLS transport, and the certificate that a member issues and renews itself. */
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import { type Clock, messageOf } from '#common';
-import type { CertificateAndKey, TlsIdentity } from '#wire';
+import type { TlsIdentity } from '#wire';
 import { readLine } from '#wire/rpc/read-line';
 import { alpn, memberServerName } from '../../cluster-port.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
 import { addressOf } from '../../ports.ts';
-import { ensureCa, ensureCertificate, type SigningContext } from '../../tls/certificates.ts';
+import { ensureCertificate, type SigningContext } from '../../tls/certificates.ts';
 import type { Member } from '../member-interfaces.ts';
 import type { Mesh } from './mesh.ts';
 import { type MeshTransport, memberUnreachable } from './transport.ts';
 
 export interface MemberCertificate {
   readonly tls: TlsIdentity;
-  readonly ca: CertificateAndKey;
   readonly secureContext: SecureContext;
 }
 
@@ -45,17 +44,16 @@ export async function ensureMemberCertificate(
   self: Member,
   context: SigningContext,
 ): Promise<MemberCertificate> {
-  const authority = await ensureCa(folder, context);
   const name = `${self.id}.member`;
   const hosts = [memberServerName, self.host];
   const subject = { file: 'member', name, hosts };
-  const { certificate, key } = await ensureCertificate(folder, subject, context);
-  const ca = authority.certificate;
+  const tls = await ensureCertificate(folder, subject, context);
+  const { authority: ca, certificate, key } = tls;
   const secureContext = createSecureContext({ ca, key, cert: certificate, minVersion: 'TLSv1.3' });
-  return { ca: authority, secureContext, tls: { authority: ca, certificate, key } };
+  return { secureContext, tls };
 }
 
-/** Undefined for the certificates of storage nodes and compute hosts, whose names have no dot. */
+/** The cluster CA also signs for storage nodes and compute hosts, whose names have no dot. */
 function memberIdOf(socket: TLSSocket): string | undefined {
   if (!socket.authorized) return undefined;
   return /^([0-9a-f]+)\.member$/.exec(String(socket.getPeerCertificate().subject?.CN))?.[1];

@@ -14,9 +14,10 @@ export interface FindContainersParts {
 /** A substring search covers this many names. Beyond them only prefixes match. */
 const scannedMax = 1_000;
 
-export function containerFinder({ objects, identity: room }: FindContainersParts): FindContainers {
+export function containerFinder(parts: FindContainersParts): FindContainers {
+  const { objects } = parts;
   return async ({ token, projectId }, text, limit) => {
-    const authenticator = adaptIdentity(room);
+    const authenticator = adaptIdentity(parts.identity);
     const account = accountOf(projectId);
     const identity = await authenticator.validateToken(token, {
       method: 'GET',

@@ -26,7 +26,6 @@ export interface HostCallsParts {
   readonly clusterId: string;
   readonly random: Random;
   networks(): Networks;
-  /** When the host connected. */
   sinceUs(name: string): number | undefined;
   /** Closes the host's connections. */
   dismiss(name: string): Promise<void>;
@@ -35,8 +34,7 @@ export interface HostCallsParts {
   readonly gateway: Pick<GatewayCalls, 'socketOf' | 'admit'>;
   readonly tunnelRange: string;
   readonly tunnelNic: string;
-  /** The number of compute hosts that run on this machine. */
-  readonly played: number;
+  readonly localHostCount: number;
 }
 
 export function hostCalls(parts: HostCallsParts): Handlers<'host-'> {
@@ -78,10 +76,9 @@ async function refuseMember(members: EnrolledHosts, name: string): Promise<void>
 }
 
 async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
-  const { folder, gateway, clusterId, random, played } = parts;
+  const { folder, gateway, clusterId, random, tunnelRange, tunnelNic } = parts;
   const [members, networks] = [parts.members(), parts.networks()];
-  const { tunnelRange, tunnelNic } = parts;
-  if (played > 1)
+  if (parts.localHostCount > 1)
     throw new Failure(
       'conflict',
       'hosts-played',
@@ -94,13 +91,9 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
       `The host name ${name} belongs to this machine (${os.hostname()}). Choose another name`,
     );
   await refuseMember(members, name);
-  const authority = await ensureCa(folder, { clock: systemClock, random, clusterId });
-  const issued = await issueCertificate({
-    authority,
-    random,
-    clock: systemClock,
-    name: `compute ${name}`,
-  });
+  const signer = { clock: systemClock, random };
+  const authority = await ensureCa(folder, { ...signer, clusterId });
+  const issued = await issueCertificate({ ...signer, authority, name: `compute ${name}` });
   const tag = clusterTag(clusterId);
   await networks.hosts.expectOthers(uplinkOf(tunnelAddress(tunnelRange, 1), tag, tunnelNic));
   const { tunnel } = await members.put(systemClock.nowUs(), (known) => ({

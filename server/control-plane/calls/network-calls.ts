@@ -11,17 +11,17 @@ export function networkCalls(
   networks: Networks,
   { backend }: Settings['network'],
 ): Handlers<'network-'> {
-  const bar = backend === 'auto' ? findNetworkObstacle() : undefined;
-  return { 'network-status': async () => networkStatus(networks, bar) };
+  const obstacle = backend === 'auto' ? findNetworkObstacle() : undefined;
+  return { 'network-status': async () => networkStatus(networks, obstacle) };
 }
 
-/** `bar` is the reason why this process cannot start OVN, if there is one. */
+/** `obstacle` is the reason why this process cannot start OVN, if there is one. */
 export function networkStatus(
   networks: Pick<Networks, 'status'>,
-  bar: ReturnType<typeof findNetworkObstacle>,
+  obstacle: ReturnType<typeof findNetworkObstacle>,
 ): NetworkStatus {
   const { drift, functions = [], ...status } = networks.status();
-  if (status.state === 'off' && bar !== undefined) return { state: 'missing', ...bar };
+  if (status.state === 'off' && obstacle !== undefined) return { state: 'missing', ...obstacle };
   const packages = installProgress();
   if (status.state === 'starting' && packages !== undefined)
     return { state: 'starting', reason: packages };

@@ -3,14 +3,14 @@ import { Failure } from '#common';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { ControlCore } from '../core.ts';
 
-const usual = 100;
+const limitDefault = 100;
 
 export function operationCalls(
   core: Pick<ControlCore, 'operations' | 'events' | 'audit'>,
 ): Handlers<'operation-' | 'event-' | 'audit-'> {
   const { operations, events, audit } = core;
   return {
-    'operation-list': async ({ state, workflow, resource, limit = usual }) => {
+    'operation-list': async ({ state, workflow, resource, limit = limitDefault }) => {
       const query = new URLSearchParams({ limit: String(limit) });
       if (state !== undefined) query.set('state', state);
       if (workflow !== undefined) query.set('workflow', workflow);
@@ -40,7 +40,7 @@ export function operationCalls(
       };
     },
     'operation-cancel': async (args) => operationView(await operations.cancel(args.id)),
-    'event-list': async ({ after, type, limit = usual }) => {
+    'event-list': async ({ after, type, limit = limitDefault }) => {
       const page = await events.list({ after, type, limit });
       const cursor = page.at(-1)?.cursor ?? after ?? (await events.end());
       return { events: page.map(eventView), cursor };
@@ -54,7 +54,7 @@ export function operationCalls(
         action: query.action,
         failed: query.failed,
         sinceUs: timeOfText(query.since),
-        limit: query.limit ?? usual,
+        limit: query.limit ?? limitDefault,
       });
       return records.map(auditView);
     },

@@ -22,9 +22,8 @@ export const stackCalls = (stacks: StackOperators): Handlers<'stack-'> => ({
     );
   },
   'stack-files': (args) => stacks.fileNames(args.stack),
-  'stack-replay': async ({ stack, group, days, ...request }) => {
-    return await stacks.replay(stack, group, days, request);
-  },
+  'stack-replay': async ({ stack, group, days, ...request }) =>
+    await stacks.replay(stack, group, days, request),
   'stack-explain': async (args): Promise<StackExplanation> => {
     const { resources, ...explanation } = await stacks.explain(args.stack);
     return {

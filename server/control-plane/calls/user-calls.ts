@@ -1,6 +1,5 @@
 import type { Identity } from '#cloud/identity';
 import { Failure } from '#common';
-import type { CreatedUser } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { AdminAccess } from '../admin-access.ts';
 
@@ -14,7 +13,7 @@ export function userCalls(
     },
     'user-create': async (request) => {
       const created = await identity.createUser({ ...request, s3: request.s3 ?? false });
-      const user: CreatedUser = {
+      return {
         id: created.userId,
         name: created.userName,
         project: created.projectName,
@@ -24,7 +23,6 @@ export function userCalls(
           ? {}
           : { s3: { access_key: created.s3.accessKey, secret_key: created.s3.secretKey } }),
       };
-      return user;
     },
     'user-account': async ({ project }) => {
       const reference = project.replace(/^AUTH_/, '');

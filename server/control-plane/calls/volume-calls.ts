@@ -9,7 +9,7 @@ import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
 import type { VolumeSummary } from '../../operator/call-results.ts';
 import type { Handlers } from '../../operator/call-table.ts';
-import { findOwnObject, openObject } from '../images/image-objects.ts';
+import { findOwnObject, openObject, readHead } from '../images/image-objects.ts';
 import { serviceProject } from '../service-project.ts';
 import { storedBytes } from '../volumes/volume-objects.ts';
 import {
@@ -125,11 +125,8 @@ async function withObject<T>(
 }
 
 /** qcow2 is the only other format from which volumes are created. */
-async function isRaw({ read, sizeBytes }: StoredContent): Promise<boolean> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of read(0, Math.min(magicNumberBytes, sizeBytes)))
-    chunks.push(Buffer.from(chunk));
-  const mark = Buffer.concat(chunks);
+async function isRaw(content: StoredContent): Promise<boolean> {
+  const mark = await readHead(content, magicNumberBytes);
   refuseCompressed(mark);
   return mark.toString('latin1', 0, 4) !== 'QFI\xfb';
 }

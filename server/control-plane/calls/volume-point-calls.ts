@@ -8,7 +8,8 @@ import {
   decodeBackupRecord,
   encodeBackupRecord,
 } from '#block-gateway/backups';
-import { Failure, isFailure, systemClock } from '#common';
+import { unlessMissing } from '#cloud/operations';
+import { Failure, systemClock } from '#common';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
 import type { VolumeExportInfo, VolumeSummary } from '../../operator/call-results.ts';
@@ -187,14 +188,11 @@ async function latest(
   store: BackupStore,
   id: string,
 ): Promise<BackupRecord | undefined> {
-  try {
-    const record = decodeBackupRecord(await store.get(`${id}/latest`));
-    const snapshot = await parts.gateway.volumes.findSnapshot(id, record.snapshot);
-    return snapshot === undefined ? undefined : record;
-  } catch (error) {
-    if (isFailure(error, 'missing')) return undefined;
-    throw error;
-  }
+  const bytes = await unlessMissing(store.get(`${id}/latest`));
+  if (bytes === undefined) return undefined;
+  const record = decodeBackupRecord(bytes);
+  const snapshot = await unlessMissing(parts.gateway.volumes.findSnapshot(id, record.snapshot));
+  return snapshot === undefined ? undefined : record;
 }
 
 /** `backup`: VOLUME-ID/BACKUP-ID, or VOLUME-ID for its latest. */

@@ -44,9 +44,8 @@ export async function openCompute(
   context: ServerContext,
   opened: Undo,
 ): Promise<Compute & { readonly localHypervisors: readonly Hypervisor[] }> {
-  const { state, operations, quotas, identity, gateway } = parts;
+  const { state, operations, quotas, identity, gateway, networks } = parts;
   const { settings, random } = context;
-  const { networks } = parts;
   const hosts: ComputeHost[] = [];
   for (const [at, name] of parts.localHosts.entries()) {
     const hypervisor = await openHypervisor(guestsFolder(parts.folder, at), context);

@@ -55,8 +55,8 @@ export async function missingRequirementsOf({
         byHand: installAdvice('servers'),
       }),
     });
-  const bar = settings.network.backend === 'auto' ? findNetworkObstacle() : undefined;
-  if (bar !== undefined) missing.push({ what: 'networks', ...bar, coming: false });
+  const obstacle = settings.network.backend === 'auto' ? findNetworkObstacle() : undefined;
+  if (obstacle !== undefined) missing.push({ what: 'networks', ...obstacle, coming: false });
   else if (settings.network.backend === 'auto' && !mayInstall() && !hasNetworkPrograms())
     missing.push({
       what: 'networks',

@@ -1,5 +1,6 @@
 /** Compute's calls to the image, volume and network APIs, with the caller's token. */
 import type { InProcessCall } from '#cloud/api';
+import { tryParseJson } from '#common';
 import type { ServiceCalls } from '#compute-hooks';
 import type { Endpoints } from '#membership/endpoints';
 
@@ -31,11 +32,6 @@ export function serviceCalls(
 
 /** Callers read only JSON bodies, so any other body counts as empty. */
 function parsed(text: string): Readonly<Record<string, unknown>> {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && value !== null ? { ...value } : {};
-  } catch (error) {
-    if (error instanceof SyntaxError) return {};
-    throw error;
-  }
+  const value = tryParseJson(text);
+  return typeof value === 'object' && value !== null ? { ...value } : {};
 }

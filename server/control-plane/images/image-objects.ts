@@ -2,6 +2,7 @@
 
 import type { Identity } from '#cloud/identity';
 import type { SourceObject, SourceReader, StoredContent, UserObjects } from '#cloud/image';
+import { unlessMissing } from '#cloud/operations';
 import { Failure, isFailure } from '#common';
 import type { Endpoints } from '#membership/endpoints';
 import type { Container, ObjectRef, StoredObject } from '#objects';
@@ -15,8 +16,7 @@ import {
   wholeSegments,
 } from '#objects/reading';
 import { accountOf, type Identity as Caller } from '#proxy/authenticator';
-import type { ObjectStore } from '../../interfaces/storage-calls.ts';
-import { holdContainer } from '../../interfaces/storage-calls.ts';
+import { holdContainer, type ObjectStore } from '../../interfaces/storage-calls.ts';
 import { adaptIdentity } from '../../workers/authenticator.ts';
 import { objectUrlReader, type UrlObject } from '../object-urls.ts';
 
@@ -191,4 +191,24 @@ export async function containerFor(
   name: string,
 ): Promise<Container> {
   return (await objects.containers.create({ account, name })).container;
+}
+
+/** Like `containerFor`, but only reads if the container exists. */
+export async function ensureContainer(
+  objects: ObjectStore,
+  account: string,
+  name: string,
+): Promise<Container> {
+  const existing = await unlessMissing(objects.containers.open(account, name));
+  return existing ?? (await containerFor(objects, account, name));
+}
+
+/** A copy of the first `bytesMax` bytes. */
+export async function readHead(
+  { read, sizeBytes }: StoredContent,
+  bytesMax: number,
+): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of read(0, Math.min(bytesMax, sizeBytes))) chunks.push(Buffer.from(chunk));
+  return Buffer.concat(chunks);
 }

@@ -5,10 +5,11 @@
 
 import { createHash } from 'node:crypto';
 import type { ContentStore } from '#cloud/image';
-import { isFailure } from '#common';
-import type { Container, StoredObject } from '#objects';
+import { unlessMissing } from '#cloud/operations';
+import type { StoredObject } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
+import { ensureContainer } from './image-objects.ts';
 
 export const imageContainer = 'images';
 const piecesMax = 4_096;
@@ -20,22 +21,7 @@ export function imageStore(
 ): ContentStore {
   const account = accountOf(project);
   // Created with the first image, to keep it out of the start.
-  const container = async (): Promise<Container> => {
-    try {
-      return await objects.containers.open(account, imageContainer);
-    } catch (error) {
-      if (!isFailure(error, 'missing')) throw error;
-      return (await objects.containers.create({ account, name: imageContainer })).container;
-    }
-  };
-  const find = async (at: Container, name: string): Promise<StoredObject | undefined> => {
-    try {
-      return await objects.objects.get({ container: at, name });
-    } catch (error) {
-      if (isFailure(error, 'missing')) return undefined;
-      throw error;
-    }
-  };
+  const container = () => ensureContainer(objects, account, imageContainer);
   return {
     put: async (name, body, lengthBytes) => {
       const at = await container();
@@ -62,7 +48,9 @@ export function imageStore(
       const at = await container();
       const pieces = [await objects.objects.get({ container: at, name })];
       while (pieces.at(-1)?.info.size === pieceBytes && pieces.length < piecesMax) {
-        const next = await find(at, pieceName(name, pieces.length));
+        const next = await unlessMissing(
+          objects.objects.get({ container: at, name: pieceName(name, pieces.length) }),
+        );
         if (next === undefined) break;
         pieces.push(next);
       }

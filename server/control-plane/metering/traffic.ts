@@ -8,15 +8,12 @@ import { type Clock, isFailure, type Logger, startWorker, type Undo } from '#com
 import { accountOf } from '#proxy/authenticator';
 import { type Traffic, type TrafficByContainer, TrafficCounts } from '#proxy/traffic';
 
-export interface TrafficParts {
+export interface ObjectTrafficParts {
   readonly state: State;
   readonly clock: Clock;
   readonly log: Logger;
   /** Whether the metering service calls `take`. */
   readonly isMeasured: boolean;
-}
-
-export interface ObjectTrafficParts extends TrafficParts {
   /** Returns and resets the counters of S3 and Swift. */
   collect(): Promise<TrafficByContainer>;
 }

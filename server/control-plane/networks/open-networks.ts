@@ -37,7 +37,7 @@ export interface NetworkParts extends Pick<ControlCore, 'state' | 'quotas' | 'ev
   readonly memberHosts: MemberHosts | undefined;
   readonly folder: DataFolder;
   readonly identity: Identity;
-  readonly place: BaseAddress;
+  readonly baseAddress: BaseAddress;
   readonly masterKeys: MasterKeys;
 }
 
@@ -112,7 +112,7 @@ async function connectMembers(
 /** Connects a single machine's hosts. A second, simulated host is joined by a veth pair. */
 async function connect(
   networks: Networks,
-  { folder, members, place: { portBase } }: NetworkParts,
+  { folder, members, baseAddress: { portBase } }: NetworkParts,
   context: ServerContext,
   opened: Undo,
 ): Promise<void> {

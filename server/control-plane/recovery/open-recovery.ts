@@ -1,6 +1,4 @@
-/**
- * Detects a restored database at the start, makes the safe repairs, and advances the generation.
- */
+/** Detects a restored database at the start, makes safe repairs, and advances the generation. */
 
 import { Generation } from '#cloud/recovery/generation';
 import { Recovery } from '#cloud/recovery/recovery';

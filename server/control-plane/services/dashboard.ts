@@ -8,7 +8,7 @@ import { openDashboard } from '../dashboard.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'dashboard'> = async (parts) => {
-  const { core, data, folder, place, salt, context } = parts;
+  const { core, data, folder, baseAddress, salt, context } = parts;
   const { events, authenticate } = core;
   const log = context.log.child({ room: 'dashboard' });
   const live = new LiveUpdates({ events, authenticate, clock: systemClock, log });
@@ -18,7 +18,7 @@ export const open: OpenService<'dashboard'> = async (parts) => {
     listen: {
       afterApi: async (opened, api) => {
         // The port is part of the cookie's name, which must not change in a failover.
-        const [first = place] = (await parts.member?.members()) ?? [];
+        const [first = baseAddress] = (await parts.member?.members()) ?? [];
         const dashboard = await openDashboard(
           core,
           { ...context, log },

@@ -49,9 +49,9 @@ export const open: OpenService<'hosts'> = async (parts) => {
         tunnelRange,
         tunnelNic,
         gateway: data.gateway,
-        address: addressOf(parts.place, 'hosts'),
+        address: addressOf(parts.baseAddress, 'hosts'),
         members: () => services.get('host-registry').members,
-        played: settings.compute.hosts,
+        localHostCount: settings.compute.hosts,
         sinceUs: (name) => sessions.sinceUs(name),
         dismiss: async (name) => {
           sessions.dismiss(name);

@@ -9,12 +9,12 @@ import { openNetworks } from '../networks/open-networks.ts';
 import type { OpenService } from './service.ts';
 
 export const open: OpenService<'network'> = async (parts) => {
-  const { core, folder, place, context, opened } = parts;
+  const { core, folder, baseAddress, context, opened } = parts;
   const { settings, log } = context;
   const { members, memberHosts } = parts.services.get('host-registry');
   await beginUsage(core.state, 'floating-ip', systemClock.nowUs(), currentFloatingUsage);
   const networks = await openNetworks(
-    { ...core, folder, place, members, memberHosts, masterKeys: parts.data.objects.keys },
+    { ...core, folder, baseAddress, members, memberHosts, masterKeys: parts.data.objects.keys },
     context,
     opened,
   );

@@ -46,3 +46,10 @@ export function outageFailure(outage: Outage): Failure {
     ? new Failure('invalid', 'service-not-enabled', why, options)
     : new Failure('busy', 'service-not-running', why, options);
 }
+
+export const servicesStarting = (): Failure =>
+  new Failure(
+    'busy',
+    'services-starting',
+    'The services are still starting. Retry in a few seconds',
+  );

@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import type { UnavailableService } from '#cloud/api';
 import type { ApiServer } from '#cloud/identity';
-import { Failure, isFailure, messageOf, Undo } from '#common';
+import { isFailure, messageOf, Undo } from '#common';
 import type { CloudServiceStatus } from '#membership/status/cloud-status';
 import { outageText, publicOutageText } from '#membership/status/service-problems';
 import { type ControlStatus, joinStatus } from '#membership/status/status-parts';
@@ -19,6 +19,7 @@ import {
   failedOutage,
   type Outage,
   outageFailure,
+  servicesStarting,
   waitingOutage,
 } from './outages.ts';
 import type {
@@ -140,12 +141,7 @@ export class Services implements OtherServices {
     const service = this.running.get(name);
     if (service !== undefined) return service;
     const outage = this.outages.get(name);
-    if (outage !== undefined) throw outageFailure(outage);
-    throw new Failure(
-      'busy',
-      'services-starting',
-      'The services are still starting. Retry in a few seconds',
-    );
+    throw outage === undefined ? servicesStarting() : outageFailure(outage);
   }
 
   /** Merges the tables under `key` of all running services. */

@@ -25,7 +25,6 @@ export const open: OpenService<'volume'> = async (parts) => {
       objects,
       gateway,
       endpoints,
-      nbd: endpoints.nbd,
       status: data.status,
       images: imagesOf(services),
       keys: keysOf(services),

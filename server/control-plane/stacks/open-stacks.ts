@@ -9,7 +9,7 @@ import {
   type LoadHistory,
   type Orchestration,
 } from '#cloud/orchestration';
-import { startWorker, systemClock, threadPool, type Undo } from '#common';
+import { startWorker, systemClock, threadPool, tryParseJson, type Undo } from '#common';
 import type { Endpoints } from '#membership/endpoints';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
@@ -26,7 +26,6 @@ type Parts = Pick<ControlCore, 'state' | 'operations' | 'identity' | 'sealer' | 
   readonly swiftHandler: RawHandler;
 };
 
-/** The interval for checking the schedules of scaling groups. */
 const schedulesEveryMs = 20_000;
 
 export function openStacks(
@@ -98,18 +97,9 @@ function callsTo(endpoints: Endpoints, ask: InProcessCall, objectStore: CallServ
     const id = reply.headers['x-openstack-request-id'];
     return {
       status: reply.status,
-      body: headers.accept === undefined ? parsed(reply.text) : reply.text,
+      // Callers read only JSON bodies, so any other body is ignored.
+      body: headers.accept === undefined ? tryParseJson(reply.text) : reply.text,
       requestId: typeof id === 'string' ? id : undefined,
     };
   };
-}
-
-/** Callers read only JSON bodies, so any other body is ignored. */
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
 }

@@ -1,22 +1,17 @@
 /** Reads templates from the object store with the caller's rights, or from allowed hosts. */
 
-import type { Identity } from '#cloud/identity';
 import { download } from '#cloud/image';
 import type { TemplateReader, TemplateStore } from '#cloud/orchestration';
 import { Failure, isFailure } from '#common';
-import type { Endpoints } from '#membership/endpoints';
+import { readBody } from '#common/http/store-client';
 import { accountOf } from '#proxy/authenticator';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
-import { userObjects } from '../images/image-objects.ts';
+import { type UserObjectsParts, userObjects } from '../images/image-objects.ts';
 import { imageContainer } from '../images/image-store.ts';
 import { serviceProject } from '../service-project.ts';
 
-export interface TemplateStoreParts {
-  readonly objects: ObjectStore;
-  readonly identity: Identity;
-  readonly endpoints: Endpoints;
-}
+export type TemplateStoreParts = Pick<UserObjectsParts, 'objects' | 'identity' | 'endpoints'>;
 
 const filesMax = 1_000;
 const downloadTimeoutMs = 30_000;
@@ -92,16 +87,8 @@ const tooLarge = (bytesMax: number) =>
     { worded: true },
   );
 
-async function bytesOf(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of body) {
-    bytes += chunk.length;
-    if (bytes > bytesMax) throw tooLarge(bytesMax);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
-}
+const bytesOf = (body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Uint8Array> =>
+  readBody(body, { bytesMax, tooLarge: () => tooLarge(bytesMax) });
 
 /** As for image downloads, internal addresses are refused unless the setting names the host. */
 async function elsewhere(
@@ -110,7 +97,7 @@ async function elsewhere(
   bytesMax: number,
 ): Promise<Uint8Array | undefined> {
   const names = hosts.split(',').map((one) => one.trim().toLowerCase());
-  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const url = URL.parse(text) ?? undefined;
   const host = url?.hostname.toLowerCase() ?? '';
   const named = names.filter((one) => one !== '*' && one !== '');
   if (url === undefined || !(names.includes('*') || named.includes(host))) return undefined;

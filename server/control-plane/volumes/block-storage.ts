@@ -14,15 +14,15 @@ import {
   type VolumeImages,
   type VolumeKeys,
 } from '#cloud/volume';
-import { isFailure, systemClock, systemRandom } from '#common';
+import { systemClock, systemRandom } from '#common';
 import type { BackupTargets } from '#common/http/s3-targets';
 import type { Endpoints } from '#membership/endpoints';
 import type { CloudStatus } from '#membership/status/cloud-status';
-import type { Container } from '#objects';
 import { accountOf } from '#proxy/authenticator';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
 import type { ServerContext } from '../../process/context.ts';
 import type { ControlCore } from '../core.ts';
+import { ensureContainer } from '../images/image-objects.ts';
 import { imageContainer } from '../images/image-store.ts';
 import { serviceProject } from '../service-project.ts';
 import { usableSpace } from '../usable-space.ts';
@@ -40,8 +40,6 @@ export interface BlockStorageParts
   readonly backupTargets: BackupTargets;
   readonly backupCatalog: BackupCatalog;
   readonly regions: MirrorLink;
-  /** Where NBD clients connect, `nbd://host:port`. */
-  readonly nbd: string;
   readonly status: () => Promise<CloudStatus>;
 }
 
@@ -50,7 +48,7 @@ export async function openBlockStorage(
   context: ServerContext,
 ): Promise<BlockStorage> {
   const { state, operations, quotas, identity, gateway } = parts;
-  const nbd = new URL(parts.nbd);
+  const nbd = new URL(parts.endpoints.nbd);
   const imageAccount = accountOf(await serviceProject(identity));
   return await createBlockStorage({
     state,
@@ -98,14 +96,7 @@ function backupStores(objects: ObjectStore, targets: BackupTargets): BackupStore
 /** A container in the project's account, created with the first backup. */
 function backupStore(objects: ObjectStore, account: string, name: string): EngineBackupStore {
   const open = () => objects.containers.open(account, name);
-  const ensure = async (): Promise<Container> => {
-    try {
-      return await open();
-    } catch (error) {
-      if (!isFailure(error, 'missing')) throw error;
-      return (await objects.containers.create({ account, name })).container;
-    }
-  };
+  const ensure = () => ensureContainer(objects, account, name);
   return {
     put: async (object, chunks) => {
       const body = Buffer.concat(chunks);

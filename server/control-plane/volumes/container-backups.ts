@@ -1,18 +1,13 @@
 /** A backup store in a container of this cluster. */
-import { join } from 'node:path';
+import { normalize } from 'node:path';
 import { backupObjectTooLarge } from '#block-gateway/backup-stores/backup-failures';
 import { type BackupStore, backupObjectBytesMax } from '#block-gateway/backups';
-import { isFailure } from '#common';
+import { unlessMissing } from '#cloud/operations';
 import type { Container } from '#objects';
 import type { ObjectStore } from '../../interfaces/storage-calls.ts';
 
-/** Objects `<prefix><name>` of a container. */
-export function containerBackups(
-  objects: ObjectStore,
-  container: Container,
-  prefix = '',
-): BackupStore {
-  const refOf = (name: string) => ({ container, name: join(prefix, name) });
+export function containerBackups(objects: ObjectStore, container: Container): BackupStore {
+  const refOf = (name: string) => ({ container, name: normalize(name) });
   return {
     async put(name, chunks) {
       const body = Buffer.concat(chunks);
@@ -27,21 +22,11 @@ export function containerBackups(
     },
     has: (name) => isFound(() => objects.objects.get(refOf(name))),
     async delete(name) {
-      try {
-        await objects.objects.delete(refOf(name));
-      } catch (error) {
-        if (!isFailure(error, 'missing')) throw error;
-      }
+      await unlessMissing(objects.objects.delete(refOf(name)));
     },
   };
 }
 
 export async function isFound(get: () => Promise<unknown>): Promise<boolean> {
-  try {
-    await get();
-    return true;
-  } catch (error) {
-    if (!isFailure(error, 'missing')) throw error;
-    return false;
-  }
+  return (await unlessMissing(get().then(() => true))) ?? false;
 }

@@ -11,6 +11,7 @@ import {
   openObject,
   openSource,
   piecesOf,
+  readHead,
   type UserObjectsParts,
   userObjects,
 } from '../images/image-objects.ts';
@@ -22,13 +23,7 @@ export function volumeObjects(parts: UserObjectsParts): VolumeObjects {
   const { find, open } = userObjects(parts);
   return {
     find,
-    head: async (source) => {
-      const { sizeBytes, read } = await open(source);
-      const chunks: Buffer[] = [];
-      for await (const chunk of read(0, Math.min(headBytes, sizeBytes)))
-        chunks.push(Buffer.from(chunk));
-      return Buffer.concat(chunks);
-    },
+    head: async (source) => readHead(await open(source), headBytes),
     bytes: (source) => storedBytes(parts, source),
   };
 }

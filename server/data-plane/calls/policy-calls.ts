@@ -7,6 +7,11 @@ import type { Handlers } from '../../operator/call-table.ts';
 
 const conflictsMax = 1_000;
 
+export function regionMissing(): Failure {
+  const message = 'This cloud has not joined any region. Begin with pileus region invite';
+  return new Failure('missing', 'region-missing', message);
+}
+
 export function policyCalls(
   { containers }: ObjectService,
   findBuckets: () => AsyncBuckets | undefined,
@@ -14,11 +19,7 @@ export function policyCalls(
   const buckets = (): AsyncBuckets => {
     const opened = findBuckets();
     if (opened !== undefined) return opened;
-    throw new Failure(
-      'missing',
-      'region-missing',
-      'This cloud has not joined any region. Begin with pileus region invite',
-    );
+    throw regionMissing();
   };
   const show = async ({
     account,

@@ -4,7 +4,7 @@ import { ControlRecords } from '#cluster/control-records';
 import { Failure, isFailure, type Timer, Undo, unlessLate } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { Handlers } from '../../operator/call-table.ts';
-import { policyCalls } from '../calls/policy-calls.ts';
+import { policyCalls, regionMissing } from '../calls/policy-calls.ts';
 import type { DataPlaneParts } from '../parts.ts';
 import type { OpenedRegions, RegionParts } from './open-regions.ts';
 
@@ -47,8 +47,7 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
   const existing = async () => {
     const link = await find();
     if (link !== undefined) return link.calls;
-    const message = 'This cloud has not joined any region. Begin with pileus region invite';
-    throw new Failure('missing', 'region-missing', message);
+    throw regionMissing();
   };
   const poll = async (): Promise<void> => {
     await find().catch((error: unknown) => {

@@ -1,8 +1,7 @@
 /** Connects the link between regions to this data plane's storage, network and control plane. */
 import { hostname, networkInterfaces } from 'node:os';
 import { renderAddress, type Undo } from '#common';
-import type { BaseAddress } from '#membership/ports';
-import { addressOf } from '#membership/ports';
+import { addressOf, type BaseAddress, isWildcard } from '#membership/ports';
 import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import { invoke } from '#replicator/regions/link/remote-calls';
 import { tlsTransport } from '#replicator/regions/link/tls-transport';
@@ -20,7 +19,7 @@ import { openBuckets } from './open-buckets.ts';
 import type { RegionContext } from './region-context.ts';
 
 export interface RegionParts extends Omit<RegionContext, 'regions'> {
-  readonly place: BaseAddress;
+  readonly baseAddress: BaseAddress;
 }
 
 export interface OpenedRegions {
@@ -36,7 +35,7 @@ export interface OpenedRegions {
 }
 
 export async function openRegions(parts: RegionParts, opened: Undo): Promise<OpenedRegions> {
-  const { cluster, salt, context, control, folder, place, endpoints } = parts;
+  const { cluster, salt, context, control, folder, baseAddress, endpoints } = parts;
   const { clock, random, log, metrics } = context;
   const address = advertisedAddress(parts);
   let buckets: AsyncBuckets | undefined;
@@ -48,7 +47,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
     log,
     transport: tlsTransport(context),
     member: `${address} ${hostname()} ${folder.root}`,
-    listenAddress: addressOf(place, 'regions'),
+    listenAddress: addressOf(baseAddress, 'regions'),
     advertisedAddress: address,
     endpoints,
     identity: controlService<IdentityControl>(control, 'identity'),
@@ -73,9 +72,9 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
   };
 }
 
-function advertisedAddress({ place, context }: RegionParts): string {
-  const address = addressOf(place, 'regions');
-  if (place.host !== '0.0.0.0' && place.host !== '::') return renderAddress(address);
+function advertisedAddress({ baseAddress, context }: RegionParts): string {
+  const address = addressOf(baseAddress, 'regions');
+  if (!isWildcard(baseAddress.host)) return renderAddress(address);
   const external = Object.values(networkInterfaces())
     .flat()
     .find((one) => one?.family === 'IPv4' && !one.internal);

@@ -4,7 +4,6 @@ import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { ObjectService } from '#objects';
 import type { Regions } from '#replicator/regions/region-interfaces';
-import type { Gateway } from '../../interfaces/gateway.ts';
 import type { ControlPlane } from '../../interfaces/plane-interfaces.ts';
 import type { ServerContext } from '../../process/context.ts';
 
@@ -14,7 +13,6 @@ export interface RegionContext {
   readonly salt: Buffer;
   readonly cluster: Cluster;
   readonly objects: ObjectService;
-  readonly gateway: Gateway;
   readonly endpoints: Endpoints;
   readonly control: ControlPlane;
   readonly context: ServerContext;

@@ -1,7 +1,6 @@
 /** Opens the block gateway, which serves volumes over NBD and iSCSI. */
 
 import * as fs from 'node:fs';
-import { totalmem } from 'node:os';
 import {
   type BlobHolds,
   type ClusterTraits,
@@ -13,8 +12,8 @@ import {
 } from '#block-gateway';
 import { type Iscsi, openIscsi } from '#block-gateway/iscsi';
 import type { Cluster } from '#cluster';
-import { openKeptMemory, systemClock, systemDisk, systemNet, type Undo } from '#common';
-import { type DataFolder, ensureSecret, randomSecret } from '#membership/folder/data-folder';
+import { openKeptMemory, randomHex, systemClock, systemDisk, systemNet, type Undo } from '#common';
+import { type DataFolder, ensureSecret } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import { type KeySources, volumeKeys } from '#membership/folder/volume-keys';
 import { addressOf } from '#membership/ports';
@@ -22,6 +21,7 @@ import type { TlsIdentity } from '#wire';
 import { allowGuestAccess, hostSocketOf } from '../../host/guest-sockets.ts';
 import type { FindMember, Gateway } from '../../interfaces/gateway.ts';
 import type { ServerContext } from '../../process/context.ts';
+import { thisMachine } from '../../workers/worker-count.ts';
 
 export interface GatewayParts {
   readonly folder: DataFolder;
@@ -37,12 +37,6 @@ export interface GatewayParts {
 /** The name that a volume's head row records as its holder. */
 export const gatewayName = (clusterId: string, processName: string): string =>
   `${clusterId}/${processName}`;
-
-/** The machine's memory, or the cgroup's limit if that is lower. */
-function memoryBytes(): number {
-  const constrained = process.constrainedMemory();
-  return constrained === 0 ? totalmem() : Math.min(constrained, totalmem());
-}
 
 export async function openGateway(
   { folder, cluster, keySources, holds, traits, isDiskAt, certificates }: GatewayParts,
@@ -60,7 +54,7 @@ export async function openGateway(
   // A member's clients wait until it can reach the holders of their volumes.
   const routing = isMember ? Promise.withResolvers<void>() : undefined;
   const keys = volumeKeys(folder, random, { ...keySources, isMember: () => isMember });
-  const secret = ensureSecret(folder, 'volume-attachments', () => randomSecret(random, 32));
+  const secret = ensureSecret(folder, 'volume-attachments', () => randomHex(random, 32));
   const local = { disk: systemDisk, folder: folder.path('gateway') };
   const volumes = await createVolumes({
     tables: cluster.tables,
@@ -74,7 +68,7 @@ export async function openGateway(
     keys,
     holds,
     settings,
-    memoryBytes: memoryBytes(),
+    memoryBytes: thisMachine(0).memoryBytes,
     random,
     metrics,
     ...common,
@@ -126,12 +120,12 @@ export async function openGateway(
     // A ring change must not wait for uploads.
     follow: async () => void volumes.defaultDurability.apply(),
     exportIscsi: async (volume, attachment) => (await iscsi.promise).ensure(volume, attachment),
-    async listen(place) {
-      await server.listen(addressOf(place, 'nbd'));
+    async listen(baseAddress) {
+      await server.listen(addressOf(baseAddress, 'nbd'));
       await listenAt(socketPath);
       void volumes.closeLeft();
-      const port = settings.iscsiPort || addressOf(place, 'iscsi').port;
-      const portal = { host: place.host, port };
+      const port = settings.iscsiPort || addressOf(baseAddress, 'iscsi').port;
+      const portal = { host: baseAddress.host, port };
       const targets = await openIscsi({
         folder: folder.path('iscsi'),
         portal,

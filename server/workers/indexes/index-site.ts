@@ -11,7 +11,7 @@ import { IndexProcesses } from './index-processes.ts';
 export interface IndexSiteParts {
   readonly threads: ThreadCalls;
   readonly folder: DataFolder;
-  readonly place: StoreOpenSpec;
+  readonly spec: StoreOpenSpec;
   readonly indexFolder: string;
   readonly watch: IndexLocator['watch'];
   readonly random: Random;
@@ -24,15 +24,15 @@ const ensureCall = 'ensure index process';
 const processesOf = new Map<string, IndexProcesses>();
 
 export function indexSiteOf(parts: IndexSiteParts): IndexLocator {
-  const { threads, folder, place, watch, random, log } = parts;
+  const { threads, folder, spec, watch, random, log } = parts;
   if (threads.self === 0) offerProcesses(parts);
   const indexFolder = parts.indexFolder === '' ? '' : resolve(folder.root, parts.indexFolder);
-  const name = `${deviceName(place.device)}-${place.store}-${place.clusterId?.slice(0, 8)}`;
+  const name = `${deviceName(spec.device)}-${spec.store}-${spec.clusterId?.slice(0, 8)}`;
   return {
     watch,
     locate: (path) => locateIndex(path, { indexFolder, name, random, log }),
     async processOf(index) {
-      const [dataDisk, ...own] = await Promise.all([folder.root, place.folder, index].map(diskOf));
+      const [dataDisk, ...own] = await Promise.all([folder.root, spec.folder, index].map(diskOf));
       // This process cannot outlive the disk of its data folder anyway.
       if (own.every((disk) => disk === dataDisk)) return undefined;
       return () => threads.call(0, ensureCall, [own.join(' '), index]);
