@@ -1,7 +1,6 @@
 /** This program's version, and the releases that may run beside it (decision 101). */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { type Static, Type } from 'typebox';
 import { Failure } from '#common';
 
 export const version = (
@@ -18,13 +17,6 @@ export const abilities: readonly string[] = [
   'volume-journal',
   'repair',
 ];
-
-/** How a process identifies its program in a handshake. Early releases omit some fields. */
-export const ProgramIdentity = Type.Object({
-  version: Type.Optional(Type.String({ maxLength: 63 })),
-  abilities: Type.Optional(Type.Array(Type.String({ maxLength: 63 }), { maxItems: 100 })),
-});
-export type ProgramIdentity = Static<typeof ProgramIdentity>;
 
 /** Releases 0.1 to 0.3, and builds before 0.4.0, all report this version. */
 const unnumbered = '0.1.0';

@@ -12,8 +12,9 @@ import type { Compute, ComputeHost } from '#compute-hooks';
 import { RpcClient } from '#wire';
 import { alpn, type HostConnection, type KnownHost, metadataPath } from '../cluster-port.ts';
 import type { MembershipContext } from '../context.ts';
+import { ProgramIdentity } from '../program-identity.ts';
 import { PeerWork } from '../status/peer-work.ts';
-import { lastUnnumberedRelease, ProgramIdentity, releaseMismatch, releaseOf } from '../version.ts';
+import { lastUnnumberedRelease, releaseMismatch, releaseOf } from '../version.ts';
 import type { MemberHost, MemberHosts } from './members/member-hosts.ts';
 import { hostTag } from './registry.ts';
 

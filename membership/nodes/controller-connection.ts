@@ -5,8 +5,9 @@ import type { Clock, Failure, JobStatus, Logger, Undo, WorkHealth } from '#commo
 import { type CallHandler, serveCalls, type TlsIdentity } from '#wire';
 import { type ClusterMap, decodeMap } from '../cluster-map.ts';
 import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
+import { ProgramIdentity } from '../program-identity.ts';
 import { workCalls } from '../status/peer-work.ts';
-import { abilities, ProgramIdentity, releaseMismatch, releaseOf, versionFor } from '../version.ts';
+import { abilities, releaseMismatch, releaseOf, versionFor } from '../version.ts';
 import { OutageLog } from './outage.ts';
 
 export interface ControllerConnectionParts {

@@ -6,8 +6,9 @@ import { Failure, type Logger, messageOf } from '#common';
 import { lastingFingerprint, RpcClient } from '#wire';
 import { type ClusterMap, encodeMap } from '../cluster-map.ts';
 import type { MapPublisher, Membership } from '../membership.ts';
+import { ProgramIdentity } from '../program-identity.ts';
 import { PeerWork } from '../status/peer-work.ts';
-import { abilities, ProgramIdentity, releaseMismatch, releaseOf, version } from '../version.ts';
+import { abilities, releaseMismatch, releaseOf, version } from '../version.ts';
 
 const Hello = Type.Object({
   name: Type.String({ minLength: 1, maxLength: 63 }),
