@@ -1,7 +1,7 @@
 /** This program's version, and the releases that may run beside it (decision 101). */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { Failure } from '#common';
+import { Failure } from '#common/failure';
 
 export const version = (
   JSON.parse(fs.readFileSync(join(import.meta.dirname, '../package.json'), 'utf8')) as {
