@@ -7,7 +7,7 @@ import { folderVariable, outcomeFile, readSelection } from './cli/testing/outcom
 import { OutcomeReporter } from './cli/testing/outcome-reporter.ts';
 import { listTestFiles, type TestFile } from './cli/testing/test-files.ts';
 
-// Tests and the clients that they start must not reach a cloud whose `openrc` this shell has sourced.
+// Tests must not reach a cloud whose `openrc` this shell has sourced.
 for (const name of Object.keys(process.env).filter(isClientVariable)) delete process.env[name];
 
 // `./pileus test` selects the files. Started directly, as by an editor, vitest sees them all.
@@ -21,7 +21,7 @@ const filesAtOnce = Math.max(
   Math.min(availableParallelism() + 1, Math.floor(totalmem() / 2 ** 31), 12),
 );
 
-/** A process is reused only within a project, so all kinds that can share one form a single project. */
+/** Vitest reuses processes only within a project, so kinds that can share one are one project. */
 function projectOf({ kind, tier, onPostgresql }: TestFile) {
   if (tier === 'on-request') return 'serial';
   if (onPostgresql) return 'postgresql';
@@ -31,7 +31,7 @@ function projectOf({ kind, tier, onPostgresql }: TestFile) {
 function project(name: ReturnType<typeof projectOf>, own: readonly TestFile[]) {
   const sharesProcess = name === 'shared' || name === 'postgresql';
   const isOnRequest = name === 'serial';
-  // These limits end what hangs. They check no speed: a busy machine takes many times as long.
+  // These limits only end a test that hangs. A busy machine takes many times as long.
   const timeoutMs = isOnRequest ? 900_000 : 600_000;
   return {
     test: {

@@ -24,7 +24,7 @@ const golden: {
 } = JSON.parse(read('test/formats/golden/member-calls-1.json'));
 const offered = offeredServices(root);
 
-/** V8 can encode one array in two ways, so messages are compared. `release` can come at any time. */
+/** Compares messages, since V8 can encode an array in two ways. `release` can come at any time. */
 const messagesIn = (bytes: Buffer): unknown[] =>
   [...new FrameReader().read(bytes)].filter(
     (one) => Reflect.get(Object(one), 'type') !== 'release',

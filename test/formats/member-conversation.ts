@@ -1,4 +1,4 @@
-/** A fixed exchange between two members that uses every kind of message and reference but `release`. */
+/** A fixed exchange between two members, with every kind of message except `release`. */
 import { once } from 'node:events';
 import { duplexPair } from 'node:stream';
 import type { Failure } from '#common';

@@ -1,4 +1,4 @@
-/** The cloud's administrator at every API of the catalog, in plain requests: what a client of any release would send. */
+/** The administrator's client for every API, with requests that work in all releases. */
 import { fetch } from '#common/testing/http';
 import type { CloudInfo } from '../support/cloud.ts';
 
@@ -44,7 +44,7 @@ export class AdminClient {
     return fetch(`${url}${path}`, { ...init, method, headers });
   }
 
-  /** The parsed answer; fails unless it is a success. */
+  /** Returns the parsed response, and fails unless it is a success. */
   // biome-ignore lint/suspicious/noExplicitAny: a parsed answer has whatever shape the API gave it
   async ask(service: string, method: string, path: string, body?: object): Promise<any> {
     const headers = body === undefined ? {} : { 'content-type': 'application/json' };

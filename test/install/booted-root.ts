@@ -1,4 +1,4 @@
-/** A Debian system in a folder, booted: systemd is its first process, in namespaces of its own. */
+/** A Debian root file system, booted with systemd in its own namespaces. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,7 +8,7 @@ import { until } from '#common/testing/until';
 import { type RunResult, run, runOk } from '../support/cloud.ts';
 import type { DebianRoot } from './debian-root.ts';
 
-/** All that a service manager may want; what they reach is this system's own. */
+/** The capabilities that systemd needs. They apply only within its namespaces. */
 const rights = [
   ...['CHOWN', 'DAC_OVERRIDE', 'DAC_READ_SEARCH', 'FOWNER', 'FSETID', 'IPC_LOCK', 'IPC_OWNER'],
   ...['KILL', 'MKNOD', 'NET_ADMIN', 'NET_BIND_SERVICE', 'NET_RAW', 'SETFCAP', 'SETGID'],
@@ -16,9 +16,9 @@ const rights = [
 ].map((name) => `CAP_${name}`);
 
 export interface BootOptions {
-  /** Of several at a time each has its own. */
+  /** Must differ between systems that run at the same time. */
   readonly hostname?: string;
-  /** Folders of this machine that it sees, by where it sees them. */
+  /** Bind mounts from this machine, by mount point. */
   readonly shares?: Readonly<Record<string, string>>;
 }
 
@@ -78,7 +78,7 @@ export class BootedRoot {
     const isRunning = ['systemctl', 'is-system-running'];
     await until(
       async () => (await booted.run(...isRunning)).stdout.trim(),
-      // Some unit of Debian's own may not like namespaces.
+      // Some of Debian's own units fail in namespaces.
       (state) => state === 'running' || state === 'degraded',
     );
     return booted;
@@ -94,12 +94,12 @@ export class BootedRoot {
     return stdout.trim();
   }
 
-  /** Its first process, as this machine counts. */
+  /** The PID of its init process, in this machine's namespace. */
   async pid(): Promise<number> {
     return (JSON.parse(await runOk('runc', ['state', this.name])) as { pid: number }).pid;
   }
 
-  /** In order, as somebody switches a machine off. */
+  /** An orderly shutdown. */
   async powerOff(): Promise<void> {
     await this.run('systemctl', 'poweroff');
     await this.ended;

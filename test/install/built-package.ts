@@ -1,4 +1,4 @@
-/** The packages of these sources: built when any of them is newer, since minutes of work lie in them. */
+/** Builds the packages, only when a source file is newer, since that takes minutes. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { root, runOk } from '../support/cloud.ts';
@@ -22,10 +22,10 @@ export async function builtPackage(): Promise<string> {
   return (await runOk(join(root, 'tools/debian/build.sh'), [folder], patience)).trim();
 }
 
-/** Downloads and unpacking, on a busy machine. */
+/** Enough to download and unpack on a busy machine. */
 const patience = { timeoutMs: 900_000 };
 
-/** The container image with that package: its layout and tag, as umoci takes them. */
+/** The container image, as the `LAYOUT:TAG` that umoci takes. */
 export async function builtImage(): Promise<string> {
   const deb = await builtPackage();
   const layout = join(folder, 'image');
@@ -38,7 +38,7 @@ export async function builtImage(): Promise<string> {
   return `${layout}:latest`;
 }
 
-/** These sources as a repository of their own with one commit: what others would get from a git address. */
+/** Copies the sources into a new repository with one commit, for installing from git. */
 export async function copySources(into: string): Promise<void> {
   const name = '-c user.name=test -c user.email=test@localhost';
   const copy = `git -C "$0" ls-files -z | tar c -C "$0" --null -T - --ignore-failed-read | tar x -C "$1"

@@ -1,4 +1,4 @@
-/** The container image under runc: objects and volumes in an ordinary container, servers and networks with the devices and rights that they need. */
+/** The container image under runc, with default privileges and with those that servers need. */
 // @needs root guest mmdebstrap umoci runc openssh-client
 
 import * as fs from 'node:fs';
@@ -31,7 +31,7 @@ afterAll(async () => {
 
 const infoOf = async () => JSON.parse(await container.runOk('pileus', 'up', '--json')) as CloudInfo;
 
-test('serves objects and volumes, and says in one sentence why there are no networks', async () => {
+test('with default privileges it serves objects and volumes, and explains why networks are off', async () => {
   await container.start({ ...ordinary, command });
   const info = await infoOf();
   await storeAndRead(info);
@@ -48,7 +48,7 @@ test('serves objects and volumes, and says in one sentence why there are no netw
   await container.stop();
 });
 
-test('given them, it has servers that answer, and again after it was restarted', async () => {
+test('with more privileges it runs reachable servers, also after a restart', async () => {
   const chosen = { ...ordinary, rights, devices, command };
   await container.start(chosen);
   expect(await serverAnswers(await infoOf(), scratch)).toBe('42');

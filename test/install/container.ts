@@ -1,4 +1,4 @@
-/** A container of the image of tools/container, started by runc with what a container engine gives by default, and what is asked for beside that. */
+/** Runs the image of `tools/container` under runc, with a container engine's defaults. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -6,20 +6,20 @@ import { join } from 'node:path';
 import { until } from '#common/testing/until';
 import { type RunResult, run, runOk } from '../support/cloud.ts';
 
-/** What root has in a container of Docker's or Podman's. */
+/** The default capabilities of Docker and Podman. */
 const usualRights = [
   ...['CHOWN', 'DAC_OVERRIDE', 'FSETID', 'FOWNER', 'NET_RAW', 'SETGID', 'SETUID', 'SETFCAP'],
   ...['SETPCAP', 'NET_BIND_SERVICE', 'SYS_CHROOT', 'KILL', 'AUDIT_WRITE', 'MKNOD'],
 ];
 
 export interface ContainerOptions {
-  /** As of `--cap-add`. */
+  /** Like `--cap-add`. */
   readonly rights: readonly string[];
-  /** As of `--device`. */
+  /** Like `--device`. */
   readonly devices: readonly string[];
-  /** As of `--volume DATA:/var/lib/pileus`. */
+  /** Like `--volume DATA:/var/lib/pileus`. */
   readonly data: string;
-  /** After the name of the image. */
+  /** The arguments after the image's name. */
   readonly command: readonly string[];
 }
 
@@ -35,23 +35,20 @@ export class Container {
   private readonly log: string;
   private ended: Promise<unknown> = Promise.resolve();
 
-  /** `bundle`: an image laid out with the configuration that runc reads. */
+  /** `bundle` is an OCI runtime bundle. */
   constructor(bundle: string) {
     this.name = `pileus-test-${process.pid}`;
     this.bundle = bundle;
     this.log = `${bundle}.log`;
   }
 
-  /** Lays the image out; nothing runs yet. */
+  /** Unpacks the image without starting it. */
   static async of(image: string, bundle: string): Promise<Container> {
     await runOk('umoci', ['unpack', '--image', image, bundle]);
     return new Container(bundle);
   }
 
-  /**
-   * In the machine's own network, as of `--network host`; returns once the cloud is up. Files that it wrote before are still there, as after
-   * `docker restart`.
-   */
+  /** Starts it on the host's network, and waits for the cloud. Earlier files remain. */
   async start(options: ContainerOptions): Promise<void> {
     this.configure(options);
     const log = fs.openSync(this.log, 'w');
@@ -81,7 +78,7 @@ export class Container {
       process: {
         ...started,
         terminal: false,
-        // After the image's entry point comes its default command.
+        // Replaces the image's default command, and keeps its entry point.
         args: [...started.args.slice(0, started.args.indexOf('up')), ...command],
         capabilities: { bounding: granted, effective: granted, permitted: granted },
       },
@@ -120,7 +117,7 @@ export class Container {
     return stdout;
   }
 
-  /** As `docker stop` does it; returns when nothing of it is left. */
+  /** Like `docker stop`. Returns when all its processes have exited. */
   async stop(signal = 'TERM'): Promise<void> {
     await run('runc', ['kill', this.name, signal]);
     await this.ended;

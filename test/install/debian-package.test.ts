@@ -1,4 +1,4 @@
-/** The Debian package, on a Debian that has nothing else: installed, used by its own user, upgraded, removed and purged. */
+/** Installs, uses, upgrades, removes and purges the Debian package on a minimal system. */
 // @needs root guest mmdebstrap zsh fish groff
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -18,11 +18,11 @@ beforeAll(async () => {
 });
 afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
 
-/** As the service's unit runs it. */
+/** Runs a command as the service's user. */
 const asPileus = (...args: string[]) =>
   debian.runOk('runuser', '-u', 'pileus', '--', 'pileus', ...args);
 
-test('installs without anything beside it, serves objects and volumes, and goes', async () => {
+test('installs without other packages, serves objects and volumes, and is removed cleanly', async () => {
   const before = await debian.runOk('find', '/usr', '/etc', '/lib/');
   await debian.runOk('dpkg', '--install', '/tmp/pileus.deb');
   expect(await debian.runOk('pileus', '--version')).toMatch(/^\d+\.\d+\.\d+\n$/);
@@ -41,10 +41,10 @@ test('installs without anything beside it, serves objects and volumes, and goes'
     '--json',
   );
   await writeVolume((JSON.parse(volume) as { nbd: string }).nbd);
-  // Whoever looks after the machine names no folder.
+  // The administrator needs no `--data`.
   expect(await debian.runOk('pileus', 'status')).toMatch(/^healthy/);
 
-  // Removing stops it and leaves the data; so does purging.
+  // Both removing and purging keep the data.
   await debian.runOk('dpkg', '--remove', 'pileus');
   expect(fs.existsSync(`/proc/${info.pid}`)).toBe(false);
   const purged = await debian.run('dpkg', ['--purge', 'pileus']);
@@ -55,7 +55,7 @@ test('installs without anything beside it, serves objects and volumes, and goes'
   expect(left.filter((path) => !known.has(path) && !/^\/etc\/[^/]*-$/.test(path))).toEqual([]);
 });
 
-test('brings completion that each shell takes, and a manual page without a fault', async () => {
+test('includes valid shell completions and a valid manual page', async () => {
   const share = debian.path('usr/share');
   await runOk('dpkg-deb', ['-x', debian.path('tmp/pileus.deb'), debian.folder]);
   const asked = `source ${share}/fish/vendor_completions.d/pileus.fish; complete -C 'pileus volume cl'`;

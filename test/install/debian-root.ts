@@ -1,10 +1,10 @@
-/** An empty Debian system in a folder, with nothing of this project's: where installing is tried as on a new machine. */
+/** A minimal Debian root file system, for testing an installation as on a new machine. */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type RunOptions, type RunResult, root, run, runOk } from '../support/cloud.ts';
 
-/** Made once for each list of packages: downloading and unpacking takes a minute or more. */
+/** Cached for each list of packages, because building it takes a minute or more. */
 function emptyRoot(release: string, packages: readonly string[]): string {
   const digest = hash('sha256', packages.join()).slice(0, 12);
   return join(root, '.cache', `debian-${release}-${digest}.tar`);
@@ -17,7 +17,7 @@ export class DebianRoot {
     this.folder = folder;
   }
 
-  /** `packages`: beside what every Debian has. */
+  /** `packages` are installed in addition to the base system. */
   static async make(
     folder: string,
     packages: readonly string[] = [],
@@ -43,7 +43,7 @@ export class DebianRoot {
     return new DebianRoot(folder);
   }
 
-  /** What its apt has downloaded is kept for the next one, and given to it from earlier ones. */
+  /** Shares apt's downloads with earlier and later systems. */
   async withPackages<T>(install: () => Promise<T>): Promise<T> {
     const kept = join(root, '.cache/archives');
     const here = this.path('var/cache/apt/archives');
@@ -58,7 +58,7 @@ export class DebianRoot {
     }
   }
 
-  /** Lets it reach what this machine reaches: names, and servers whose certificates this machine was told to trust. */
+  /** Gives it this machine's name resolution and trusted CAs. */
   connect(): Record<string, string> {
     fs.copyFileSync('/etc/resolv.conf', this.path('etc/resolv.conf'));
     const trusted = process.env.NODE_EXTRA_CA_CERTS;
@@ -71,9 +71,9 @@ export class DebianRoot {
     return join(this.folder, ...parts);
   }
 
-  /** Runs a program in it, which sees this machine's processes, devices and network, but no other file. */
+  /** Runs a program in a chroot, which shares this machine's processes, devices and network. */
   run(command: string, args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
-    // Its `/` is a mount, as on every machine: programs that change how mounts spread expect that.
+    // `/` must be a mount point for programs that change mount propagation.
     const enter = `mount --bind "$0" "$0" && mount -t proc proc "$0/proc"
       mount --rbind /dev "$0/dev" && mount --rbind /sys "$0/sys" && exec chroot "$0" "$@"`;
     const words = ['--mount', '--propagation', 'private', 'sh', '-ec', enter, this.folder];
@@ -91,7 +91,7 @@ export class DebianRoot {
 function copyPackages(from: string, to: string): void {
   for (const name of fs.readdirSync(from)) {
     if (!name.endsWith('.deb') || fs.existsSync(join(to, name))) continue;
-    // Another test may look for it meanwhile.
+    // Renamed into place, because another test may read it meanwhile.
     fs.copyFileSync(join(from, name), join(to, `${name}.new`));
     fs.renameSync(join(to, `${name}.new`), join(to, name));
   }

@@ -1,4 +1,4 @@
-/** What everybody does first with a cloud, however it was installed: an object in and out, a volume over NBD, and a server that is reached by ssh. */
+/** The first steps after any installation: an object, a volume, and a server with ssh. */
 
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
@@ -33,17 +33,17 @@ export async function writeVolume(uri: string): Promise<void> {
   assert((await withNbd(uri, (disk) => disk.read(0, bytes.length))).equals(bytes));
 }
 
-/** Settings for a new cloud: with `PILEUS_ACCELERATOR=tcg` guests are emulated on a machine that has KVM, too. */
+/** With `PILEUS_ACCELERATOR=tcg`, guests are emulated even on a machine that has KVM. */
 export function chooseAccelerator(data: string): void {
   const accelerator = process.env.PILEUS_ACCELERATOR ?? 'auto';
   fs.mkdirSync(data, { recursive: true });
   fs.writeFileSync(join(data, 'settings.yaml'), `compute: { accelerator: ${accelerator} }\n`);
 }
 
-/** A first start as root installs engines and makes the guest image meanwhile. */
+/** A first start as root also installs packages and builds the guest image. */
 const installing = { timeoutMs: 900_000 };
 
-/** From a key to the answer of a guest that has it, by a floating address; returns that. The server is deleted when it has answered. */
+/** Creates a server, returns its reply over ssh at a floating IP, and deletes it. */
 export async function serverAnswers(info: CloudInfo, scratch: string): Promise<string> {
   const admin = await AdminClient.open(info);
   const ask = admin.ask.bind(admin);
@@ -89,7 +89,7 @@ const sshOptions = [
   'ConnectTimeout=5',
 ].flatMap((option) => ['-o', option]);
 
-/** In a network of its own behind a router, open for ssh, with an address outside. */
+/** Creates a network, a router, and a port that admits ssh at a floating IP. */
 async function makePort(admin: AdminClient): Promise<{ id: string; address: string }> {
   const make = async (kind: string, values: object) => {
     const path = `/v2.0/${kind.replaceAll('_', '-')}s`;

@@ -1,6 +1,6 @@
 /**
- * Each way of installing, on a Debian that has nothing else, as docs/operator/install.md has it: it ends with an object stored and read, a volume written, and a
- * server that answers by ssh. Says how long each took; the page has the figures of a quiet machine.
+ * Follows each procedure of docs/operator/install.md on a minimal Debian system, up to an object, a
+ * volume and a server. It prints the times that the page reports.
  */
 // @needs root guest mmdebstrap openssh-client
 import * as fs from 'node:fs';
@@ -15,9 +15,9 @@ const scratch = scratchFolder('nothing');
 afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
 
 interface Way {
-  /** What whoever installs it has got: puts it into `/srv` of the system. */
+  /** Copies the installation's input to the system's `/srv`. */
   readonly bring: (srv: string) => Promise<unknown>;
-  /** Debian's packages that it needs to begin with. */
+  /** The Debian packages that must be installed first. */
   readonly needs: readonly string[];
   readonly command: string;
   readonly program: string;

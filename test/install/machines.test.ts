@@ -1,4 +1,4 @@
-/** Storage nodes on machines of their own, as docs/operator/separate-roles.md prints it: three Debian systems with nothing else, each booted, on a network that only they are on. */
+/** Follows docs/operator/separate-roles.md on three booted Debian systems. */
 // @needs root mmdebstrap runc iproute2 curl
 
 import * as fs from 'node:fs';
@@ -17,7 +17,7 @@ type Name = (typeof names)[number];
 const machines = new Map<Name, BootedRoot>();
 const body = Buffer.alloc(300_000, 'kept while machines come and go ');
 
-/** The lines that the page has for a machine, from those words of a comment to the next empty line. */
+/** The page's commands for a machine, from the comment with this text to the next empty line. */
 function printed(words: string): string {
   const [, lines] = page.split(`\n# ${words}`);
   if (lines === undefined) throw new Error(`the page has no "${words}"`);
@@ -39,14 +39,14 @@ function machine(name: Name): BootedRoot {
 
 const type = (name: Name, lines: string) =>
   machine(name).runOk('env', 'PILEUS_INSTALLS=no', 'sh', '-ec', lines);
-/** In a shell where the page's first line was typed. */
+/** Runs the command in a shell that has run the page's first line. */
 const typeLater = (line: string) =>
   type('first', `${printed('first machine, 10').split('\n')[0]}\n${line}`);
 
 async function boot(name: Name, at: number): Promise<void> {
   const debian = await DebianRoot.make(join(scratch, name), ['systemd-sysv', 'dbus']);
   for (const disk of ['a', 'b']) fs.mkdirSync(debian.path('disks', disk), { recursive: true });
-  // Nothing can be downloaded there.
+  // The systems have no network access.
   const manager = debian.path('etc/systemd/system.conf.d');
   fs.mkdirSync(manager, { recursive: true });
   fs.writeFileSync(join(manager, 'no.conf'), '[Manager]\nDefaultEnvironment=PILEUS_INSTALLS=no\n');
@@ -64,7 +64,7 @@ async function boot(name: Name, at: number): Promise<void> {
   await onNetworkOf(name, 'ip', 'link', 'set', 'eth0', 'up');
 }
 
-/** A program of this machine's, with the network of that one. */
+/** Runs a local program in that machine's network namespace. */
 async function onNetworkOf(name: Name, ...command: string[]): Promise<string> {
   return await runOk('nsenter', ['--net', '--target', `${await machine(name).pid()}`, ...command]);
 }
@@ -81,7 +81,7 @@ async function request(method: string, path: string, ...more: string[]): Promise
   return await ask('--request', method, '-H', `X-Auth-Token: ${token}`, ...more, `${url}${path}`);
 }
 
-/** Each connects by itself, within a second or so. */
+/** Nodes connect on their own, within about a second. */
 const untilHere = (...wanted: Name[]) =>
   until(
     () => typeLater('./pileus node list'),

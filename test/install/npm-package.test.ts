@@ -1,4 +1,4 @@
-/** The program installed by npm, from a packed file by root and from a git address by an ordinary user: each uses it from anywhere, where it can't be written. */
+/** Installs with npm, and uses the read-only installation from another folder. */
 // @needs root images
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ beforeAll(async () => {
 });
 afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
 
-/** Somebody with a home of his own, who installs for himself. */
+/** An ordinary user, who installs into their own home folder. */
 class Person {
   readonly prefix: string;
   private readonly id: number;
@@ -39,7 +39,7 @@ class Person {
     fs.mkdirSync(this.prefix, { recursive: true });
     const cloud = join(this.home, 'cloud');
     fs.mkdirSync(cloud);
-    // Images and servers are for those who come from nothing.
+    // `from-nothing.test.ts` covers images and servers.
     fs.writeFileSync(join(cloud, 'settings.yaml'), 'image: { guest: false }\n');
     for (const folder of [this.home, this.prefix, cloud]) fs.chownSync(folder, id, id);
   }
@@ -47,7 +47,7 @@ class Person {
   run(program: string, args: readonly string[]): Promise<RunResult> {
     const as = [`--reuid=${this.id}`, `--regid=${this.id}`, '--clear-groups', '--', program];
     const env = { HOME: this.home, XDG_CACHE_HOME: '', PILEUS_JOIN: '' };
-    // From a folder that has nothing to do with it.
+    // From an unrelated folder.
     return run('setpriv', [...as, ...args], { ...patience, cwd: '/', env });
   }
 
@@ -90,7 +90,7 @@ async function usesIt(person: Person): Promise<void> {
   expect(await files()).toBe(before);
 }
 
-test('the packed file, installed by root', async () => {
+test('root installs and uses the packed file', async () => {
   const packed = await runOk('npm', ['pack', '--silent', '--pack-destination', scratch, sources]);
   const person = new Person('root', 0);
   const install = ['install', '--global', '--prefix', person.prefix];
@@ -98,8 +98,8 @@ test('the packed file, installed by root', async () => {
   await usesIt(person);
 });
 
-test('the git address, installed by an ordinary user', async () => {
-  // Git gives a repository to its owner only.
+test('an ordinary user installs and uses it from a git URL', async () => {
+  // Git refuses a repository that another user owns.
   await runOk('chown', ['-R', `${ordinary}:${ordinary}`, sources]);
   const person = new Person('ordinary', ordinary);
   await person.ok('npm', 'install', '--global', '--prefix', person.prefix, `git+file://${sources}`);

@@ -1,4 +1,4 @@
-/** What the operators' pages tell people to type, typed as it is printed there, on a cloud with data. Only folders, ports and other machines are others. */
+/** Runs the operator's guides as printed, on a cloud with data. Only paths and ports differ. */
 // @needs root servers networks curl
 
 import * as fs from 'node:fs';
@@ -24,10 +24,10 @@ const bases = new Map<string, number>();
 const settings =
   'image: { guest: false }\nidentity: { passwordCostLog2: 10 }\ncloud: { partPower: 6 }\n';
 const body = Buffer.alloc(300_000, 'kept through everything ');
-/** As object storage names the administrator's project. */
+/** The Swift account of the administrator's project. */
 let account = '';
 
-/** The one line of a page that has these words, or a block of several that begins with it. */
+/** The page's line that contains this text, or the block that begins with it. */
 function printed(page: string, words: string): string {
   const lines = fs.readFileSync(join(root, 'docs/operator', page), 'utf8').split('\n');
   const found = lines.filter((line) => line.startsWith('./pileus') && line.includes(words));
@@ -35,7 +35,7 @@ function printed(page: string, words: string): string {
   return found[0] ?? '';
 }
 
-/** Types it in the program's folder, as somebody else's machine would have it, in a shell that has read `openrc`. */
+/** Runs the command in the program's folder, in a shell that has read `openrc`. */
 async function type(
   page: string,
   words: string,
@@ -57,7 +57,7 @@ async function type(
 const infoOf = async (folder: string) =>
   JSON.parse(await runOk(launcher, ['up', '--json', '--data', folder])) as CloudInfo;
 
-/** With the password that the cloud wrote down for clients. */
+/** Uses the password in the client files. */
 async function logIn(folder: string) {
   const { endpoints } = await infoOf(folder);
   const script = '. "$0/openrc" && printf "%s\\n" "$OS_PROJECT_NAME:$OS_USERNAME" "$OS_PASSWORD"';
@@ -105,14 +105,14 @@ afterAll(async () => {
   fs.rmSync(scratch, { recursive: true, force: true });
 });
 
-test('a lost password of the administrator', async () => {
+test('resets a lost administrator password', async () => {
   const said = await type('users.md', 'user password admin', 'a new one 1\n');
   expect(said).toContain('admin has a new password');
   expect((await infoOf(join(srv, 'pileus'))).admin.password).toBe('a new one 1');
   await expectData(join(srv, 'pileus'));
 });
 
-test('a backup, and the control plane on a new machine with the old disks', async () => {
+test('restores a backup on a new machine with the old disks', async () => {
   await type('backup.md', 'backup /mnt/usb', 'pass phrase\n');
   await type('backup.md', 'down --data /srv/pileus');
   const [old, folder] = [at('broken'), join(srv, 'pileus')];
@@ -124,7 +124,7 @@ test('a backup, and the control plane on a new machine with the old disks', asyn
   await expectData(folder);
 });
 
-test('a backup each night, to a bucket of another cloud', async ({ onTestFinished }) => {
+test('backs up nightly to a bucket of another cloud', async ({ onTestFinished }) => {
   const offsite = await TestCloud.start('offsite', settings, ['--only', 'storage']);
   onTestFinished(() => offsite.remove());
   const folder = offsite.data;
@@ -136,14 +136,14 @@ test('a backup each night, to a bucket of another cloud', async ({ onTestFinishe
   expect(await listed.text()).toMatch(/^pileus-\w{3}\.\d+\n$/);
 });
 
-test('the rows of a container, on more devices and on fewer', async () => {
+test('splits and merges the shards of a container', async () => {
   expect(await type('disks.md', 'container split')).toContain('16 shards');
   expect(await type('disks.md', 'container show')).toContain('16 shards, 1 objects');
   await type('disks.md', 'container merge');
   await expectData(join(srv, 'pileus'));
 });
 
-test('another folder, other ports, a second cloud, and its end', async () => {
+test('starts and removes a second cloud with its own folder and ports', async () => {
   await type('install.md', 'mv /srv/pileus');
   await type('install.md', '--port-base 9080');
   const moved = join(data, 'pileus');
@@ -162,7 +162,7 @@ test('another folder, other ports, a second cloud, and its end', async () => {
   await expectData(join(other, 'pileus'));
 });
 
-test('a certificate that somebody else gave', async () => {
+test('serves a certificate from another CA', async () => {
   const folder = join(other, 'pileus');
   const parts = { clock: systemClock, random: systemRandom };
   const authority = await createCa({ cluster: 'somebody else', ...parts });

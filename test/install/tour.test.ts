@@ -1,4 +1,4 @@
-/** The README's examples run as they are printed: on a new cloud, and on the data folder of each release. */
+/** Runs the README's examples as printed, on a new cloud and on the data of each release. */
 // @needs root guest networks demo python3-swiftclient awscli jq libnbd-bin procps
 
 import * as fs from 'node:fs';
@@ -25,7 +25,7 @@ async function guestImageOf(info: CloudInfo): Promise<void> {
   await until(list, ({ images }) => images[0]?.status === 'active', { timeoutMs: 600_000 });
 }
 
-/** What a clone has of the tour, and an `ssh` that leaves the user's known hosts alone. */
+/** Copies the tour's files, and wraps `ssh` so that it leaves the known hosts alone. */
 function prepare(cwd: string): Record<string, string> {
   fs.symlinkSync(launcher, join(cwd, 'pileus'));
   fs.writeFileSync(join(cwd, 'README.md'), readme);

@@ -1,4 +1,4 @@
-/** The services of the Debian package under a running systemd, on a Debian that has nothing else. */
+/** The Debian package's services under systemd, on a minimal system. */
 // @needs root guest mmdebstrap runc
 
 import * as fs from 'node:fs';
@@ -25,7 +25,7 @@ afterAll(async () => {
   fs.rmSync(scratch, { recursive: true, force: true });
 });
 
-/** The process of a service, once its cloud is healthy and it is another than before. */
+/** Waits until the service is healthy under a new PID, and returns that PID. */
 async function healthy(unit: string, before = '0'): Promise<string> {
   const mainPid = ['systemctl', 'show', '--value', '--property', 'MainPID', unit];
   const pid = await until(
@@ -36,7 +36,7 @@ async function healthy(unit: string, before = '0'): Promise<string> {
     () => machine.run('pileus', 'status'),
     ({ stdout }) => stdout.startsWith('healthy'),
   );
-  // It did not end meanwhile.
+  // It has not restarted meanwhile.
   expect(await machine.runOk(...mainPid)).toBe(pid);
   return pid;
 }
@@ -47,7 +47,7 @@ const stateOf = async (unit: string) =>
 const volumes = async () =>
   (JSON.parse(await machine.runOk('pileus', 'volume', 'list', '--json')) as unknown[]).length;
 
-test('start, restart, and come back after a crash, an update of the package and a boot', async () => {
+test('the service starts, and returns after a restart, a crash, an upgrade and a reboot', async () => {
   const unit = 'pileus-objects';
   await machine.runOk(...install);
   await machine.runOk('systemctl', 'enable', '--now', unit);
@@ -68,10 +68,10 @@ test('start, restart, and come back after a crash, an update of the package and 
   expect(await volumes()).toBe(1);
 });
 
-test('the one that is root takes over, stays down when told, and goes with the package', async () => {
+test('the root service takes over, stays stopped after a stop, and is removed with the package', async () => {
   await machine.runOk('systemctl', 'start', 'pileus');
   expect(await ownerOf(await healthy('pileus'))).toBe('root');
-  // Of the two one runs at a time.
+  // The two services exclude each other.
   expect(await stateOf('pileus-objects')).toBe('inactive');
   expect(await volumes()).toBe(1);
 

@@ -1,4 +1,4 @@
-/** Builds the disk of a Debian 13 server with our package. Packages are installed in a chroot, because emulation is many times slower. */
+/** Builds a Debian 13 disk with our package, in a chroot because emulation is much slower. */
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { runOk } from '../../support/cloud.ts';

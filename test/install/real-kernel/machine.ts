@@ -1,4 +1,4 @@
-/** An emulated machine. Its only NIC leads to a network namespace without any route, in which its clients run at native speed. */
+/** An emulated machine. Its clients run natively, in an isolated network namespace. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import * as fs from 'node:fs';
@@ -8,7 +8,7 @@ import { type RunOptions, type RunResult, run, runOk } from '../../support/cloud
 import { clientAddress, machineAddress } from './machine-disk.ts';
 
 const timeoutMs = 1_800_000;
-/** Swift, S3, the APIs and NBD listen on the machine's loopback address; SSH forwards them to the clients'. */
+/** These listen on the machine's loopback address, and SSH forwards them to the clients. */
 const forwardedPorts = [8080, 8081, 8082, 8088];
 
 export class Machine {
@@ -41,7 +41,7 @@ export class Machine {
       ip address add ${clientAddress}/24 dev tap0; ip link set tap0 up`);
     this.start('qemu-system-x86_64', [
       ...['-accel', 'tcg', '-cpu', 'Nehalem', '-m', '4G', '-nodefaults', '-display', 'none'],
-      // The machine's clock counts instructions, so its timeouts do not depend on the load of this host.
+      // The clock counts instructions, so timeouts do not depend on this host's load.
       ...['-icount', 'shift=0', '-serial', 'file:console.log', '-device', 'virtio-rng-pci'],
       ...['-kernel', 'vmlinuz', '-initrd', 'initrd.img', '-append'],
       'root=/dev/vda rw console=ttyS0 quiet net.ifnames=0 mitigations=off init_on_alloc=0',

@@ -1,6 +1,7 @@
 /**
- * The Debian package on a Debian 13 server under QEMU: its own kernel and modules, systemd, cgroups v2, Docker's firewall settings, the installer's
- * /etc/hosts, and Debian's own Open vSwitch and OVN services running. Each test continues from the state that the previous one leaves.
+ * The Debian package on a Debian 13 server under QEMU: its own kernel and modules, systemd, cgroups
+ * v2, Docker's firewall settings, the installer's /etc/hosts, and Debian's own Open vSwitch and OVN
+ * services running. Each test continues from the state that the previous one leaves.
  */
 // @needs root guest demo mmdebstrap iproute2 python3-swiftclient awscli jq libnbd-bin
 import * as fs from 'node:fs';
@@ -40,7 +41,7 @@ async function asUser(script: string): Promise<string> {
 const inGuest = (command: string): Promise<string> =>
   asUser(`IN_GUEST='${command}' ssh -i key root@$(cat address)`);
 
-/** A fresh working folder, whose `./pileus` runs on the machine and whose `ssh` connects from there. */
+/** Prepares a folder whose `./pileus` and `ssh` run on the machine. */
 async function prepareUser(): Promise<void> {
   cwd = fs.mkdtempSync(join(folder, 'user-'));
   const ssh = `/usr/bin/ssh -n -F ${machine.sshConfig}`;

@@ -1,4 +1,4 @@
-/** Runs on the emulated machine. Two hosts with one port each ping over Geneve; then the second changes from the userspace to the kernel datapath. */
+/** Runs on the emulated machine: two hosts ping over Geneve, with both datapaths. */
 import { systemClock as clock, systemRandom } from '#common';
 import { OvnCentral } from '../../../cloud/network/host/central.ts';
 import { attach } from '../../../cloud/network/host/host-network.ts';

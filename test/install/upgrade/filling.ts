@@ -1,4 +1,4 @@
-/** Something of every kind that a cloud stores, made by the APIs and commands of the first release. */
+/** Creates a resource of every kind, with the APIs and commands of the first release. */
 
 import { until } from '#common/testing/until';
 import type { CloudInfo } from '../../support/cloud.ts';
@@ -18,11 +18,11 @@ proxy: { erasurePolicies: cold=2+1 }
 
 const body = (name: string, bytes: number) => Buffer.alloc(bytes, `${name} `);
 
-/** What is read by another way than the lists of the APIs. */
+/** What the APIs' listings do not show. */
 export interface Filled {
-  /** An upload that was begun and has one part of two. */
+  /** An unfinished upload with one of its two parts. */
   readonly upload: { readonly id: string; readonly part: string };
-  /** What volumes and their snapshots hold, by their names. */
+  /** The contents of volumes and snapshots, by name. */
   readonly volumes: Readonly<Record<string, number>>;
 }
 
@@ -91,7 +91,7 @@ async function fillServices(admin: AdminClient): Promise<void> {
       (shown) => shown.server.status === status,
     );
   await untilIs('ACTIVE');
-  // Its guest is in the books of the process alone, and would stop with it.
+  // The simulated guest exists only in the process's memory, and would stop with it.
   await ask('compute', 'POST', `/servers/${web.id}/action`, { 'os-stop': null });
   await untilIs('SHUTOFF');
 }
@@ -145,7 +145,7 @@ async function fillS3(info: CloudInfo): Promise<Filled['upload']> {
   }
 }
 
-/** Each with a pattern of its own in its first MiB; `kept` has another since its snapshot. */
+/** Each volume has its own pattern in its first MiB. `kept` was overwritten after its snapshot. */
 async function fillVolumes(program: ReleasedProgram, data: string): Promise<Filled['volumes']> {
   const at = ['--data', data];
   const write = async (name: string, seed: number) => {

@@ -1,4 +1,4 @@
-/** All that a cloud has, as its APIs tell it, and the digests of the bytes: taken by the same requests before and after an upgrade. */
+/** Lists a cloud's resources and the digests of their data, before and after an upgrade. */
 import { createHash } from 'node:crypto';
 import type { CloudInfo } from '../../support/cloud.ts';
 import { S3Client } from '../../support/s3-client.ts';
@@ -92,7 +92,7 @@ function withoutPlace(found: object, info: CloudInfo): Record<string, unknown> {
   return JSON.parse(text) as Record<string, unknown>;
 }
 
-/** Where `now` lacks or changes something of `then`. What is new is no break. */
+/** The paths at which `now` lacks or changes a value of `then`. Additions are allowed. */
 export function changes(then: unknown, now: unknown, path = ''): string[] {
   if (typeof then !== 'object' || then === null)
     return Object.is(then, now)

@@ -1,7 +1,4 @@
-/**
- * A cluster of three members that 88e80482 created is upgraded member by member while a client
- * writes. The tests run in order, on the same cluster.
- */
+/** Upgrades three members of 88e80482 one by one while a client writes. The tests run in order. */
 // @needs git
 
 import * as fs from 'node:fs';

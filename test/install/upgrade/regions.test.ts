@@ -1,7 +1,4 @@
-/**
- * Two regions that 88e80482 joined are upgraded one after the other, with replicated buckets and a
- * mirrored volume. The tests run in order, on the same regions.
- */
+/** Upgrades two joined regions of 88e80482 one after the other. The tests run in order. */
 // @needs git
 
 import * as fs from 'node:fs';

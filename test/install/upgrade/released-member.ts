@@ -1,4 +1,4 @@
-/** A loopback member with `--only storage` that a release starts and the working tree takes over. */
+/** A storage-only member on loopback, which a release starts and the working tree takes over. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { freePortBase, testWorkers } from '../../support/cloud.ts';

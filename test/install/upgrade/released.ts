@@ -1,4 +1,4 @@
-/** A release of this program, out of the repository's history; it runs on the packages that are installed here. */
+/** A release, checked out from the repository's history. It uses the installed packages. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';

@@ -1,4 +1,4 @@
-/** A cluster of storage nodes is upgraded from the previous release, machine by machine, under load. */
+/** Upgrades storage nodes of the previous release one by one, under load. */
 // @needs root git images
 
 import { afterAll, beforeAll, expect, test } from 'vitest';

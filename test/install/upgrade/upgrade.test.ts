@@ -39,7 +39,7 @@ describe.each(releases)('a data folder of %s', (release) => {
   let program: ReleasedProgram;
   let made: Made;
 
-  /** Once for each text of what makes it: the folder as an archive, and what was in it. */
+  /** Builds the data folder's archive and inventory, cached by the source that creates them. */
   async function makeData(archive: string): Promise<void> {
     const draft = join(scratch, 'draft');
     fs.mkdirSync(draft);
@@ -89,7 +89,7 @@ describe.each(releases)('a data folder of %s', (release) => {
     return await withNbd(nbd, (disk) => disk.read(0, disk.sizeBytes));
   }
 
-  test('everything is there as it was, and what was begun is ended', async () => {
+  test('all data is unchanged, and unfinished uploads can be completed', async () => {
     const info = await up('--port-base', `${await freePortBase()}`);
     expect(changes(made.inventory, await inventoryOf(info))).toEqual([]);
     for (const [name, seed] of Object.entries(made.volumes))
@@ -119,12 +119,12 @@ describe.each(releases)('a data folder of %s', (release) => {
     ]);
   });
 
-  test('a settings file with everything that the release had to set is taken', async () => {
+  test('a settings file with every setting of the release is accepted', async () => {
     const page = fs.readFileSync(join(program.folder, 'docs/settings.md'), 'utf8');
     const sections = new Map<string, Record<string, unknown>>();
     for (const part of page.split(/\n##+ /).slice(1)) {
       const heading = part.slice(0, part.indexOf('\n'));
-      // A row names its section itself, or stands under the section's heading.
+      // A row either names its section or is below the section's heading.
       const rows = part.matchAll(/^\| `(?:(\w+)\.)?(\w+)` \| `(.*?)` \|/gm);
       for (const [, section = heading, name = '', text = ''] of rows) {
         const value = /^(true|false|-?[\d.]+)$/.test(text) ? JSON.parse(text) : text;
@@ -148,7 +148,7 @@ describe.each(releases)('a data folder of %s', (release) => {
   else
     test('the release refuses the folder in one sentence and changes nothing in it', async () => {
       await runOk(join(root, 'pileus'), ['down', '--data', data]);
-      // But for the copies that it keeps of small files.
+      // Except for the spare copies of small files.
       const files = [data, '-type', 'f', '-not', '-path', '*/kept/*', '-printf', '%p %s %T@\n'];
       const listed = () => runOk('find', files);
       const before = await listed();
