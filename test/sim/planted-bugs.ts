@@ -66,7 +66,7 @@ async function search(bug: Bug, minutes: string): Promise<Outcome> {
         resolve(`${stdout}${stderr}`),
       ),
     );
-    const isFound = output.includes('To see it again');
+    const isFound = output.includes('To replay it');
     const lines = output.split('\n');
     const processorTime = output.match(/processor time (\d+ s)/)?.[1] ?? 'unknown';
     const seed = lines.findLast((line) => line.startsWith('seed '))?.match(/^seed (\d+)/)?.[1];

@@ -86,10 +86,11 @@ async function run(world: World, seed: number): Promise<boolean> {
   const onEvent = values.events ? { onEvent: (line: string) => console.log(line) } : {};
   const without = values.without.split(',');
   // Also covers exceptions from background work, which no caller awaits.
-  const brokeOff = () => console.log(`seed ${seed}: ${world} broke off\n${again(world, seed)}`);
-  process.once('uncaughtExceptionMonitor', brokeOff);
+  const reportCrash = () =>
+    console.log(`seed ${seed}: ${world} crashed\n${replayCommand(world, seed)}`);
+  process.once('uncaughtExceptionMonitor', reportCrash);
   const report = await worlds[world]({ seed, days, without, ...ring, ...workers, ...onEvent });
-  process.off('uncaughtExceptionMonitor', brokeOff);
+  process.off('uncaughtExceptionMonitor', reportCrash);
   daysDone += report.days;
   verdicts.add(report.verdicts);
   const tookS = ((performance.now() - beganMs) / 1000).toFixed(1);
@@ -98,18 +99,18 @@ async function run(world: World, seed: number): Promise<boolean> {
   );
   if (report.violations.length === 0) return true;
   for (const violation of report.violations) console.log(`  ${violation}`);
-  console.log(again(world, seed));
+  console.log(replayCommand(world, seed));
   return false;
 }
 
-function again(world: World, seed: number): string {
+function replayCommand(world: World, seed: number): string {
   const more = [
     ...(values.ring === undefined ? [] : [`--ring ${values.ring}`]),
     ...(values.workers === undefined ? [] : [`--workers ${values.workers}`]),
     ...(values.without === '' ? [] : [`--without ${values.without}`]),
   ];
   const words = ['./pileus sim', `--only ${world} --seed ${seed} --days ${days}`, ...more];
-  return `To see it again: ${words.join(' ')} --events`;
+  return `To replay it: ${words.join(' ')} --events`;
 }
 
 function summary(): string {

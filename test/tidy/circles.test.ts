@@ -1,8 +1,8 @@
-/** Files that need each other to load are one file in two places: imports at run time lead in one direction. */
+/** Run-time imports form no cycle. */
 import { expect, test } from 'vitest';
 import { fileOf, importsOf, type Source, sources } from './sources.ts';
 
-/** What is imported for more than its types. */
+/** The imports that are not only for types. */
 function neededBy(source: Source): string[] {
   const statements = source.text.matchAll(
     /^(?:import|export) (?!type\b)([^;'"]*?) from '([^']+)'/gm,
@@ -14,7 +14,7 @@ function neededBy(source: Source): string[] {
   });
 }
 
-/** Groups of files each of which reaches all others of its group, by Tarjan's algorithm. */
+/** The strongly connected components, by Tarjan's algorithm. */
 function circlesIn(graph: ReadonlyMap<string, readonly string[]>): string[][] {
   const order = new Map<string, number>();
   const lowest = new Map<string, number>();
@@ -39,7 +39,7 @@ function circlesIn(graph: ReadonlyMap<string, readonly string[]>): string[][] {
   return circles;
 }
 
-test('no file needs itself by way of others', () => {
+test('no source file is in a run-time import cycle', () => {
   const product = sources().filter((source) => !source.isTest);
   expect(circlesIn(new Map(product.map((source) => [source.path, neededBy(source)])))).toEqual([]);
 });
@@ -53,7 +53,7 @@ test('identity has no import cycle, even through types', () => {
   expect(circlesIn(new Map(identity.map((source) => [source.path, imported(source)])))).toEqual([]);
 });
 
-test('a circle is found', () => {
+test('the check detects a cycle', () => {
   const graph = { a: ['b'], b: ['c', 'd'], c: ['a'], d: ['d', 'e'], e: [] };
   expect(circlesIn(new Map(Object.entries(graph)))).toEqual([['a', 'b', 'c']]);
 });

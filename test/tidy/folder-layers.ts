@@ -1,7 +1,4 @@
-/**
- * The folders of a module, from the top layer down. A folder may import only lower layers. `.` stands
- * for the files at the module's root.
- */
+/** A module's folders from the top layer down. `.` stands for the files at its root. */
 export const folderLayers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   failover: [['.'], ['managed', 'external', 'ring-log'], ['election', 'database', 'address']],
   replicator: [['.'], ['devices', 'regions', 'foreign', 'feed'], ['lease']],

@@ -1,4 +1,4 @@
-/** Generated pages are as they would be generated now. */
+/** The generated pages are up to date. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -11,7 +11,9 @@ import { root } from './sources.ts';
 
 const page = (name: string) => fs.readFileSync(join(root, 'docs', name), 'utf8');
 
-test('docs/api-coverage.md', () => expect(page('api-coverage.md')).toBe(renderCoverage()));
-test('docs/commands.md', () => expect(page('commands.md')).toBe(renderCommands(program())));
-test('docs/settings.md', () =>
+test('docs/api-coverage.md is up to date', () =>
+  expect(page('api-coverage.md')).toBe(renderCoverage()));
+test('docs/commands.md is up to date', () =>
+  expect(page('commands.md')).toBe(renderCommands(program())));
+test('docs/settings.md is up to date', () =>
   expect(page('settings.md')).toBe(renderSettingsReference(settingsSections, mostUsedSettings)));

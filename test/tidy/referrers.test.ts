@@ -1,4 +1,4 @@
-/** Every table of rows is registered with the blobs that its rows refer to; a row of one that is not stops all reclaiming of blobs. */
+/** Every table declares which blobs its rows refer to. An unknown one stops garbage collection. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -12,7 +12,7 @@ import { objectReferrers } from '#objects';
 const root = join(import.meta.dirname, '../..');
 const named = /(?:\b\w*[tT]able = |\btable: )'([a-z][a-z0-9-]{0,15})'/g;
 
-const rooms = [
+const modules = [
   'objects',
   'proxy',
   'block-gateway',
@@ -26,17 +26,17 @@ const rooms = [
   'server',
 ];
 
-/** Whatever has to do with the cluster's rows; other tables are SQL. */
-function sourcesIn(room: string): string[] {
-  return readdirSync(join(root, room), { recursive: true, encoding: 'utf8' })
+/** The files that use the cluster's rows. Other tables are SQL. */
+function sourcesIn(module: string): string[] {
+  return readdirSync(join(root, module), { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts') && !/\.(test|contract)\.ts$|testing|bench/.test(path))
-    .map((path) => readFileSync(join(root, room, path), 'utf8'))
+    .map((path) => readFileSync(join(root, module, path), 'utf8'))
     .filter(
-      (text) => /objects|proxy|block-gateway|cluster/.test(room) || text.includes("'#cluster'"),
+      (text) => /objects|proxy|block-gateway|cluster/.test(module) || text.includes("'#cluster'"),
     );
 }
 
-test('whoever adds a table says which blobs its rows refer to', () => {
+test('every table of rows has a registered referrer', () => {
   const nowhere = { tables: {} as Tables, blobs: {} as Blobs };
   const known = joinReferrers(
     objectReferrers,
@@ -46,7 +46,7 @@ test('whoever adds a table says which blobs its rows refer to', () => {
     controlReferrers,
   );
   const found = new Set<string>();
-  for (const text of rooms.flatMap(sourcesIn))
+  for (const text of modules.flatMap(sourcesIn))
     for (const [, table = ''] of text.matchAll(named)) found.add(table);
   expect([...found].sort()).toEqual(Object.keys(known).sort());
 });

@@ -1,4 +1,7 @@
-/** Prints a random sample of error messages and of the manual's sentences, for review: `node test/tidy/sample-wording.ts SEED [COUNT]`. */
+/**
+ * Prints random error messages and sentences of the manual for review:
+ * `node test/tidy/sample-wording.ts SEED [COUNT]`.
+ */
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +13,7 @@ const random = seededRandom(seed);
 const files = execFileSync('git', ['ls-files'], { cwd: root, encoding: 'utf8' }).split('\n');
 const read = (path: string) => fs.readFileSync(join(root, path), 'utf8');
 
-/** The message of `new Failure(kind, code, message)` and of a module's `xFailure(code, message)`. */
+/** Matches `new Failure(kind, code, message)` and a module's `xFailure(code, message)`. */
 const message = /Failure\(\s*(?:'[\w-]+',\s*){1,2}(['"`])((?:\\.|(?!\1).)* (?:\\.|(?!\1).)*)\1/g;
 const errors = files
   .filter(

@@ -1,4 +1,4 @@
-/** Schemas of request bodies are compiled when a request first needs them; here all of them are. */
+/** Compiles every request schema, which the server does only on first use. */
 
 import { expect, test } from 'vitest';
 import { alarmApiRoutes } from '../../cloud/alarm/service.ts';

@@ -13,7 +13,7 @@ export interface Source {
   /** Path from the repository's root. */
   readonly path: string;
   /** The first folder of the path. */
-  readonly room: string;
+  readonly module: string;
   readonly text: string;
   readonly isTest: boolean;
 }
@@ -36,7 +36,7 @@ export function sources(): Source[] {
   const paths = trackedFiles().filter((path) => /\.tsx?$/.test(path) && path.includes('/'));
   return paths.map((path) => ({
     path,
-    room: path.split('/')[0] ?? '',
+    module: path.split('/')[0] ?? '',
     text: fs.readFileSync(join(root, path), 'utf8'),
     isTest: /\.(test|contract)\.ts$|\/(testing|bench|conformance|golden)\//.test(path),
   }));

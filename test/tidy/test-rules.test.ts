@@ -12,8 +12,8 @@ import { root, type Source, sources, trackedFiles } from './sources.ts';
 const files = listTestFiles();
 const inTiers = new Set(files.filter(({ tier }) => tier !== 'on-request').map(({ path }) => path));
 const testCode = sources().filter(
-  ({ path, isTest, room }) =>
-    (isTest || room === 'test') && !path.includes('/bench/') && !path.startsWith('test/tidy/'),
+  ({ path, isTest, module }) =>
+    (isTest || module === 'test') && !path.includes('/bench/') && !path.startsWith('test/tidy/'),
 );
 const tierTests = testCode.filter(({ path }) => inTiers.has(path));
 

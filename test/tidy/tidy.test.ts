@@ -1,4 +1,4 @@
-/** Rules of the house that a machine can hold: layers, seams, links, names, sizes. */
+/** The rules of the house style that a program can check: layers, seams, links and sizes. */
 import * as fs from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -7,11 +7,11 @@ import { fileOf, importsOf, root, sources, trackedFiles } from './sources.ts';
 
 const all = sources();
 const product = all.filter(
-  (source) => !source.isTest && !['test', 'bench', 'tools'].includes(source.room),
+  (source) => !source.isTest && !['test', 'bench', 'tools'].includes(source.module),
 );
 
 describe('layers', () => {
-  test('imports across rooms follow the table and name the room', () => {
+  test("imports between modules follow the layers and use the module's alias", () => {
     const wrong: string[] = [];
     for (const source of all) {
       for (const specifier of importsOf(source)) {
@@ -34,9 +34,9 @@ describe('layers', () => {
     expect(folderRefusal('server/data-plane/a.ts', 'server/control-plane/b.ts')).toBeDefined();
   });
 
-  test('the table refuses a crossing import', () => {
-    const may = (room: string, other: string) =>
-      refusal(room, other, { test: false }) === undefined;
+  test('the layer table refuses upward and sideways imports', () => {
+    const may = (module: string, other: string) =>
+      refusal(module, other, { test: false }) === undefined;
     expect([may('proxy', 'cluster'), may('cloud/image', 'cloud/api')]).toEqual([true, true]);
     const wrong = [
       ['ring', 'cluster'],
@@ -51,27 +51,27 @@ describe('layers', () => {
       ['cloud/api', 'cloud/operations'],
       ['cloud/state', 'cluster'],
     ] as const;
-    expect(wrong.filter(([room, other]) => may(room, other))).toEqual([]);
+    expect(wrong.filter(([module, other]) => may(module, other))).toEqual([]);
   });
 });
 
-/** Why this import is not allowed: between rooms by `#room`, within one by path. */
+/** Why this import is not allowed. Use `#module` between modules, and a path within one. */
 function crossing(path: string, specifier: string, isTest: boolean): string | undefined {
-  const room = moduleOf(path);
+  const module = moduleOf(path);
   if (specifier.startsWith('#'))
-    return refusal(room, moduleOf(specifier.slice(1)), { test: isTest });
-  // Contracts are not on a room's public face, since they bring the test runner along: tests reach for them by path.
+    return refusal(module, moduleOf(specifier.slice(1)), { test: isTest });
+  // Contracts load the test runner, so modules do not export them and tests use their path.
   if (!specifier.startsWith('.') || (isTest && specifier.endsWith('.contract.ts')))
     return undefined;
   const to = normalize(join(dirname(path), specifier));
   const target = moduleOf(to);
-  // What the dialects share lies in `proxy/access/` and `proxy/`.
+  // Code that S3 and Swift share belongs in `proxy/access/` or `proxy/`.
   if (!isTest && path.startsWith('proxy/s3/') && to.startsWith('proxy/swift/'))
     return `${specifier} is the other dialect's`;
-  if (target === room || ['test', 'bench', 'tools'].includes(room)) return undefined;
-  // Nor is what a room gives tests to stand on: its parts in memory, samples, engines of the state.
+  if (target === module || ['test', 'bench', 'tools'].includes(module)) return undefined;
+  // The same holds for a module's test doubles and fixtures.
   if (isTest && to.includes('/testing/')) return undefined;
-  return `${specifier} leaves the room: import #${target}`;
+  return `${specifier} leaves the module: import #${target}`;
 }
 
 describe('packages', () => {
@@ -119,18 +119,43 @@ describe('packages', () => {
 });
 
 describe('seams', () => {
-  // What only the seams in common/ (and the joining code in cli/) may touch, so that a cluster replays from one seed.
+  const simulated = [
+    ...['ring', 'wire', 'cluster', 'storage-node', 'objects', 'proxy', 'block-gateway'],
+    ...['replicator', 'membership', 'failover'],
+  ];
+  // Each of these has one home. Most of them would keep a cluster from replaying from its seed.
   const bans: readonly { what: string; pattern: RegExp; except: RegExp }[] = [
     {
       what: 'the system clock',
       pattern: /\bDate\.now\(|\bnew Date\(\)|\bperformance\.now\(/,
-      except: /^(common\/clock|cli\/|server\/|dashboard\/)/,
+      except: /^(common\/clock|cli\/|dashboard\/)/,
+    },
+    {
+      what: 'the default clock, randomness or network',
+      pattern: /\bsystem(Clock|Random|Net)\b/,
+      // The storage modules and the cluster logic take them as arguments. The files named here
+      // drive real programs or sockets, or run before a process has a context.
+      except: new RegExp(
+        `^(?!(${simulated.join('|')})/)|/iscsi/|/(import-qcow2|machine-clock|kill-writer|socket/listen)\\.ts`,
+      ),
+    },
+    {
+      what: 'running a tool',
+      pattern: /\b(execFile|execFileSync|execSync|spawnSync)\b/,
+      // The test cluster passes a command's standard error through while it runs.
+      except: /^(common\/system\/tools|cli\/test-cluster\/member-cluster)/,
+    },
+    {
+      what: 'exponential backoff',
+      pattern: /2 \*\* \(?(Math\.min\()?(this\.)?(attempt|retries|tries|failures)/,
+      except: /^(common\/time\/retry|dashboard\/backoff)/,
     },
     {
       what: 'global timers',
       pattern: /(?<![.\w])set(Timeout|Interval)\(/,
       // The watch on a parent process must not keep this one alive, as a clock's timer would.
-      except: /^(common\/clock|common\/system\/parent-death|cli\/|server\/|dashboard\/)/,
+      except:
+        /^(common\/clock|common\/system\/parent-death|cli\/|server\/(start\/up|control-plane\/calls\/volume-calls)|dashboard\/)/,
     },
     {
       what: 'global randomness',
@@ -220,7 +245,7 @@ describe('documents', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('tests that the pages of rooms name are there, and pages that promise something name some', () => {
+  test('design pages name existing tests, and at least one if they state guarantees', () => {
     const paths = trackedFiles();
     const wrong: string[] = [];
     for (const page of paths.filter((name) => name.endsWith('DESIGN.md'))) {
@@ -239,17 +264,17 @@ describe('documents', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('every room says what it is', () => {
-    const rooms = new Set(
-      product.filter((source) => source.room !== 'cloud').map((source) => source.room),
+  test('every module has a design page', () => {
+    const modules = new Set(
+      product.filter((source) => source.module !== 'cloud').map((source) => source.module),
     );
-    const silent = [...rooms].filter((room) => !fs.existsSync(join(root, room, 'DESIGN.md')));
+    const silent = [...modules].filter((module) => !fs.existsSync(join(root, module, 'DESIGN.md')));
     expect(silent).toEqual([]);
   });
 });
 
 describe('files', () => {
-  test('names are kebab-case and say something', () => {
+  test('file names are kebab-case and not vague', () => {
     const vague = /(^|\/)(utils?|helpers?|misc|manager|base)(\.ts)?($|\/)/;
     const wrong = all.filter(
       (source) => vague.test(source.path) || !/^[a-z0-9./-]+$/.test(source.path),
@@ -257,8 +282,8 @@ describe('files', () => {
     expect(wrong.map((source) => source.path)).toEqual([]);
   });
 
-  test('every source file of the product is named by another', () => {
-    // esbuild begins with it.
+  test('every source file of the product is imported or started by another', () => {
+    // The entry point of the dashboard's bundle.
     const named = new Set<string | undefined>(['dashboard/main.tsx']);
     for (const source of all) {
       for (const specifier of importsOf(source)) named.add(fileOf(source, specifier));
@@ -269,21 +294,27 @@ describe('files', () => {
     expect(product.map(({ path }) => path).filter((path) => !named.has(path))).toEqual([]);
   });
 
-  test('no folder holds more files than can be seen at a glance', () => {
+  test('no folder has more than 25 source files', () => {
     const counts = new Map<string, number>();
     for (const { path, isTest } of all)
       if (!isTest) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1);
     expect([...counts].filter(([, count]) => count > 25)).toEqual([]);
   });
 
-  test('no source file is longer than can be read in one sitting', () => {
+  test('no source file has more than 500 lines, and no test file more than 700', () => {
     const long = all.filter(
       (source) => source.text.split('\n').length > (source.isTest ? 700 : 500),
     );
     expect(long.map((source) => source.path)).toEqual([]);
   });
 
-  test('no test is skipped or left alone', () => {
+  test('comments are wrapped at 100 columns', () => {
+    // The formatter does not wrap them. Directives and long addresses cannot be wrapped.
+    const tooWide = /^(?= *(\/\/|\/?\*))(?!.*(biome-ignore|@needs|\S{70})).{101,}$/m;
+    expect(all.filter(({ text }) => tooWide.test(text)).map(({ path }) => path)).toEqual([]);
+  });
+
+  test('no test is skipped or marked `only`', () => {
     const pattern = new RegExp(
       ['\\b(it|test|describe)\\.(sk', 'ip|on', 'ly|to', 'do)\\b'].join(''),
     );
