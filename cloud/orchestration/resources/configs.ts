@@ -15,7 +15,7 @@ import {
 import { projectOf } from '../stack-model/find.ts';
 import type { ConfigRow } from '../tables.ts';
 import type { Value } from '../template/value.ts';
-import { canSeeSecrets } from './screen.ts';
+import { canSeeSecrets } from './secret-masker.ts';
 
 const Body = Type.Object({
   name: Type.Optional(Type.Union([Type.String({ maxLength: 255 }), Type.Null()])),

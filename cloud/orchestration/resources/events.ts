@@ -11,7 +11,7 @@ import { normalizedStackRow } from '../stack-model/view.ts';
 import type { StackRow } from '../tables.ts';
 import { eventView, linkTo, stackPath } from '../views.ts';
 import { directionOf, refuseMisspeltFilters } from './query.ts';
-import { SecretMasker } from './screen.ts';
+import { SecretMasker } from './secret-masker.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
 

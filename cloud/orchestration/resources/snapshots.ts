@@ -24,7 +24,7 @@ import { statusOf } from '../stack-model/status.ts';
 import { findStack } from '../stack-model/view.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { accepted, timeOf } from '../views.ts';
-import { SecretMasker } from './screen.ts';
+import { SecretMasker } from './secret-masker.ts';
 import { reviseFor } from './stack.ts';
 
 const own = '/stacks/:stack_name/:stack_id/snapshots';

@@ -35,7 +35,7 @@ import type { ResourceDefinition } from '../template/definition.ts';
 import { isMap, type Value, type ValueMap } from '../template/value.ts';
 import { pendingResourceView, resourceView } from '../views.ts';
 import { refuseMisspeltFilters } from './query.ts';
-import { canSeeSecrets, SecretMasker } from './screen.ts';
+import { canSeeSecrets, SecretMasker } from './secret-masker.ts';
 
 const declare = routesFor<StackCaller>();
 const details = Type.Union([Type.Record(Type.String(), Type.Unknown()), Type.Null()]);

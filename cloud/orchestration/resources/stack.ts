@@ -27,7 +27,7 @@ import { findStack, type StackRevision, type StackView, viewOf } from '../stack-
 import type { StackRow } from '../tables.ts';
 import type { OutputDefinition } from '../template/definition.ts';
 import { accepted, outputOf } from '../views.ts';
-import { SecretMasker } from './screen.ts';
+import { SecretMasker } from './secret-masker.ts';
 
 const own = '/stacks/:stack_name/:stack_id';
 

@@ -41,7 +41,7 @@ import type { StackRow } from '../tables.ts';
 import { linkTo, stackPath, stackSummary } from '../views.ts';
 import { previewRoute } from './preview.ts';
 import { directionOf, refuseMisspeltFilters } from './query.ts';
-import { SecretMasker } from './screen.ts';
+import { SecretMasker } from './secret-masker.ts';
 
 const pageMax = 1_000;
 

@@ -12,7 +12,7 @@ export interface Hole {
 export const holes: readonly Hole[] = [
   {
     name: 'a reader may see the secrets of stacks',
-    file: 'cloud/orchestration/resources/screen.ts',
+    file: 'cloud/orchestration/resources/secret-masker.ts',
     in: ['orchestration'],
     from: "request.may('stacks:export',",
     to: "request.may('stacks:show',",
