@@ -9,9 +9,9 @@ import { ThreadPool, threadPoolLimits } from './thread-pool.ts';
 
 const module = new URL('../testing/sample-tasks.ts', import.meta.url);
 const sum: Task<readonly string[], number, Source> = { module, name: 'sum' };
-const whereabouts: Task<null, { threadId: number; priority: number }> = {
+const threadDetails: Task<null, { threadId: number; priority: number }> = {
   module,
-  name: 'whereabouts',
+  name: 'threadDetails',
 };
 const spin: Task<null, never> = { module, name: 'spin' };
 const hoard: Task<'heap' | 'buffers', never> = { module, name: 'hoard' };
@@ -88,10 +88,10 @@ describe('the thread pool', () => {
     const brief = new ThreadPool({ ...threadPoolLimits, idleMs: 200 });
     const own = getPriority();
     expect(brief.threads).toBe(0);
-    const first = await brief.run(whereabouts, null, asked());
-    expect(await brief.run(whereabouts, null, asked())).toEqual(first);
+    const first = await brief.run(threadDetails, null, asked());
+    expect(await brief.run(threadDetails, null, asked())).toEqual(first);
     expect([getPriority(), first.priority]).toEqual([own, Math.min(19, own + 5)]);
     await until(() => expect(brief.threads).toBe(0));
-    expect((await brief.run(whereabouts, null, asked())).threadId).not.toBe(first.threadId);
+    expect((await brief.run(threadDetails, null, asked())).threadId).not.toBe(first.threadId);
   });
 });
