@@ -8,8 +8,7 @@
  *
  * Pure: the same spec, ring, seed and times give the same ring.
  */
-import assert from 'node:assert/strict';
-import { Failure, seededRandom } from '#common';
+import { assert, Failure, seededRandom } from '#common';
 import { anyExtraMoves, balanceByChains, noExtraMoves } from './chains.ts';
 import { assignInitial } from './initial-assignment.ts';
 import { noDevice } from './limits.ts';

@@ -9,8 +9,9 @@
  * is at most 1. Randomness pairs each device with many others, which then share the work of
  * replacing it.
  */
-import assert from 'node:assert/strict';
+
 import type { Random } from '#common';
+import { assert } from '#common';
 import type { Tree } from './tree.ts';
 
 export interface AssignmentInput {

@@ -2,7 +2,7 @@
  * The three passes of a rebalance, most urgent first. Apart from unassigned replicas, they move at
  * most one replica of a partition, so that the others keep serving.
  */
-import assert from 'node:assert/strict';
+import { assert } from '#common';
 import { noDevice } from './limits.ts';
 import { locked, type RebalanceState, untouched } from './rebalance-state.ts';
 

@@ -5,7 +5,7 @@
  * quotas exactly. Among the roundings with a tolerable deviation from the weights, the one nearest
  * to the current assignment is chosen, so that rounding alone moves nothing.
  */
-import assert from 'node:assert/strict';
+import { assert } from '#common';
 import { weightedChildren } from './targets.ts';
 import { deviationMax, isTolerable, tradeQuotas } from './trades.ts';
 import { addAlongPath, sumUp, type Tree } from './tree.ts';

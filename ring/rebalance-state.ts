@@ -1,6 +1,7 @@
 /** The state of a rebalance: assignments, each domain's deficit, and the search for a device. */
-import assert from 'node:assert/strict';
+
 import type { Random } from '#common';
+import { assert } from '#common';
 import { noDevice } from './limits.ts';
 import { addAlongPath, depthMax, type Tree } from './tree.ts';
 

@@ -6,8 +6,7 @@
  *    siblings. Weights decide within those bounds.
  * 3. The overload limits how far a device may exceed `byWeight` to approach `bySpread`.
  */
-import assert from 'node:assert/strict';
-import { Failure } from '#common';
+import { assert, Failure } from '#common';
 import { sumUp, type Tree, weightedLeaves } from './tree.ts';
 
 /** Slack for sums of fractions that should be whole. */

@@ -3,8 +3,7 @@
  * depends only on the current and the target ring, so a change can be paused or reversed.
  */
 
-import assert from 'node:assert/strict';
-import { Failure } from '#common';
+import { assert, Failure } from '#common';
 import { replicasMax } from './limits.ts';
 import { largestGroup, machineOf } from './machines.ts';
 import { countSlots } from './measure.ts';

@@ -11,12 +11,20 @@
  *
  * Invariant: after any failure, every blob begun here is aborted or passed to `discard`.
  */
-import assert from 'node:assert/strict';
+
 import { Buffer } from 'node:buffer';
 import { createHash, hash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { BlobRef, Blobs, ChunkRelease, ClusterBlobWriter, Code } from '#cluster';
-import { type Clock, directBlockBytes, giveBack, Md5, type Shares, shareLoan } from '#common';
+import {
+  assert,
+  type Clock,
+  directBlockBytes,
+  giveBack,
+  Md5,
+  type Shares,
+  shareLoan,
+} from '#common';
 import { objectFailure } from '../failures.ts';
 import type { BodySource } from '../object-service.ts';
 import type { BodyBlob } from '../rows/object-row.ts';

@@ -3,9 +3,10 @@
  * running reads and a quorum check that no row refers to them. A journal stores the entries across
  * restarts, and takes those that overflow memory or fail.
  */
-import assert from 'node:assert/strict';
+
 import type { Blobs, RowRef, StoredRow, Tables } from '#cluster';
 import {
+  assert,
   type Clock,
   isFailure,
   type JobTracker,

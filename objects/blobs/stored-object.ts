@@ -1,7 +1,7 @@
 /** Reads an object's bytes: from its row, or range by range from its blobs. */
 
-import assert from 'node:assert/strict';
 import type { Buffer } from 'node:buffer';
+import { assert } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { decryptMetadata } from '../encryption/encrypted-metadata.ts';
 import { decryptInline, encryptionField, readDecrypted } from '../encryption/object-encryption.ts';

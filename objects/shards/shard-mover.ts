@@ -6,9 +6,10 @@
  * The process that took the last step moves the rows, and another takes over if it stalls. Two
  * concurrent movers are wasteful but correct.
  */
-import assert from 'node:assert/strict';
+
 import type { Tables } from '#cluster';
 import type { Clock, Logger } from '#common';
+import { assert } from '#common';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import type { ContainerFences } from '../epochs/container-fences.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';

@@ -11,9 +11,9 @@
  * Invariant: the table holds only what a head decided, and a head is replaced only when the table
  * holds all that it records.
  */
-import assert from 'node:assert/strict';
+
 import type { RowValue, UpdateOutcome } from '#cluster';
-import { isFailure, messageOf } from '#common';
+import { assert, isFailure, messageOf } from '#common';
 import { sameVersion } from '#wire';
 import { type CurrentContainer, containerChanged } from '../containers/current-container.ts';
 import type { ObjectContext } from '../context.ts';

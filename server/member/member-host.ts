@@ -3,9 +3,8 @@
  * depend on the control plane.
  */
 
-import assert from 'node:assert/strict';
 import type { NetworkHost } from '#cloud/network/member';
-import { Failure, messageOf } from '#common';
+import { assert, Failure, messageOf } from '#common';
 import { installServerPackages, mayInstall } from '#common/system/packages';
 import {
   directMigrationCalls,

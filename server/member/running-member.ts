@@ -6,9 +6,9 @@
  *  2. `start`: once the member is active, its roles open. Then it resumes its term, if it was the
  *     controller.
  */
-import assert from 'node:assert/strict';
+
 import { connect } from 'node:net';
-import { Failure, messageOf, repeat, Undo } from '#common';
+import { assert, Failure, messageOf, repeat, Undo } from '#common';
 import { socketsOf } from '#membership/folder/sockets';
 import { addDeviceCalls } from '#membership/members/controller/add-device';
 import { CallRouter } from '#membership/members/controller/call-router';

@@ -1,6 +1,7 @@
 /** Stamps local writes to an asynchronous bucket, without waiting for other regions. */
-import assert from 'node:assert/strict';
+
 import type { RowValue, StoredRow } from '#cluster';
+import { assert } from '#common';
 import { noVersion, type Version } from '#wire';
 import type { Container } from '../../containers/container-service.ts';
 import { containerChanged } from '../../containers/current-container.ts';
