@@ -1,4 +1,7 @@
 /** `Failure`, the class of all expected errors, and assertions. */
+import { channel } from 'node:diagnostics_channel';
+
+export const brokenInvariants = channel('pileus:invariant-broken');
 
 /**
  * The kind determines the caller's reaction: change the request (`invalid`, `denied`, `missing`,
@@ -60,12 +63,11 @@ function renderFacts(facts: Facts | undefined): string {
 
 /** Checks an invariant, also in production, where continuing could lose data. Not for input. */
 export function assert(condition: boolean, invariant: string): asserts condition {
-  if (!condition)
-    throw new Failure(
-      'bug',
-      'invariant-broken',
-      `Broken invariant: ${invariant}. Report this as a bug`,
-    );
+  if (condition) return;
+  const message = `Broken invariant: ${invariant}. Report this as a bug`;
+  // A quorum can mask the failure of one replica, so the simulator subscribes to this.
+  brokenInvariants.publish(message);
+  throw new Failure('bug', 'invariant-broken', message);
 }
 
 export function isFailure(error: unknown, kind?: FailureKind): error is Failure {

@@ -3,6 +3,7 @@
 import * as fs from 'node:fs';
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
+import { brokenInvariants } from '#common';
 import { decodeRingFile } from '#ring';
 import { simulateFailover } from './failover/simulation.ts';
 import { simulateGateways } from './gateways/simulation.ts';
@@ -89,16 +90,21 @@ async function run(world: World, seed: number): Promise<boolean> {
   const reportCrash = () =>
     console.log(`seed ${seed}: ${world} crashed\n${replayCommand(world, seed)}`);
   process.once('uncaughtExceptionMonitor', reportCrash);
+  const broken = new Set<string>();
+  const noteBroken = (message: unknown) => broken.add(String(message));
+  brokenInvariants.subscribe(noteBroken);
   const report = await worlds[world]({ seed, days, without, ...ring, ...workers, ...onEvent });
   process.off('uncaughtExceptionMonitor', reportCrash);
+  brokenInvariants.unsubscribe(noteBroken);
+  const violations = [...broken, ...report.violations];
   daysDone += report.days;
   verdicts.add(report.verdicts);
   const tookS = ((performance.now() - beganMs) / 1000).toFixed(1);
   console.log(
     `seed ${seed}: ${world}, ${report.days.toFixed(2)} days in ${tookS} s, ${report.operations} operations, ${report.faults} faults, ${report.messages} messages, ${report.reclaimedBlobs} orphans reclaimed, trace ${report.trace}`,
   );
-  if (report.violations.length === 0) return true;
-  for (const violation of report.violations) console.log(`  ${violation}`);
+  if (violations.length === 0) return true;
+  for (const violation of violations) console.log(`  ${violation}`);
   console.log(replayCommand(world, seed));
   return false;
 }
