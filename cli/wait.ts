@@ -6,7 +6,7 @@ import { type ProgressLine, progressLine } from './progress.ts';
 
 type Probe<T> = (line: ProgressLine) => T | false | undefined | Promise<T | false | undefined>;
 
-/** Returns undefined at the limit. The progress line ends with the wait, even if the probe fails. */
+/** Returns undefined at the limit. The progress line ends even if the probe fails. */
 export function waitWithin<T>(
   { everyMs, limitMs }: { readonly everyMs: number; readonly limitMs: number },
   probe: Probe<T>,

@@ -10,8 +10,7 @@
  * replacing it.
  */
 
-import type { Random } from '#common';
-import { assert } from '#common';
+import { assert, type Random } from '#common';
 import type { Tree } from './tree.ts';
 
 export interface AssignmentInput {

@@ -1,7 +1,6 @@
 /** The state of a rebalance: assignments, each domain's deficit, and the search for a device. */
 
-import type { Random } from '#common';
-import { assert } from '#common';
+import { assert, type Random } from '#common';
 import { noDevice } from './limits.ts';
 import { addAlongPath, depthMax, type Tree } from './tree.ts';
 

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random, randomUuid, systemCodeOf } from '#common';
-import type { BaseAddress } from '../ports.ts';
 import { type DataFolder, entriesOf } from './data-folder.ts';
 import { findMemberId } from './member-id.ts';
 
@@ -126,6 +125,9 @@ const areNew = (devices: string): boolean =>
     entriesOf(join(devices, device)).every((name) => name === 'lost+found'),
   );
 
-export function newCluster(random: Random, options: BaseAddress): ClusterFile {
+export function newCluster(
+  random: Random,
+  options: Pick<ClusterFile, 'host' | 'portBase'>,
+): ClusterFile {
   return { formatVersion: dataFormatVersion, clusterId: randomUuid(random), ...options };
 }

@@ -30,7 +30,7 @@ export interface Peers {
   follow(listener: () => void): () => void;
   /** Decided by heartbeats. Calls and streams to a silent member fail after about 3 s. */
   isReachable(name: string): boolean;
-  /** `calls` is a plain object of async functions. `wire/rpc/rpc-channel.ts` lists the allowed values. */
+  /** `calls` is a plain object of async functions, with the types that `wire/rpc/` can carry. */
   offer<Calls extends object>(service: string, calls: Calls): void;
   /** Survives reconnections. Calls fail `unreachable`, also before the service is offered. */
   of<Calls extends object>(member: string, service: string): Calls;

@@ -3,8 +3,8 @@
  * before versioning was enabled.
  *
  * `isPresent` is checked whenever the write takes a row version. It is false after a higher fence,
- * for a row of a later epoch, and `containerLeaseMs` after the container was read. The write is then
- * decided again or, if it has finished, rereads the container before it is acknowledged.
+ * for a row of a later epoch, and `containerLeaseMs` after the container was read. The write is
+ * then decided again or, if it has finished, rereads the container before it is acknowledged.
  */
 import type { Version } from '#wire';
 import type { ObjectContext } from '../context.ts';

@@ -8,8 +8,7 @@
  */
 
 import type { Tables } from '#cluster';
-import type { Clock, Logger } from '#common';
-import { assert } from '#common';
+import { assert, type Clock, type Logger } from '#common';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
 import type { ContainerFences } from '../epochs/container-fences.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';

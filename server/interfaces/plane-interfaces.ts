@@ -1,6 +1,7 @@
 /**
  * The interfaces between the data plane and the control plane, one in each direction. Between two
- * processes they are carried by `wire/rpc/rpc-channel.ts`, which limits the types of their arguments.
+ * processes they are carried by `wire/rpc/rpc-channel.ts`, which limits the types of their
+ * arguments.
  */
 
 import type { VolumeExportsOptions } from '#block-gateway';

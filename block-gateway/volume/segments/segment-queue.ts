@@ -1,7 +1,7 @@
 /**
- * The unstored segments of an open volume. Each passes through the states
- *   open (being filled) → sealed (queued or uploading) → stored (on a quorum) → free (its buffer is reused).
- * The writer, flusher and uploader communicate only through this queue.
+ * The unstored segments of an open volume. Each is open (being filled), sealed (queued or
+ * uploading), stored (on a quorum) and then free (its buffer is reused). The writer, flusher and
+ * uploader communicate only through this queue.
  *
  * Invariant: the upload of segment n starts only when all up to n - `uploadWindow` are stored.
  */

@@ -1,6 +1,5 @@
 /** Reads the metrics and resources that a query's caller may see from the database. */
-import type { ReadRequest } from '../caller.ts';
-import { creatorOf } from '../caller.ts';
+import { creatorOf, type ReadRequest } from '../caller.ts';
 import type { MeteringCore } from '../core.ts';
 import { allowedBy } from '../resources/list-resources.ts';
 import type { MetricSource } from './find.ts';

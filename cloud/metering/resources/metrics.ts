@@ -14,8 +14,7 @@ import {
 } from '../caller.ts';
 import type { MeteringCore, Tx } from '../core.ts';
 import { conflict, invalid, structuredFailure } from '../failures.ts';
-import type { Field } from '../search/fields.ts';
-import { field } from '../search/fields.ts';
+import { type Field, field } from '../search/fields.ts';
 import type { Condition } from '../search/filter.ts';
 import { nextLink, pagingOf } from '../search/pages.ts';
 import { archivePolicies, findArchivePolicy } from './archive-rows.ts';

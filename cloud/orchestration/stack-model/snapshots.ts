@@ -7,8 +7,7 @@
 import { deleteRows, findRow, insertRows, sortedRows } from '#cloud/state';
 import type { StackCore, Tx } from '../core.ts';
 import { sendServiceRequest } from '../resource-runtime/requests.ts';
-import type { ResourceRecord } from '../resource-runtime/state.ts';
-import { rowIdOf } from '../resource-runtime/state.ts';
+import { type ResourceRecord, rowIdOf } from '../resource-runtime/state.ts';
 import type { SnapshotRow, StackRow } from '../tables.ts';
 import { parseJson } from '../template/json.ts';
 import { at, isMap, textOf, type Value, type ValueMap } from '../template/value.ts';

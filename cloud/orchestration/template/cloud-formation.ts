@@ -3,8 +3,7 @@ import { partsOf } from './functions/text.ts';
 import { jsonMapIn } from './json.ts';
 import type { TemplateFunction } from './language.ts';
 import { spend, spendOn } from './meter.ts';
-import type { Path } from './problem.ts';
-import { problem } from './problem.ts';
+import { type Path, problem } from './problem.ts';
 import { at, isList, isMap, textOf, type Value, type ValueMap } from './value.ts';
 
 export const cfnFormats: Readonly<Record<string, string>> = {

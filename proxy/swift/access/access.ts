@@ -1,4 +1,4 @@
-/** Swift authorization: a bucket policy's Deny, then roles and ACLs (`proxy/access/swift-acls.ts`). */
+/** Swift authorization: a bucket policy's Deny, then roles and ACLs. */
 
 import type { Container } from '#objects';
 import type { Caller } from '../../access/caller.ts';

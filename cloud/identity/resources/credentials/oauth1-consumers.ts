@@ -1,8 +1,7 @@
 /** Routes of OAuth 1.0a consumers. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
-import type { IdentityCaller } from '../../caller.ts';
-import { route } from '../../caller.ts';
+import { type IdentityCaller, route } from '../../caller.ts';
 import type { IdentityCore } from '../../core.ts';
 import { badRequest, identityFailure } from '../../failures.ts';
 import type { ConsumerRow } from '../../tables.ts';

@@ -1,6 +1,5 @@
 /** Intrinsic functions that read parameters, resources, attributes and files. */
-import type { Call, TemplateFunction } from '../language.ts';
-import { absent, evaluateCondition } from '../language.ts';
+import { absent, type Call, evaluateCondition, type TemplateFunction } from '../language.ts';
 import { problem } from '../problem.ts';
 import { at, isList, isMap, type Value } from '../value.ts';
 
