@@ -75,9 +75,14 @@ function crossing(path: string, specifier: string, isTest: boolean): string | un
 }
 
 describe('packages', () => {
-  const { dependencies, devDependencies } = JSON.parse(
+  const { dependencies, devDependencies, files } = JSON.parse(
     fs.readFileSync(join(root, 'package.json'), 'utf8'),
-  ) as Record<'dependencies' | 'devDependencies', Record<string, string>>;
+  ) as Record<'dependencies' | 'devDependencies', Record<string, string>> & { files: string[] };
+
+  test('the published package includes every module', () => {
+    const modules = new Set(product.map((source) => source.module));
+    expect([...modules].filter((module) => !files.includes(module))).toEqual([]);
+  });
 
   function packagesOf(files: typeof all) {
     const resolved = /import\.meta\.(?:resolve\(|url\)(?:\.resolve)?\()'([^']+)'/g;
