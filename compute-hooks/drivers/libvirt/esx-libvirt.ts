@@ -22,7 +22,7 @@ interface EsxOptions extends LibvirtOptions {
   readonly esxPortGroups: string;
 }
 
-interface Link {
+interface PortGroupBridge {
   readonly group: string;
   readonly device: string;
   readonly bridge: string;
@@ -106,13 +106,13 @@ export class EsxLibvirt extends Libvirt<EsxOptions> {
     }
   }
 
-  private linksOf(id: string): Link[] {
+  private linksOf(id: string): PortGroupBridge[] {
     return JSON.parse(
       ifThere(() => fs.readFileSync(this.path(id, 'links.json'), 'utf8')) || '[]',
-    ) as Link[];
+    ) as PortGroupBridge[];
   }
 
-  private takePortGroups({ id, ports }: GuestSpec): Link[] {
+  private takePortGroups({ id, ports }: GuestSpec): PortGroupBridge[] {
     const { folder, esxPortGroups } = this.options;
     const taken = guestsIn(folder).flatMap((other) => (other === id ? [] : this.linksOf(other)));
     const free = esxPortGroups
