@@ -25,6 +25,7 @@ test('releases that report 0.1.0 are told apart by their abilities, later ones b
   expect(releaseOf({ version: '0.1.0', abilities: ['container-shards'] })).toBe('0.2.0');
   expect(releaseOf({ abilities: ofPrevious })).toBe('0.3.0');
   expect(releaseOf({ version: '0.1.0', abilities })).toBe('0.4.0');
+  expect(releaseOf({ version: '0.1.1', abilities })).toBe('0.4.0');
   expect(releaseOf({ version: '0.5.1', abilities })).toBe('0.5.1');
 });
 

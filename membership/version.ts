@@ -21,6 +21,9 @@ export const abilities: readonly string[] = [
 /** Releases 0.1 to 0.3, and builds before 0.4.0, all report this version. */
 const unnumbered = '0.1.0';
 
+/** No release has another version below 0.4.0, so such a number only names a local build. */
+const isUnnumbered = (reported: string): boolean => /^0\.[0-3]\./.test(reported);
+
 /** The last release that reports `unnumbered`, and the first that has members. */
 export const lastUnnumberedRelease = '0.3.0';
 
@@ -32,7 +35,7 @@ export function releaseOf({
   readonly version?: string;
   readonly abilities?: readonly string[];
 }): string {
-  if (reported !== unnumbered) return reported;
+  if (!isUnnumbered(reported)) return reported;
   if (features.includes('repair')) return '0.4.0';
   return features.includes('volume-journal') ? lastUnnumberedRelease : '0.2.0';
 }
@@ -49,7 +52,7 @@ export function worksWith(one: string, other: string): boolean {
 
 /** For a bare version, as in a join request or a package. Handshakes check the release later. */
 export const acceptsVersion = (other: string): boolean =>
-  other === version || worksWith(release, other === unnumbered ? lastUnnumberedRelease : other);
+  other === version || worksWith(release, isUnnumbered(other) ? lastUnnumberedRelease : other);
 
 /**
  * The version to report to a controller. Controllers up to 0.3 compare it with `unnumbered`, so
