@@ -44,7 +44,7 @@ export class BadDiskCloud {
     const mountPoints = ['d1', 'd2', 'd3', 'd4'].map((name) => join(folder, name));
     const disk = await FaultyDisk.mount(join(folder, 'd2'));
     for (const mountPoint of mountPoints)
-      if (mountPoint !== disk.place) await mountImage(mountPoint);
+      if (mountPoint !== disk.mountPoint) await mountImage(mountPoint);
     const settings = {
       cloud: { workers, partPower: 6 },
       proxy: { erasurePolicies: 'narrow=2+1 wide=3+1' },

@@ -52,8 +52,6 @@ export class MixedLoad {
   private readonly options: Required<LoadOptions>;
   private readonly s3: S3Client;
   private readonly names = new Map<string, Known>();
-  /** Response counts by latency in milliseconds. */
-  private latencies = new Map<number, number>();
   private readonly startedMs = performance.now();
 
   constructor(session: Session, options: LoadOptions = {}) {
@@ -121,9 +119,7 @@ export class MixedLoad {
       await sleep(100);
       return undefined;
     } finally {
-      const tookMs = performance.now() - beganMs;
-      const ms = Math.round(tookMs);
-      this.latencies.set(ms, (this.latencies.get(ms) ?? 0) + 1);
+      const ms = Math.round(performance.now() - beganMs);
       const at = Math.round(beganMs - this.startedMs);
       known.history.push(
         `${at}+${ms}ms ${method} ${body === undefined ? '' : digestOf(body)} → ${lastResponse}`,
@@ -194,21 +190,6 @@ export class MixedLoad {
 
   private blame(known: Known, what: string): void {
     this.wrong.push(`${known.path}: ${what}\n  ${known.history.join('\n  ')}`);
-  }
-
-  percentileMs(share: number): number {
-    const sorted = [...this.latencies].sort(([a], [b]) => a - b);
-    const total = sorted.reduce((sum, [, count]) => sum + count, 0);
-    let seen = 0;
-    for (const [ms, count] of sorted) {
-      seen += count;
-      if (seen >= total * share) return ms;
-    }
-    return 0;
-  }
-
-  resetLatencies(): void {
-    this.latencies = new Map();
   }
 }
 

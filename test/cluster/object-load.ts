@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '#common';
 import { request } from '#common/testing/http';
+import type { SwiftSession } from '../support/cloud.ts';
 
 /** MD5 of a body, or `absent`. */
 type Content = string;
@@ -41,21 +42,13 @@ export class ObjectLoad {
   }
 
   /** Runs `width` clients until the server exits or `signal` aborts. */
-  async run(
-    session: { url: string; token: string },
-    width: number,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async run(session: SwiftSession, width: number, signal: AbortSignal): Promise<void> {
     const lanes = Array.from({ length: width }, (_, lane) => this.lane(session, lane, signal));
     await Promise.all(lanes);
   }
 
   // Lanes have disjoint names, so that a name never has two writes in flight.
-  private async lane(
-    session: { url: string; token: string },
-    lane: number,
-    signal: AbortSignal,
-  ): Promise<void> {
+  private async lane(session: SwiftSession, lane: number, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const name = `lane-${lane}/ö ${this.random.below(60)}`;
       const known = this.names.get(name) ?? { settled: absent, possible: [] };
@@ -84,7 +77,7 @@ export class ObjectLoad {
   }
 
   private async send(
-    session: { url: string; token: string },
+    session: SwiftSession,
     name: string,
     body: Buffer | undefined,
   ): Promise<number> {
@@ -101,7 +94,7 @@ export class ObjectLoad {
   }
 
   /** Returns the names whose content or listing entry is wrong after a restart. */
-  async check(session: { url: string; token: string }): Promise<string[]> {
+  async check(session: SwiftSession): Promise<string[]> {
     const wrong: string[] = [];
     for (const [name, known] of this.names) {
       const actual = await this.read(session, name);
@@ -120,7 +113,7 @@ export class ObjectLoad {
     return wrong;
   }
 
-  private async read(session: { url: string; token: string }, name: string): Promise<Content> {
+  private async read(session: SwiftSession, name: string): Promise<Content> {
     const url = `${session.url}/${this.container}/${encodeURIComponent(name)}`;
     const answer = await request(url, {
       headers: { 'x-auth-token': session.token },
@@ -132,7 +125,7 @@ export class ObjectLoad {
     return answer.headers.etag === digest ? digest : `etag ${answer.headers.etag} over ${digest}`;
   }
 
-  private async list(session: { url: string; token: string }): Promise<Map<string, Content>> {
+  private async list(session: SwiftSession): Promise<Map<string, Content>> {
     const answer = await request(`${session.url}/${this.container}?format=json&limit=10000`, {
       headers: { 'x-auth-token': session.token },
     });

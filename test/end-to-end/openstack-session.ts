@@ -2,6 +2,7 @@
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import type { CloudInfo } from '../support/cloud.ts';
+import { loginBody } from '../support/keystone.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: a parsed response has whatever shape the API gave it
 type Json = any;
@@ -23,13 +24,11 @@ export class OpenStackSession {
   }
 
   static async open(identityUrl: string, user: CloudInfo['admin']): Promise<OpenStackSession> {
-    const { username: name, password, project } = user;
-    const domain = { name: user.domain };
-    const identity = { methods: ['password'], password: { user: { name, password, domain } } };
+    const { username: name } = user;
     const response = await fetch(`${identityUrl}/auth/tokens`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ auth: { identity, scope: { project: { name: project, domain } } } }),
+      body: loginBody(user),
     });
     const [token, text] = [response.headers.get('x-subject-token'), await response.text()];
     if (token === null) throw new Error(`The login of ${name} failed: ${response.status} ${text}`);

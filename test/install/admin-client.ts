@@ -1,6 +1,7 @@
 /** The administrator's client for every API, with requests that work in all releases. */
 import { fetch } from '#common/testing/http';
 import type { CloudInfo } from '../support/cloud.ts';
+import { loginBody } from '../support/keystone.ts';
 
 interface Catalog {
   readonly token: {
@@ -18,16 +19,10 @@ export class AdminClient {
   }
 
   static async open({ endpoints, admin }: CloudInfo): Promise<AdminClient> {
-    const domain = { name: admin.domain };
-    const user = { name: admin.username, password: admin.password, domain };
-    const auth = {
-      identity: { methods: ['password'], password: { user } },
-      scope: { project: { name: admin.project, domain } },
-    };
     const answer = await fetch(`${endpoints.identity}/auth/tokens`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ auth }),
+      body: loginBody(admin),
     });
     const { token } = (await answer.json()) as Catalog;
     const urls = token.catalog.map(({ type, endpoints: all }): [string, string] => [

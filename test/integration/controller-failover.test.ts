@@ -3,7 +3,8 @@
 
 import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { failoverOf, lightCloud, Trial } from '../machines/failover/trial.ts';
+import { failoverOf, Trial } from '../machines/failover/trial.ts';
+import { lightCloud } from '../support/light-clouds.ts';
 
 const trial = new Trial('failover');
 

@@ -1,18 +1,11 @@
 /** Clouds of one test machine each, 100 ms apart, and their joining. */
 import type { JoinedRegionStatus } from '#replicator/regions/region-status';
+import { lightCloud } from '../support/light-clouds.ts';
 import type { TestMachine } from '../support/machines/test-machine.ts';
-
-export const lightSettings = {
-  image: { guest: false },
-  compute: { hypervisor: 'fake' },
-  network: { backend: 'none' },
-  cloud: { partPower: 6 },
-  identity: { passwordCostLog2: 10 },
-};
 
 /** Returns the output of `up`. */
 export function startCloud(machine: TestMachine, only: 'all' | 'storage'): Promise<string> {
-  machine.writeSettings(lightSettings);
+  machine.writeSettings(lightCloud);
   return machine.pileus(['up', '--host', machine.address, '--only', only]);
 }
 

@@ -23,7 +23,7 @@ export async function createMirrored(at: TestMachine, name: string): Promise<str
   return volume.id;
 }
 
-/** `wanted` is the `status` and the `replication_status`. */
+/** `expected` is the `status` and the `replication_status`. */
 export async function untilState(at: TestMachine, id: string, expected: string): Promise<void> {
   const api = await volumeApi(at);
   await until(

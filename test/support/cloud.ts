@@ -305,20 +305,28 @@ export class TestCloud {
     };
   }
 
-  /** A TempAuth session, for plain HTTP. */
-  async session(): Promise<{ url: string; token: string }> {
-    const { admin, endpoints } = this.info;
-    const headers = {
-      'x-auth-user': `${admin.project}:${admin.username}`,
-      'x-auth-key': admin.password,
-    };
-    const response = await fetch(endpoints.swift_auth_v1, { headers });
-    const url = response.headers.get('x-storage-url');
-    const token = response.headers.get('x-auth-token');
-    if (url === null || token === null)
-      throw new Error(`no session: ${response.status} ${await response.text()}`);
-    return { url, token };
+  session(): Promise<SwiftSession> {
+    return openSwiftSession(this.info);
   }
+}
+
+export interface SwiftSession {
+  readonly url: string;
+  readonly token: string;
+}
+
+/** A TempAuth session, for plain HTTP. */
+export async function openSwiftSession({ admin, endpoints }: CloudInfo): Promise<SwiftSession> {
+  const headers = {
+    'x-auth-user': `${admin.project}:${admin.username}`,
+    'x-auth-key': admin.password,
+  };
+  const response = await fetch(endpoints.swift_auth_v1, { headers });
+  const url = response.headers.get('x-storage-url');
+  const token = response.headers.get('x-auth-token');
+  if (url === null || token === null)
+    throw new Error(`no session: ${response.status} ${await response.text()}`);
+  return { url, token };
 }
 
 /** Only for hangs: a failed start exits by itself, and a start on a busy host is slow. */

@@ -9,7 +9,7 @@ import { loadKoffi } from '#common/system/koffi';
 import { until } from '#common/testing/until';
 import { run, runOk } from './cloud.ts';
 
-/** Mounts an empty file system on `place`, with its image beside it. */
+/** Mounts an empty file system on `mountPoint`, with its image beside it. */
 export async function mountImage(mountPoint: string): Promise<void> {
   await runOk('mount', ['-o', 'loop', await makeImage(mountPoint), mountPoint]);
 }
@@ -22,11 +22,11 @@ async function makeImage(mountPoint: string): Promise<string> {
 }
 
 export class FaultyDisk {
-  readonly place: string;
+  readonly mountPoint: string;
   private readonly server: ChildProcess;
 
   private constructor(mountPoint: string, server: ChildProcess) {
-    this.place = mountPoint;
+    this.mountPoint = mountPoint;
     this.server = server;
   }
 
@@ -75,7 +75,7 @@ export class FaultyDisk {
     const [pidfdOpen, processMadvise, pageOut] = [434, 440, 21];
     for (const pid of fs.readdirSync('/proc').filter((name) => /^\d+$/.test(name))) {
       const maps = await fs.promises.readFile(`/proc/${pid}/maps`, 'utf8').catch(() => '');
-      for (const line of maps.split('\n').filter((one) => one.includes(`${this.place}/`))) {
+      for (const line of maps.split('\n').filter((one) => one.includes(`${this.mountPoint}/`))) {
         const [first = 0n, end = 0n] = line.split(/[- ]/, 2).map((hex) => BigInt(`0x${hex}`));
         const process = Number(syscall(pidfdOpen, Number(pid), null, 0, 0, 0));
         syscall(processMadvise, process, BigUint64Array.of(first, end - first), 1, pageOut, 0);
@@ -83,11 +83,12 @@ export class FaultyDisk {
       }
     }
     const drop = ['-exec', 'dd', 'if={}', 'iflag=nocache', 'count=0', 'status=none', ';'];
-    await runOk('find', [this.place, '-name', '*.ldb', ...drop]);
+    await runOk('find', [this.mountPoint, '-name', '*.ldb', ...drop]);
   }
 
   async remove(): Promise<void> {
     this.fail();
-    for (const path of [this.place, `${this.place}.fuse`]) await run('umount', ['--lazy', path]);
+    for (const path of [this.mountPoint, `${this.mountPoint}.fuse`])
+      await run('umount', ['--lazy', path]);
   }
 }

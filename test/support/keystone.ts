@@ -13,6 +13,14 @@ export interface KeystoneUserSpec {
 
 type Json = Readonly<Record<string, unknown>>;
 
+/** The body of a password login with a project scope. */
+export function loginBody({ username: name, password, ...login }: CloudInfo['admin']): string {
+  const domain = { name: login.domain };
+  const identity = { methods: ['password'], password: { user: { name, password, domain } } };
+  const scope = { project: { name: login.project, domain } };
+  return JSON.stringify({ auth: { identity, scope } });
+}
+
 export class Keystone {
   private readonly url: string;
   readonly token: string;
@@ -23,17 +31,10 @@ export class Keystone {
   }
 
   static async open({ endpoints, admin }: CloudInfo): Promise<Keystone> {
-    const { username: name, password, project, domain } = admin;
-    const scope = { domain: { name: domain } };
     const answer = await request(`${endpoints.identity}/auth/tokens`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({
-        auth: {
-          identity: { methods: ['password'], password: { user: { name, password, ...scope } } },
-          scope: { project: { name: project, ...scope } },
-        },
-      }),
+      body: loginBody(admin),
     });
     await answer.body.dump();
     return new Keystone(endpoints.identity, String(answer.headers['x-subject-token']));

@@ -14,6 +14,12 @@ export const simulated = ({ image, compute, network, ...others }: Sections = {})
   network: { backend: 'none', ...network },
 });
 
+/** For test machines: also a small ring, and the cheapest password hash. */
+export const lightCloud = simulated({
+  cloud: { partPower: 6 },
+  identity: { passwordCostLog2: 10 },
+});
+
 /** All services. */
 export const startSimulated = (name: string, settings?: Sections): Promise<TestCloud> =>
   TestCloud.start(name, JSON.stringify(simulated(settings)));

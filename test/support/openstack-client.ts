@@ -5,13 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { until } from '#common/testing/until';
-import type { TestCloud } from './cloud.ts';
-
-export interface ClientOutput {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
+import type { RunResult, TestCloud } from './cloud.ts';
 
 /** Command → its documented options, each with its spellings. */
 export type Commands = Readonly<Record<string, readonly (readonly string[])[]>>;
@@ -128,10 +122,10 @@ export class OpenStackClient {
   }
 
   /** Quote arguments that contain spaces with double quotes. Runs one command at a time. */
-  async run(command: string): Promise<ClientOutput> {
+  async run(command: string): Promise<RunResult> {
     const words = splitArguments(command);
     this.calls.push(words);
-    return (await this.session.ask(words)) as ClientOutput;
+    return (await this.session.ask(words)) as RunResult;
   }
 
   /** Returns the output. Fails unless the command succeeds. */

@@ -3,6 +3,7 @@
 import { request } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import type { TestCloud } from './cloud.ts';
+import { Keystone } from './keystone.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -21,7 +22,7 @@ export class ProjectClient {
     body?: Json | Buffer,
   ): Promise<T> {
     const base = this.cloud.info.endpoints.identity.replace(/\/v3$/, '');
-    this.token ??= await this.login(base);
+    this.token ??= (await Keystone.open(this.cloud.info)).token;
     const answer = await request(base + path, {
       method,
       headers: {
@@ -64,22 +65,5 @@ export class ProjectClient {
       if (error instanceof Error) return undefined;
       throw error;
     }
-  }
-
-  private async login(base: string): Promise<string> {
-    const { username: name, password, project, domain } = this.cloud.info.admin;
-    const scope = { domain: { name: domain } };
-    const answer = await request(`${base}/v3/auth/tokens`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({
-        auth: {
-          identity: { methods: ['password'], password: { user: { name, password, ...scope } } },
-          scope: { project: { name: project, ...scope } },
-        },
-      }),
-    });
-    await answer.body.dump();
-    return String(answer.headers['x-subject-token']);
   }
 }

@@ -5,13 +5,14 @@ import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { fetch } from '#common/testing/http';
 import {
   type CloudInfo,
   freePortBase,
   launcher,
+  openSwiftSession,
   root,
   runOk,
+  type SwiftSession,
   scratchFolder,
   testWorkers,
 } from './cloud.ts';
@@ -101,17 +102,8 @@ export class SplitCloud {
     await exited;
   }
 
-  async session(): Promise<{ url: string; token: string }> {
-    const { admin, endpoints } = this.info;
-    const headers = {
-      'x-auth-user': `${admin.project}:${admin.username}`,
-      'x-auth-key': admin.password,
-    };
-    const answer = await fetch(endpoints.swift_auth_v1, { headers });
-    return {
-      url: answer.headers.get('x-storage-url') ?? '',
-      token: answer.headers.get('x-auth-token') ?? '',
-    };
+  session(): Promise<SwiftSession> {
+    return openSwiftSession(this.info);
   }
 
   async askInfo(name = 'front'): Promise<CloudInfo> {

@@ -1,6 +1,7 @@
 /** An administrator's client for the volume API. */
 import { fetch } from '#common/testing/http';
 import type { TestCloud } from './cloud.ts';
+import { loginBody } from './keystone.ts';
 
 export interface VolumeApiResponse {
   readonly status: number;
@@ -17,14 +18,10 @@ export class VolumeApi {
     cloud: Pick<TestCloud, 'info'>,
     project = cloud.info.admin.project,
   ): Promise<VolumeApi> {
-    const { username: name, password, domain } = cloud.info.admin;
-    const user = { name, password, domain: { name: domain } };
-    const scope = { project: { name: project, domain: { name: domain } } };
-    const identity = { methods: ['password'], password: { user } };
     const response = await fetch(`${cloud.info.endpoints.identity}/auth/tokens`, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
-      body: JSON.stringify({ auth: { identity, scope } }),
+      body: loginBody({ ...cloud.info.admin, project }),
     });
     const token = response.headers.get('x-subject-token');
     const text = await response.text();

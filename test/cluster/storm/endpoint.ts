@@ -3,7 +3,7 @@
 import { Agent, request } from 'undici';
 import { systemClock, unlessLate } from '#common';
 import { fetch } from '#common/testing/http';
-import type { CloudInfo } from '../../support/cloud.ts';
+import type { CloudInfo, SwiftSession } from '../../support/cloud.ts';
 import { type S3Call, S3Client, type S3ClientResponse } from '../../support/s3-client.ts';
 
 const answerMsMax = 60_000;
@@ -12,7 +12,7 @@ export class StormEndpoint {
   private readonly info: CloudInfo;
   private readonly s3: S3Client;
   private readonly agent = new Agent({ connections: 64, pipelining: 1 });
-  private session: Promise<{ readonly url: string; readonly token: string }> | undefined;
+  private session: Promise<SwiftSession> | undefined;
 
   constructor(info: CloudInfo) {
     this.info = info;
@@ -49,7 +49,7 @@ export class StormEndpoint {
     return this.askSwift(call);
   }
 
-  private async authenticate(): Promise<{ readonly url: string; readonly token: string }> {
+  private async authenticate(): Promise<SwiftSession> {
     const { admin, endpoints } = this.info;
     const answer = await fetch(endpoints.swift_auth_v1, {
       headers: {

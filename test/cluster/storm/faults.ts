@@ -4,8 +4,9 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '#common';
-import { kernelNameOf, unmountDisk } from '../../../cli/test-cluster/disks.ts';
+import { unmountDisk } from '../../../cli/test-cluster/disks.ts';
 import type { Machine } from '../../../cli/test-cluster/test-cluster.ts';
+import { makeReadOnly } from '../../support/machines/test-machine.ts';
 import { flipWithin } from './flips.ts';
 import { runOn, type StormMachine, type StormMachines } from './storm-machines.ts';
 import type { WriteOnceObjects } from './write-once-objects.ts';
@@ -96,7 +97,7 @@ export const faults: Readonly<Record<string, Strike>> = {
     return { where: machine.name, end: async () => fs.rmSync(filling) };
   },
   'disk read-only': async ({ machines, machine }) => {
-    fs.writeFileSync(`/sys/fs/ext4/${kernelNameOf(machine.disk)}/trigger_fs_error`, '1');
+    makeReadOnly(machine.disk);
     const end = async () => {
       await machines.kill(machine);
       await unmountDisk(machine.disk);

@@ -23,7 +23,7 @@ export class ObjectModel {
     return this.possible.length === 0;
   }
 
-  /** True only if the object certainly exists. */
+  /** Whether the last acknowledged or observed write left an object. */
   get isThere(): boolean {
     return this.lengths.get(this.settled) !== deleted;
   }

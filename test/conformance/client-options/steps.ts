@@ -1,5 +1,7 @@
 /** `openstack` commands with expected results, as data, so that coverage needs no cloud. */
 
+import type { RunResult } from '../../support/cloud.ts';
+
 export type Json =
   | null
   | boolean
@@ -63,17 +65,11 @@ export const gone = (command: string): Step => ({
 export const older = (steps: readonly Step[]): Step[] =>
   steps.map((step) => ({ ...step, older: true }));
 
-export interface StepOutput {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
 export const commandLineOfStep = ({ command, says }: Step): string =>
   says instanceof RegExp ? command : `${command} -f json`;
 
 /** Describes how the output differs from the expectation. Empty if it matches. */
-export function mismatch({ says }: Step, { code, stdout, stderr }: StepOutput): string {
+export function mismatch({ says }: Step, { code, stdout, stderr }: RunResult): string {
   const printed = `${stdout}${stderr}`.trim();
   if (/unrecognized|Traceback|HTTP 500|usage:/.test(printed)) return printed;
   if (says instanceof RegExp) return says.test(printed) ? '' : `${code}: ${printed}`;
@@ -125,7 +121,7 @@ export function withSavedValues(step: Step, named: ReadonlyMap<string, string>):
 }
 
 /** The value to save for later steps: the result's ID, or the pattern's first group. */
-export function valueToSave({ says }: Step, { code, stdout }: StepOutput): string {
+export function valueToSave({ says }: Step, { code, stdout }: RunResult): string {
   if (says instanceof RegExp) return says.exec(stdout.trim())?.[1] ?? '';
   if (code !== 0) return '';
   const answer = answerIn(stdout);

@@ -22,7 +22,7 @@ const ofAlarm = (ids: Ids) => [
   { body: { filter: JSON.stringify({ '=': { alarm_id: ids.alarms } }) } },
 ];
 
-const actions = {
+const requestsByRoute: Readonly<Record<string, (ids: Ids) => readonly SampleRequest[]>> = {
   'POST /compute/v2.1/servers/:server_id/action': () =>
     Object.entries(serverActions).map(([name, { until }]) => ({
       body: { [name]: null },
@@ -154,9 +154,7 @@ const actions = {
       type: 'application/json-patch+json',
     },
   ],
-} satisfies Readonly<Record<string, (ids: Ids) => readonly SampleRequest[]>>;
-
-const requestsByRoute: Readonly<Record<string, (ids: Ids) => readonly SampleRequest[]>> = actions;
+};
 
 /** The volume service has each route at two paths, with and without the project. */
 export const explicitRequestsAt = (name: string) =>

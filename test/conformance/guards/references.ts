@@ -56,12 +56,7 @@ export function withPathIds(
     if (!segment.startsWith(':')) return segment;
     const before = segments[at - 1] ?? '';
     const own = /^\/(orchestration|load-balancer)/.test(path) ? ids[segment] : undefined;
-    const id =
-      own ??
-      find(plain(before), ids) ??
-      ids[before] ??
-      referenceTo(segment.slice(1), ids) ??
-      undefined;
+    const id = own ?? find(plain(before), ids) ?? ids[before] ?? referenceTo(segment.slice(1), ids);
     if (id === undefined) known = false;
     return encodeURIComponent(id ?? 'guards');
   });

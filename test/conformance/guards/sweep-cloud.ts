@@ -133,10 +133,6 @@ export class SweepCloud {
     return this.shared.bootable ?? '';
   }
 
-  get adminToken(): string {
-    return this.root;
-  }
-
   /** Throws on an error, because a sweep with missing resources would prove nothing. */
   async make(call: Call): Promise<SweepResponse> {
     const answer = await this.client.call({ token: this.root, ...call });

@@ -47,7 +47,7 @@ export function probesOf(
   callers: readonly Caller[],
   { team, other }: { readonly team: Team; readonly other: Team },
 ): Probe[] {
-  const probes = routes.flatMap((route) => {
+  return routes.flatMap((route) => {
     const only401 = route.policy !== 'public';
     const direct = route.asked(team.ids, 'needed').flatMap((request) =>
       callers.map((caller) => {
@@ -65,7 +65,6 @@ export function probesOf(
     );
     return [...direct, ...indirect(route, callers, team, other)];
   });
-  return probes;
 }
 
 /** Reads first, deletions last. */

@@ -17,5 +17,3 @@ export type GetClients = () => Clients;
 
 /** Matches a server with this status and no pending task. */
 export const idleWithStatus = (status: string) => ({ status, 'OS-EXT-STS:task_state': null });
-
-/** The time limit for one change on a busy machine. */

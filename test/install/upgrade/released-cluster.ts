@@ -10,7 +10,15 @@ import {
   startMachine,
   stopMachine,
 } from '../../../cli/test-cluster/test-cluster.ts';
-import { type CloudInfo, launcher, run, runOk, scratchFolder } from '../../support/cloud.ts';
+import {
+  type CloudInfo,
+  launcher,
+  openSwiftSession,
+  run,
+  runOk,
+  type SwiftSession,
+  scratchFolder,
+} from '../../support/cloud.ts';
 import { type Release, type ReleasedProgram, releasedProgram, runsRelease } from './released.ts';
 
 export const patience = { timeoutMs: 800_000 };
@@ -64,13 +72,8 @@ export class ReleasedCluster {
   }
 
   /** Logs in to Swift, and creates the container unless it exists. */
-  async openContainer(name: string): Promise<{ url: string; token: string }> {
-    const { admin, endpoints } = await this.command<CloudInfo>('up');
-    const user = `${admin.project}:${admin.username}`;
-    const { headers } = await fetch(endpoints.swift_auth_v1, {
-      headers: { 'x-auth-user': user, 'x-auth-key': admin.password },
-    });
-    const [url, token] = [headers.get('x-storage-url') ?? '', headers.get('x-auth-token') ?? ''];
+  async openContainer(name: string): Promise<SwiftSession> {
+    const { url, token } = await openSwiftSession(await this.command<CloudInfo>('up'));
     const put = { method: 'PUT', headers: { 'x-auth-token': token } };
     expect((await fetch(`${url}/${name}`, put)).status).toBeOneOf([201, 202]);
     return { url, token };

@@ -4,7 +4,8 @@
 import * as fs from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestPostgres } from '../../../cloud/state/testing/postgres.ts';
-import { failoverOf, lightCloud, Trial } from './trial.ts';
+import { lightCloud } from '../../support/light-clouds.ts';
+import { failoverOf, Trial } from './trial.ts';
 
 const trial = new Trial('lease');
 

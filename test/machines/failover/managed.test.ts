@@ -5,9 +5,10 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
+import { lightCloud } from '../../support/light-clouds.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { testDisasters } from './disasters.ts';
-import { failoverOf, lightCloud, Trial } from './trial.ts';
+import { failoverOf, Trial } from './trial.ts';
 
 const trial = new Trial('failover');
 const pauseMax = 40;

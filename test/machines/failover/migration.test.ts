@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { failoverOf, lightCloud, Trial } from './trial.ts';
+import { lightCloud } from '../../support/light-clouds.ts';
+import { failoverOf, Trial } from './trial.ts';
 
 const trial = new Trial('migration', { count: 5 });
 

@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
 import { launcher, runOk } from '../../support/cloud.ts';
-import { failoverOf, lightCloud, Trial } from './trial.ts';
+import { lightCloud } from '../../support/light-clouds.ts';
+import { failoverOf, Trial } from './trial.ts';
 
 const trial = new Trial('spare', { count: 2 });
 

@@ -3,8 +3,9 @@
 
 import { expect, test } from 'vitest';
 import { until } from '#common/testing/until';
+import { lightCloud } from '../../support/light-clouds.ts';
 import { testDisasters } from './disasters.ts';
-import { failoverOf, lightCloud, Trial } from './trial.ts';
+import { failoverOf, Trial } from './trial.ts';
 
 const trial = new Trial('recover');
 

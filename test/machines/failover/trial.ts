@@ -11,14 +11,6 @@ import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { type MachinesOptions, TestMachines } from '../../support/machines/test-machines.ts';
 import { S3Client } from '../../support/s3-client.ts';
 
-export const lightCloud = {
-  cloud: { partPower: 6 },
-  image: { guest: false },
-  compute: { hypervisor: 'fake' },
-  network: { backend: 'none' },
-  identity: { passwordCostLog2: 10 },
-};
-
 export const failoverOf = (machine: TestMachine) =>
   call(dataFolder(machine.data), 'failover-status');
 

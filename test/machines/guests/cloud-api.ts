@@ -1,6 +1,7 @@
 /** The OpenStack APIs as the administrator, at whichever machine serves. */
 import { fetch } from '#common/testing/http';
 import type { CloudInfo } from '../../support/cloud.ts';
+import { loginBody } from '../../support/keystone.ts';
 import type { TestMachines } from '../../support/machines/test-machines.ts';
 
 export class CloudApi {
@@ -57,13 +58,10 @@ export class CloudApi {
   }
 
   private async logIn(base: string): Promise<string> {
-    const { username: name, password, project } = this.info.admin;
-    const domain = { name: this.info.admin.domain };
-    const identity = { methods: ['password'], password: { user: { name, password, domain } } };
     const answer = await fetch(`${base}/v3/auth/tokens`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ auth: { identity, scope: { project: { name: project, domain } } } }),
+      body: loginBody(this.info.admin),
     });
     const [text, token] = [await answer.text(), answer.headers.get('x-subject-token')];
     if (token === null) throw new Error(`login: ${text}`);

@@ -55,11 +55,6 @@ export class FloatingServer extends TestServer {
     return server;
   }
 
-  /** One echo request; fails after a second. */
-  async ping(from: TestMachine): Promise<void> {
-    await from.sh(`ping -n -c 1 -W 1 ${this.address}`);
-  }
-
   async answers(from: TestMachine): Promise<void> {
     await from.sh(
       `for n in {1..120}; do ping -n -c 1 -W 1 ${this.address} && exit; sleep 0.5; done; exit 1`,
