@@ -29,7 +29,6 @@ export function hashName(name: string): number {
   return hash >>> 0;
 }
 
-/** A small seeded generator of numbers in [0, 1). */
 export function seededUnitRandom(seed: number): () => number {
   let state = seed >>> 0 || 1;
   return () => {

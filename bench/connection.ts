@@ -34,7 +34,7 @@ export class Connection {
   send(request: HttpRequest, collect: boolean): Promise<BenchResponse> {
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
-      if (this.#socket && performance.now() - this.#idleSinceMs > IDLE_MS) this.#drop();
+      if (this.#socket && performance.now() - this.#idleSinceMs > IDLE_MS) this.close();
       this.#reader.begin(collect);
       const socket = this.#socket ?? this.#connect();
       socket.cork();
@@ -42,10 +42,6 @@ export class Connection {
       if (request.body !== null && request.body.length > 0) socket.write(request.body);
       socket.uncork();
     });
-  }
-
-  close(): void {
-    this.#drop();
   }
 
   #head(request: HttpRequest): string {
@@ -104,7 +100,7 @@ export class Connection {
     const waiting = this.#waiting;
     this.#waiting = undefined;
     this.#idleSinceMs = performance.now();
-    if (answer.closes) this.#drop();
+    if (answer.closes) this.close();
     waiting?.resolve(answer);
   }
 
@@ -126,11 +122,11 @@ export class Connection {
   #fail(error: unknown): void {
     const waiting = this.#waiting;
     this.#waiting = undefined;
-    this.#drop();
+    this.close();
     waiting?.reject(error);
   }
 
-  #drop(): void {
+  close(): void {
     const socket = this.#socket;
     this.#socket = undefined;
     socket?.destroy();

@@ -60,19 +60,19 @@ const last = await restart();
 
 const line = (id: string, project: string, details: object, from: number, to?: number) =>
   JSON.stringify([id, project, Object.entries(details).sort(), from, to]);
-const problems: string[] = [];
+const recorded: string[] = [];
 for (let after: UsageSpan | undefined; ; ) {
   const query = { fromUs: 0, toUs: Number.MAX_SAFE_INTEGER, limit: 5_000 };
   const page = await listUsage(last.db, { ...query, ...(after && { after }) });
   for (const span of page)
-    problems.push(line(span.resourceId, span.projectId, span.facts, span.fromUs, span.toUs));
+    recorded.push(line(span.resourceId, span.projectId, span.facts, span.fromUs, span.toUs));
   after = page.at(-1);
   if (page.length < 5_000) break;
 }
 const expected = lived.map((one) => line(one.id, one.projectId, one.facts, one.fromUs, one.toUs));
-const isSame = problems.sort().join('\n') === expected.sort().join('\n');
+const isSame = recorded.sort().join('\n') === expected.sort().join('\n');
 console.log(
-  `${problems.length} spans of ${servers} servers: ${isSame ? 'equal to the µs' : 'WRONG'}`,
+  `${recorded.length} spans of ${servers} servers: ${isSame ? 'equal to the µs' : 'WRONG'}`,
 );
 
 const core = new BillingCore({
@@ -116,7 +116,7 @@ const before = process.cpuUsage();
 await core.costs({ projectId: undefined, ...month });
 const ms = cpuMs(before);
 console.log(
-  `${ms.toFixed(0)} ms of CPU for all spans, ${((ms / problems.length) * 1e4).toFixed(0)} ms for 10,000`,
+  `${ms.toFixed(0)} ms of CPU for all spans, ${((ms / recorded.length) * 1e4).toFixed(0)} ms for 10,000`,
 );
 
 const hourUs = 3_600_000_000;

@@ -35,7 +35,6 @@ export const populationName = (sizeBytes: number, index: number): string =>
 
 export const listedName = (sizeBytes: number, index: number): string => `l${sizeBytes}/${index}`;
 
-/** Names that one thread writes and deletes; shared by its lanes. */
 export class WrittenNames {
   readonly #worker: number;
   readonly #next = new Map<number, number>();
@@ -100,7 +99,7 @@ export async function runLane(lane: LaneContext, untilMs: number): Promise<void>
 
 /** Runs one operation on each object, to fill, verify or clean up. */
 export async function runOnce(
-  lane: Pick<LaneContext, 'connection' | 'dialect' | 'tally'>,
+  lane: LaneClient,
   kind: 'read' | 'write' | 'delete',
   objects: readonly NamedObject[],
 ): Promise<void> {
@@ -158,9 +157,9 @@ async function perform(
   return await read(lane, { name: populationName(sizeBytes, index), sizeBytes }, verify);
 }
 
-type Reach = Pick<LaneContext, 'connection' | 'dialect' | 'tally'>;
+type LaneClient = Pick<LaneContext, 'connection' | 'dialect' | 'tally'>;
 
-async function read(lane: Reach, object: NamedObject, verify: boolean): Promise<Outcome> {
+async function read(lane: LaneClient, object: NamedObject, verify: boolean): Promise<Outcome> {
   const answer = await lane.connection.send(lane.dialect.object('GET', object.name), verify);
   if (answer.status !== 200) return { wrong: `status ${answer.status}` };
   if (answer.bytes !== object.sizeBytes) return corrupt(lane, 'length');
@@ -171,12 +170,12 @@ async function read(lane: Reach, object: NamedObject, verify: boolean): Promise<
   return answer.bytes;
 }
 
-function corrupt(lane: Reach, what: string): Outcome {
+function corrupt(lane: LaneClient, what: string): Outcome {
   lane.tally.corrupt++;
   return { wrong: `wrong ${what}` };
 }
 
-async function write(lane: Reach, object: NamedObject): Promise<Outcome> {
+async function write(lane: LaneClient, object: NamedObject): Promise<Outcome> {
   const body = bodyOf(object.name, object.sizeBytes);
   const answer = await lane.connection.send(lane.dialect.object('PUT', object.name, body), false);
   return answer.status === 200 || answer.status === 201
@@ -184,7 +183,7 @@ async function write(lane: Reach, object: NamedObject): Promise<Outcome> {
     : { wrong: `status ${answer.status}` };
 }
 
-async function remove(lane: Reach, object: NamedObject): Promise<Outcome> {
+async function remove(lane: LaneClient, object: NamedObject): Promise<Outcome> {
   const answer = await lane.connection.send(lane.dialect.object('DELETE', object.name), false);
   return answer.status === 204 || answer.status === 200 ? 0 : { wrong: `status ${answer.status}` };
 }

@@ -35,16 +35,16 @@ export type Job =
   /** Existing objects that the next timed job may delete. */
   | { readonly kind: 'offer'; readonly objects: readonly NamedObject[] };
 
-export interface JobDone {
+export interface LoadResult {
   readonly tally: Tally;
   readonly elapsedS: number;
-  /** Share of the time that this thread's event loop was busy. */
+  /** Share of the time that the event loop was busy; over several threads, the maximum. */
   readonly utilization: number;
   /** After a timed job: some of the objects it wrote and did not delete. */
   readonly written: readonly NamedObject[];
 }
 
-export type JobReply = { readonly done: JobDone } | { readonly failed: string };
+export type JobReply = { readonly done: LoadResult } | { readonly failed: string };
 
 const SAMPLE_MAX = 100;
 const port = parentPort;
@@ -61,7 +61,7 @@ port.on('message', (job: Job) => {
   );
 });
 
-async function runJob(job: Job): Promise<JobDone> {
+async function runJob(job: Job): Promise<LoadResult> {
   const began = performance.now();
   const idle = performance.eventLoopUtilization();
   const tally = newTally();

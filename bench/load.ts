@@ -2,17 +2,9 @@
 import { Worker } from 'node:worker_threads';
 import { Failure } from '#common';
 import type { NamedObject } from './lane.ts';
-import type { Job, JobDone, JobReply, WorkerStart } from './load-worker.ts';
-import { addTally, newTally, type Tally } from './tally.ts';
+import type { Job, JobReply, LoadResult, WorkerStart } from './load-worker.ts';
+import { addTally, newTally } from './tally.ts';
 import type { ObjectWorkload } from './workload.ts';
-
-export interface LoadResult {
-  readonly tally: Tally;
-  readonly elapsedS: number;
-  /** The utilization of the busiest worker. */
-  readonly utilization: number;
-  readonly written: readonly NamedObject[];
-}
 
 export class Load {
   readonly #workers: readonly Worker[];
@@ -77,7 +69,7 @@ export class Load {
 const share = (total: number, worker: number, count: number): number =>
   Math.floor(total / count) + (worker < total % count ? 1 : 0);
 
-function submit(worker: Worker, job: Job): Promise<JobDone> {
+function submit(worker: Worker, job: Job): Promise<LoadResult> {
   return new Promise((resolve, reject) => {
     const onError = (cause: unknown): void => {
       reject(

@@ -10,7 +10,8 @@ import { Failure } from '#common';
 import { Connection } from './connection.ts';
 import { type Dialect, dialectOf } from './dialect.ts';
 import { listedName, type NamedObject, populationName } from './lane.ts';
-import { Load, type LoadResult } from './load.ts';
+import { Load } from './load.ts';
+import type { LoadResult } from './load-worker.ts';
 import { bytesOnDisk, settle, watchLoad } from './processes.ts';
 import type { Row } from './result.ts';
 import { objectRow } from './row.ts';
@@ -85,7 +86,7 @@ export class ObjectBench {
     await this.#prepare(workload, onlyDeletes);
     // A warm-up would use up the objects to delete.
     if (workload.warmUpS > 0 && !onlyDeletes) await this.#load.timed(workload, workload.warmUpS);
-    const settling = { place: this.#target.server, settleS: this.#options.settleS ?? 0 };
+    const settling = { location: this.#target.server, settleS: this.#options.settleS ?? 0 };
     await settle(settling);
     const startedAt = new Date();
     const diskBefore = bytesOnDisk(this.#target.server?.data_folder);

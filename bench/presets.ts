@@ -68,7 +68,6 @@ export function objectPreset(name: PresetName, pace: PresetOptions): ObjectWorkl
   }
 }
 
-/** The objects that the preset `million` creates before its rows run. */
 const MILLION = { objects: 1_000_000, sizeBytes: 128 };
 
 function dailyMix(pace: PresetOptions): ObjectWorkload {

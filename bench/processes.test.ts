@@ -43,9 +43,9 @@ describe('processes', () => {
     });
     try {
       writeFileSync(join(folder, 'server.pid'), `${busy.pid}\n`);
-      const place = { pid_folder: folder };
-      expect(serverRoots(place)).toEqual([busy.pid]);
-      const used = watchMachine(place);
+      const location = { pid_folder: folder };
+      expect(serverRoots(location)).toEqual([busy.pid]);
+      const used = watchMachine(location);
       // Only the child works, so this is never reached unless children are counted.
       const use = await until(
         used,
@@ -61,11 +61,11 @@ describe('processes', () => {
   });
 
   it('includes the background work that follows a load', async () => {
-    const place = { pids: [process.pid] };
-    const { machine } = await watchLoad({ place, settleS: 0.02 }, async () => {
+    const location = { pids: [process.pid] };
+    const { machine } = await watchLoad({ location, settleS: 0.02 }, async () => {
       setImmediate(() => {
         // Works until the kernel has counted some of it.
-        const used = watchMachine(place);
+        const used = watchMachine(location);
         while ((used().serverCpuS ?? 0) <= 0);
       });
     });

@@ -141,20 +141,20 @@ const SETTLE_STEP_S = 0.5;
 const SETTLE_FACTOR_MAX = 5;
 
 export interface SettleOptions {
-  readonly place: ServerLocation | undefined;
+  readonly location: ServerLocation | undefined;
   /** The shortest wait; 0 for none. */
   readonly settleS: number;
 }
 
 /** Runs `load` and reports what it used, including the server's work until that has settled. */
 export async function watchLoad<T>(
-  { place, settleS }: SettleOptions,
+  { location, settleS }: SettleOptions,
   load: () => Promise<T>,
 ): Promise<{ readonly result: T; readonly machine: MachineUse }> {
-  const used = watchMachine(place);
+  const used = watchMachine(location);
   const result = await load();
   const during = used();
-  const settling = await settle({ place, settleS });
+  const settling = await settle({ location, settleS });
   if (settling === undefined) return { result, machine: during };
   const { serverCpuS = 0, busiestThreadPct } = used();
   const background = { ...settling, cpuS: serverCpuS - (during.serverCpuS ?? 0) };
@@ -162,8 +162,8 @@ export async function watchLoad<T>(
 }
 
 /** Waits for `settleS`, then until the server is idle. Undefined if there is no wait. */
-export async function settle({ place, settleS }: SettleOptions): Promise<Settling | undefined> {
-  const roots = serverRoots(place);
+export async function settle({ location, settleS }: SettleOptions): Promise<Settling | undefined> {
+  const roots = serverRoots(location);
   if (settleS === 0 || roots.length === 0) return undefined;
   const cpuS = (): number => {
     const processes = readProcesses();

@@ -188,7 +188,6 @@ export function parseJson(content: string, path: string): unknown {
   }
 }
 
-/** Validates external data, and reports the first error. */
 export function check<T extends TSchema>(schema: T, value: unknown, where: string): Static<T> {
   if (Value.Check(schema, value)) return value as Static<T>;
   const [first] = Value.Errors(schema, value);

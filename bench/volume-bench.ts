@@ -2,9 +2,9 @@
 import { type Static, Type } from 'typebox';
 import { Failure, messageOf } from '#common';
 import { runTool } from '#common/system/tools';
-import { type MachineUse, settle, watchLoad } from './processes.ts';
+import { settle, watchLoad } from './processes.ts';
 import type { Latency, OperationResult, Row } from './result.ts';
-import { machineColumns, round } from './row.ts';
+import { machineColumns, type ObjectRun, round } from './row.ts';
 import { check, parseJson, type Target } from './target.ts';
 import type { VolumeWorkload } from './workload.ts';
 
@@ -52,7 +52,7 @@ export class VolumeBench {
     await this.#prepare(workload);
     // The CPU measurement would include fio's ramp time, so the warm-up is a separate run.
     if (workload.warmUpS > 0) await this.#timed(workload, workload.warmUpS);
-    const settling = { place: this.#target.server, settleS: this.#settleS };
+    const settling = { location: this.#target.server, settleS: this.#settleS };
     if (isFresh || workload.warmUpS > 0) await settle(settling);
     const startedAt = new Date();
     const { result: job, machine } = await watchLoad(settling, () =>
@@ -149,13 +149,9 @@ export function argumentsOf(workload: VolumeWorkload, durationS: number): string
   ];
 }
 
-interface VolumeRun {
+interface VolumeRun extends Pick<ObjectRun, 'target' | 'round' | 'startedAt' | 'machine'> {
   readonly workload: VolumeWorkload;
-  readonly target: string;
-  readonly round: number;
-  readonly startedAt: Date;
   readonly job: FioJob;
-  readonly machine: MachineUse;
 }
 
 function volumeRow(from: VolumeRun): Row {

@@ -22,7 +22,6 @@ export interface ObjectWorkload {
   readonly listRows: number;
   /** Objects created for listings. With more than `listRows`, a listing starts at any of them. */
   readonly listed: { readonly objects: number; readonly sizeBytes: number };
-  /** The number of load threads. */
   readonly workers: number;
   /** One in this many reads is compared in full. */
   readonly verifyEvery: number;

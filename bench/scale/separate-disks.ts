@@ -39,7 +39,6 @@ const population = 16_000;
 interface Workload {
   readonly name: string;
   readonly concurrency: number;
-  /** Requests in one round. */
   readonly count: number;
   /** The number of objects that it reads; absent if it writes new ones. */
   readonly reads?: number;

@@ -4,7 +4,6 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 export interface ObjectServer {
   readonly port: number;
   readonly objects: Map<string, Buffer>;
-  /** Requests answered, by method. */
   readonly seen: Map<string, number>;
   readonly containers: Set<string>;
   /** Corrupts the body of each GET response. */

@@ -22,7 +22,6 @@ export interface Figure {
   readonly unit: string;
   readonly least?: number;
   readonly most?: number;
-  /** The measurements behind the value. */
   readonly note?: string;
 }
 
@@ -55,7 +54,7 @@ const { values, positionals } = parseArgs({
   },
 });
 const [folder = 'volume-figures-data'] = positionals;
-const wanted: FigureOptions = {
+const options: FigureOptions = {
   folder,
   seconds: Number(values.seconds),
   rounds: Number(values.rounds),
@@ -83,7 +82,7 @@ for (const [name, measure] of Object.entries(parts)) {
   if (values.only !== '' && !values.only.split(/[ ,]+/).includes(name)) continue;
   await rm(folder, { recursive: true, force: true });
   await mkdir(folder, { recursive: true });
-  for await (const figure of measure(wanted)) {
+  for await (const figure of measure(options)) {
     const line = render(figure);
     if (line.startsWith('!')) missed++;
     print(line);

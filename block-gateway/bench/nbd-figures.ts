@@ -123,7 +123,6 @@ export async function* measureReclaim({ folder, seconds }: FigureOptions): Async
   await gateway.close();
 }
 
-/** Measures how closely QoS limits are met. */
 export async function* measureLimits({ folder, seconds }: FigureOptions): AsyncIterable<Figure> {
   const gateway = await ChildGateway.start(folder, cachedMib * mib);
   const span = { sizeMib: cachedMib, seconds: seconds * 2 };

@@ -52,6 +52,22 @@ export async function advanceUntilSettled<T>(clock: VirtualClock, work: Promise<
   return await work;
 }
 
+export async function putVolume(store: MemoryStore, sizeBytes: number, id = volumeId) {
+  const meta = encodeHead({
+    id,
+    name: 'v',
+    project: 'p',
+    sizeBytes,
+    createdUs: 0,
+    state: 'ready',
+    durability: 'local',
+    epoch: 0,
+    gateway: '',
+    tail: [],
+  });
+  await store.tables.put(headRef(id), { meta, bytes: 0, body: Buffer.alloc(0) });
+}
+
 interface Survivors {
   readonly disk: MemoryDisk;
   readonly store: MemoryStore;
@@ -66,7 +82,6 @@ export class EngineFixture {
   readonly settings: BlockGatewaySettings;
   readonly log: Logger;
   events = 0;
-  /** The number of calls to the compressor. */
   compressed = 0;
   /** The number of the operation at which the power fails. */
   crashAt = Number.POSITIVE_INFINITY;
@@ -129,20 +144,8 @@ export class EngineFixture {
     });
   }
 
-  async addVolume(sizeBytes: number, id = volumeId): Promise<void> {
-    const meta = encodeHead({
-      id,
-      name: 'v',
-      project: 'p',
-      sizeBytes,
-      createdUs: 0,
-      state: 'ready',
-      durability: 'local',
-      epoch: 0,
-      gateway: '',
-      tail: [],
-    });
-    await this.store.tables.put(headRef(id), { meta, bytes: 0, body: Buffer.alloc(0) });
+  addVolume(sizeBytes: number, id = volumeId): Promise<void> {
+    return putVolume(this.store, sizeBytes, id);
   }
 
   /** Advances the clock until `work` settles. Resolves with its error, or `done`. */

@@ -57,11 +57,11 @@ for (let number = 0; number < 4; number++) {
     devices.set(number, node.device(number));
     continue;
   }
-  const place = {
+  const options = {
     folder: joinPath(folder, `device-${number}`),
     settings: defaultsOf(storageNodeSettings),
   };
-  const device = await openDevice({ ...shared, ...place, metrics: createMetrics() });
+  const device = await openDevice({ ...shared, ...options, metrics: createMetrics() });
   opened.push(device);
   devices.set(number, device);
 }
@@ -109,7 +109,6 @@ for await (const line of createInterface({ input: stdin })) {
   const { user, system } = process.cpuUsage();
   print({
     cpuUs: user + system,
-    systemUs: system,
     rss: process.memoryUsage().rss,
     ...volume.stats(),
   });

@@ -94,7 +94,6 @@ export class Gateways {
     };
   }
 
-  /** Advances the clock until `work` settles. */
   ended<T>(work: Promise<T>): Promise<T> {
     return advanceUntilSettled(this.clock, work);
   }

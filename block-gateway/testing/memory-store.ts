@@ -30,7 +30,6 @@ export class MemoryStore {
   release: ChunkRelease = 'free';
   private time = 1;
 
-  /** An independent copy of the current state. */
   survivors(): MemoryStore {
     const copy = new MemoryStore();
     copy.rows = new Map(this.rows);

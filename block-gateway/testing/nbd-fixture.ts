@@ -8,10 +8,9 @@ import { runTool } from '#common/system/tools';
 import { createNbdServer, type NbdServer } from '../nbd/server.ts';
 import { type BlockGatewaySettings, blockGatewaySettings } from '../settings.ts';
 import { createEngine, type Engine } from '../volume/engine.ts';
-import { encodeHead, headRef } from '../volume/head/head.ts';
 import { missingVolume } from '../volume/head/head-row.ts';
 import type { Volume } from '../volume/volume.ts';
-import { volumeId } from './engine-fixture.ts';
+import { putVolume, volumeId } from './engine-fixture.ts';
 import { MemoryStore } from './memory-store.ts';
 
 export const clientOptions = {
@@ -93,20 +92,4 @@ export async function startNbdFixture(
       await rm(folder, { recursive: true, force: true });
     },
   };
-}
-
-async function putVolume(store: MemoryStore, sizeBytes: number): Promise<void> {
-  const meta = encodeHead({
-    id: volumeId,
-    name: 'v',
-    project: 'p',
-    sizeBytes,
-    createdUs: 0,
-    state: 'ready',
-    durability: 'local',
-    epoch: 0,
-    gateway: '',
-    tail: [],
-  });
-  await store.tables.put(headRef(volumeId), { meta, bytes: 0, body: Buffer.alloc(0) });
 }

@@ -28,8 +28,8 @@ const projects = ['isolated', 'postgresql', 'shared', 'serial'];
 export class FileOrder extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     return files
-      .map((file) => ({ file, rank: rankOf(file), place: positionOf(file) }))
-      .sort((a, b) => a.rank - b.rank || a.place - b.place)
+      .map((file) => ({ file, rank: rankOf(file), position: positionOf(file) }))
+      .sort((a, b) => a.rank - b.rank || a.position - b.position)
       .map(({ file }) => file);
   }
 }

@@ -20,7 +20,6 @@ import { FilteredDevice } from './filtered-device.ts';
 
 export interface Faults {
   delayMsMax: number;
-  /** The probability that a request is lost. */
   loss: number;
   /** The probability that a call succeeds but its reply is lost. */
   answerLoss: number;

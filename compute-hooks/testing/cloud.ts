@@ -24,7 +24,8 @@ import { type MemoryDisks, memoryDisks } from './memory-disks.ts';
 export { projects, type ServiceResponse };
 export const imageId = '70696c65-7573-4775-8573-740000000002';
 
-export interface ComputeCloud {
+export interface ComputeCloud
+  extends Pick<Compute, 'emptying' | 'answerGuest' | 'reconcile' | 'compare'> {
   readonly url: string;
   readonly compute: Compute;
   readonly disks: MemoryDisks;
@@ -32,12 +33,8 @@ export interface ComputeCloud {
   readonly state: State;
   readonly operations: Operations;
   readonly filled: Map<string, object>;
-  readonly emptying: Compute['emptying'];
-  readonly answerGuest: Compute['answerGuest'];
   readonly signals: readonly GuestSignal[];
   readonly deployments: Map<string, string>;
-  readonly reconcile: Compute['reconcile'];
-  readonly compare: Compute['compare'];
   isDiskAt(host: string, volume: string, attachment: string): Promise<boolean>;
   call(
     token: string,

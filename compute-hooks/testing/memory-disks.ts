@@ -17,7 +17,7 @@ export interface MemoryDisks extends DiskEngine {
 
 export function memoryDisks(): MemoryDisks {
   const stored = new Map<string, StoredDisk>();
-  const the = (id: string): StoredDisk => {
+  const get = (id: string): StoredDisk => {
     const disk = stored.get(id);
     if (disk !== undefined) return disk;
     throw new Failure('missing', 'volume-missing', 'There is no such volume', { facts: { id } });
@@ -36,41 +36,41 @@ export function memoryDisks(): MemoryDisks {
       stored.set(id, created);
       return { id, sizeBytes };
     },
-    get: async (id) => ({ durability: the(id).durability ?? 'replicated' }),
+    get: async (id) => ({ durability: get(id).durability ?? 'replicated' }),
     delete: async (id) => {
-      the(id);
+      get(id);
       stored.delete(id);
     },
     extend: async (id, sizeBytes) => {
-      if (sizeBytes < the(id).sizeBytes)
+      if (sizeBytes < get(id).sizeBytes)
         throw new Failure('invalid', 'shrink', 'A volume cannot become smaller');
-      the(id).sizeBytes = sizeBytes;
+      get(id).sizeBytes = sizeBytes;
     },
     reconnect: (id) => {
-      the(id);
+      get(id);
     },
     snapshot: async (volume, { id = '' }) => {
-      the(volume).snapshots.add(id);
+      get(volume).snapshots.add(id);
     },
     deleteSnapshot: async (volume, snapshot) => {
-      the(volume).snapshots.delete(snapshot);
+      get(volume).snapshots.delete(snapshot);
     },
     revert: async (volume) => {
-      the(volume);
+      get(volume);
     },
     attach: async ({ id = '', volume }) => {
-      the(volume).attachments.add(id);
+      get(volume).attachments.add(id);
       return { exportName: `${volume}/${id}`, mode: 'rw' };
     },
     offerAttachment: async (volume, id) => {
-      the(volume);
+      get(volume);
       return { exportName: `${volume}/${id}/next` };
     },
     settleAttachment: async (volume) => {
-      the(volume);
+      get(volume);
     },
     detach: async (volume, attachment) => {
-      the(volume).attachments.delete(attachment);
+      get(volume).attachments.delete(attachment);
     },
   };
   return engine;

@@ -8,13 +8,13 @@ export interface MemoryPorts extends ServerPorts {
 
 export function memoryPorts(network: { readonly id: string; readonly name: string }): MemoryPorts {
   const stored = new Map<string, ServerPort>();
-  const the = (id: string): ServerPort => {
+  const get = (id: string): ServerPort => {
     const port = stored.get(id);
     if (port !== undefined) return port;
     throw new Failure('missing', 'not-found', `Port ${id} could not be found.`);
   };
   const bind = async (id: string, host: string | undefined): Promise<ServerPort> => {
-    const port = { ...the(id), host };
+    const port = { ...get(id), host };
     stored.set(id, port);
     return port;
   };
@@ -41,14 +41,14 @@ export function memoryPorts(network: { readonly id: string; readonly name: strin
         macAddress: 'fa:16:3e:00:00:01',
         fixedIps: [],
       });
-      return the(id);
+      return get(id);
     },
     adopt: async (id, { host }) => bind(id, host),
     bind,
     bindNext: bind,
     unbind: async (id) => void (await bind(id, undefined)),
     release: async (id) => void stored.delete(id),
-    get: async (id) => the(id),
+    get: async (id) => get(id),
     list: async ({ servers }) =>
       [...stored.values()].filter(({ deviceId, projectId }) =>
         servers.some(({ id, project_id: owner }) => id === deviceId && owner === projectId),

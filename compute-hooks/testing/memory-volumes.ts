@@ -21,7 +21,7 @@ export interface MemoryVolumes extends ServerVolumes {
 export function memoryVolumes(): MemoryVolumes {
   const kept = new Map<string, StoredVolume>();
   const detaching = new Set<string>();
-  const the = (id: string): StoredVolume => {
+  const get = (id: string): StoredVolume => {
     const volume = kept.get(id);
     if (volume !== undefined) return volume;
     throw new Failure('missing', 'not-found', `Volume ${id} could not be found.`);
@@ -35,9 +35,9 @@ export function memoryVolumes(): MemoryVolumes {
       kept.set(id, { sizeGib, imageId, attachments: new Map() });
       return id;
     },
-    holders: (id) => [...the(id).attachments.values()].join() || 'available',
+    holders: (id) => [...get(id).attachments.values()].join() || 'available',
     find: async (id) => {
-      const { sizeGib, attachments, imageId } = the(id);
+      const { sizeGib, attachments, imageId } = get(id);
       return {
         id,
         sizeGib,
@@ -48,7 +48,7 @@ export function memoryVolumes(): MemoryVolumes {
       };
     },
     reserve: async ({ attachmentId, volumeId, serverId }) => {
-      const { attachments } = the(volumeId);
+      const { attachments } = get(volumeId);
       if (attachments.has(attachmentId)) return;
       if (attachments.size > 0) throw new Failure('conflict', 'in-use', 'Somebody has it');
       attachments.set(attachmentId, serverId);
@@ -72,11 +72,11 @@ export function memoryVolumes(): MemoryVolumes {
       if (isOurs && attachments?.size === 0) kept.delete(volumeId);
     },
     checkReimage: async (id, image) => {
-      if (image.virtualBytes > the(id).sizeGib * 2 ** 30)
+      if (image.virtualBytes > get(id).sizeGib * 2 ** 30)
         throw new Failure('invalid', 'refused', 'The image does not fit');
     },
     reimage: async (id, image) => {
-      the(id).imageId = image.id;
+      get(id).imageId = image.id;
     },
   };
 }

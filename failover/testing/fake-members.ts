@@ -63,7 +63,6 @@ export class FakeMembers {
     };
   }
 
-  /** Fires the clock's timers until `work` has settled. */
   async settle<T>(work: Promise<T>): Promise<T> {
     let isSettled = false;
     void Promise.allSettled([work]).then(() => {

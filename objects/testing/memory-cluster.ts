@@ -24,7 +24,7 @@ export interface MemoryCluster {
   readonly rows: ReadonlyMap<string, ReadonlyMap<string, StoredRow>>;
   readonly stored: ReadonlyMap<string, Buffer>;
   /** Called before each operation; throws to make it fail. */
-  fault: (operation: string, what: string) => void;
+  fault: Fault;
 }
 
 type Partition = Map<string, StoredRow>;

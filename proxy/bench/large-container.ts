@@ -36,7 +36,7 @@ export async function openStore(folder: string | undefined, count = 3): Promise<
   if (folder === undefined)
     return {
       salt: systemRandom.bytes(16),
-      devices: [0, 1, 2].map(() => answeringLater(createMemoryDevice())),
+      devices: [0, 1, 2].map(() => deferred(createMemoryDevice())),
       close: async () => {},
     };
   const openOne = (at: number) =>
@@ -55,14 +55,14 @@ export async function openStore(folder: string | undefined, count = 3): Promise<
 }
 
 /** Responds asynchronously like a real device, so that one caller cannot starve the others. */
-function answeringLater(device: DeviceService): DeviceService {
+function deferred(device: DeviceService): DeviceService {
   return new Proxy(device, {
     get(target, name, receiver) {
       const value: unknown = Reflect.get(target, name, receiver);
       if (typeof value !== 'function') return value;
-      return async (...asked: unknown[]) => {
+      return async (...args: unknown[]) => {
         await giveWay();
-        return value.apply(target, asked);
+        return value.apply(target, args);
       };
     },
   });

@@ -23,7 +23,7 @@ const rows: readonly Row[] = [
   { name: 'put-1m', method: 'PUT', bytes: 1_048_576, connections: 4 },
   { name: 'get-1m', method: 'GET', bytes: 1_048_576, connections: 4 },
 ];
-const [secondsText = '3', ...wanted] = process.argv.slice(2);
+const [secondsText = '3', ...selected] = process.argv.slice(2);
 const seconds = Number(secondsText);
 const token = 'token-alice';
 const folder = fs.mkdtempSync(join(tmpdir(), 'proxy-bench-'));
@@ -91,7 +91,7 @@ const headers = { 'X-Auth-Token': token };
 await fetch(base, { method: 'PUT', headers });
 console.log('row        µs CPU/op   ops/s   errors');
 for (const row of rows) {
-  if (wanted.length > 0 && !wanted.includes(row.name)) continue;
+  if (selected.length > 0 && !selected.includes(row.name)) continue;
   for (let n = 0; n < 64; n++)
     await fetch(`${base}/o-${row.bytes}-${n}`, {
       method: 'PUT',

@@ -1,4 +1,4 @@
-/** A proxy process over three memory devices, for benchmarks. It prints its port as JSON. */
+/** A proxy process over three memory devices, for benchmarks. It sends its port to its parent. */
 
 import { clusterSettings, createCluster, fixedPlacement } from '#cluster';
 import {
@@ -40,7 +40,6 @@ const server = await createSwiftServer({
 });
 process.on('message', (message) => {
   if (message === 'cpu') process.send?.(process.cpuUsage());
-  if (message === 'memory') process.send?.(process.memoryUsage());
   if (message === 'stop') process.exit(0);
 });
 process.send?.({ port: server.port });

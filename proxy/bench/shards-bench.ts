@@ -17,12 +17,12 @@ import { defaultsOf, startWorker, systemClock } from '#common';
 import { proxySettings } from '#proxy';
 import {
   isLoaded,
+  largeContainer,
   loadedNames,
   loadObjects,
   nameOf,
   openApiNode,
   openStore,
-  largeContainer as place,
   shared,
 } from './large-container.ts';
 
@@ -58,7 +58,7 @@ const fronts = [1, 2].map((coordinator) => {
 });
 const [first] = fronts;
 if (first === undefined) throw new Error('no front');
-const { container: filled } = await first.containers.create(place);
+const { container: filled } = await first.containers.create(largeContainer);
 if (loaded > 0 && folder === undefined)
   await loadObjects(store, first, filled, loadedNames(loaded));
 
@@ -93,24 +93,24 @@ const stalls = new Map<string, number>();
 const loop = monitorEventLoopDelay({ resolution: 5 });
 loop.enable();
 
-const tellMs = 10_000;
+const reportEveryMs = 10_000;
 
 async function follow(): Promise<void> {
   const moved = () => fronts.reduce((sum, { shards }) => sum + shards.progress().rowsMoved, 0);
-  let told = { atMs: performance.now(), answered, moved: moved() };
+  let reported = { atMs: performance.now(), answered, moved: moved() };
   while (!isOver) {
     const { shards, moving } = await show();
     const next =
       moving === undefined ? `${shards} still` : `${shards}→${moving.shards} ${moving.step}`;
     const now = { atMs: performance.now(), answered, moved: moved() };
-    if (next !== stage || now.atMs - told.atMs > tellMs) {
+    if (next !== stage || now.atMs - reported.atMs > reportEveryMs) {
       const rate = (from: number, to: number) =>
-        Math.round(((to - from) / (now.atMs - told.atMs)) * 1000);
-      const written = rate(told.answered, now.answered);
+        Math.round(((to - from) / (now.atMs - reported.atMs)) * 1000);
+      const written = rate(reported.answered, now.answered);
       console.log(
-        `${elapsed()}  ${stage}: ${written} writes/s, ${rate(told.moved, now.moved)} rows moved/s`,
+        `${elapsed()}  ${stage}: ${written} writes/s, ${rate(reported.moved, now.moved)} rows moved/s`,
       );
-      told = now;
+      reported = now;
     }
     stage = next;
     stalls.set(stage, Math.max(stalls.get(stage) ?? 0, loop.max / 1e6));
@@ -126,7 +126,7 @@ async function show() {
 function open(at: number) {
   const service = fronts[at % fronts.length];
   if (service === undefined) throw new Error('no front');
-  return service.containers.open(place.account, place.name);
+  return service.containers.open(largeContainer.account, largeContainer.name);
 }
 
 const startMs = performance.now();
@@ -196,7 +196,7 @@ async function costOfPages(): Promise<void> {
   console.log(`${elapsed()}  a page of 1,000 at ${stage}: ${cpuMs} ms of CPU, ${ms} ms`);
 }
 
-function tell(): void {
+function report(): void {
   console.log(`${pages} pages listed, ${wrong} names wrong`);
   for (const [when, ms] of stalls)
     console.log(`event loop at ${when}: ${ms.toFixed(0)} ms at most`);
@@ -234,7 +234,7 @@ const puts = await each('put', seconds < Infinity ? Infinity : written, async (a
 });
 const distinct = Math.max(writtenBefore, Math.min(puts, namesFree));
 console.log(`${elapsed()}  filled`);
-tell();
+report();
 if (seconds < Infinity) {
   if (writtenFile !== undefined) await writeFile(writtenFile, String(distinct));
   const { objects } = await first.containers.usage(await open(0));
@@ -266,5 +266,5 @@ await Promise.all([followed, listers]);
 console.log(
   `objects counted: ${usage.objects} of ${kept}; while rows moved at most ${surplus} too many`,
 );
-tell();
+report();
 process.exit(wrong === 0 && usage.objects === kept ? 0 : 1);

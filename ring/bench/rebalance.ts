@@ -6,6 +6,7 @@
 import { fileURLToPath } from 'node:url';
 import { runToolSync } from '#common/system/tools';
 import { buildRing, encodeRingFile, measureRing, parseRingSpec, type Ring } from '#ring';
+import type { SwiftFigures } from '../conformance/swift.ts';
 
 const partPower = Number(process.argv[2] ?? 18);
 const runs = Number(process.argv[3] ?? 3);
@@ -36,14 +37,7 @@ function steps(): object[] {
   ];
 }
 
-interface Figures {
-  readonly moved: number;
-  readonly balance: number;
-  readonly dispersion: number;
-  readonly cpu: number;
-}
-
-function runHere(): { figures: Figures[]; whole: number } {
+function runHere(): { figures: SwiftFigures[]; whole: number } {
   const begin = process.cpuUsage();
   let ring: Ring | undefined;
   const figures = steps().map((step) => {
@@ -64,7 +58,7 @@ function runHere(): { figures: Figures[]; whole: number } {
   return { figures, whole: (all.user + all.system) / 1e6 };
 }
 
-function runSwift(): Figures[] {
+function runSwift(): SwiftFigures[] {
   const script = fileURLToPath(new URL('../conformance/swift-build.py', import.meta.url));
   const input = JSON.stringify({ steps: steps(), seed: 1 });
   return JSON.parse(runToolSync(['/usr/bin/python3', script], { input, timeoutMs: Infinity }));
@@ -72,10 +66,10 @@ function runSwift(): Figures[] {
 
 const names = ['build', 'add a node', 'remove a device', 're-weight'];
 for (let run = 0; run < runs; run++) {
-  const partitionCounts = runHere();
+  const here = runHere();
   const swift = runSwift();
   for (const [index, name] of names.entries()) {
-    const ours = partitionCounts.figures[index];
+    const ours = here.figures[index];
     const theirs = swift[index];
     if (ours === undefined || theirs === undefined) throw new Error('a step has no figures');
     console.log(
@@ -85,7 +79,5 @@ for (let run = 0; run < runs; run++) {
         `dispersion ${ours.dispersion.toFixed(3)} / ${theirs.dispersion.toFixed(3)}`,
     );
   }
-  console.log(
-    `run ${run} all steps, measures and file here: ${partitionCounts.whole.toFixed(2)} s`,
-  );
+  console.log(`run ${run} all steps, measures and file here: ${here.whole.toFixed(2)} s`);
 }

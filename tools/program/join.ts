@@ -15,7 +15,6 @@ const real = fs.realpathSync(root);
 const [target, main = 'cli/main.ts'] = process.argv.slice(2);
 if (target === undefined) throw new Error('usage: join.ts OUTPUT_FOLDER');
 
-/** The entry points of threads and processes. */
 const entries = [
   main,
   'bench/load-worker.ts',

@@ -57,13 +57,13 @@ export async function openLoader(options: LoaderOptions): Promise<BulkLoader> {
   const format = new DeviceFormat(systemDisk, folder, identity);
   if (options.hasEpochs && !format.allows({ timeUs: 0, coordinator: 0, epoch: 1 }))
     await format.upgrade();
-  const location = levelIndex(systemDisk, join(folder, 'index'), {
+  const storage = levelIndex(systemDisk, join(folder, 'index'), {
     cacheBytes: 1024 * 1024,
     writeBufferBytes: options.indexWriteBufferBytes,
     // The call that meets the damage fails too.
     onDamage: ignore,
   });
-  const opened = await openIndex(location, {
+  const opened = await openIndex(storage, {
     logger: silentLogger,
     wipesIndex: false,
     batchEntries: 1024,

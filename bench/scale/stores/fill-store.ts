@@ -61,9 +61,7 @@ export interface BucketQuery {
   readonly account: string;
 }
 
-export interface StoreFillOptions {
-  readonly data: string;
-  readonly spec: StoreSpec;
+export interface StoreFillOptions extends Omit<BucketQuery, 'account'> {
   readonly buckets: readonly Bucket[];
   readonly device: number;
   /** A new device keeps slice n in store n. */

@@ -35,7 +35,7 @@ export interface CalculatedRow extends Judged {
   readonly value: number;
 }
 
-export interface DiskReadsRow extends ReadsRow {
+export interface DiskReadsRow extends ReadsRow, Pick<Judged, 'limit' | 'met'> {
   /** Medians over the requests. */
   readonly disks_read: number;
   readonly reads: number;
@@ -44,8 +44,6 @@ export interface DiskReadsRow extends ReadsRow {
   /** Reads from each request's busiest disk: the median and the maximum over all requests. */
   readonly busiest_disk_reads: number;
   readonly busiest_disk_reads_max: number;
-  readonly limit: number | null;
-  readonly met: boolean | null;
 }
 
 interface Definition extends Omit<Judged, 'met'> {

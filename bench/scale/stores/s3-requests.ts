@@ -9,7 +9,6 @@ export interface ObjectName {
   readonly key: string;
 }
 
-/** One connection, with one request in flight. */
 export class S3Client {
   readonly #session: S3Session;
   readonly #connection: Connection;

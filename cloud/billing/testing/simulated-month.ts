@@ -2,9 +2,11 @@
  * Simulates a random month of servers twice: through usage records, with crashes, retries and clock
  * jumps, and in a simple model whose costs are computed independently.
  */
+
 import type { State } from '#cloud/state';
 import { endUsage, setUsage } from '#cloud/usage';
 import { seededRandom } from '#common';
+import type { Period } from '../money/charge.ts';
 
 export interface ModelSpan {
   readonly id: string;
@@ -21,15 +23,10 @@ interface Facts {
   readonly state: string;
 }
 
-export interface Month {
-  readonly fromUs: number;
-  readonly toUs: number;
-}
-
 export interface SimulatedMonthOptions {
   readonly servers: number;
   readonly projects: readonly string[];
-  readonly month: Month;
+  readonly month: Period;
   readonly seed: number;
   restart(): Promise<State>;
 }
@@ -144,7 +141,7 @@ lines:
 /** The expected invoice of a project, in cents: each line, the tax and the total. */
 export function expectedInvoice(
   lived: readonly ModelSpan[],
-  { fromUs, toUs }: Month,
+  { fromUs, toUs }: Period,
   { changeUs, cents }: { readonly changeUs: number; readonly cents: readonly [number, number] },
 ): readonly bigint[] {
   const hourUs = 3_600_000_000n;

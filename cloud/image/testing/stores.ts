@@ -9,6 +9,13 @@ import type { ContentStore, ImageVolumes, UserObjects } from '../content/interfa
 /** Called before each effect, so that tests can stop there. */
 export type Hook = (what: 'put' | 'open' | 'delete' | 'volume', name: string) => Promise<void>;
 
+const contentOf = (bytes: Buffer) => ({
+  sizeBytes: bytes.length,
+  read: async function* (offset: number, length: number) {
+    yield bytes.subarray(offset, offset + length);
+  },
+});
+
 export function memoryStore(files: Map<string, Buffer>, hook: Hook): ContentStore {
   return {
     put: async (name, body) => {
@@ -24,12 +31,7 @@ export function memoryStore(files: Map<string, Buffer>, hook: Hook): ContentStor
       const file = files.get(name);
       if (file === undefined)
         throw new Failure('missing', 'object-missing', 'There is no such file');
-      return {
-        sizeBytes: file.length,
-        read: async function* (offset, length) {
-          yield file.subarray(offset, offset + length);
-        },
-      };
+      return contentOf(file);
     },
     delete: async (name) => {
       await hook('delete', name);
@@ -53,13 +55,7 @@ export function memoryVolumes(volumes: Map<string, Buffer>, hook: Hook): ImageVo
     },
     open: async (id) => {
       const bytes = volumes.get(id) ?? Buffer.alloc(0);
-      return {
-        sizeBytes: bytes.length,
-        readSparse: () => Readable.from([bytes]),
-        read: async function* (offset, length) {
-          yield bytes.subarray(offset, offset + length);
-        },
-      };
+      return { ...contentOf(bytes), readSparse: () => Readable.from([bytes]) };
     },
     delete: async (id) => {
       volumes.delete(id);
@@ -84,11 +80,6 @@ export function memoryObjects(bytes: Buffer, files: Map<string, Buffer>): UserOb
       files.set(name, bytes);
       return true;
     },
-    open: async () => ({
-      sizeBytes: bytes.length,
-      read: async function* (offset, length) {
-        yield bytes.subarray(offset, offset + length);
-      },
-    }),
+    open: async () => contentOf(bytes),
   };
 }

@@ -38,19 +38,15 @@ export interface ImageTestStorage {
   readonly volumes: Map<string, Buffer>;
 }
 
-export interface ImageTestService {
+export interface ImageTestService extends Pick<Images, 'forVolumes' | 'local' | 'compare'> {
   readonly state: State;
   readonly operations: Operations;
-  readonly forVolumes: Images['forVolumes'];
-  readonly local: Images['local'];
-  readonly compare: Images['compare'];
   call(
     token: string,
     method: string,
     path: string,
     options?: CallOptions,
   ): Promise<ImageApiResponse>;
-  /** Waits until no operation is running. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }

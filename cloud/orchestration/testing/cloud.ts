@@ -182,7 +182,6 @@ export async function startStackCloud(
     state,
     operations,
     ...orchestration,
-    /** Resolves with the stack once its change has ended. */
     settled: async (name: string) => {
       const { location } = await call('member', 'GET', `/stacks/${name}`);
       const path = new URL(location ?? '').pathname;

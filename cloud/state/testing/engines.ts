@@ -50,7 +50,6 @@ export class TestDatabase {
     return join(this.folder, 'deep', 'state.sqlite');
   }
 
-  /** The settings that select this database. */
   get settings(): StateSettings {
     return { ...defaultsOf(stateSettings), url: this.url };
   }
@@ -76,7 +75,6 @@ export class TestDatabase {
     return state;
   }
 
-  /** Closes all open states and deletes the folder. */
   async remove(): Promise<void> {
     for (const state of this.opened.reverse()) await state.close();
     fs.rmSync(this.folder, { recursive: true, force: true });

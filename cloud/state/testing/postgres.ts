@@ -42,7 +42,6 @@ export class TestPostgres {
     this.run('pg_ctl', ['-D', join(this.folder, 'data'), '-m', 'immediate', '-w', 'stop']);
   }
 
-  /** Creates an empty database and returns its URL. */
   database(): string {
     const name = `test${this.databases++}`;
     this.run('createdb', ['-h', this.folder, '-U', 'pileus', name]);

@@ -30,7 +30,6 @@ export interface VolumeCloud {
   readonly images: Map<string, ImageSource>;
   /** Maps each image to the read-only volume of its disk. */
   readonly imageVolumes: Map<string, string>;
-  /** The IDs of the volumes' encryption keys. */
   readonly keys: Set<string>;
   readonly filled: Map<string, { volume: string; snapshot: string }>;
   /** Backup objects by `PROJECT/CONTAINER/NAME`. */
@@ -44,7 +43,6 @@ export interface VolumeCloud {
     body?: unknown,
     version?: string,
   ): Promise<ServiceResponse>;
-  /** Resolves when no operation is running. */
   settled(): Promise<void>;
   close(): Promise<void>;
 }

@@ -21,7 +21,6 @@ export interface S3TestResponse {
   readonly headers: http.IncomingHttpHeaders;
   readonly body: Buffer;
   readonly text: string;
-  /** The `Code` of an error document. */
   readonly code: string | undefined;
 }
 

@@ -39,7 +39,6 @@ export interface FleetOptions {
   readonly racks?: number;
   readonly partPower: number;
   readonly seed?: number;
-  /** The coordinator's settings. */
   readonly settings?: Partial<ReplicatorSettings>;
 }
 
@@ -86,7 +85,6 @@ export class Fleet {
   readonly machines: readonly FleetMachine[];
   readonly memories: MemoryDevice[];
   readonly dead = new Set<number>();
-  /** Called before each device call. */
   onCall: (call: { from: number; device: number; method: string; args: unknown[] }) => void =
     () => {};
   /** The size of the calls between replicators, as JSON. */
@@ -154,7 +152,6 @@ export class Fleet {
     return memory;
   }
 
-  /** Replaces the device with an empty one. */
   replace(device: number): void {
     this.memories[device] = createMemoryDevice({ refilling: true });
   }
@@ -227,7 +224,6 @@ export class Fleet {
     return missing;
   }
 
-  /** Lets virtual time run until the promise settles. */
   async drive<T>(promise: Promise<T>): Promise<T> {
     let isDone = false;
     const mark = () => {

@@ -48,9 +48,7 @@ export class ReplicatorFixture {
   readonly away = new Set<number>();
   /** Makes devices look remote. */
   readonly remotes = new Map<number, Pick<DeviceService, 'contact' | 'connections'>>();
-  /** The warnings that replicators have logged. */
   readonly warnings: string[] = [];
-  /** Chance that a call to a device is lost. */
   loss = 0;
   /** The clock of replicators that are created later. */
   clock: Clock = systemClock;
@@ -119,7 +117,6 @@ export class ReplicatorFixture {
     return memory;
   }
 
-  /** Replaces the device with an empty one. */
   replace(device: number): void {
     this.memories[device] = createMemoryDevice({ refilling: true });
   }
@@ -181,7 +178,6 @@ export class ReplicatorFixture {
     });
   }
 
-  /** The partitions whose primaries differ. */
   async differing(): Promise<number[]> {
     const digests = await this.digests();
     return digests.flatMap((pieces, at) => {
