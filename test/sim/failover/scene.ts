@@ -15,7 +15,7 @@ export class SimulationRun {
   operations = 0;
   messages = 0;
   faults = 0;
-  private readonly options: SimulationOptions;
+  protected readonly options: SimulationOptions;
 
   constructor(options: SimulationOptions) {
     this.options = options;

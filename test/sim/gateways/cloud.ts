@@ -1,32 +1,17 @@
 /** The simulated cloud: three gateways that route to each other, over four storage machines. */
 import { createHash } from 'node:crypto';
-import { type VolumesOfGateway, volumeReferrers } from '#block-gateway';
+import type { VolumesOfGateway } from '#block-gateway';
 import { isFailure, type Random, randomUuid, seededRandom, VirtualClock } from '#common';
-import { buildRing, parseRingSpec } from '#ring';
-import { ApiNode } from '../simulation/api-node.ts';
 import { Machine } from '../simulation/machine.ts';
 import { Network } from '../simulation/network.ts';
 import type { SimulationOptions } from '../simulation/simulation.ts';
 import { Content, Moments } from '../volumes/content.ts';
 import { Gateway } from '../volumes/gateway.ts';
+import { gatewayNode, ringOfZones } from '../volumes/gateway-cluster.ts';
 import { settingsOf } from '../volumes/settings.ts';
 import { sectorBytes } from '../volumes/stamps.ts';
 import { VolumeModel } from '../volumes/volume-model.ts';
 import { Mesh } from './mesh.ts';
-
-function ringOfFour() {
-  const devices = [1, 2, 3, 4].map((zone, id) => ({
-    id,
-    zone,
-    region: 1,
-    ip: `10.0.0.${zone}`,
-    port: 6200,
-    device: `d${zone}`,
-    weight: 100,
-  }));
-  const spec = { part_power: 3, replicas: 3, overload: 0, min_part_hours: 0, seed: 1, devices };
-  return buildRing(parseRingSpec(spec)).ring;
-}
 
 export class Cloud {
   readonly time = new VirtualClock();
@@ -49,7 +34,8 @@ export class Cloud {
     this.random = random;
     this.network = network;
     this.mesh = new Mesh(time, random);
-    const map = { clusterId: 'simulated', epoch: 1, ring: options.ring ?? ringOfFour(), nodes: [] };
+    const ring = options.ring ?? ringOfZones([1, 2, 3, 4]);
+    const map = { clusterId: 'simulated', epoch: 1, ring, nodes: [] };
     for (const { id, zone } of map.ring.devices.filter((device) => device !== undefined))
       machines.set(id, new Machine({ name: `m${id + 1}`, zone, time, random }));
     // Long-lived segments produce long journals.
@@ -61,17 +47,8 @@ export class Cloud {
       closeTimeoutMs: 30_000,
     };
     this.gateways = ['g1', 'g2', 'g3'].map((name) => {
-      const referrers = volumeReferrers({
-        get tables() {
-          return front.cluster.tables;
-        },
-        get blobs() {
-          return front.cluster.blobs;
-        },
-      });
-      const front: ApiNode = new ApiNode({ name, time, random, network, map, machines, referrers });
       const gateway: Gateway = new Gateway({
-        front,
+        front: gatewayNode({ name, time, random, network, map, machines }),
         time,
         random,
         settings,

@@ -1,5 +1,5 @@
 /** The gateway simulation: journals, write-through, relays, handovers and takeovers. */
-import { drive } from '../simulation/drive.ts';
+import { driveUntilViolation } from '../simulation/drive.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
 import { Verdicts } from '../simulation/verdicts.ts';
 import { Cloud } from './cloud.ts';
@@ -11,8 +11,6 @@ const dayMs = 86_400_000;
 /** The clients are never idle, so another seed finds more than a longer run. */
 const runMsMax = 600_000;
 const recoveryMsMax = 600_000;
-/** A violation ends the run. */
-const stop = new Error('a guarantee was violated');
 
 export async function simulateGateways(options: SimulationOptions): Promise<SimulationReport> {
   const cloud = new Cloud(options);
@@ -20,20 +18,8 @@ export async function simulateGateways(options: SimulationOptions): Promise<Simu
   const server = new Server(cloud);
   const group = new Group(cloud, { hasReaders: options.seed % 4 === 0 });
   const faults = new Faults(cloud, server, options.without ?? []);
-  const until = {
-    get failure() {
-      return network.failure ?? (violations.length > 0 ? stop : undefined);
-    },
-  };
-  try {
-    await drive(
-      time,
-      until,
-      run({ cloud, server, group, faults }, Math.min(options.days * dayMs, runMsMax)),
-    );
-  } catch (error) {
-    if (error !== stop) throw error;
-  }
+  const forMs = Math.min(options.days * dayMs, runMsMax);
+  await driveUntilViolation(cloud, (drive) => drive(run({ cloud, server, group, faults }, forMs)));
   return {
     seed: options.seed,
     violations,

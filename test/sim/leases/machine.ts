@@ -12,7 +12,7 @@ export interface LeaseEnvironment {
   readonly machines: readonly Machine[];
   messages: number;
   /** Checks the invariants, after guests were resumed or started. */
-  check(): void;
+  checkGuests(): void;
 }
 
 export type LinkCondition = 'fine' | 'slow' | 'cut' | 'deaf';
@@ -123,7 +123,7 @@ export class Machine {
   private guard(clock: Clock): GuestGuard {
     const set = (deadlineMs: number | undefined): void => {
       this.deadlineMs = deadlineMs;
-      this.world.check();
+      this.world.checkGuests();
     };
     return {
       arm: (untilMs) => set(this.deadlineMs ?? untilMs),

@@ -1,50 +1,26 @@
 /** The host lease simulation. No server may ever run on two machines. */
-import { createHash } from 'node:crypto';
-import { seededRandom, VirtualClock } from '#common';
+import { SimulationRun } from '../failover/scene.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
-import { Verdicts } from '../simulation/verdicts.ts';
 import { type Cloud, runController, unlessLost } from './controller.ts';
 import { delayMsMax, Machine } from './machine.ts';
 
-const dayMs = 86_400_000;
-
 export async function simulateLeases(options: SimulationOptions): Promise<SimulationReport> {
   const run = new Simulation(options);
-  const { clock, violations } = run;
   await run.heal();
-  while (clock.monotonicMs() < options.days * dayMs && violations.size === 0) await run.episode();
-  return {
-    seed: options.seed,
-    violations: [...violations],
-    days: clock.monotonicMs() / dayMs,
-    operations: run.evacuations,
-    messages: run.messages,
-    faults: run.faults,
-    reclaimedBlobs: 0,
-    verdicts: new Verdicts(),
-    trace: run.trace.digest('hex').slice(0, 16),
-  };
+  while (!run.isOver) await run.episode();
+  return run.report();
 }
 
-class Simulation implements Cloud {
-  readonly clock = new VirtualClock();
-  readonly random: Cloud['random'];
+class Simulation extends SimulationRun implements Cloud {
   readonly rows: Cloud['rows'] = new Map();
   readonly machines: readonly Machine[];
-  readonly violations = new Set<string>();
-  readonly trace = createHash('sha256');
   hosts = new Map<string, string>();
   term = 0;
-  messages = 0;
-  faults = 0;
-  evacuations = 0;
-  private readonly options: SimulationOptions;
   /** Set while nothing may be evacuated. */
   private calm: string | undefined;
 
   constructor(options: SimulationOptions) {
-    this.options = options;
-    this.random = seededRandom(options.seed);
+    super(options);
     this.machines = ['a', 'b', 'c'].map((name) => new Machine(name, this));
     for (let at = 0; at < 12; at++) {
       const machine = this.pick(this.machines);
@@ -53,7 +29,7 @@ class Simulation implements Cloud {
     }
   }
 
-  check(): void {
+  checkGuests(): void {
     for (const server of this.hosts.keys())
       if (this.machines.filter((machine) => machine.runs(server)).length > 1)
         this.violations.add(`${server} runs on two machines`);
@@ -61,9 +37,9 @@ class Simulation implements Cloud {
 
   evacuated(server: string, from: string): void {
     this.note(`${server} is evacuated from ${from}`);
-    this.evacuations++;
+    this.operations++;
     if (this.calm !== undefined) this.violations.add(`an evacuation followed ${this.calm}`);
-    this.check();
+    this.checkGuests();
   }
 
   async episode(): Promise<void> {
@@ -75,8 +51,7 @@ class Simulation implements Cloud {
       'plannedStop',
       'totalCut',
     ] as const);
-    this.note(kind);
-    this.faults++;
+    this.fault(kind);
     await this[kind]();
     await this.heal();
     this.calm = undefined;
@@ -88,8 +63,7 @@ class Simulation implements Cloud {
       const links = ['fine', 'fine', 'fine', 'slow', 'slow', 'cut', 'deaf'] as const;
       const fault = this.pick([...links, 'kill', 'stop', 'freeze', 'elect', 'elect'] as const);
       if (this.options.without?.includes(fault)) continue;
-      this.note(`${machine.name}: ${fault}`);
-      this.faults++;
+      this.fault(`${machine.name}: ${fault}`);
       if (machine.process === undefined) machine.start();
       else if (fault === 'kill') machine.kill();
       else if (fault === 'stop') await this.stop(machine);
@@ -154,17 +128,5 @@ class Simulation implements Cloud {
     for (const [server, host] of this.hosts)
       if (!this.machines.some((machine) => machine.name === host && machine.runs(server)))
         this.violations.add(`${server} does not run on its host ${host}`);
-  }
-
-  private pick<T>(choices: readonly T[]): T {
-    const choice = choices[this.random.below(choices.length)];
-    if (choice === undefined) throw new RangeError('nothing to choose from');
-    return choice;
-  }
-
-  private note(event: string): void {
-    const line = `${Math.round(this.clock.monotonicMs())} ${event}`;
-    this.trace.update(line);
-    this.options.onEvent?.(line);
   }
 }

@@ -2,7 +2,6 @@
 import type { ObjectRef, ObjectService } from '#objects';
 import { account, type ObjectClient } from './object-clients.ts';
 import { readObject } from './read-object.ts';
-import { ignoringFailures } from './refused-by.ts';
 
 export const borrowersContainer = 'borrowers';
 const borrowersMax = 12;
@@ -27,10 +26,6 @@ export class Borrowers {
     }
   }
 
-  private ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | undefined> {
-    return ignoringFailures(() => this.client.some(this.client.parts.fronts).ask(run));
-  }
-
   /** One source in three is another borrower, which is deleted concurrently. */
   private async lend(): Promise<void> {
     const { client, kept } = this;
@@ -41,7 +36,7 @@ export class Borrowers {
       ? [borrowersContainer, client.some([...kept.keys()])]
       : [owner.box.name, owner.name];
     const write = isChain ? kept.get(from) : undefined;
-    const lent = this.ask(async (service) =>
+    const lent = this.client.attempt(async (service) =>
       service.objects.lend({
         sources: [await refOf(service, from, box)],
         target: await refOf(service, name),
@@ -50,14 +45,16 @@ export class Borrowers {
     if (isChain) await this.remove(from);
     if ((await lent) === undefined) return;
     kept.set(name, write);
-    await this.ask((service) => this.check(service, name));
+    await this.client.attempt((service) => this.check(service, name));
   }
 
   private async remove(name = this.client.some([...this.kept.keys()])): Promise<void> {
     const { time, random } = this.client.parts;
     this.kept.delete(name);
     await time.sleep(random.unit() * 30);
-    await this.ask(async (service) => service.objects.delete(await refOf(service, name)));
+    await this.client.attempt(async (service) =>
+      service.objects.delete(await refOf(service, name)),
+    );
   }
 
   async checkAll(service: ObjectService): Promise<void> {

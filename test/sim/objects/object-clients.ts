@@ -128,6 +128,11 @@ export class ObjectClient {
     return result;
   }
 
+  /** Calls a random API node. Undefined if the request failed or its outcome is unknown. */
+  attempt<T>(run: (service: ObjectService) => Promise<T>): Promise<T | undefined> {
+    return ignoringFailures(() => this.some(this.parts.fronts).ask(run));
+  }
+
   /** Opens the container and runs a request. One request in twelve is abandoned early. */
   async ask<T>(
     { box, name }: KeyHistory,

@@ -25,7 +25,7 @@ export class ShortLivedContainers {
     for (const untilMs = time.monotonicMs() + forMs; time.monotonicMs() < untilMs; ) {
       await time.sleep(random.unit() * restMsMax);
       const box = `brief-${this.count++}`;
-      await this.ask(({ containers }) => containers.create({ account, name: box }));
+      await this.client.attempt(({ containers }) => containers.create({ account, name: box }));
       if (this.count % 4 === 0) await this.recreate(box);
       else await Promise.all([this.write(box), this.remove(box)]);
     }
@@ -43,7 +43,7 @@ export class ShortLivedContainers {
       Promise.all(fronts.map((front) => ignoringFailures(() => front.ask(read))));
     await readAll();
     const { write, bytes } = contents.make(100);
-    const outcome = await this.ask(async ({ containers, objects }) => {
+    const outcome = await this.client.attempt(async ({ containers, objects }) => {
       await containers.delete(account, box);
       const { container } = await containers.create({ account, name: box });
       return await objects.put({ container, name, body: bytes });
@@ -55,10 +55,6 @@ export class ShortLivedContainers {
         report(`${box}/${name} is ${JSON.stringify(result)} after recreation, not ${write}`);
   }
 
-  private ask<T>(run: (service: ObjectService) => Promise<T>): Promise<T | undefined> {
-    return ignoringFailures(() => this.client.some(this.client.parts.fronts).ask(run));
-  }
-
   private pause(): Promise<void> {
     const { time, random } = this.client.parts;
     return time.sleep(random.unit() * random.unit() * apartMsMax);
@@ -66,7 +62,7 @@ export class ShortLivedContainers {
 
   private async write(box: string): Promise<void> {
     const { write, bytes } = this.client.parts.contents.make(this.client.length());
-    const outcome = await this.ask(async ({ containers, objects }) => {
+    const outcome = await this.client.attempt(async ({ containers, objects }) => {
       const container = await containers.open(account, box);
       await this.pause();
       return await objects.put({ container, name, body: bytes });
@@ -76,7 +72,7 @@ export class ShortLivedContainers {
 
   private async remove(box: string): Promise<void> {
     await this.pause();
-    await this.ask(({ containers }) => containers.delete(account, box));
+    await this.client.attempt(({ containers }) => containers.delete(account, box));
   }
 
   async checkAll(service: ObjectService): Promise<void> {

@@ -1,11 +1,11 @@
 /** The object simulation: the object service on two API nodes, under the cluster's faults. */
-import { createHash } from 'node:crypto';
+
 import { isFailure, type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { ObjectService } from '#objects';
 import { drive } from '../simulation/drive.ts';
 import { Faults } from '../simulation/faults.ts';
-import { Machine } from '../simulation/machine.ts';
+import { type Machine, machinesOf } from '../simulation/machine.ts';
 import { Network } from '../simulation/network.ts';
 import {
   type SimulationOptions,
@@ -13,6 +13,7 @@ import {
   smallRing,
   withUniqueDeviceNames,
 } from '../simulation/simulation.ts';
+import { Trace } from '../simulation/trace.ts';
 import { UnknownOutcomes } from '../simulation/unknown-outcomes.ts';
 import { hasSeveral, workerCountsOf } from '../simulation/workers.ts';
 import { Borrowers, borrowersContainer } from './borrowers.ts';
@@ -58,9 +59,8 @@ class ObjectSimulation {
   private readonly profile: ClusterProfile;
   private readonly time = new VirtualClock();
   private readonly contents = new Contents(this.time);
-  private readonly hash = createHash('sha256');
-  private readonly violations: string[] = [];
-  private readonly machines = new Map<number, Machine>();
+  private readonly trace: Trace;
+  private readonly machines: Map<number, Machine>;
   private readonly network: Network;
   private readonly fronts: readonly ObjectApiNode[];
   private readonly clients: readonly ObjectClient[];
@@ -80,24 +80,25 @@ class ObjectSimulation {
 
   constructor(options: SimulationOptions) {
     this.options = options;
+    this.trace = new Trace(this.time, options);
     this.profile = profileOf(options.seed);
-    const { time, machines } = this;
+    const { time } = this;
     const seeds = seededRandom(options.seed);
     const random = () => seededRandom(seeds.below(2 ** 32));
     this.moments = random();
-    const report = (violation: string) => this.report(violation);
-    const note = (what: string) => this.event(what);
-    const network = new Network(time, random(), (what) => this.trace(what));
+    const { note, report } = this.trace;
+    const network = new Network(time, random(), this.trace.add);
     this.network = network;
     const workers = workerCountsOf(options);
     const ring = withUniqueDeviceNames(options.ring ?? smallRing());
     const map: ClusterMap = { clusterId: 'simulated', epoch: 1, ring, nodes: [] };
-    for (const device of ring.devices)
-      if (device !== undefined) {
-        const { id, zone } = device;
-        machines.set(id, new Machine({ name: `m${id}`, zone, time, random: random(), workers }));
-      }
-    const { contents } = this;
+    this.machines = machinesOf(ring, ({ id }) => ({
+      name: `m${id}`,
+      time,
+      random: random(),
+      workers,
+    }));
+    const { contents, machines } = this;
     this.deletions = new LifecycleDeletions({
       time,
       contents,
@@ -117,9 +118,9 @@ class ObjectSimulation {
     const { fronts } = this;
     const looks = random();
     const onDoubt = (name: KeyHistory) => {
-      const looker = this.clients[looks.below(this.clients.length)];
+      const reader = this.clients[looks.below(this.clients.length)];
       time.after(looks.unit() * doubtMsMax, () => {
-        looker?.look(name).catch((error: unknown) => network.fail(error));
+        reader?.look(name).catch((error: unknown) => network.fail(error));
       });
     };
     const doubts = new UnknownOutcomes({ time, random: random(), network, note });
@@ -152,20 +153,6 @@ class ObjectSimulation {
     this.checks = new ObjectChecks({ time, front, contents, report });
   }
 
-  private trace(what: string): void {
-    this.hash.update(`${this.time.monotonicMs().toFixed(3)} ${what}\n`);
-  }
-
-  private event(what: string): void {
-    this.trace(what);
-    this.options.onEvent?.(`${(this.time.monotonicMs() / minuteMs).toFixed(2)} min  ${what}`);
-  }
-
-  private report(violation: string): void {
-    this.event(`VIOLATION ${violation}`);
-    this.violations.push(violation);
-  }
-
   async run(): Promise<SimulationReport> {
     const { time, network, clients } = this;
     for (const machine of this.machines.values()) await drive(time, network, machine.start());
@@ -178,25 +165,20 @@ class ObjectSimulation {
       );
     }
     await drive(time, network, this.open({ name: borrowersContainer, mode: 'off', names: [] }));
-    for (const client of clients) this.aside(client.run());
+    for (const client of clients) this.inBackground(client.run());
     const endMs = this.options.days * dayMs;
-    while (time.monotonicMs() < endMs && this.violations.length === 0)
+    while (time.monotonicMs() < endMs && this.trace.violations.length === 0)
       await drive(time, network, this.episode());
     return {
-      seed: this.options.seed,
-      violations: this.violations,
-      days: time.monotonicMs() / dayMs,
+      ...this.trace.finish(),
       operations: clients.reduce((sum, client) => sum + client.operations, 0),
       messages: network.messages,
       faults: this.faults.count,
-      // The cluster simulation checks the collection of orphaned blobs.
-      reclaimedBlobs: 0,
       verdicts: this.checks.verdicts,
-      trace: this.hash.digest('hex').slice(0, 16),
     };
   }
 
-  private aside(work: Promise<unknown>): void {
+  private inBackground(work: Promise<unknown>): void {
     work.catch((error: unknown) => this.network.fail(error));
   }
 
@@ -208,7 +190,7 @@ class ObjectSimulation {
     };
     // Only the shards of a spread container are in other slices than the first.
     const isSpread = hasSeveral(workerCountsOf(this.options)) && this.moments.below(3) > 0;
-    await this.surely(async ({ containers, workIndex, shards }) => {
+    await this.retry(async ({ containers, workIndex, shards }) => {
       await containers.create({ account, name, system });
       if (isSpread) await shards.spread(await containers.open(account, name), spreadShards);
       if (rules !== undefined) await workIndex.ensure('lifecycle', { account, name });
@@ -219,7 +201,7 @@ class ObjectSimulation {
   }
 
   /** Retries an idempotent request until it is acknowledged. */
-  private async surely(run: (service: ObjectService) => Promise<void>): Promise<void> {
+  private async retry(run: (service: ObjectService) => Promise<void>): Promise<void> {
     for (let tries = 0; ; tries++)
       try {
         const front = this.fronts[tries % this.fronts.length];
@@ -241,7 +223,7 @@ class ObjectSimulation {
   private async episode(): Promise<void> {
     const { clients, faults, time } = this;
     const boxes = [...new Set(this.names.map(({ box }) => box))];
-    this.event('chaos');
+    this.trace.note('chaos');
     for (const { front } of this.fronts)
       front.skew.us = Math.round((2 * this.moments.unit() - 1) * this.profile.versionSkewMs * 1000);
     for (const client of clients) client.thinkMs = 6_000;
@@ -251,10 +233,10 @@ class ObjectSimulation {
       this.reshard(),
     ];
     changes.push(...this.others.map((other) => other.run(chaosMs)));
-    this.aside(this.stalls(chaosMs));
+    this.inBackground(this.stalls(chaosMs));
     await faults.inject(chaosMs);
     await this.settled(changes);
-    this.event('calm');
+    this.trace.note('calm');
     for (const client of clients) client.thinkMs = 5 * minuteMs;
     await time.sleep(calmMs);
     await this.settled([]);
@@ -286,7 +268,7 @@ class ObjectSimulation {
           changeMode({ ...modes, fronts: [by] }, names, 'on'),
         );
       } else await turnOn();
-      for (const client of ready) this.aside(client.write(client.some(this.crowded)));
+      for (const client of ready) this.inBackground(client.write(client.some(this.crowded)));
       await time.sleep(chaosMs / freshBoxes / 2);
       if (first !== undefined) await overtakeWriter(arranged, first);
     }
@@ -299,7 +281,7 @@ class ObjectSimulation {
       const names = this.someNames();
       const name = names[this.moments.below(names.length)];
       if (name === undefined) continue;
-      this.event(`${name.box.name} is resharded`);
+      this.trace.note(`${name.box.name} is resharded`);
       await reshardContainer(this.arranged, name);
     }
   }
@@ -313,7 +295,7 @@ class ObjectSimulation {
       // Every process caches the container, and writes as soon as the change is acknowledged.
       await Promise.all(ready.map((client) => client.write(client.some(names))));
       await changeMode(modes, names, mode);
-      for (const client of ready) this.aside(client.write(client.some(names)));
+      for (const client of ready) this.inBackground(client.write(client.some(names)));
     }
   }
 
@@ -325,7 +307,7 @@ class ObjectSimulation {
       await time.sleep(moments.unit() * 4 * minuteMs);
       const front = fronts[moments.below(fronts.length)]?.front;
       const stallMs = moments.unit() * moments.unit() * stallMsMax;
-      this.event(`${front?.name} stands still for ${stallMs.toFixed(0)} ms`);
+      this.trace.note(`${front?.name} stands still for ${stallMs.toFixed(0)} ms`);
       await front?.stall(stallMs);
     }
   }
@@ -337,8 +319,8 @@ class ObjectSimulation {
     await faults.heal();
     await Promise.all(changes);
     while (!clients.every((client) => client.isIdle)) await time.sleep(1_000);
-    this.event('check');
-    if (!(await this.converges())) return this.report('the copies do not converge');
+    this.trace.note('check');
+    if (!(await this.converges())) return this.trace.report('the copies do not converge');
     for (const box of new Set(this.names.map((name) => name.box)))
       await checks.look(box, this.namesOf(box));
     for (const other of this.others)
@@ -381,8 +363,7 @@ class ObjectSimulation {
     this.names = this.names.filter(({ box }) => !boxes.includes(box));
     for (const client of clients) client.isPaused = true;
     while (!clients.every((client) => client.isIdle)) await time.sleep(1_000);
-    const note = (what: string) => this.event(what);
-    const report = (violation: string) => this.report(violation);
+    const { note, report } = this.trace;
     await emptyWhileFull(
       { time, machines: [...this.machines.values()], checks, contents, note, report },
       boxes,

@@ -28,3 +28,21 @@ export async function drive<T>(
     steps = -1;
   }
 }
+
+/** Passes `work` a `drive` that ends the run at the first violation. */
+export async function driveUntilViolation(
+  parts: { time: VirtualClock; network: { readonly failure: unknown }; violations: string[] },
+  work: (drive: <T>(promise: Promise<T>) => Promise<T>) => Promise<void>,
+): Promise<void> {
+  const stop = new Error('a guarantee was violated');
+  const until = {
+    get failure() {
+      return parts.network.failure ?? (parts.violations.length > 0 ? stop : undefined);
+    },
+  };
+  try {
+    await work((promise) => drive(parts.time, until, promise));
+  } catch (error) {
+    if (error !== stop) throw error;
+  }
+}

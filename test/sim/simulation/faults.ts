@@ -67,11 +67,11 @@ export class Faults {
     const { random, machines, fronts } = this.parts;
     const machine = this.some(machines);
     const kind = random.below(20);
-    if (kind < 2) await this.outage([machine], forMs);
-    else if (kind === 2) await this.outage(this.zoneOf(machine), forMs);
-    else if (kind === 3) await this.outage(machines, forMs / 4);
+    if (kind < 2) await outage(this.parts, [machine], forMs);
+    else if (kind === 2) await outage(this.parts, this.zoneOf(machine), forMs);
+    else if (kind === 3) await outage(this.parts, machines, forMs / 4);
     else if (kind === 4) await this.restart(machine);
-    else if (kind === 5) await this.storm(forMs);
+    else if (kind === 5) await storm(this.parts, forMs, 100);
     else if (kind < 8) await this.partition(this.zoneOf(machine), forMs);
     else if (kind === 8) await this.slow(machine, forMs);
     else if (kind === 9) await this.full(machine, forMs);
@@ -89,49 +89,20 @@ export class Faults {
     return this.parts.machines.filter((machine) => machine.zone === zone);
   }
 
-  private async outage(machines: readonly Machine[], forMs: number): Promise<void> {
-    this.parts.note(`power off ${machines.map(({ name }) => name)}`);
-    for (const machine of machines) machine.powerOff();
-    await this.parts.time.sleep(forMs);
-    for (const machine of machines) await machine.start();
-  }
-
   private async restart(machine: Machine): Promise<void> {
     this.parts.note(`restart ${machine.name}`);
     await machine.restart();
   }
 
-  private async storm(forMs: number): Promise<void> {
-    const { network, random, note } = this.parts;
-    const [loss, duplicates] = [random.unit() * 0.2, random.unit() * 0.2];
-    network.conditions = {
-      loss,
-      duplicates,
-      delayMs: random.unit() * 100,
-      stuck: healthyNetwork.stuck,
-    };
-    note('storm');
-    await this.parts.time.sleep(forMs);
-    network.conditions = healthyNetwork;
-  }
-
   /** Cuts a zone off from one API node or from all. */
   private async partition(machines: readonly Machine[], forMs: number): Promise<void> {
     const { fronts, random } = this.parts;
-    await this.cut(random.below(2) === 0 ? fronts : [this.some(fronts)], machines, forMs);
-  }
-
-  private async cut(
-    cut: readonly ApiNode[],
-    machines: readonly Machine[],
-    forMs: number,
-  ): Promise<void> {
-    const { network, note } = this.parts;
-    note(`partition ${cut.map(({ name }) => name)} from ${machines.map(({ name }) => name)}`);
-    const pairs = cut.flatMap(({ name }) => machines.map((machine) => `${name} ${machine.name}`));
-    for (const pair of pairs) network.cuts.add(pair);
-    await this.parts.time.sleep(forMs);
-    for (const pair of pairs) network.cuts.delete(pair);
+    await cutLinks(
+      this.parts,
+      random.below(2) === 0 ? fronts : [this.some(fronts)],
+      machines,
+      forMs,
+    );
   }
 
   private async slow({ disk, name }: Machine, forMs: number): Promise<void> {
@@ -194,7 +165,8 @@ export class Faults {
     const first = random.below(zones.length);
     const ends = fronts.map((front, at) => {
       const zone = zones[(first + at) % zones.length];
-      return this.cut(
+      return cutLinks(
+        this.parts,
         [front],
         machines.filter((machine) => machine.zone === zone),
         forMs,
@@ -229,7 +201,7 @@ export class Faults {
     await this.loseDiskOrStore(swapped);
     const isOff = this.parts.random.below(2) === 0;
     if (isOff) for (const machine of third ?? []) machine.powerOff();
-    else this.ending.push(this.storm(forMs));
+    else this.ending.push(storm(this.parts, forMs, 100));
     for (const machine of [...(first ?? []), swapped]) await machine.start();
     await time.sleep(forMs * 2);
     for (const machine of third ?? []) await machine.start();
@@ -266,4 +238,47 @@ export class Faults {
     if (lost === undefined) machine.replaceDisk();
     this.parts.note(`${machine.name} loses ${lost ?? 'its disk'}`);
   }
+}
+
+export async function outage(
+  parts: Pick<FaultParts, 'time' | 'note'>,
+  machines: readonly Machine[],
+  forMs: number,
+): Promise<void> {
+  parts.note(`power off ${machines.map(({ name }) => name)}`);
+  for (const machine of machines) machine.powerOff();
+  await parts.time.sleep(forMs);
+  for (const machine of machines) await machine.start();
+}
+
+export async function storm(
+  parts: Omit<FaultParts, 'fronts'>,
+  forMs: number,
+  delayMsMax: number,
+): Promise<void> {
+  const { network, random, note } = parts;
+  const [loss, duplicates] = [random.unit() * 0.2, random.unit() * 0.2];
+  network.conditions = {
+    loss,
+    duplicates,
+    delayMs: random.unit() * delayMsMax,
+    stuck: healthyNetwork.stuck,
+  };
+  note('storm');
+  await parts.time.sleep(forMs);
+  network.conditions = healthyNetwork;
+}
+
+export async function cutLinks(
+  parts: Omit<FaultParts, 'fronts'>,
+  cut: readonly { readonly name: string }[],
+  machines: readonly Machine[],
+  forMs: number,
+): Promise<void> {
+  const { network, note } = parts;
+  note(`partition ${cut.map(({ name }) => name)} from ${machines.map(({ name }) => name)}`);
+  const pairs = cut.flatMap(({ name }) => machines.map((machine) => `${name} ${machine.name}`));
+  for (const pair of pairs) network.cuts.add(pair);
+  await parts.time.sleep(forMs);
+  for (const pair of pairs) network.cuts.delete(pair);
 }

@@ -8,6 +8,7 @@ import {
   silentLogger,
   type VirtualClock,
 } from '#common';
+import type { Ring } from '#ring';
 import { ReadCache, storageNodeSettings } from '#storage-node';
 import type { DeviceService } from '#wire';
 import { MemoryIndex } from '../../../storage-node/index/memory-index.ts';
@@ -212,4 +213,15 @@ export class Machine implements Callee {
     if (this.random.below(4) === 0) return this.disk.lose(`${at}/blobs`, this.random);
     return this.disk.rot([`${at}/log`, `${at}/blobs`], this.random);
   }
+}
+
+/** One machine for each device of the ring, by device ID. */
+export function machinesOf(
+  ring: Ring,
+  partsOf: (device: {
+    readonly id: number;
+  }) => Omit<ConstructorParameters<typeof Machine>[0], 'zone'>,
+): Map<number, Machine> {
+  const devices = ring.devices.filter((device) => device !== undefined);
+  return new Map(devices.map((one) => [one.id, new Machine({ ...partsOf(one), zone: one.zone })]));
 }

@@ -1,17 +1,14 @@
 /** Checks that new primaries have their rows as a move completes, before repair can hide it. */
+
 import { KeyHasher } from '#cluster';
 import { isFailure } from '#common';
 import type { Ring } from '#ring';
 import { compareVersions, type RowKey, type Version } from '#wire';
 import { salt } from './api-node.ts';
-import type { Machine } from './machine.ts';
+import type { CheckParts } from './checks.ts';
 import type { Register } from './registers.ts';
 
-export interface MoveCheckParts {
-  readonly machines: ReadonlyMap<number, Machine>;
-  readonly registers: readonly Register[];
-  readonly report: (violation: string) => void;
-}
+export type MoveCheckParts = Pick<CheckParts, 'machines' | 'registers' | 'report'>;
 
 export class MoveCheck {
   private readonly parts: MoveCheckParts;

@@ -2,20 +2,14 @@
  * Checks that acknowledged rows are on a majority when a device reports its refill complete. It
  * serves reads from then on, and later repair would hide a gap.
  */
+
 import { KeyHasher } from '#cluster';
-import type { RingView } from '#ring';
 import { compareVersions, type Version } from '#wire';
 import { salt } from './api-node.ts';
-import type { Machine } from './machine.ts';
+import type { DeletionCheckParts } from './deletion-check.ts';
 import type { Register } from './registers.ts';
 
-export interface RefillCheckParts {
-  /** The current ring. */
-  readonly ring: RingView & { readonly before?: RingView };
-  readonly machines: ReadonlyMap<number, Machine>;
-  readonly registers: readonly Register[];
-  readonly report: (violation: string) => void;
-}
+type RefillCheckParts = Omit<DeletionCheckParts, 'mayHaveForgotten'>;
 
 export class RefillCheck {
   private readonly parts: RefillCheckParts;

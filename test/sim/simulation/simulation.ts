@@ -1,5 +1,5 @@
 /** The cluster simulation: machines, API nodes and clients on virtual time, from one seed. */
-import { createHash } from 'node:crypto';
+
 import type { Code } from '#cluster';
 import { type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
@@ -12,13 +12,14 @@ import { DeletionCheck } from './deletion-check.ts';
 import { drive } from './drive.ts';
 import { Faults } from './faults.ts';
 import { whileFull } from './full-disks.ts';
-import { Machine } from './machine.ts';
+import { type Machine, machinesOf } from './machine.ts';
 import { checkMachineLoss, threeDomains } from './machine-loss.ts';
 import { Network } from './network.ts';
 import { RefillCheck } from './refill-check.ts';
 import { Bodies, Register } from './registers.ts';
 import { RingChanges } from './ring-changes.ts';
 import { type TimingProfile, timingProfileOf } from './timing-profiles.ts';
+import { Trace } from './trace.ts';
 import type { Verdicts } from './verdicts.ts';
 import { hasSeveral, workerCountsOf } from './workers.ts';
 
@@ -88,21 +89,21 @@ export async function simulateMachineLoss(options: SimulationOptions): Promise<S
 class Simulation {
   private readonly options: SimulationOptions;
   private readonly time = new VirtualClock();
-  private readonly hash = createHash('sha256');
-  private readonly violations: string[] = [];
+  private readonly trace: Trace;
   private readonly moments: Random;
   private readonly tempo: TimingProfile;
-  private readonly machines = new Map<number, Machine>();
+  private readonly machines: Map<number, Machine>;
   private readonly network: Network;
   private readonly clients: Client[] = [];
   /** Clients that read a key after a change with an unknown outcome. */
-  private readonly lookers: Client[] = [];
+  private readonly readers: Client[] = [];
   private readonly faults: Faults;
   private readonly rings: RingChanges;
   private readonly checks: Checks;
 
   constructor(options: SimulationOptions, checkWrite?: typeof checkMachineLoss) {
     this.options = options;
+    this.trace = new Trace(this.time, options);
     const { time } = this;
     const ring = withUniqueDeviceNames(options.ring ?? smallRing());
     const map: ClusterMap = { clusterId: 'simulated', epoch: 1, ring, nodes: [] };
@@ -112,20 +113,14 @@ class Simulation {
     this.moments = random();
     this.tempo = timingProfileOf(options.seed);
     const workers = workerCountsOf(options);
-    const report = (violation: string) => this.report(violation);
-    this.network = new Network(time, random(), (what) => this.trace(what));
-    for (const device of ring.devices)
-      if (device !== undefined)
-        this.machines.set(
-          device.id,
-          new Machine({
-            name: `m${device.id}`,
-            zone: device.zone,
-            time,
-            random: random(),
-            workers,
-          }),
-        );
+    const { note, report } = this.trace;
+    this.network = new Network(time, random(), this.trace.add);
+    this.machines = machinesOf(ring, ({ id }) => ({
+      name: `m${id}`,
+      time,
+      random: random(),
+      workers,
+    }));
     const { network, machines } = this;
     const { paces, stuckMsMax, writesAgainMs } = this.tempo;
     network.stuckMsMax = stuckMsMax;
@@ -146,7 +141,7 @@ class Simulation {
     for (const [at, front] of [one, other, one, other].entries())
       this.clients.push(new Client(`c${at}`, { ...parts, random: random(), front }));
     for (const [at, front] of [one, other].entries())
-      this.lookers.push(new Client(`l${at}`, { ...parts, random: random(), front }));
+      this.readers.push(new Client(`l${at}`, { ...parts, random: random(), front }));
     const rings = new RingChanges({
       time,
       random: random(),
@@ -156,7 +151,7 @@ class Simulation {
       registers,
       devicesMin: active.length,
       report,
-      note: (what) => this.event(what),
+      note,
       mayForget: (machine) => this.faults.mayLoseData(machine),
     });
     this.rings = rings;
@@ -166,7 +161,7 @@ class Simulation {
       network,
       machines: [...machines.values()],
       fronts: [one, other],
-      note: (what) => this.event(what),
+      note,
     });
     const now = {
       get ring() {
@@ -190,8 +185,8 @@ class Simulation {
   }
 
   private inspect(register: Register): void {
-    for (const looker of this.lookers)
-      looker.look(register).catch((error: unknown) => this.network.fail(error));
+    for (const reader of this.readers)
+      reader.look(register).catch((error: unknown) => this.network.fail(error));
   }
 
   private registers(isSliced: boolean): Register[] {
@@ -207,49 +202,32 @@ class Simulation {
     return found;
   }
 
-  private trace(what: string): void {
-    this.hash.update(`${this.time.monotonicMs().toFixed(3)} ${what}\n`);
-  }
-
-  private event(what: string): void {
-    this.trace(what);
-    this.options.onEvent?.(`${(this.time.monotonicMs() / minuteMs).toFixed(2)} min  ${what}`);
-  }
-
-  private report(violation: string): void {
-    this.event(`VIOLATION ${violation}`);
-    this.violations.push(violation);
-  }
-
   async run(): Promise<SimulationReport> {
     const { machines, clients, network } = this;
     for (const machine of machines.values()) await drive(this.time, network, machine.start());
     for (const client of clients) client.run().catch((error: unknown) => network.fail(error));
     const endMs = this.options.days * dayMs;
-    while (this.time.monotonicMs() < endMs && this.violations.length === 0)
+    while (this.time.monotonicMs() < endMs && this.trace.violations.length === 0)
       await drive(this.time, network, this.episode());
     return {
-      seed: this.options.seed,
-      violations: this.violations,
-      days: this.time.monotonicMs() / dayMs,
+      ...this.trace.finish(),
       operations: clients.reduce((sum, client) => sum + client.operations, 0),
       messages: network.messages,
       faults: this.faults.count,
       reclaimedBlobs: this.checks.reclaimed,
       verdicts: this.checks.verdicts,
-      trace: this.hash.digest('hex').slice(0, 16),
     };
   }
 
   private async episode(): Promise<void> {
     const { time, faults, clients } = this;
     const { chaosMs, calmMs, thinkMs } = this.tempo;
-    this.event('chaos');
+    this.trace.note('chaos');
     for (const client of clients) Object.assign(client, { thinkMs, share: 1 });
     this.changeRing(chaosMs);
     await faults.inject(chaosMs);
     await this.settled();
-    this.event('calm');
+    this.trace.note('calm');
     for (const client of clients) Object.assign(client, { thinkMs: 10 * minuteMs, share: 0.6 });
     // A ring change rejects old messages, so skip it sometimes to let them arrive very late.
     if (this.moments.below(2) === 0) this.changeRing(60 * minuteMs);
@@ -269,24 +247,24 @@ class Simulation {
   /** Pauses the clients, ends all faults, waits for requests in flight, and runs the checks. */
   private async settled(): Promise<void> {
     const { time, faults, clients, checks } = this;
-    const everybody = [...clients, ...this.lookers];
-    for (const client of everybody) client.isPaused = true;
+    const allClients = [...clients, ...this.readers];
+    for (const client of allClients) client.isPaused = true;
     await faults.heal();
-    while (!everybody.every((client) => client.isIdle)) await time.sleep(1000);
+    while (!allClients.every((client) => client.isIdle)) await time.sleep(1000);
     const untilMs = time.monotonicMs() + ringChangeMsMax;
     while (this.rings.waitsFor !== undefined && time.monotonicMs() < untilMs)
       await time.sleep(1000);
     if (this.rings.waitsFor !== undefined)
-      return this.report(`the ring change does not end: ${this.rings.waitsFor}`);
-    this.event('check');
+      return this.trace.report(`the ring change does not end: ${this.rings.waitsFor}`);
+    this.trace.note('check');
     await checks.all();
-    if (this.violations.length === 0) await this.checkFullDisks();
-    for (const client of everybody) client.isPaused = false;
+    if (this.trace.violations.length === 0) await this.checkFullDisks();
+    for (const client of allClients) client.isPaused = false;
   }
 
   private async checkFullDisks(): Promise<void> {
     const machines = [...this.machines.values()];
-    const parts = { time: this.time, machines, note: (what: string) => this.event(what) };
+    const parts = { time: this.time, machines, note: this.trace.note };
     await whileFull(parts, async () => await this.clients[0]?.useFullDisks());
   }
 }

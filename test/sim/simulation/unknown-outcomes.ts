@@ -2,16 +2,11 @@
  * Injects unknown outcomes: a row is written, but its writer gets no replies about it for a while.
  * Other traffic is unaffected, so the code that handles the timeout runs immediately.
  */
-import type { Random, VirtualClock } from '#common';
-import type { RowKey } from '#wire';
-import type { Network } from './network.ts';
 
-export interface UnknownOutcomeParts {
-  readonly time: VirtualClock;
-  readonly random: Random;
-  readonly network: Network;
-  readonly note: (what: string) => void;
-}
+import type { RowKey } from '#wire';
+import type { FaultParts } from './faults.ts';
+
+type UnknownOutcomeParts = Pick<FaultParts, 'time' | 'random' | 'network' | 'note'>;
 
 /** A row change fails after 10 seconds, once its write and its follow-up read time out. */
 const shortestMs = 6_000;

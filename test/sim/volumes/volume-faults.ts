@@ -1,21 +1,15 @@
 /** Injects overlapping faults into the volume simulation. */
-import type { Random, VirtualClock } from '#common';
 import type { RowKey } from '#wire';
+import { cutLinks, type FaultParts, outage, storm } from '../simulation/faults.ts';
 import { fillFor } from '../simulation/full-disks.ts';
-import type { Machine } from '../simulation/machine.ts';
-import { type FaultTrigger, healthyNetwork, type Network } from '../simulation/network.ts';
+import { type FaultTrigger, healthyNetwork } from '../simulation/network.ts';
 import { UnknownOutcomes } from '../simulation/unknown-outcomes.ts';
 import type { Gateway } from './gateway.ts';
 import type { Tenants } from './tenants.ts';
 
-export interface VolumeFaultParts {
-  readonly time: VirtualClock;
-  readonly random: Random;
-  readonly network: Network;
-  readonly machines: readonly Machine[];
+export interface VolumeFaultParts extends Omit<FaultParts, 'fronts'> {
   readonly gateways: readonly Gateway[];
   readonly tenants: Tenants;
-  readonly note: (what: string) => void;
   /** Kinds of fault to exclude. */
   readonly without: readonly string[];
 }
@@ -63,9 +57,9 @@ export class VolumeFaults {
       kill: (forMs) => this.kill(forMs),
       power: (forMs) => this.power(forMs),
       stall: (forMs) => this.stall(forMs),
-      outage: (forMs) => this.outage([this.some(this.parts.machines)], forMs),
-      blackout: (forMs) => this.outage(this.parts.machines, forMs / 4),
-      storm: (forMs) => this.storm(forMs),
+      outage: (forMs) => outage(this.parts, [this.some(this.parts.machines)], forMs),
+      blackout: (forMs) => outage(this.parts, this.parts.machines, forMs / 4),
+      storm: (forMs) => storm(this.parts, forMs, 50),
       silence: (forMs) => this.silence(forMs),
       partition: (forMs) => this.partition(forMs),
       full: (forMs) => this.full(forMs),
@@ -200,27 +194,6 @@ export class VolumeFaults {
     this.parts.note(`${gateway.name} goes on`);
   }
 
-  private async outage(machines: readonly Machine[], forMs: number): Promise<void> {
-    this.parts.note(`power off ${machines.map(({ name }) => name)}`);
-    for (const machine of machines) machine.powerOff();
-    await this.parts.time.sleep(forMs);
-    for (const machine of machines) await machine.start();
-  }
-
-  private async storm(forMs: number): Promise<void> {
-    const { network, random, note } = this.parts;
-    const [loss, duplicates] = [random.unit() * 0.2, random.unit() * 0.2];
-    network.conditions = {
-      loss,
-      duplicates,
-      delayMs: random.unit() * 50,
-      stuck: healthyNetwork.stuck,
-    };
-    note('storm');
-    await this.parts.time.sleep(forMs);
-    network.conditions = healthyNetwork;
-  }
-
   /** All requests take effect, but many replies are lost. */
   private async silence(forMs: number): Promise<void> {
     const { network, random, note } = this.parts;
@@ -232,11 +205,9 @@ export class VolumeFaults {
 
   private async partition(forMs: number): Promise<void> {
     const { random, machines, gateways } = this.parts;
-    await this.cut(
-      this.some(gateways),
-      machines.filter(() => random.below(2) === 0),
-      forMs,
-    );
+    const gateway = this.some(gateways);
+    const cut = machines.filter(() => random.below(2) === 0);
+    await cutLinks(this.parts, [gateway], cut, forMs);
   }
 
   /** Fails the write log, partitions the gateway and ends its guests, so that closes fail. */
@@ -246,19 +217,10 @@ export class VolumeFaults {
     note(`the log of ${gateway.name} is full`);
     const ends = [
       gateway.breakLog(forMs),
-      this.cut(gateway, machines, (random.unit() * forMs) / 2),
+      cutLinks(this.parts, [gateway], machines, (random.unit() * forMs) / 2),
     ];
     tenants.switchOff(gateway);
     await Promise.all(ends);
-  }
-
-  private async cut(gateway: Gateway, cut: readonly Machine[], forMs: number): Promise<void> {
-    const { network, note } = this.parts;
-    note(`partition ${gateway.name} from ${cut.map(({ name }) => name)}`);
-    const pairs = cut.map(({ name }) => `${gateway.name} ${name}`);
-    for (const pair of pairs) network.cuts.add(pair);
-    await this.parts.time.sleep(forMs);
-    for (const pair of pairs) network.cuts.delete(pair);
   }
 
   /** Fills one disk or all. */
