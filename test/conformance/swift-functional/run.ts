@@ -4,7 +4,7 @@
  *   node test/conformance/swift-functional/run.ts [--keystone] [FOLDER of Swift's source] [tests…]
  *
  * `--keystone` uses Keystone instead of TempAuth, which adds the access control tests. Without a
- * folder, Debian's source package is fetched. Exits with 1 if the failures differ from
+ * folder, Debian's source package is fetched. Exits with 1 if a failure is not in
  * `expected-failures.txt`. It takes about two minutes, and needs python3-pytest,
  * python3-swiftclient and python3-keystoneclient.
  */
@@ -133,6 +133,8 @@ async function main(): Promise<void> {
       timeoutMs: 1_800_000,
     });
     report(ran.stdout);
+    // Pytest exits with 1 when tests fail, and with more when it could not run them.
+    if (ran.code !== 0 && ran.code !== 1) process.exitCode = 1;
   } finally {
     await cloud.remove();
     fs.rmSync(folder, { recursive: true, force: true });
