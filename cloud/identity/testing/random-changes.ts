@@ -9,7 +9,7 @@ import type { Planes } from './planes.ts';
 
 type Pool = 'domains' | 'projects' | 'users' | 'groups' | 'roles' | 'grants' | 'owned';
 
-interface Member {
+interface TestUser {
   readonly userId: string;
   readonly projectId: string;
   readonly token: string;
@@ -179,7 +179,7 @@ export class RandomChanges {
     return this.issue({ methods: ['password'], password: { user: { id, password } } }, scope);
   }
 
-  private async asMember(act: (member: Member) => Promise<void>): Promise<void> {
+  private async asMember(act: (member: TestUser) => Promise<void>): Promise<void> {
     const [userId, projectId] = [this.any('users'), this.any('projects')];
     const roles = await this.request('GET', '/roles?name=member');
     if (roles.status !== 200) return;
@@ -188,7 +188,7 @@ export class RandomChanges {
     if (token !== undefined) await act({ userId, projectId, token });
   }
 
-  private async createKey({ userId, projectId, token }: Member): Promise<void> {
+  private async createKey({ userId, projectId, token }: TestUser): Promise<void> {
     const path = `/users/${userId}/credentials/OS-EC2`;
     const created = await this.request('POST', path, { tenant_id: projectId }, token);
     if (created.status !== 201) return;
@@ -204,7 +204,7 @@ export class RandomChanges {
     this.accessKeys.push(access);
   }
 
-  private async createApplicationCredential(member: Member): Promise<void> {
+  private async createApplicationCredential(member: TestUser): Promise<void> {
     const path = `/users/${member.userId}/application_credentials`;
     const rule = { service: 'object-store', method: this.pick(['GET', 'PUT']), path: '/v1/**' };
     const application_credential = {
@@ -223,7 +223,7 @@ export class RandomChanges {
     if (token !== undefined) await this.createKey({ ...member, token });
   }
 
-  private async createTrust({ userId, projectId, token }: Member): Promise<void> {
+  private async createTrust({ userId, projectId, token }: TestUser): Promise<void> {
     const trustee = this.any('users');
     const trust = {
       trustor_user_id: userId,
