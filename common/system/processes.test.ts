@@ -51,7 +51,7 @@ test.each(['', '0 1', '-1 1', 'PID 1', 'PID'])('finds no process for the PID fil
 });
 
 test('identifies the process of a plain PID file by its command line', () => {
-  recordPid(file, process.pid);
+  recordPid(file, process.pid, '\n');
   expect(fs.readFileSync(file, 'utf8')).toBe(`${process.pid}\n`);
   expect(findProcess(file, (line) => line.includes('node'))).toBe(process.pid);
   expect(findProcess(file, (line) => line.startsWith('tgtd'))).toBeUndefined();

@@ -74,8 +74,8 @@ export function recordProcess(file: string, pid: number): void {
 }
 
 /** Writes the ID alone, so that `kill $(cat FILE)` works. */
-export function recordPid(file: string, pid: number): void {
-  replaceFile(file, `${pid}\n`);
+export function recordPid(file: string, pid: number, lineEnd: '' | '\n' = ''): void {
+  replaceFile(file, `${pid}${lineEnd}`);
 }
 
 /** The ID in a PID file of either form, without a check that the process still runs. */

@@ -22,7 +22,7 @@ export const pidFileOf = (folder: DataFolder, plane: Plane): string =>
   folder.path('run', `${plane}.pid`);
 
 export const writePidFile = (folder: DataFolder, plane: Plane, pid: number): void =>
-  recordPid(pidFileOf(folder, plane), pid);
+  recordPid(pidFileOf(folder, plane), pid, '\n');
 
 export const findPlane = (folder: DataFolder, plane: Plane): number | undefined =>
   readPid(pidFileOf(folder, plane));
