@@ -234,7 +234,7 @@ function adopted(
   if (why !== undefined || !isMap(known)) throw problem(why ?? '');
   const data = at(known, 'resource_data');
   const name = at(known, 'physical_name');
-  // A nested stack is created anew, and adopts the resources of the former one.
+  // A new nested stack is created, and adopts the resources of the former one.
   const id = type.visit === undefined ? textOf(at(known, 'resource_id') ?? '') : null;
   return withChange(
     resource,
