@@ -1,6 +1,5 @@
 /** Projects as owners and grantees in S3 ACLs. */
 
-import { findRows } from '#cloud/state';
 import type { Db } from './core.ts';
 import { type Facts, findFact } from './facts/facts.ts';
 
@@ -18,6 +17,10 @@ export async function findProject(facts: Facts, id: string): Promise<ProjectOwne
 }
 
 export async function projectIds(db: Db): Promise<string[]> {
-  const rows = await findRows(db, 'identity_project', { is_domain: 0 }, ['id']);
+  const rows = await db
+    .selectFrom('identity_project')
+    .select('id')
+    .where('is_domain', '=', 0)
+    .execute();
   return rows.map(({ id }) => id);
 }

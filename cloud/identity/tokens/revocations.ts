@@ -1,7 +1,6 @@
 /** Revocation records, in the database and in memory for token validation. */
 
 import type { Kysely, Transaction } from 'kysely';
-import { insertRows } from '#cloud/state';
 import { type Random, randomUuid } from '#common';
 import type { Fact } from '../facts/facts.ts';
 import type { IdentityTables } from '../tables.ts';
@@ -39,15 +38,18 @@ export class Revocations {
       .deleteFrom('identity_revocation')
       .where('forget_at_us', '<=', when.nowUs)
       .execute();
-    await insertRows(transaction, 'identity_revocation', {
-      id: randomUuid(when.random),
-      audit_id: 'auditId' in revocation ? revocation.auditId : null,
-      audit_chain_id: 'auditChainId' in revocation ? revocation.auditChainId : null,
-      user_id: 'userId' in revocation ? revocation.userId : null,
-      issued_before_us: 'userId' in revocation ? revocation.issuedBeforeUs : null,
-      // An extra minute allows for clock skew between control planes.
-      forget_at_us: when.nowUs + (when.tokenLifetimeS + 60) * 1e6,
-    });
+    await transaction
+      .insertInto('identity_revocation')
+      .values({
+        id: randomUuid(when.random),
+        audit_id: 'auditId' in revocation ? revocation.auditId : null,
+        audit_chain_id: 'auditChainId' in revocation ? revocation.auditChainId : null,
+        user_id: 'userId' in revocation ? revocation.userId : null,
+        issued_before_us: 'userId' in revocation ? revocation.issuedBeforeUs : null,
+        // An extra minute allows for clock skew between control planes.
+        forget_at_us: when.nowUs + (when.tokenLifetimeS + 60) * 1e6,
+      })
+      .execute();
   }
 
   covers(claims: Pick<TokenClaims, 'userId' | 'auditIds' | 'issuedAtUs'>): boolean {
