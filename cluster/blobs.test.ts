@@ -13,7 +13,7 @@ async function copies(world: TestReplicas): Promise<number[]> {
   return Promise.all(world.devices.map(async ({ memory }) => (await memory.status()).blobs));
 }
 
-function mended(world: TestReplicas, pending: () => number): Promise<void> {
+function untilRepaired(world: TestReplicas, pending: () => number): Promise<void> {
   return world.run(
     (async () => {
       do await world.clock.sleep(1);
@@ -114,7 +114,7 @@ describe('blobs over three devices', () => {
     const damaged = world.devices.filter((_, index) => index !== good);
     for (const { memory } of damaged) memory.damageBlob(key);
     expect((await cluster.blobs.read(id, 0, 99)).equals(data.subarray(0, 99))).toBe(true);
-    await mended(world, () => cluster.health().repairsPending);
+    await untilRepaired(world, () => cluster.health().repairsPending);
     for (const { memory } of damaged)
       expect((await memory.readBlob(key, 0, 99)).equals(data.subarray(0, 99))).toBe(true);
     for (const { memory } of world.devices) memory.damageBlob(key);
