@@ -25,6 +25,7 @@ import {
 import { Listeners } from './listeners.ts';
 import type { CheckSettings } from './member-parts.ts';
 import { type MemberStore, openMemberStore, removedText } from './member-store.ts';
+import { HeartbeatReports } from './mesh/heartbeat-reports.ts';
 import { Mesh, memberOf } from './mesh/mesh.ts';
 import type { Heartbeat } from './mesh/peer.ts';
 import type { MeshTransport } from './mesh/transport.ts';
@@ -61,6 +62,9 @@ export class MemberCore {
   readonly identity: MemberIdentity;
   /** Notified when the record or the leadership changes. */
   readonly changes: Listeners;
+  readonly reports = new HeartbeatReports();
+  /** Each returns why this member must not serve clients now, or undefined. */
+  readonly healthChecks: (() => string | undefined)[] = [];
   readonly closing = new AbortController();
   readonly startedUs: number;
   private readonly store: MemberStore;
@@ -140,6 +144,7 @@ export class MemberCore {
     return (
       !this.closing.signal.aborted &&
       this.entry !== undefined &&
+      this.healthChecks.every((check) => check() === undefined) &&
       this.identity.replica.isCurrent() &&
       isQuorum(this.record.state.accepted, (name) => !this.membership.isDisconnected(name))
     );
@@ -180,6 +185,7 @@ export class MemberCore {
       isLeading: this.record.isLeading,
       version,
       abilities,
+      ...(caller !== undefined && { reports: this.reports.write(caller) }),
     };
   }
 
@@ -193,6 +199,7 @@ export class MemberCore {
     else this.behind.delete(member);
     if (isBehind && teaches)
       void this.mesh.of<RecordCalls<ClusterRecord>>(member, 'record').learn(committed);
+    if (heartbeat.isMember) this.reports.read(member, heartbeat.reports, sentMs);
     if (heartbeat.isMember) void this.identity.replica.onHeartbeat(member, heartbeat, sentMs);
     else if (isNewer(heartbeat.record, committed) && !this.wasExpelled) this.expel();
   }

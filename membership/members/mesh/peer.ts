@@ -5,6 +5,7 @@ import { RpcChannel } from '#wire/rpc/rpc-channel';
 import type { Electorate, Position } from '../../record/replicated-record.ts';
 import type { CopyVersion } from '../identity/identity-replica.ts';
 import type { Member } from '../member-interfaces.ts';
+import type { Reports } from './heartbeat-reports.ts';
 import { memberUnreachable } from './transport.ts';
 
 /** The answer to a heartbeat. */
@@ -19,6 +20,8 @@ export interface Heartbeat {
   readonly isLeading: boolean;
   readonly version: string;
   readonly abilities: readonly string[];
+  /** Sent only to members, and not by release 0.3. */
+  readonly reports?: Reports;
 }
 
 export interface PeerRoot {
