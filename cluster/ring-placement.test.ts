@@ -45,6 +45,13 @@ it('versions always increase, follow observed ones, and survive clock jumps in b
   const versions = new HybridClock(
     {
       nowUs: () => clock.nowUs() + skewUs,
+      earliestUs() {
+        return this.nowUs();
+      },
+      latestUs() {
+        return this.nowUs();
+      },
+      isConfirmed: () => true,
       monotonicMs: () => clock.monotonicMs(),
       after: (delayMs, run) => clock.after(delayMs, run),
       sleep: (delayMs) => clock.sleep(delayMs),

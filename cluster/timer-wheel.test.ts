@@ -40,6 +40,13 @@ describe('TimerWheel', () => {
     const virtual = new VirtualClock();
     const wheel = new TimerWheel({
       nowUs: () => nowMs * 1000,
+      earliestUs() {
+        return this.nowUs();
+      },
+      latestUs() {
+        return this.nowUs();
+      },
+      isConfirmed: () => true,
       monotonicMs: () => nowMs,
       after: (_, run) => {
         turn = run;

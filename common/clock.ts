@@ -8,6 +8,18 @@ export interface Timer {
 export interface Clock {
   /** Wall time in whole microseconds since 1970; may jump either way. */
   nowUs(): number;
+  /**
+   * A time that has certainly passed, for deleting, expiring and ending a lock. It equals `nowUs`
+   * while the time is confirmed. Otherwise it may be far earlier, and is 0 if nothing is known.
+   */
+  earliestUs(): number;
+  /**
+   * The latest time that it may be, for a deadline that protects data and for the time from which
+   * an age counts. It equals `nowUs` while the time is confirmed, and is never earlier.
+   */
+  latestUs(): number;
+  /** False while `nowUs` may be wrong: after a jump, or before it was compared with the cluster. */
+  isConfirmed(): boolean;
   /** Milliseconds (fractional) since an arbitrary start; never goes back. */
   monotonicMs(): number;
   /** Calls `run` once after `delayMs`; a pending timer does not keep the process alive. */
@@ -50,6 +62,13 @@ const sleepTimers: Pick<Clock, 'after'> = {
 export const systemClock: Clock = {
   // Unlike `performance`, `Date` follows an administrator's correction of the clock.
   nowUs: () => Date.now() * 1000,
+  earliestUs() {
+    return this.nowUs();
+  },
+  latestUs() {
+    return this.nowUs();
+  },
+  isConfirmed: () => true,
   monotonicMs: () => performance.now(),
   after(delayMs, run) {
     const handle = setTimeout(run, delayMs);
@@ -80,6 +99,18 @@ export class VirtualClock implements Clock {
 
   nowUs(): number {
     return this.originUs + Math.floor(this.elapsedMs * 1000);
+  }
+
+  earliestUs(): number {
+    return this.nowUs();
+  }
+
+  latestUs(): number {
+    return this.nowUs();
+  }
+
+  isConfirmed(): boolean {
+    return true;
   }
 
   monotonicMs(): number {

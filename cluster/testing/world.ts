@@ -134,6 +134,13 @@ function lost(): Failure {
 function skewed(clock: Clock, skewUs: number): Clock {
   return {
     nowUs: () => clock.nowUs() + skewUs,
+    earliestUs() {
+      return this.nowUs();
+    },
+    latestUs() {
+      return this.nowUs();
+    },
+    isConfirmed: () => true,
     monotonicMs: () => clock.monotonicMs(),
     after: (delayMs, run) => clock.after(delayMs, run),
     sleep: (delayMs, signal) => clock.sleep(delayMs, signal),

@@ -115,6 +115,13 @@ export class Machine {
     return {
       after,
       nowUs: () => world.clock.nowUs(),
+      earliestUs() {
+        return this.nowUs();
+      },
+      latestUs() {
+        return this.nowUs();
+      },
+      isConfirmed: () => true,
       monotonicMs: () => this.nowMs(),
       sleep: (delayMs) => new Promise((resolve) => after(delayMs, resolve)),
     };

@@ -91,6 +91,13 @@ export class ObjectApiNode {
     const corrected = 1 - this.profile.serviceSkewMs / this.profile.versionSkewMs;
     return {
       nowUs: () => clock.nowUs() - Math.round(clock.skew.us * corrected),
+      earliestUs() {
+        return this.nowUs();
+      },
+      latestUs() {
+        return this.nowUs();
+      },
+      isConfirmed: () => true,
       monotonicMs: () => clock.monotonicMs(),
       after: (delayMs, run) => clock.after(delayMs, run),
       sleep: (delayMs, signal) => clock.sleep(delayMs, signal),

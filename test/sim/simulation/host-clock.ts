@@ -40,6 +40,18 @@ export class HostClock implements Clock {
     return this.time.nowUs() + this.skew.us;
   }
 
+  earliestUs(): number {
+    return this.nowUs();
+  }
+
+  latestUs(): number {
+    return this.nowUs();
+  }
+
+  isConfirmed(): boolean {
+    return true;
+  }
+
   monotonicMs(): number {
     return this.time.monotonicMs();
   }
