@@ -17,8 +17,14 @@ async function main(): Promise<number> {
   }
 }
 
-// A reader such as `head` may close the pipe early. The command still completes.
+// Neither a reader that closes the pipe early nor a full disk stops a command, or a server.
+let isOutputLost = false;
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-  if (error.code !== 'EPIPE') throw error;
+  if (error.code === 'EPIPE' || isOutputLost) return;
+  isOutputLost = true;
+  process.stderr.write(`pileus: cannot write the output: ${error.message}\n`);
+  process.exitCode ||= 1;
 });
-process.exitCode = await main();
+// There is nowhere left to report this error.
+process.stderr.on('error', () => undefined);
+process.exitCode = (await main()) || (isOutputLost ? 1 : 0);

@@ -1,9 +1,11 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
+import { VirtualClock } from './clock.ts';
 import { createLogger } from './log.ts';
 import { until } from './testing/until.ts';
+import { LogFile } from './work/log-file.ts';
 
 test('a log file is bounded, and the lines are kept in order', async () => {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-log-'));
@@ -30,4 +32,23 @@ test('a log file is bounded, and the lines are kept in order', async () => {
   } finally {
     fs.rmSync(folder, { recursive: true, force: true });
   }
+});
+
+test('a full log disk drops lines, and the log says how many when it has space again', async () => {
+  const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-log-'));
+  onTestFinished(() => fs.rmSync(folder, { recursive: true }));
+  const [path, clock, errors] = [join(folder, 'log', 'a.log'), new VirtualClock(), [] as unknown[]];
+  fs.mkdirSync(join(folder, 'log'));
+  fs.symlinkSync('/dev/full', path);
+  const file = new LogFile({ path, clock, bytesMax: 1000, onWrite: (error) => errors.push(error) });
+  for (const line of ['a', 'b', 'c']) file.write(`${line}\n`);
+  await new Promise<void>((done) => file.flush(done));
+  expect(errors).toMatchObject([{ code: 'ENOSPC' }]);
+
+  // As an operator might do to free space.
+  fs.rmSync(join(folder, 'log'), { recursive: true });
+  await clock.advance(5_000);
+  await new Promise<void>((done) => file.flush(done));
+  expect(JSON.parse(fs.readFileSync(path, 'utf8'))).toMatchObject({ dropped: 3 });
+  expect(errors.at(-1)).toBeUndefined();
 });

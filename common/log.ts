@@ -1,8 +1,7 @@
 /** Structured logging with pino. Each module gets a child logger with its name. */
-import * as fs from 'node:fs';
 import { type Logger as PinoLogger, pino } from 'pino';
-import { systemClock } from './clock.ts';
-import { messageOf } from './failure.ts';
+import { LogFile } from './work/log-file.ts';
+import { reportFailure, reportSuccess } from './work/work-health.ts';
 
 export type Logger = PinoLogger;
 
@@ -23,7 +22,7 @@ export interface LogOptions {
 }
 
 const fileBytesMaxDefault = 64 * 1024 * 1024;
-const checkEveryMs = 1_000;
+const work = { name: 'logging' };
 
 export function createLogger(options: LogOptions): Logger {
   const redact = { paths: secretPaths, censor: '[cut]' };
@@ -34,54 +33,14 @@ export function createLogger(options: LogOptions): Logger {
     timestamp: pino.stdTimeFunctions.isoTime,
   };
   if (options.file === undefined) return pino(settings);
-  return pino(settings, boundedFile(options.file, options.fileBytesMax ?? fileBytesMaxDefault));
-}
-
-/** Another process may append to the same file, and may be the one that renames it. */
-function boundedFile(file: string, bytesMax: number) {
-  const into = pino.destination({ dest: file, sync: false, mkdir: true, append: true });
-  const stat = () => fs.statSync(file, { throwIfNoEntry: false });
-  let known = stat();
-  let bytes = known?.size ?? 0;
-  let checkedMs = systemClock.monotonicMs();
-  into.on('ready', () => {
-    known = stat();
+  const file = new LogFile({
+    path: options.file,
+    bytesMax: options.fileBytesMax ?? fileBytesMaxDefault,
+    onWrite: (error) =>
+      error === undefined ? reportSuccess(log, work) : reportFailure(log, work, error),
   });
-  const check = () => {
-    checkedMs = systemClock.monotonicMs();
-    const now = stat();
-    // There is nothing to rotate before the file is open.
-    if (known === undefined) return;
-    if (now?.ino !== known.ino) return reopen();
-    bytes = Math.max(bytes, now.size);
-    if (bytes >= bytesMax) rotate();
-  };
-  const reopen = () => {
-    known = undefined;
-    bytes = 0;
-    into.reopen();
-  };
-  const rotate = () => {
-    bytes = 0;
-    try {
-      fs.renameSync(file, `${file}.1`);
-      reopen();
-    } catch (error) {
-      // The caller cannot handle this error. The file keeps growing, and rotation is retried.
-      into.write(
-        `${JSON.stringify({ level: 40, msg: `log rotation failed: ${messageOf(error)}` })}\n`,
-      );
-    }
-  };
-  return {
-    write: (line: string) => {
-      if (bytes >= bytesMax || systemClock.monotonicMs() - checkedMs > checkEveryMs) check();
-      bytes += Buffer.byteLength(line);
-      into.write(line);
-    },
-    flush: (done?: (error?: Error) => void) => into.flush(done),
-    flushSync: () => into.flushSync(),
-  };
+  const log: Logger = pino(settings, file);
+  return log;
 }
 
 export const silentLogger: Logger = pino({ level: 'silent' });
