@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { Failure, type FailureKind, systemCodeOf } from '#common/failure';
 import { commandName } from '#common/system/environment';
-import type { DataFolder } from '#membership/folder/data-folder';
+import { type DataFolder, findRunningPid } from '#membership/folder/data-folder';
 import type { Progress } from '#wire/operator/protocol';
 import type { CallArguments, CallName, CallResult } from './call-table.ts';
 
@@ -56,6 +56,8 @@ function post(folder: DataFolder, name: string, body: string): Promise<IncomingM
 async function whyNoSocket(folder: DataFolder): Promise<string> {
   const { findRoleFolder } = await import('#membership/folder/role-folder');
   const role = findRoleFolder(folder);
+  if (role === undefined && findRunningPid(folder) !== undefined)
+    return `The cloud on ${folder.root} is starting, or its data plane is being restarted. If that lasts, the end of ${folder.path('log', 'start.log')} has the cause`;
   if (role === undefined)
     return `No cloud runs on ${folder.root}: start it with ${commandName} up --data ${folder.root}`;
   const owner = `${folder.root} belongs to the ${role.title}`;

@@ -3,13 +3,15 @@
 #
 # SIGTERM or SIGINT stops the cloud; a second one kills it. The data plane gets SIGUSR2, because a
 # terminal or a service manager may have sent it the first signal too. It sends SIGUSR1 when ready.
-# A failed first start is not repeated; a later one is, five times in a row. After exit status 99
-# this process becomes the launcher again, so a service manager does not notice an upgrade.
+# A failed first start is not repeated. A later one is, after pauses of up to 15 s, for as long as
+# the data folder exists. After exit status 99 this process becomes the launcher again, so a service
+# manager does not notice an upgrade.
 #
 # The data plane locks the folder through descriptor 9, so the lock lasts as long as this process.
 exec 9<"$1"
+folder=$1
 shift
-child='' stopping='' tries=0
+child='' stopping='' pause=''
 PILEUS_SUPERVISOR=$$ PILEUS_RESTARTS=0
 PILEUS_LAUNCH=$(cat /proc/sys/kernel/random/uuid)
 export PILEUS_SUPERVISOR PILEUS_RESTARTS PILEUS_LAUNCH
@@ -22,7 +24,9 @@ stop() {
   stopping=yes
 }
 trap stop TERM INT
-trap 'interrupted=yes tries=5' USR1
+trap 'interrupted=yes pause=0' USR1
+# The reader of the output may be gone.
+trap : PIPE
 
 while [ -z "$stopping" ]; do
   "$@" &
@@ -37,13 +41,19 @@ while [ -z "$stopping" ]; do
     [ "$next" = 127 ] && [ -n "${status:-}" ] || status=$next
   done
   child=''
-  if [ -n "$stopping" ] || [ "$tries" = 0 ]; then exit "$status"; fi
+  if [ -n "$stopping" ] || [ -z "$pause" ]; then exit "$status"; fi
   if [ "$status" = 99 ]; then
     while [ "$1" != up ]; do shift; done
     unset PILEUS_SUPERVISOR PILEUS_RESTARTS
     exec "$PILEUS_LAUNCHER" "$@"
   fi
+  [ -e "$folder/pileus.json" ] || exit "$status"
   echo "the data plane ended with status $status and is being restarted" >&2
-  [ "$tries" = 5 ] || sleep 2 9<&-
-  tries=$((tries - 1)) PILEUS_RESTARTS=$((PILEUS_RESTARTS + 1)) status=''
+  # In steps, since the shell handles a signal only between commands.
+  waited=0
+  while [ "$waited" -lt "$pause" ] && [ -z "$stopping" ]; do
+    sleep 1 9<&-
+    waited=$((waited + 1))
+  done
+  pause=$((pause < 7 ? pause * 2 + 1 : 15)) PILEUS_RESTARTS=$((PILEUS_RESTARTS + 1)) status=''
 done

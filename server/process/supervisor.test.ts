@@ -1,0 +1,31 @@
+import { spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+
+/** Runs `script` as the data plane, with a `sleep` that only counts the seconds. */
+function supervise(script: string) {
+  const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-supervisor-'));
+  onTestFinished(() => fs.rmSync(folder, { recursive: true }));
+  fs.writeFileSync(join(folder, 'pileus.json'), '');
+  fs.writeFileSync(join(folder, 'sleep'), '#!/bin/sh\nprintf .\n', { mode: 0o755 });
+  const supervisor = join(import.meta.dirname, 'supervisor.sh');
+  const { status, stdout } = spawnSync('/bin/sh', [supervisor, folder, '/bin/sh', '-c', script], {
+    cwd: folder,
+    env: { PATH: `${folder}:${process.env.PATH}` },
+    encoding: 'utf8',
+  });
+  return { status, pauses: stdout.split('|').map(({ length }) => length) };
+}
+
+test('a failed first start is not repeated', () => {
+  expect(supervise('printf "|"; exit 3')).toEqual({ status: 3, pauses: [0, 0] });
+});
+
+test('later starts are repeated with growing pauses until the data folder is gone', () => {
+  const script = `printf "|"
+    case $PILEUS_RESTARTS in 0) kill -USR1 $PILEUS_SUPERVISOR ;; 8) rm pileus.json ;; esac
+    exit 3`;
+  expect(supervise(script)).toEqual({ status: 3, pauses: [0, 0, 1, 3, 7, 15, 15, 15, 15, 0] });
+});
