@@ -1,6 +1,8 @@
 /** The network interface, through which servers listen and clients connect. */
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import * as nodeNet from 'node:net';
+import { dirname } from 'node:path';
 import { Failure, systemCodeOf } from './failure.ts';
 
 /** A TCP address or a unix socket. With `isShared`, all worker threads listen there. */
@@ -46,7 +48,7 @@ export function listenOptionsOf(address: Address): nodeNet.ListenOptions {
 /** This thread's listeners, by address. */
 const listeners = new Map<string, nodeNet.Server>();
 
-/** For `acceptAlsoAt`, of a server that does not listen through `systemNet`. */
+/** For `acceptAlsoAt` and `restoreSockets`, of a server that does not listen through `systemNet`. */
 export function noteListener(server: nodeNet.Server, address: Address): void {
   const key = renderAddress(address);
   listeners.set(key, server);
@@ -58,9 +60,16 @@ export async function acceptAlsoAt(
   address: Exclude<Address, { readonly path: string }>,
   host: string,
 ): Promise<() => void> {
+  const extra = forwardTo(renderAddress(address));
+  await systemNet.listen(extra.server, { ...address, host });
+  return extra.close;
+}
+
+/** A server that passes its connections to the listener of an address. */
+function forwardTo(key: string): { readonly server: nodeNet.Server; close(): void } {
   const sockets = new Set<nodeNet.Socket>();
   const extra = nodeNet.createServer({ noDelay: true, pauseOnConnect: true }, (socket) => {
-    const server = listeners.get(renderAddress(address));
+    const server = listeners.get(key);
     if (server === undefined || sockets.size >= server.maxConnections) return void socket.destroy();
     sockets.add(socket);
     socket.once('close', () => sockets.delete(socket));
@@ -68,11 +77,24 @@ export async function acceptAlsoAt(
     server.emit('connection', socket);
     if (Reflect.get(server, 'pauseOnConnect') !== true) socket.resume();
   });
-  await systemNet.listen(extra, { ...address, host });
-  return () => {
+  const close = () => {
     extra.close();
     for (const socket of sockets) socket.destroy();
   };
+  return { server: extra, close };
+}
+
+/** Creates again this thread's unix sockets in `folder` whose files were deleted. */
+export async function restoreSockets(folder: string): Promise<void> {
+  for (const [key, server] of listeners) {
+    const path = server.address();
+    if (typeof path !== 'string' || dirname(path) !== folder || fs.existsSync(path)) continue;
+    if (!server.listening) continue;
+    const extra = forwardTo(key);
+    await once(extra.server.listen({ path }), 'listening');
+    server.once('close', extra.close);
+    fs.chmodSync(path, ownerOnly);
+  }
 }
 
 const ownerOnly = 0o600;

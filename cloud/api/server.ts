@@ -22,6 +22,7 @@ import {
   type Logger,
   listenFailure,
   type Metrics,
+  noteListener,
   type Random,
   randomUuid,
   resolveClient,
@@ -233,7 +234,9 @@ async function listen(app: FastifyInstance, { host, port, socketPath }: ApiServe
   } catch (error) {
     throw listenFailure(error, address);
   }
-  if (socketPath !== undefined) chmodSync(socketPath, 0o600);
+  if (socketPath === undefined) return;
+  chmodSync(socketPath, 0o600);
+  noteListener(app.server, { path: socketPath });
 }
 
 function refuseUnknownPolicies({ policies = {}, services, unavailable }: ApiServerOptions): void {

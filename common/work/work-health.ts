@@ -19,9 +19,11 @@ export interface Work {
   readonly remedy?: string;
   /** A project's configuration can cause the failure, so it does not mark the cloud unhealthy. */
   readonly dependsOnProject?: boolean;
+  /** It reports a lasting condition, so it is listed from its first failure. */
+  readonly isCertain?: boolean;
 }
 
-export interface FailingWork extends Work {
+export interface FailingWork extends Omit<Work, 'isCertain'> {
   /** The first failure since the last success, in ISO 8601. */
   readonly since: string;
   readonly failures: number;
@@ -33,6 +35,7 @@ interface Streak {
   readonly work: FailingWork;
   readonly firstMs: number;
   readonly lastMs: number;
+  readonly isCertain: boolean;
 }
 
 const failuresMin = 3;
@@ -62,15 +65,16 @@ export class WorkHealth {
   failing(): FailingWork[] {
     const nowMs = this.clock.monotonicMs();
     return [...this.streaks.values()]
-      .filter(({ work, firstMs, lastMs }) => {
+      .filter(({ work, firstMs, lastMs, isCertain }) => {
         const isCurrent = work.subject === undefined || nowMs - lastMs < subjectQuietMs;
-        return isCurrent && work.failures >= failuresMin && lastMs - firstMs >= spanMsMin;
+        const hasLasted = work.failures >= failuresMin && lastMs - firstMs >= spanMsMin;
+        return isCurrent && (hasLasted || isCertain);
       })
       .sort((one, other) => one.firstMs - other.firstMs)
       .map(({ work }) => work);
   }
 
-  failed(work: Work, error: unknown): void {
+  failed({ isCertain = false, ...work }: Work, error: unknown): void {
     const key = keyOf(work);
     const nowMs = this.clock.monotonicMs();
     const before = this.streaks.get(key);
@@ -80,6 +84,7 @@ export class WorkHealth {
     this.streaks.set(key, {
       firstMs: before?.firstMs ?? nowMs,
       lastMs: nowMs,
+      isCertain,
       work: {
         ...work,
         since: before?.work.since ?? new Date(this.clock.nowUs() / 1000).toISOString(),

@@ -3,6 +3,7 @@
  * identities. A file whose content changed while its modification time did not is corrupt, and is
  * restored from its copy.
  */
+
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -10,6 +11,7 @@ import { type Clock, type Logger, type RunningWorker, startWorker, systemCodeOf 
 import { unlessHung } from '#common/system/unless-hung';
 import { type DataFolder, entriesOf, writePrivate } from './data-folder.ts';
 import { machineClock } from './machine-clock.ts';
+import { isOutOfSpace } from './space-reserve.ts';
 
 const magic = 'pileus-kept 1';
 const fileBytesMax = 16 * 1024 * 1024;
@@ -151,9 +153,14 @@ function readCopy(path: string): Version | undefined {
 }
 
 function writeCopy(path: string, { changed, content }: Version): void {
-  fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const head = Buffer.from(`${magic} ${changed} ${sumOf(changed, content)}\n`);
-  writePrivate(path, Buffer.concat([head, content]));
+  try {
+    fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    writePrivate(path, Buffer.concat([head, content]));
+  } catch (error) {
+    // A full disk must not fail a start. `status` reports it, and the next scrub makes the copy.
+    if (!isOutOfSpace(error)) throw error;
+  }
 }
 
 function sumOf(changed: string, content: Buffer): string {

@@ -1,10 +1,12 @@
 /** What `MemberCore` stores, and its implementation in the data folder. */
+
 import * as fs from 'node:fs';
 import { CopyTransfer } from '#cloud/identity/follower';
 import { Failure, ifThere, type Logger, replaceWhole, systemDisk } from '#common';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import { identityFiles } from '../folder/identity-files.ts';
 import { findMemberId } from '../folder/member-id.ts';
+import { withReserve } from '../folder/space-reserve.ts';
 import {
   type ClusterRecord,
   loadRecord,
@@ -43,16 +45,21 @@ export function openMemberStore(
   log: Logger,
   checkSettings: CheckSettings,
 ): MemberStore {
+  const copy = new CopyTransfer(systemDisk, identityFiles(folder).path);
   return {
     self: loadOwnEntry(folder),
     files: new SharedFiles(folder, log, checkSettings),
     identity: {
-      file: new CopyTransfer(systemDisk, identityFiles(folder).path),
+      file: {
+        findEnd: () => copy.findEnd(),
+        read: (known) => copy.read(known),
+        write: (part) => withReserve(folder, () => copy.write(part)),
+      },
       loadVersion: () => loadCopyVersion(folder),
-      saveVersion: (version) => saveCopyVersion(folder, version),
+      saveVersion: (version) => withReserve(folder, () => saveCopyVersion(folder, version)),
     },
     loadRecord: () => loadRecord(folder),
-    saveRecord: (state) => saveRecord(folder, state),
+    saveRecord: (state) => withReserve(folder, () => saveRecord(folder, state)),
     markRemoved: () => writePrivate(removedMark(folder), ''),
   };
 }

@@ -36,7 +36,7 @@ export async function openReplicator(
     clientCalls,
     clock: systemClock,
     settings: settings.replicator,
-    cursors: await openCursors(folder.path('replicator')),
+    cursors: await openCursors(folder.path('replicator'), log),
     scratch: { disk: systemDisk, path: folder.path('replicator', 'garbage') },
     isPaused,
     healEveryMs: () => (membership.isMember ? 10_000 : 0),

@@ -31,7 +31,10 @@ export async function openStatus(
   const { folder, baseAddress, membership, links, control, regions, listenersTls: tls } = parts;
   const warnings = await addressWarnings(baseAddress.host, context.settings.api);
   const failingWork = async () => [
-    ...(await processFailingWork(context)).map((work) => ({ ...work, node: context.name })),
+    ...(await processFailingWork(context)).map((work) => ({
+      ...work,
+      node: membership.member ?? context.name,
+    })),
     ...links.work.failing(),
     ...(await control.failingWork()),
   ];

@@ -6,6 +6,8 @@ import {
   dieWithParent,
   Forwarder,
   type Logger,
+  repeat,
+  restoreSockets,
   ServerTls,
   systemClock,
   systemNet,
@@ -72,6 +74,8 @@ async function serve(base: OpenedIdentity, handover: Handover): Promise<ServedCo
   const { takeHost, stored, ...control } = plane.control;
   const hosts = await receiveHosts(sockets.hosts, takeHost);
   opened.add(() => hosts.close());
+  const run = () => restoreSockets(folder.path('run'));
+  repeat({ ...context, name: 'check of the sockets', everyMs: 5_000, run }, opened);
   const idleMemory = watchIdleMemory(systemClock);
   opened.add(() => idleMemory.close());
   const failingWork = () => context.work.failing().map((work) => ({ ...work, node: context.name }));

@@ -1,4 +1,5 @@
 /** Opens the cloud of `pileus up`, alone or as a member: folder, devices, then the planes. */
+
 import {
   createLogger,
   createMetrics,
@@ -25,6 +26,7 @@ import { deviceName } from '#membership/folder/device-name';
 import { scrubFiles, startFileScrubber } from '#membership/folder/file-copies';
 import { linkDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/folder/member-id';
+import { withReserve } from '#membership/folder/space-reserve';
 import { copyMap, restoreNewerMap } from '#membership/map-copies';
 import { Membership, noSuchDevice } from '#membership/membership';
 import { connectNodes, openControllerCertificate } from '#membership/nodes/node-connections';
@@ -34,6 +36,7 @@ import { readFirstStart } from '../control-plane/first-start.ts';
 import { openDevices } from '../data-plane/devices.ts';
 import { localControlPlane } from '../planes/local-control-plane.ts';
 import { firstProcessName, type ServerContext } from '../process/context.ts';
+import { watchDataFolder } from '../process/folder-watch.ts';
 import type { Supervisor } from '../process/supervisor.ts';
 import { readSettings } from '../settings.ts';
 import { followCluster } from '../workers/create-stores.ts';
@@ -119,7 +122,7 @@ export async function openCloud(
       local: new Map(devices),
       member: self?.name,
       saveMap: async (next) => {
-        await saveNextMap(folder, next);
+        await withReserve(folder, () => saveNextMap(folder, next));
         void copyMap(folder, next, log);
       },
       connect: connectNodes({ tls: nodeTls, salt }, context),
@@ -157,6 +160,7 @@ export async function openCloud(
       context,
       opened,
     );
+    watchDataFolder({ folder, supervisor }, context, opened);
     const keeping = startFileScrubber(folder, systemClock, log);
     opened.add(() => keeping.stop());
     remember(folder, { ...cluster, firstBuckets: [] }, baseAddress, only);

@@ -1,4 +1,5 @@
 /** `pileus run storage` and `pileus run api`: storage nodes and API nodes as separate processes. */
+
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -33,6 +34,7 @@ import {
 import { decodeRingFile } from '#ring';
 import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import type { ServerContext } from '../process/context.ts';
+import { watchDataFolder } from '../process/folder-watch.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
 import { processJobs, startWorkers } from '../workers/worker-threads.ts';
 import { firstSignal } from './first-signal.ts';
@@ -118,6 +120,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
     const folder = dataFolder(config.data);
     const machine = { folder, devices: Math.max(1, config.devices.length) };
     const context = await startWorkers(contextOf(config), machine, opened);
+    watchDataFolder({ folder }, context, opened);
     const node = await openStorageNode(folder, config, context);
     opened.add(() => closeDevices(node.devices, context.clock));
     const { devices, epochs } = node;
@@ -184,6 +187,7 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
     const { localControlPlane } = await import('../planes/local-control-plane.ts');
     const folder = dataFolder(config.data);
     const context = await startWorkers(contextOf(config), { folder, devices: 0 }, opened);
+    watchDataFolder({ folder }, context, opened);
     const salt = saltOf(config);
     const baseAddress = { host: config.host, portBase: config.port };
     const controller = controllerOf(config);

@@ -16,11 +16,13 @@ import {
 } from '#common';
 import type { ServiceSet } from '#membership/endpoints';
 import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
-import type { DataFolder } from '#membership/folder/data-folder';
+import { type DataFolder, entriesOf } from '#membership/folder/data-folder';
 import { scrubFiles } from '#membership/folder/file-copies';
 import { checkDevicePaths, linkedDevices } from '#membership/folder/link-device';
 import { findMemberId } from '#membership/folder/member-id';
+import { releaseReserve } from '#membership/folder/space-reserve';
 import { type BaseAddress, portBaseDefault, portOf, type Service } from '#membership/ports';
+import { folderFreeBytesMin } from '../process/folder-watch.ts';
 import { waitForKilledPlanes } from '../process/pid-files.ts';
 
 /** The options of `pileus up`. Missing ones come from the data folder or the defaults. */
@@ -38,8 +40,8 @@ export interface CloudStartOptions {
 
 /** With less free space, the devices of a new cloud would refuse all writes. */
 const newFreeBytesMin = 512 * 1024 * 1024;
-/** For logs, indexes and the database. A full cloud must start, so that data can be deleted. */
-const restartFreeBytesMin = 32 * 1024 * 1024;
+/** For the small files that a start writes. */
+const startBytes = 256 * 1024;
 
 const essential: readonly Service[] = ['swift', 's3', 'identity', 'nbd', 'admin'];
 /** A cloud starts without these ports, so they are checked only when the ports are chosen. */
@@ -121,8 +123,9 @@ export async function checkMachine(
 ): Promise<void> {
   makeFolder(folder);
   const space = await systemDisk.space(folder.root);
-  const freeBytesMin = cluster === undefined ? newFreeBytesMin : restartFreeBytesMin;
-  if (space.freeBytes < freeBytesMin) {
+  const freeBytesMin = cluster === undefined ? newFreeBytesMin : folderFreeBytesMin;
+  if (cluster !== undefined && space.freeBytes < startBytes) releaseReserve(folder, startBytes);
+  if (space.freeBytes < freeBytesMin && (cluster === undefined || hasInnerDevices(folder))) {
     const facts = { path: folder.root };
     const message = `The disk is full: ${renderBytes(space.freeBytes)} are free and at least ${renderBytes(freeBytesMin)} are needed. Free some space, or choose another folder with --data`;
     throw new Failure('busy', 'disk-full', message, { facts });
@@ -130,6 +133,12 @@ export async function checkMachine(
   const isChosen = baseAddress.portBase !== cluster?.portBase;
   for (const service of isChosen ? [...essential, ...optional] : essential)
     await refuseTaken({ host: baseAddress.host, port: portOf(baseAddress.portBase, service) });
+}
+
+/** Devices in the data folder need space there to open; devices on other disks do not. */
+function hasInnerDevices(folder: DataFolder): boolean {
+  const names = entriesOf(folder.path('devices'));
+  return names.some((name) => !fs.lstatSync(folder.path('devices', name)).isSymbolicLink());
 }
 
 /** Checks the ports at which the other members connect. */

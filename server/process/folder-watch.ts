@@ -1,0 +1,58 @@
+/** Reports a full data folder, keeps its reserve, and restores deleted sockets and PID files. */
+import * as fs from 'node:fs';
+import {
+  Failure,
+  type ProcessContext,
+  renderBytes,
+  repeat,
+  reportFailure,
+  reportSuccess,
+  restoreSockets,
+  systemDisk,
+  type Undo,
+} from '#common';
+import { claimDataFolder, type DataFolder } from '#membership/folder/data-folder';
+import { refillReserve } from '#membership/folder/space-reserve';
+import { writePidFile } from './pid-files.ts';
+import type { Supervisor } from './supervisor.ts';
+
+type WatchContext = Pick<ProcessContext<unknown>, 'clock' | 'log' | 'random'>;
+
+/** For logs, indexes and the database. */
+export const folderFreeBytesMin = 32 * 1024 * 1024;
+const everyMs = 5_000;
+
+export function watchDataFolder(
+  { folder, supervisor }: { readonly folder: DataFolder; readonly supervisor?: Supervisor },
+  context: WatchContext,
+  opened: Undo,
+): void {
+  const inodeOf = () => fs.statSync(folder.root, { throwIfNoEntry: false })?.ino;
+  const inode = inodeOf();
+  const run = async () => {
+    // A folder that was moved or deleted as a whole is not created again.
+    if (inodeOf() !== inode) return;
+    await checkSpace(folder, context);
+    if (!fs.existsSync(folder.path('run', 'pid'))) {
+      claimDataFolder(folder, supervisor?.pid);
+      if (supervisor !== undefined) writePidFile(folder, 'data-plane', process.pid);
+    }
+    await restoreSockets(folder.path('run'));
+  };
+  repeat({ ...context, name: 'check of the data folder', everyMs, run }, opened);
+}
+
+async function checkSpace(folder: DataFolder, { log, random }: WatchContext): Promise<void> {
+  const work = {
+    name: 'check of free space',
+    remedy: `free at least ${renderBytes(folderFreeBytesMin)} on the file system of ${folder.root} on that machine`,
+    isCertain: true,
+  };
+  const { freeBytes } = await systemDisk.space(folder.root);
+  if (freeBytes < folderFreeBytesMin) {
+    const message = `The disk of the data folder is full (${renderBytes(freeBytes)} free), so log lines and changes of the control plane can fail`;
+    return reportFailure(log, work, new Failure('busy', 'disk-full', message));
+  }
+  reportSuccess(log, work);
+  if (freeBytes > 2 * folderFreeBytesMin) await refillReserve(folder, random);
+}
