@@ -1,7 +1,7 @@
 /** Continuous S3, Swift and NBD clients that verify reads and record rates and pauses. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '#common';
-import { NbdClient, withNbd } from '../../test/support/nbd-client.ts';
+import { NbdClient, withNbd } from '../../cli/storm/nbd-client.ts';
 import { bodyOf, seededUnitRandom } from '../bodies.ts';
 import { Connection } from '../connection.ts';
 import { type Dialect, dialectOf, type HttpRequest } from '../dialect.ts';

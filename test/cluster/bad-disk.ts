@@ -6,11 +6,11 @@ import { expect } from 'vitest';
 import { seededRandom } from '#common';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
+import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { run, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { FaultyDisk, mountImage } from '../support/faulty-disk.ts';
 import { cloudStatus } from '../support/light-clouds.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
-import { withNbd } from '../support/nbd-client.ts';
 import { S3Client } from '../support/s3-client.ts';
 
 const mebibyte = 2 ** 20;

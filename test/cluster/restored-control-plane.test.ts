@@ -11,9 +11,9 @@ import { dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { CallName } from '#server/operator/call-table';
 import { call } from '#server/operator/client';
+import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { pileus, type TestCloud } from '../support/cloud.ts';
 import { startSimulated } from '../support/light-clouds.ts';
-import { withNbd } from '../support/nbd-client.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 
 let cloud: TestCloud;

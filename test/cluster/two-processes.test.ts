@@ -8,10 +8,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTimeOf } from '#common/system/processes';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
+import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { launcher, type TestCloud } from '../support/cloud.ts';
 import { Keystone } from '../support/keystone.ts';
 import { cloudStatus, startSimulated } from '../support/light-clouds.ts';
-import { withNbd } from '../support/nbd-client.ts';
 import { ProjectClient } from '../support/project-client.ts';
 import { S3Client, type S3Keys } from '../support/s3-client.ts';
 

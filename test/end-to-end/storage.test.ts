@@ -6,9 +6,9 @@ import { Upload } from '@aws-sdk/lib-storage';
 import { getSignedUrl } from '@aws-sdk/s3-request-presigner';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
+import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { TestCloud, testWorkers } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
-import { withNbd } from '../support/nbd-client.ts';
 import { amazonS3, readObject } from './amazon-sdk.ts';
 import { bytesOf, md5, mib } from './test-data.ts';
 

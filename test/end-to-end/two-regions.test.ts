@@ -2,9 +2,9 @@
 import type { S3 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '#common/testing/until';
+import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
-import { withNbd } from '../support/nbd-client.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 import { amazonS3, readObject } from './amazon-sdk.ts';
 import { bytesOf, md5, mib } from './test-data.ts';

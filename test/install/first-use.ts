@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { until } from '#common/testing/until';
+import { withNbd } from '../../cli/storm/nbd-client.ts';
 import { type CloudInfo, run, runOk } from '../support/cloud.ts';
-import { withNbd } from '../support/nbd-client.ts';
 import { S3Client } from '../support/s3-client.ts';
 import { AdminClient } from './admin-client.ts';
 

@@ -1,8 +1,8 @@
 /** Creates a resource of every kind, with the APIs and commands of the first release. */
 
 import { until } from '#common/testing/until';
+import { withNbd } from '../../../cli/storm/nbd-client.ts';
 import type { CloudInfo } from '../../support/cloud.ts';
-import { withNbd } from '../../support/nbd-client.ts';
 import { S3Client } from '../../support/s3-client.ts';
 import { AdminClient } from '../admin-client.ts';
 import type { ReleasedProgram } from './released.ts';

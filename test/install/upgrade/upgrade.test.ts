@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { dataFormatVersion } from '#membership/folder/cluster-file';
+import { withNbd } from '../../../cli/storm/nbd-client.ts';
 import {
   type CloudInfo,
   freePortBase,
@@ -17,7 +18,6 @@ import {
   runOk,
   scratchFolder,
 } from '../../support/cloud.ts';
-import { withNbd } from '../../support/nbd-client.ts';
 import { S3Client } from '../../support/s3-client.ts';
 import { type Filled, fill, settings } from './filling.ts';
 import { changes, inventoryOf } from './inventory.ts';

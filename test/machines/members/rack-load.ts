@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { fetch } from '#common/testing/http';
 import { deviceName } from '#membership/folder/device-name';
 import { bodyOf } from '../../../bench/bodies.ts';
+import { withNbd } from '../../../cli/storm/nbd-client.ts';
 import type { LoopbackMember } from '../../support/loopback-member.ts';
-import { withNbd } from '../../support/nbd-client.ts';
 import { S3Client, type S3Keys } from '../../support/s3-client.ts';
 import { Probe } from '../failover/probe.ts';
 

@@ -2,7 +2,7 @@
 import type { Blobs, Code, RowValue, StoredRow } from '#cluster';
 import { isFailure, type Random, type VirtualClock } from '#common';
 import { blobReadBytesMax, type Version } from '#wire';
-import type { Value } from '../../support/linearizability.ts';
+import type { Value } from '../../../cli/storm/linearizability.ts';
 import type { ApiNode } from './api-node.ts';
 import { outcomeOf, type RecordedSteps, record } from './record.ts';
 import { Bodies, bytesOfBody, type Register } from './registers.ts';
