@@ -1,0 +1,52 @@
+/**
+ * The advice that `status`, `doctor` and refusals print about machines and disks.
+ *
+ * A command is in backticks, followed by "on MACHINE" if it must run there. `{fact}` is filled in
+ * by the caller; a word in capitals is left to the operator. For each entry, a test creates the
+ * state and runs the printed commands (`test/support/printed-advice.ts`).
+ */
+export const adviceTemplates = {
+  // Machines
+  'member-down':
+    'check its power and network, and run `pileus up` on {machine}. If it is lost for good, run `pileus node remove {machine}`',
+  'storage-node-down':
+    'check its power and network, and that its storage process runs. If it is lost for good, run `pileus ring apply {removals} --wait`, then `pileus node remove {machine}`',
+  'end-maintenance': 'when the work is done, run `pileus maintenance end {machine}`',
+  'add-member': 'run `pileus invite`, and the command that it prints on the new machine',
+  'remove-controller':
+    'run `pileus failover switchover`, then `pileus node remove {machine}` on {other}',
+  'move-controller': 'To move it here, run `pileus failover switchover --to {machine}`',
+
+  // Disks. `there` is " on MACHINE" in a cluster, and otherwise empty.
+  'start-disk': 'run `pileus disk start {device}`{there}',
+  'replace-disk': 'mount an empty disk and run `pileus disk replace {device} MOUNT_POINT`{there}',
+  'replace-outdated-disk':
+    'leave it unchanged until all other devices are healthy, then empty its folder and run `pileus disk replace {device}`{there}',
+  'drain-disk': 'copy its data to other devices with `pileus ring apply --drain {device} --wait`',
+  'add-disk':
+    'mount an empty disk, and run `pileus ring add-device MOUNT_POINT`{there}, then `pileus ring apply --wait`',
+
+  // The ring
+  rebalance: 'run `pileus ring apply --wait`',
+  'set-replicas': 'run `pileus ring apply --replicas {replicas} --wait`',
+  'resume-ring-change': 'run `pileus ring resume`',
+
+  // Losses
+  recover:
+    'bring back {missing}. If that is impossible, run `pileus recover` to see what may be lost, then `pileus recover --accept-loss`',
+  'accept-disk-loss':
+    'run `pileus disk accept-loss {devices}` to see what may be lost, then `pileus disk accept-loss {devices} --yes`',
+} as const;
+
+export type AdviceId = keyof typeof adviceTemplates;
+
+type FactsIn<Text> = Text extends `${string}{${infer Fact}}${infer Rest}`
+  ? Fact | FactsIn<Rest>
+  : never;
+
+export function advice<Id extends AdviceId>(
+  id: Id,
+  facts: Readonly<Record<FactsIn<(typeof adviceTemplates)[Id]>, string | number>>,
+): string {
+  return adviceTemplates[id].replace(/\{(\w+)\}/g, (_, name) => String(Reflect.get(facts, name)));
+}
