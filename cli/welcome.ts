@@ -3,6 +3,7 @@
 import { distribution } from '#common/system/distribution';
 import { commandName } from '#common/system/environment';
 import type { MemberInvitation } from '#membership/call-table';
+import { isLoopback } from '#membership/ports';
 import type { CloudStatus, MissingRequirement } from '#membership/status/cloud-status';
 import { downServices, outageText } from '#membership/status/service-problems';
 import { catalogAt } from '#server/interfaces/endpoints';
@@ -77,14 +78,13 @@ export function renderWelcome(
 }
 
 export function renderInvitation({ token, host, machines }: MemberInvitation): string {
-  const isLoopback = /^(127\.|::1$|localhost$)/.test(host);
   return [
     `To add ${machines === 1 ? 'a machine' : `up to ${machines} machines`} within the next hour, run there:`,
     '',
     `  ${commandName} join ${token}`,
     '',
     'Add --device FOLDER for each disk. Keep the token secret: a member gets every key of the cloud.',
-    ...(isLoopback
+    ...(isLoopback(host)
       ? [
           `Other machines cannot reach ${host}. For them, restart with: ${commandName} up --host ADDRESS`,
         ]

@@ -11,6 +11,8 @@ export const adviceTemplates = {
     'check its power and network, and run `pileus up` on {machine}. If it is lost for good, run `pileus node remove {machine}`',
   'storage-node-down':
     'check its power and network, and that its storage process runs. If it is lost for good, run `pileus ring apply {removals} --wait`, then `pileus node remove {machine}`',
+  'find-member':
+    'start them. If they have new addresses on another network, run `pileus node find ADDRESS` with the address of one',
   'end-maintenance': 'when the work is done, run `pileus maintenance end {machine}`',
   'add-member': 'run `pileus invite`, and the command that it prints on the new machine',
   'remove-controller':

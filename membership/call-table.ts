@@ -21,6 +21,7 @@ import {
   type RingProgress,
   type UpgradeReport,
 } from './call-types.ts';
+import { portBaseMax } from './ports.ts';
 
 type Table = typeof membershipCallTable;
 export type MembershipHandlers<Prefix extends string = ''> = HandlersOf<Table, Prefix>;
@@ -71,6 +72,9 @@ export const membershipCallTable = {
     host: optional(name),
   }).returns<MemberInvitation>(),
   'join-progress': takes({}).returns<{ name: string; pending: Progress | null }>(),
+  'member-find': takes({ host: name, portBase: optional(integer(1024, portBaseMax)) }).returns<{
+    name: string;
+  }>(),
   'node-may-stop': takes(machine).returns<object>(),
 
   'maintenance-start': takes({

@@ -53,6 +53,8 @@ export interface SharedMap {
   commit(map: ClusterMap): Promise<void>;
 }
 
+export type NodeAddress = Pick<ClusterNode, 'name' | 'host' | 'port'>;
+
 interface NodeConnection {
   readonly node: ClusterNode;
   readonly client: NodeClient;
@@ -72,6 +74,8 @@ export class Membership {
   private publishing: Promise<unknown> = Promise.resolve();
   /** The nodes that the rollout of the current map is waiting for. */
   waitsFor: readonly string[] = [];
+  /** The members' current addresses, which override those of the map. */
+  addresses: readonly NodeAddress[] = [];
 
   /** This process has received a map from a controller. */
   private isLed = false;
@@ -174,6 +178,22 @@ export class Membership {
     });
   }
 
+  /** Reconnects to members that have moved. The map follows once there is a controller. */
+  async relocate(addresses: readonly NodeAddress[]): Promise<void> {
+    this.addresses = addresses;
+    const hasMoved = () =>
+      this.located(this.current.nodes).some(
+        (node) => !isSameAddress(node, this.connections.get(node.name)?.node ?? node),
+      );
+    if (!hasMoved()) return;
+    await this.whileUnchanged(async () => {
+      if (!hasMoved()) return;
+      const { current: map, currentView: view } = this;
+      this.updateConnections(map, view);
+      await Promise.all(this.followers.map((one) => one.follow(view, this.devices, map)));
+    });
+  }
+
   /** Runs `work` between two changes of the map. */
   whileUnchanged<T>(work: () => Promise<T>): Promise<T> {
     const done = this.publishing.then(work);
@@ -215,8 +235,16 @@ export class Membership {
     }
   }
 
-  private updateConnections({ nodes, epoch }: ClusterMap, view: RingView): void {
+  private located(nodes: readonly ClusterNode[]): ClusterNode[] {
+    return nodes.map((node) => ({
+      ...node,
+      ...this.addresses.find(({ name }) => name === node.name),
+    }));
+  }
+
+  private updateConnections(map: ClusterMap, view: RingView): void {
     const { local } = this.parts;
+    const [nodes, epoch] = [this.located(map.nodes), map.epoch];
     for (const [name, connection] of this.connections) {
       const node = nodes.find((one) => one.name === name);
       if (node !== undefined && isSameAddress(node, connection.node)) continue;

@@ -36,4 +36,9 @@ export interface BaseAddress {
   readonly host: string;
 }
 
+export const isSameBaseAddress = (one: BaseAddress, other: BaseAddress): boolean =>
+  one.host === other.host && one.portBase === other.portBase;
+
+export const isLoopback = (host: string): boolean => /^127\.|^::1$|(^|\.)localhost$/.test(host);
+
 export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::';

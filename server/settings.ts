@@ -103,6 +103,12 @@ const cloudSettings = declareSettings({
     about:
       'A member that answers no heartbeat for this long counts as unreachable, and calls to it fail.',
   },
+  memberDiscovery: {
+    type: 'switch',
+    default: true,
+    about:
+      'While a member misses another, it announces its address by multicast on its own link, so that members find each other after a change of addresses.',
+  },
   drainAfterMs: {
     type: 'integer',
     default: 1_800_000,

@@ -4,6 +4,7 @@ import { isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
 import type { NodeListEntry } from '#membership/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { portBaseMax } from '#membership/ports';
 import { call } from '#server/operator/client';
 import { waitFor } from '../wait.ts';
 import {
@@ -70,7 +71,28 @@ export function nodeCommand(): Command {
       await call(folderOf(options), 'node-may-stop', { name });
       print(`${name} may be stopped.`);
     });
-  return groupCommand('node', 'manage members and storage nodes', [add, list, remove, mayStop]);
+  const find = cloudCommand(
+    'find',
+    'tell this member the new address of another; it learns the rest from that one',
+  )
+    .argument('<address>', "the other member's IP address or host name")
+    .option(
+      '--port-base <n>',
+      'its first port, if that has changed too',
+      integerArgument(1024, portBaseMax),
+    )
+    .action(async (host: string, options: OutputOptions & { portBase?: number }) => {
+      const { portBase } = options;
+      const { name } = await call(folderOf(options), 'member-find', { host, portBase });
+      print(options.json === true ? { name, host } : `Found member ${name} at ${host}.`);
+    });
+  return groupCommand('node', 'manage members and storage nodes', [
+    add,
+    list,
+    find,
+    remove,
+    mayStop,
+  ]);
 }
 
 /** The controller continues if this is interrupted. */

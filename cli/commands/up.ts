@@ -78,7 +78,7 @@ export function upCommand(): Command {
       )
       .option(
         '--host <address>',
-        'address to listen on; also prints how other machines join (default 127.0.0.1, or what the data folder remembers)',
+        'address to listen on; also prints how other machines join, or moves a member (default 127.0.0.1, or what the data folder remembers)',
       )
       .addOption(
         new Option(
@@ -132,6 +132,7 @@ export function upCommand(): Command {
           await startDetached(folder, options, only);
         } else {
           await waitUntilHealthy(folder);
+          await refuseOtherAddress(folder, options);
           // A systemd service that finds the cloud already running has not failed.
           notifySystemdReady();
         }
@@ -153,6 +154,20 @@ async function invitationFor(folder: DataFolder, { host, foreground }: UpOptions
     if (isFailure(error, 'missing')) return undefined;
     throw error;
   }
+}
+
+/** Otherwise the command would seem to have moved a running member. */
+async function refuseOtherAddress(folder: DataFolder, { host, portBase }: UpOptions) {
+  if (findMemberId(folder) === undefined) return;
+  const running = (await import('#membership/folder/cluster-file')).findCluster(folder);
+  if (running === undefined) return;
+  if (
+    (host ?? running.host) === running.host &&
+    (portBase ?? running.portBase) === running.portBase
+  )
+    return;
+  const message = `The member runs at ${running.host}, port base ${running.portBase}. To move it, run ${commandName} down --data ${folder.root}, and repeat this command`;
+  throw new Failure('conflict', 'member-address', message);
 }
 
 /** A running cloud keeps its services. A release without `--only` runs all of them. */

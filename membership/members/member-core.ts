@@ -16,6 +16,7 @@ import {
   ReplicatedRecord,
 } from '../record/replicated-record.ts';
 import { abilities, version } from '../version.ts';
+import { AddressBook } from './addresses/address-book.ts';
 import { type FileEdit, type FileReplica, withEdits } from './file-replica.ts';
 import {
   type MemberIdentity,
@@ -58,6 +59,7 @@ export class MemberCore {
   readonly membership: Membership;
   readonly record: ReplicatedRecord<ClusterRecord>;
   readonly mesh: Mesh;
+  readonly addresses: AddressBook;
   readonly files: FileReplica;
   readonly identity: MemberIdentity;
   /** Notified when the record or the leadership changes. */
@@ -81,6 +83,7 @@ export class MemberCore {
     this.membership = parts.membership;
     this.store = store;
     this.files = store.files;
+    this.addresses = new AddressBook(store.self);
     this.startedUs = clock.nowUs() - clock.monotonicMs() * 1000;
     this.changes = new Listeners(log);
     this.mesh = new Mesh({
@@ -106,7 +109,7 @@ export class MemberCore {
         await store.saveRecord(state);
       },
       changed: () => {
-        this.mesh.update(this.record.value.members);
+        this.updateMesh();
         this.changes.notify();
       },
     });
@@ -120,7 +123,7 @@ export class MemberCore {
       changed: parts.identityChanged,
     });
     mesh.offer<RecordCalls<ClusterRecord>>('record', record.calls);
-    mesh.update(record.value.members);
+    this.updateMesh();
   }
 
   /** Undefined once this machine was removed. */
@@ -134,6 +137,11 @@ export class MemberCore {
     const { controller } = this.record.state.committed;
     const leads = this.record.isLeading || this.mesh.others.get(controller)?.last?.isLeading;
     return leads === true ? controller : undefined;
+  }
+
+  /** Follows a change of the record or of a member's address. */
+  updateMesh(): void {
+    this.mesh.update(this.addresses.locate(this.record.value.members));
   }
 
   hasQuorum(): boolean {

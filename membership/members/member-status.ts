@@ -3,6 +3,7 @@
  * without one, each member composes its own.
  */
 import { isFailure, messageOf, unlessLate } from '#common';
+import { advice } from '../advice.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';
 import { activeMembers } from '../record/cluster-record.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
@@ -72,6 +73,7 @@ export class MemberStatus {
     return {
       ...status,
       pid,
+      warnings: [...(status.warnings ?? []), ...this.missingQuorum()],
       endpoints: endpoints(),
       uptimeSeconds: Math.round(core.clock.monotonicMs() / 1000),
       processes: [{ name: 'data plane', state: 'running', pid: process.pid, restarts }],
@@ -137,6 +139,15 @@ export class MemberStatus {
     return joinStatus([...roles, { problems: files.refusals.map((why) => `on ${name}, ${why}`) }]);
   }
 
+  private missingQuorum(): string[] {
+    const { core } = this.parts;
+    const { self } = core.mesh;
+    const missing = core.mesh.list().filter(({ name }) => !core.mesh.isReachable(name));
+    if (core.hasQuorum() || missing.length === 0) return [];
+    const where = missing.map(({ name, host }) => `${name} at ${host}`).join(', ');
+    return [`member ${self.name} does not find ${where}. Remedy: ${advice('find-member', {})}`];
+  }
+
   private membersPart(): Partial<ControlStatus> {
     const { core, isRingBlocked } = this.parts;
     const { value, controller } = core.record.state.committed;
@@ -152,13 +163,18 @@ export class MemberStatus {
         `${active[1]?.name} is a spare: the cluster continues without it, but not without ${active[0]?.name}. Add a third machine with \`pileus invite\``,
       );
     if (isRingBlocked()) notes.push(tooFewDevices);
-    const machines = active.map(({ name, host }) => ({
+    const machines = core.mesh.list().map(({ name, host }) => ({
       name,
       kind: 'member' as const,
       address: host,
       controller: name === controller,
       up: core.mesh.isReachable(name),
     }));
-    return { notes, machines, faults: core.entry === undefined ? [removedText] : [] };
+    return {
+      notes,
+      machines,
+      problems: this.missingQuorum(),
+      faults: core.entry === undefined ? [removedText] : [],
+    };
   }
 }

@@ -59,6 +59,14 @@ export async function openMemberStorage(
   core.changes.add(() => {
     adopt().catch((err: unknown) => log.error({ err }, 'cannot adopt the cluster map'));
   });
+  const relocate = () =>
+    membership.relocate(
+      mesh.list().map((one) => ({ name: one.name, ...addressOf(one, 'storage') })),
+    );
+  mesh.follow(() => {
+    relocate().catch((err: unknown) => log.error({ err }, "cannot follow a member's new address"));
+  });
+  await relocate();
   membership.shareWith(mesh.self.name, {
     isLeading: () => record.isLeading,
     commit: (map) =>

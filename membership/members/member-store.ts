@@ -7,11 +7,13 @@ import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import { identityFiles } from '../folder/identity-files.ts';
 import { findMemberId } from '../folder/member-id.ts';
 import { withReserve } from '../folder/space-reserve.ts';
+import { type BaseAddress, isWildcard } from '../ports.ts';
 import {
   type ClusterRecord,
   loadRecord,
   type MemberEntry,
   saveRecord,
+  withAddress,
 } from '../record/cluster-record.ts';
 import type { RecordState } from '../record/replicated-record.ts';
 import type { FileReplica } from './file-replica.ts';
@@ -22,7 +24,7 @@ import { SharedFiles } from './shared-files.ts';
 
 /** Every write is durable when it returns or resolves. */
 export interface MemberStore {
-  /** This machine's entry when the store was opened. */
+  /** This machine's entry when the store was opened, at the address where it now listens. */
   readonly self: MemberEntry;
   readonly files: FileReplica;
   readonly identity: IdentityStore;
@@ -44,10 +46,13 @@ export function openMemberStore(
   folder: DataFolder,
   log: Logger,
   checkSettings: CheckSettings,
+  listening?: BaseAddress,
 ): MemberStore {
+  const recorded = loadOwnEntry(folder);
+  const { host, portBase } = listening ?? recorded;
   const copy = new CopyTransfer(systemDisk, identityFiles(folder).path);
   return {
-    self: loadOwnEntry(folder),
+    self: withAddress(recorded, { host: isWildcard(host) ? recorded.host : host, portBase }),
     files: new SharedFiles(folder, log, checkSettings),
     identity: {
       file: {

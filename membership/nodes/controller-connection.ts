@@ -14,6 +14,8 @@ export interface ControllerConnectionParts {
   readonly clock: Clock;
   readonly name: string;
   readonly role: 'storage' | 'front';
+  /** Where a storage node serves its devices. */
+  readonly address?: ClusterPort;
   /** Tried in turn: a member that is not the controller closes the connection. */
   controllers(): readonly ClusterPort[];
   readonly tls: TlsIdentity;
@@ -52,7 +54,7 @@ async function link(parts: ControllerConnectionParts, signal: AbortSignal): Prom
       mismatch = releaseMismatch('The controller', theirs);
       outage.over();
       // The controller refuses this answer in turn, shows that in `node list`, and disconnects.
-      return { name, role, version: versionFor(theirs), abilities };
+      return { name, role, version: versionFor(theirs), abilities, address: parts.address };
     },
     ...workCalls(parts.work),
     ...parts.calls,

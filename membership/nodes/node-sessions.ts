@@ -4,9 +4,11 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Logger, messageOf } from '#common';
 import { lastingFingerprint, RpcClient } from '#wire';
-import { type ClusterMap, encodeMap } from '../cluster-map.ts';
+import { type ClusterMap, encodeMap, MapFile } from '../cluster-map.ts';
 import type { MapPublisher, Membership } from '../membership.ts';
+import { isLoopback, isWildcard } from '../ports.ts';
 import { ProgramIdentity } from '../program-identity.ts';
+import { withNodeAddresses } from '../ring/node-addresses.ts';
 import { PeerWork } from '../status/peer-work.ts';
 import { abilities, releaseMismatch, releaseOf, version } from '../version.ts';
 
@@ -15,6 +17,8 @@ const Hello = Type.Object({
   role: Type.Union([Type.Literal('storage'), Type.Literal('front')]),
   ...ProgramIdentity.properties,
   version: Type.String({ maxLength: 63 }),
+  /** Where a storage node listens. Release 0.3 does not send it. */
+  address: Type.Optional(Type.Pick(MapFile.properties.nodes.items, ['host', 'port'])),
 });
 
 type NamedNode = Pick<Static<typeof Hello>, 'name' | 'role'>;
@@ -84,6 +88,7 @@ export class NodeSessions implements MapPublisher {
     });
     void this.work.follow(name, client);
     await this.sendMap(name, link, this.membership.map);
+    await this.followAddress(hello);
   }
 
   /** API nodes first: storage nodes reject clients with an older map. */
@@ -171,6 +176,21 @@ export class NodeSessions implements MapPublisher {
       );
     }
     return link.epoch >= map.epoch;
+  }
+
+  /** A storage node moves by restarting with another `host` or `port` in its settings file. */
+  private async followAddress({ name, address }: Static<typeof Hello>): Promise<void> {
+    const { membership } = this;
+    const known = membership.map.nodes.find((node) => node.name === name);
+    if (address === undefined || known === undefined || membership.isFollower) return;
+    const { host, port } = address;
+    if (isWildcard(host) || isLoopback(host) || (known.host === host && known.port === port))
+      return;
+    await membership.change((map) => {
+      const nodes = map.nodes.map((node) => (node.name === name ? { ...node, host, port } : node));
+      return { ...map, nodes, ring: map.next ? map.ring : withNodeAddresses(map.ring, nodes) };
+    }, this.closing.signal);
+    this.log.info({ node: name, host, port }, 'a storage node has a new address');
   }
 
   /** A refused node reconnects every second, and only its first attempt has an effect. */

@@ -5,6 +5,7 @@ import { Failure, ifThere } from '#common';
 import type { MapFile } from '../cluster-map.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { savePrivate } from '../folder/save-private.ts';
+import { type BaseAddress, isSameBaseAddress } from '../ports.ts';
 import type { RecordState } from './replicated-record.ts';
 
 export interface MemberDevice {
@@ -24,6 +25,8 @@ export interface MemberEntry {
   readonly processName: string;
   readonly host: string;
   readonly portBase: number;
+  /** Its address before the last change. */
+  readonly movedFrom?: BaseAddress;
   readonly zone: number;
   readonly region: number;
   /** As typed in `join --zone`. */
@@ -63,6 +66,12 @@ export function withMember(
 ): ClusterRecord {
   const members = record.members.map((one) => (one.id === id ? { ...one, ...change } : one));
   return { ...record, members };
+}
+
+/** Returns the entry itself if it has that address. */
+export function withAddress(entry: MemberEntry, { host, portBase }: BaseAddress): MemberEntry {
+  if (isSameBaseAddress(entry, { host, portBase })) return entry;
+  return { ...entry, host, portBase, movedFrom: { host: entry.host, portBase: entry.portBase } };
 }
 
 export function withoutMembers(record: ClusterRecord, names: readonly string[]): ClusterRecord {

@@ -95,7 +95,11 @@ function machineLine(
   const node = membership.map.nodes.find((one) => one.name === name);
   return {
     name,
-    address: node?.host ?? reported.address ?? (isLocal ? self.host : ''),
+    address:
+      (reported.kind === 'member' ? reported.address : undefined) ??
+      node?.host ??
+      reported.address ??
+      (isLocal ? self.host : ''),
     zone: devices[0]?.zone ?? null,
     region: devices[0]?.region ?? null,
     kind: reported.kind ?? 'storage',

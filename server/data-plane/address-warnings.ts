@@ -1,9 +1,9 @@
 /** Warnings about address settings that are valid but probably unintended. */
+
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { type ApiSettings, publicUrlsOf } from '#cloud/api/settings';
-
-const isLoopback = (address: string): boolean => /^127\.|^::1$|(^|\.)localhost$/.test(address);
+import { isLoopback } from '#membership/ports';
 
 export async function addressWarnings(
   host: string,

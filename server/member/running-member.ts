@@ -10,6 +10,8 @@
 import { connect } from 'node:net';
 import { assert, Failure, messageOf, repeat, Undo } from '#common';
 import { socketsOf } from '#membership/folder/sockets';
+import { AddressExchange } from '#membership/members/addresses/address-exchange';
+import { LinkBeacon } from '#membership/members/addresses/link-beacon';
 import { addDeviceCalls } from '#membership/members/controller/add-device';
 import { CallRouter } from '#membership/members/controller/call-router';
 import { watchClusterWork } from '#membership/members/controller/cluster-work';
@@ -63,7 +65,7 @@ export async function openMember(parts: MemberParts, below: Undo): Promise<Runni
   const { context, dataPlane } = parts;
   const { folder, membership } = dataPlane;
   const { clock, log, settings } = context;
-  const store = openMemberStore(folder, log, readSettings);
+  const store = openMemberStore(folder, log, readSettings, dataPlane.baseAddress);
   const certificate = await ensureMemberCertificate(folder, store.self, context);
   const transport = new TlsTransport(certificate, clock);
   const { identityChanged } = dataPlane.data;
@@ -96,6 +98,7 @@ export class RunningMember {
   private readonly role: ControllerRole;
   private readonly router: CallRouter<ControlCalls>;
   private readonly address: MemberAddress;
+  private readonly exchange: AddressExchange;
   private readonly data: () => DataPlane;
   private readonly roles = new Undo();
   private readonly added = {
@@ -113,6 +116,9 @@ export class RunningMember {
     this.parts = parts;
     this.core = core;
     this.transport = transport;
+    const { memberDiscovery } = context.settings.cloud;
+    const beacon = memberDiscovery ? new LinkBeacon(core.mesh.self, core.log) : undefined;
+    this.exchange = new AddressExchange(core, transport, beacon);
     this.role = new ControllerRole({
       core,
       process,
@@ -171,6 +177,7 @@ export class RunningMember {
   async start(): Promise<void> {
     const { roles } = this;
     const { clock, log } = this.core;
+    this.exchange.start(roles);
     await this.role.start(() => this.openRoles(), roles);
     const follow = () => this.address.follow();
     repeat({ clock, log, name: 'shared address', everyMs: 1_000, run: follow }, roles);
@@ -234,6 +241,9 @@ export class RunningMember {
     router.add('here', {
       info: () => this.access.info(),
       status: () => this.status.whole(),
+      'member-find': async ({ host, portBase }) => ({
+        name: await this.exchange.find(host, portBase),
+      }),
       'join-progress': async () => ({ name: core.mesh.self.name, pending: await pending() }),
     });
   }

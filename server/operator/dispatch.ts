@@ -5,7 +5,7 @@ import { Failure } from '#common';
 import type { Progress } from '#wire/operator/protocol';
 import { type CallName, callTable, type Handlers } from './call-table.ts';
 
-const ofMembers = /^(address-|maintenance-|upgrade-|join-|controller-|recover$)/;
+const ofMembers = /^(address-|maintenance-|upgrade-|join-|controller-|recover$|member-find$)/;
 const isCallName = (name: string): name is CallName => Object.hasOwn(callTable, name);
 
 export async function dispatch(

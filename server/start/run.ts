@@ -166,6 +166,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
       {
         name,
         role: 'storage',
+        address,
         controllers,
         tls,
         log,

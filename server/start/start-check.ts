@@ -81,11 +81,8 @@ export async function checkStart(
   const cluster = findCluster(folder);
   const only = chooseServiceSet(cluster, choice);
   const baseAddress = chooseListenAddress(cluster, choice);
-  const hasMoved = baseAddress.host !== cluster?.host || baseAddress.portBase !== cluster.portBase;
-  if (hasMoved && findMemberId(folder) !== undefined) {
-    const message = `The other members know this one at ${cluster?.host}, port base ${cluster?.portBase}. To move it, remove it with \`pileus node remove\` and join it again`;
-    throw new Failure('conflict', 'member-address', message);
-  }
+  if (findMemberId(folder) !== undefined)
+    await (await import('./member-address.ts')).checkMemberAddress(folder, baseAddress);
   checkDevices(folder, choice);
   if (choice.region !== undefined) await checkRegion(folder, choice.region);
   await checkMachine(folder, baseAddress, cluster);

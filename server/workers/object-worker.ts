@@ -53,9 +53,10 @@ export async function openObjectWorker(
   services.add(() => regions(undefined));
   let tls: ServerTls | undefined;
   return {
-    follow: (map, member) => {
+    follow: async (map, member, addresses) => {
       membership.member = member;
-      return membership.adopt(decodeMap(map, 'the main thread'));
+      await membership.relocate(addresses);
+      await membership.adopt(decodeMap(map, 'the main thread'));
     },
     listen: (baseAddress, pair) =>
       listeners.open(baseAddress, async (opened) => {

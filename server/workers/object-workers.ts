@@ -59,8 +59,10 @@ export class ObjectWorkers implements RingFollower {
     await Promise.all([own.close(), this.each((worker) => worker.closeObjects())]);
   }
 
-  readonly follow: RingFollower['follow'] = (_ring, _devices, map) =>
-    this.each((worker) => worker.follow(encodeMap(map), this.parts.membership.member));
+  readonly follow: RingFollower['follow'] = (_ring, _devices, map) => {
+    const { member, addresses } = this.parts.membership;
+    return this.each((worker) => worker.follow(encodeMap(map), member, addresses));
+  };
 
   identityChanged(): Promise<void> {
     return this.each((worker) => worker.identityChanged());

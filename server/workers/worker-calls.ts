@@ -2,6 +2,7 @@
 import type { FailingWork, JobStatus, KeyAndCertificate, ThreadCalls } from '#common';
 import type { ThreadChannel } from '#common/threads/shared-transport';
 import type { MapFile } from '#membership/cluster-map';
+import type { NodeAddress } from '#membership/membership';
 import type { BaseAddress } from '#membership/ports';
 import type { Traffic } from '#proxy/traffic';
 import type { RegionLink } from '#replicator/regions/buckets/bucket-calls';
@@ -52,7 +53,11 @@ export interface WorkerCalls {
 /** Offered by the workers of an API node. */
 export interface ObjectWorkerCalls {
   openObjects(start: ObjectsStart): Promise<void>;
-  follow(map: MapFile, member: string | undefined): Promise<void>;
+  follow(
+    map: MapFile,
+    member: string | undefined,
+    addresses: readonly NodeAddress[],
+  ): Promise<void>;
   listen(baseAddress: BaseAddress, pair: KeyAndCertificate | undefined): Promise<void>;
   /** A cluster's shared address. */
   addAddress(host: string): Promise<void>;

@@ -2,8 +2,8 @@
  * The controller's loop that makes the map and the ring follow the list of members. Each step
  * follows from the record alone, so the next controller continues it.
  *
- *  1. A joining member that answers heartbeats becomes active.
- *  2. The map gets the members' nodes and the term.
+ *  1. New addresses are recorded, and a joining member that answers heartbeats becomes active.
+ *  2. The map gets the members' nodes and the term, and the ring their addresses.
  *  3. A ring change fills new members and drains departing ones. A running one is redirected.
  *  4. Members and devices that have left the ring are dropped from the record.
  */
@@ -21,6 +21,7 @@ import {
 } from '../../record/cluster-record.ts';
 import { formRing } from '../../record/form-ring.ts';
 import { widthProblems } from '../../ring/code-width.ts';
+import { withNodeAddresses } from '../../ring/node-addresses.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { Member } from '../member-interfaces.ts';
 import type { RingParts } from '../member-parts.ts';
@@ -56,6 +57,7 @@ export class Reconciler {
   step(signal: AbortSignal): Promise<'idle'> {
     return this.turns.within<'idle'>(async () => {
       if (!this.core.hasQuorum()) return 'idle';
+      await this.recordAddresses();
       await this.activate();
       await this.updateMap(signal);
       await this.updateRing(signal);
@@ -72,7 +74,8 @@ export class Reconciler {
     const { membership } = this.core;
     const textOf = ({ term, controller, members, nodes }: ClusterMap) =>
       JSON.stringify([term, controller, members, nodes]);
-    if (textOf(this.mapOf(membership.map)) !== textOf(membership.map))
+    const wanted = this.mapOf(membership.map);
+    if (textOf(wanted) !== textOf(membership.map) || wanted.ring !== membership.map.ring)
       await membership.change((map) => this.mapOf(map), signal);
   }
 
@@ -84,7 +87,7 @@ export class Reconciler {
     return formRing({
       isTooNarrow: (devices) => widthProblems({ stored, policies }, devices).length > 0,
       ring: next ?? ring,
-      goal: this.data.change.target() ?? ring,
+      goal: withNodeAddresses(this.data.change.target() ?? ring, this.core.membership.map.nodes),
       members: members.filter(({ state }) => state === 'active'),
       leaving: new Set(idsOf([...removed, ...members.filter(({ state }) => state === 'leaving')])),
       portOf: (member) => addressOf(member, 'storage').port,
@@ -111,6 +114,14 @@ export class Reconciler {
       });
       await this.core.commit();
     });
+  }
+
+  private async recordAddresses(): Promise<void> {
+    const { core } = this;
+    const { members } = core.record.value;
+    for (const [at, member] of core.addresses.locate(members).entries())
+      if (member !== members[at] && core.mesh.isReachable(member.name))
+        await core.commit((record) => withMember(record, member.id, member));
   }
 
   private async activate(): Promise<void> {
@@ -149,7 +160,9 @@ export class Reconciler {
       ...map.nodes.filter(isStorageNode),
     ];
     const members = active.map((member) => ({ name: member.name, ...addressOf(member, 'hosts') }));
-    return { ...map, term, controller, members, nodes };
+    // A running change would bring back the addresses of its target.
+    const ring = this.data.change.isRunning ? map.ring : withNodeAddresses(map.ring, nodes);
+    return { ...map, term, controller, members, nodes, ring };
   }
 
   private async updateRing(signal: AbortSignal): Promise<void> {

@@ -10,6 +10,7 @@
  *  4. A cluster that elects no leader, although a majority of the voters answers, is rebuilt. The
  *     reconciler then restores its rows from the model.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { type Clock, Failure, type Logger, messageOf } from '#common';
 import type { RpcClient } from '#wire';
 import { readCall } from '../host-shapes.ts';
@@ -94,7 +95,10 @@ export class RaftCluster {
     const answering = voters.filter(({ name }) => reachable.has(name));
     if (hasLeaders) this.hasCopied = false;
     const isLeaderless = !hasLeaders && answering.length > voters.length / 2;
-    const left = newest.voters.filter(({ name }) => members.some((one) => one.name === name));
+    // A server cannot change its Raft address, so a voter that has moved is lost too.
+    const left = newest.voters.filter((voter) =>
+      members.some((one) => isDeepStrictEqual(one, voter)),
+    );
     const isMajorityRemoved = left.length <= newest.voters.length / 2;
     if (this.isBroken(isLeaderless) || (isLeaderless && isMajorityRemoved))
       return await this.create(voters, plan.serial + 1);

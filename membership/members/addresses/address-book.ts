@@ -1,0 +1,38 @@
+/**
+ * The members' current addresses. A member states a new address before the controller can record
+ * it, and possibly before there is a quorum.
+ */
+import { type BaseAddress, isSameBaseAddress } from '../../ports.ts';
+import { type MemberEntry, withAddress } from '../../record/cluster-record.ts';
+
+interface Stated {
+  readonly address: BaseAddress;
+  /** The address in the record at that time. */
+  readonly replaces: BaseAddress;
+}
+
+export class AddressBook {
+  private readonly self: MemberEntry;
+  private readonly stated = new Map<string, Stated>();
+
+  constructor(self: MemberEntry) {
+    this.self = self;
+  }
+
+  /** Overrides the entry's address until the record changes it. */
+  learn(recorded: MemberEntry, address: BaseAddress): void {
+    this.stated.set(recorded.id, { address, replaces: recorded });
+  }
+
+  /** The entries at their current addresses. One that has not moved is returned itself. */
+  locate(members: readonly MemberEntry[]): MemberEntry[] {
+    return members.map((entry) => {
+      if (entry.id === this.self.id) return withAddress(entry, this.self);
+      const stated = this.stated.get(entry.id);
+      if (stated !== undefined && isSameBaseAddress(stated.replaces, entry))
+        return withAddress(entry, stated.address);
+      this.stated.delete(entry.id);
+      return entry;
+    });
+  }
+}
