@@ -1,13 +1,15 @@
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
+import { tmpdir, uptime } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { systemClock } from './clock.ts';
+import { type Clock, systemClock } from './clock.ts';
 import { systemDisk } from './disk.ts';
+import { VirtualClock } from './index.ts';
 import { type KeptMemory, openKeptMemory } from './kept-memory.ts';
 import { silentLogger } from './log.ts';
 import { systemRandom } from './random.ts';
+import { until } from './testing/until.ts';
 
 let root: string;
 let place: string;
@@ -18,10 +20,10 @@ beforeEach(() => {
 });
 afterEach(() => fs.rmSync(root, { recursive: true, force: true }));
 
-async function open(name = 'data'): Promise<KeptMemory> {
+async function open(name = 'data', clock: Clock = systemClock): Promise<KeptMemory> {
   const memory = await openKeptMemory({
     disk: systemDisk,
-    clock: systemClock,
+    clock,
     random: systemRandom,
     log: silentLogger,
     folder: join(root, name),
@@ -44,9 +46,59 @@ test('memory survives for the next process that opens the folder, and is removed
   ]);
   second.close();
   fs.rmSync(join(root, 'data'), { recursive: true });
-  const other = await open('other');
-  expect(fs.readdirSync(place)).toHaveLength(1);
-  other.close();
+  (await open('other')).close();
+  const [orphan = ''] = fs.readdirSync(place);
+  fs.writeFileSync(join(place, orphan, 'holder-missed'), String(uptime() - 601));
+  (await open('other')).close();
+  expect(fs.readdirSync(place)).toEqual([]);
+});
+
+test.each([
+  ['renamed', 'renamed/gateway', false],
+  ['moved', 'elsewhere/moved/gateway', true],
+])('another cloud that starts keeps the memory of a %s folder', async (_how, to, isMissed) => {
+  const first = await open('data/gateway');
+  first.make('one', 4096);
+  first.close();
+  const [memory = ''] = fs.readdirSync(place);
+  fs.mkdirSync(join(root, 'elsewhere'));
+  fs.renameSync(join(root, 'data'), join(root, to, '..'));
+  (await open('other')).close();
+  expect(fs.existsSync(join(place, memory, 'holder-missed'))).toBe(isMissed);
+  const second = await open(to);
+  expect([second.list(), second.wasLost]).toEqual([['one'], false]);
+  second.close();
+});
+
+test('a renamed folder does not start while its old process holds the memory, but a copy does', async () => {
+  const old = await open();
+  old.make('one', 4096);
+  fs.renameSync(join(root, 'data'), join(root, 'renamed'));
+  const clock = new VirtualClock();
+  let outcome: unknown;
+  const note = (result: unknown) => {
+    outcome = result;
+  };
+  open('renamed', clock).then(note, note);
+  await until(() => clock.advance(30_000).then(() => outcome !== undefined));
+  expect(outcome).toMatchObject({ code: 'memory-held' });
+  fs.cpSync(join(root, 'renamed'), join(root, 'copy'), { recursive: true });
+  const copy = await open('copy');
+  old.close();
+  const again = await open('renamed');
+  expect([copy.list(), again.list()]).toEqual([[], ['one']]);
+  for (const memory of [copy, again]) memory.close();
+});
+
+test.each([true, false])('deleted memory counts as lost only in the same boot (%s)', async (is) => {
+  const first = await open();
+  first.make('one', 4096);
+  first.close();
+  for (const name of fs.readdirSync(place)) fs.rmSync(join(place, name), { recursive: true });
+  if (!is) fs.utimesSync(join(root, 'data/memory'), 1, 1);
+  const second = await open();
+  expect(second.wasLost).toBe(is);
+  second.close();
 });
 
 test('unrelated files in the tmpfs directory are ignored', async () => {

@@ -1,7 +1,8 @@
 /** Shared memory mapped from tmpfs files. It survives a process crash, but not a power loss. */
 
 import * as fs from 'node:fs';
-import { userInfo } from 'node:os';
+import { uptime, userInfo } from 'node:os';
+import { dirname, relative } from 'node:path';
 import type { Clock } from './clock.ts';
 import { type Disk, joinPath, readWhole, replaceWhole } from './disk.ts';
 import { Failure, isFailure, systemCodeOf } from './failure.ts';
@@ -14,6 +15,8 @@ import { pollUntil } from './time/poll.ts';
 export interface KeptMemory {
   /** The tmpfs directory was removed at run time, so nothing survives a crash any more. */
   readonly isLost: boolean;
+  /** The previous process's memory is gone, although the machine has not restarted since. */
+  readonly wasLost: boolean;
   /** Creates zeroed memory under an unused name; undefined if there is no space. */
   make(name: string, bytes: number): Buffer | undefined;
   /** Unlinks the name, if it exists. Existing mappings stay usable. */
@@ -28,7 +31,7 @@ export interface KeptMemory {
 
 export interface KeptMemoryOptions {
   readonly disk: Disk;
-  /** The folder on disk that names the memory. Memory whose folder is gone is removed. */
+  /** The folder on disk that names the memory. Memory whose folder stays gone is removed. */
   readonly folder: string;
   readonly random: Random;
   readonly clock: Clock;
@@ -40,8 +43,14 @@ export interface KeptMemoryOptions {
 const prefix = 'pileus-';
 const nameFile = 'memory';
 const holderFile = 'holder';
-/** A killed process may hold its lock for a moment. */
-const patienceMs = 5_000;
+/** The device and inode of the folder, which a rename keeps and a copy does not. */
+const inodeFile = 'holder-inode';
+/** The machine's uptime in seconds when the folder was first missed. */
+const missedFile = 'holder-missed';
+/** A folder that was moved has this long to be opened again. */
+const orphanKeptS = 600;
+/** A killed process holds its lock until it has exited. */
+const patienceMs = 60_000;
 const pollMs = 50;
 
 /** Logs a warning and returns undefined if the system has no such memory. */
@@ -53,6 +62,7 @@ export async function openKeptMemory(options: KeptMemoryOptions): Promise<KeptMe
     removeOrphans(place, mapping, log);
     return new MappedFiles(own, mapping);
   } catch (error) {
+    if (isFailure(error) && error.code === 'memory-held') throw error;
     log.warn(
       { err: error, place },
       'shared memory is unavailable; unflushed writes will not survive a crash',
@@ -61,36 +71,52 @@ export async function openKeptMemory(options: KeptMemoryOptions): Promise<KeptMe
   }
 }
 
-/**
- * Locks the directory that the folder names. Creates a new one if that belongs to a running
- * process, or to the original of a copied folder.
- */
+/** Locks the directory that the folder names. A copied folder gets a new one. */
 async function ownFolder(
   options: KeptMemoryOptions,
   root: string,
   mapping: Mapping,
 ): Promise<Held> {
-  const { disk, folder, random, clock, log } = options;
+  const { disk, folder, random, clock } = options;
   await disk.makeDirectory(folder);
   const known = await nameIn(disk, folder);
-  if (known !== undefined && !isOfAnotherFolder(joinPath(root, known), known, folder)) {
-    const path = joinPath(root, known);
-    fs.mkdirSync(path, { recursive: true, mode: 0o700 });
-    const polling = { clock, everyMs: pollMs, limitMs: patienceMs };
-    const holder = await pollUntil(polling, () => hold(path, folder, mapping));
-    if (holder !== undefined) return { path, holder };
-    log.warn({ path }, 'another process holds the shared memory of this data folder');
+  const isGone = known !== undefined && !fs.existsSync(joinPath(root, known, holderFile));
+  if (known !== undefined && !isGone && !isOfAnotherFolder(joinPath(root, known), known, folder)) {
+    const holder = await holdWhenFree(options, joinPath(root, known), mapping);
+    if (holder !== undefined) return { path: joinPath(root, known), holder, wasLost: false };
   }
+  const bootMs = clock.nowUs() / 1000 - uptime() * 1000;
+  const wasLost = isGone && fs.statSync(joinPath(folder, nameFile)).mtimeMs > bootMs;
   const name = `${prefix}${randomHex(random, 16)}`;
   const path = joinPath(root, name);
   fs.mkdirSync(path, { mode: 0o700 });
-  const holder = hold(path, folder, mapping);
+  const holder = await holdWhenFree(options, path, mapping);
   if (holder === undefined) {
     const message = 'New shared memory is already locked by another process. Report this as a bug';
     throw new Failure('bug', 'memory-taken', message);
   }
   await replaceWhole(disk, joinPath(folder, nameFile), Buffer.from(name));
-  return { path, holder };
+  return { path, holder, wasLost };
+}
+
+/** Undefined if the original of this folder holds it. Starting without it would lose writes. */
+async function holdWhenFree(
+  { folder, clock }: KeptMemoryOptions,
+  path: string,
+  mapping: Mapping,
+): Promise<number | undefined> {
+  const inode = ifThere(() => fs.readFileSync(joinPath(path, inodeFile), 'latin1'));
+  if (inode !== undefined && inode !== inodeOf(folder)) return hold(path, folder, mapping);
+  const polling = { clock, everyMs: pollMs, limitMs: patienceMs };
+  const holder = await pollUntil(polling, () => hold(path, folder, mapping));
+  if (holder !== undefined) return holder;
+  const message = `An earlier process still holds the unflushed volume writes of this data folder. Find it with \`fuser ${joinPath(path, holderFile)}\`, end it, and start again`;
+  throw new Failure('conflict', 'memory-held', message);
+}
+
+function inodeOf(folder: string): string {
+  const { dev, ino } = fs.statSync(folder, { bigint: true });
+  return `${dev}:${ino}`;
 }
 
 /** True if another folder still names it. A renamed folder is gone, so it keeps its memory. */
@@ -121,6 +147,7 @@ interface Held {
   readonly path: string;
   /** The descriptor that holds the lock. */
   readonly holder: number;
+  readonly wasLost: boolean;
 }
 
 /** Locks the memory while the returned file is open; undefined if another process has it. */
@@ -132,6 +159,8 @@ function hold(path: string, folder: string, mapping: Mapping): number | undefine
   }
   fs.ftruncateSync(file, 0);
   fs.writeSync(file, folder);
+  fs.writeFileSync(joinPath(path, inodeFile), inodeOf(folder));
+  fs.rmSync(joinPath(path, missedFile), { force: true });
   return file;
 }
 
@@ -155,10 +184,34 @@ function removeOrphan(path: string, name: string, mapping: Mapping): void {
   try {
     if (!mapping.lock(file)) return;
     const folder = fs.readFileSync(file, 'utf8');
-    if (nameNow(folder) !== name) fs.rmSync(path, { recursive: true, force: true });
+    if (nameNow(folder) === name || isRenamed(folder, name)) return;
+    if (namesIn(path).length > 0 && missedForS(path) < orphanKeptS) return;
+    fs.rmSync(path, { recursive: true, force: true });
   } finally {
     fs.closeSync(file);
   }
+}
+
+/** Whether the folder, or one above it, is now under another name in the same directory. */
+function isRenamed(folder: string, name: string): boolean {
+  let gone = folder;
+  if (folder === '' || fs.existsSync(folder)) return false;
+  while (!fs.existsSync(dirname(gone))) gone = dirname(gone);
+  return fs.readdirSync(dirname(gone)).some((sibling) => {
+    const moved = joinPath(dirname(gone), sibling, relative(gone, folder) || '.');
+    return fs.existsSync(joinPath(moved, nameFile)) && nameNow(moved) === name;
+  });
+}
+
+/** By uptime, which no change of the clock affects and which the tmpfs does not outlive. */
+function missedForS(path: string): number {
+  const file = joinPath(path, missedFile);
+  if (!fs.existsSync(file)) fs.writeFileSync(file, String(uptime()));
+  return uptime() - Number(fs.readFileSync(file, 'latin1'));
+}
+
+function namesIn(path: string): string[] {
+  return (ifThere(() => fs.readdirSync(path)) ?? []).filter((name) => !name.startsWith(holderFile));
 }
 
 function nameNow(folder: string): string | undefined {
@@ -169,11 +222,13 @@ const fullCodes = ['ENOSPC', 'EDQUOT', 'ENOMEM'];
 
 class MappedFiles implements KeptMemory {
   isLost = false;
+  readonly wasLost: boolean;
   private readonly own: Held;
   private readonly mapping: Mapping;
 
   constructor(own: Held, mapping: Mapping) {
     this.own = own;
+    this.wasLost = own.wasLost;
     this.mapping = mapping;
   }
 
@@ -203,9 +258,7 @@ class MappedFiles implements KeptMemory {
   }
 
   list(): string[] {
-    return (ifThere(() => fs.readdirSync(this.own.path)) ?? []).filter(
-      (name) => name !== holderFile,
-    );
+    return namesIn(this.own.path);
   }
 
   read(name: string, target: Uint8Array, position: number): number {

@@ -100,6 +100,12 @@ export async function createEngine(options: EngineOptions): Promise<Engine> {
     keys: options.keys ?? noKeyStore,
     compress: options.compress ?? zstd,
   };
+  if (options.memory?.wasLost === true)
+    for (const volumeId of context.openMarkers.volumes)
+      log.error(
+        { volumeId },
+        "the shared memory of the previous process was deleted, so this volume has lost its unflushed writes; restart its client and check the volume's file system",
+      );
   return {
     context,
     open: (volumeId, mayOpen) => Volume.open(context, volumeId, mayOpen),
