@@ -5,7 +5,7 @@
  */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
-import { createServer, type Server } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import {
   Failure,
@@ -19,7 +19,7 @@ import {
   systemDisk,
   type Timer,
 } from '#common';
-import { NbdFile } from '#common/system/nbd-file';
+import { type NbdExport, NbdFile } from '#common/system/nbd-file';
 import { ensureFeature } from '#common/system/packages';
 import { runTool } from '#common/system/tools';
 import type { IscsiParts, IscsiTarget } from './iscsi.ts';
@@ -30,6 +30,8 @@ interface Target {
   readonly key: string;
   readonly name: TargetName;
   readonly file: NbdFile;
+  /** The file's only connection to the gateway. */
+  socket?: Socket;
   /** The credentials and size that tgtd is configured with. */
   served: string | undefined;
   dueMs: number;
@@ -42,6 +44,9 @@ const compareMs = 10_000;
 
 const digest = (text: string, length: number): string => hash('sha256', text).slice(0, length);
 
+const isConnected = ({ file, socket }: Target): boolean =>
+  file.isOpen && socket?.destroyed === false;
+
 export const runtimeFolder = (folder: string): string =>
   join('/run/pileus-iscsi', digest(folder, 16));
 
@@ -52,7 +57,7 @@ export class IscsiTargets {
   private readonly targets = new Map<string, Target>();
   private readonly locks = new KeyedLocks();
   private readonly unwatch: () => void;
-  private listener: Server | undefined;
+  private isStarted = false;
   private timer: Timer;
   private lastTid = 0;
   private isClosed = false;
@@ -133,10 +138,10 @@ export class IscsiTargets {
       .slice(0, 16);
     const configuration = `${password} ${sizeBytes} ${readOnly}`;
     await this.locks.within('', () => this.start());
-    if (target.served !== configuration || !file.isOpen) {
+    if (target.served !== configuration || !isConnected(target)) {
       await this.disconnect(target);
       await this.tgt.reset(name);
-      await file.open({ socketPath: join(this.runtime, 'nbd.sock'), exportName, readOnly });
+      await this.connect(target, { exportName, readOnly });
       await this.tgt.serve(name, {
         path: file.path,
         password,
@@ -146,6 +151,25 @@ export class IscsiTargets {
       target.served = configuration;
     }
     return { port: portal.port, iqn: name.iqn, lun, username: name.username, password };
+  }
+
+  /**
+   * Accepts one connection. On a second, QEMU would resend the writes of sessions that have ended,
+   * or moved to another member. The target is rebuilt instead, and live initiators resend theirs.
+   */
+  private async connect(target: Target, source: Omit<NbdExport, 'socketPath'>): Promise<void> {
+    const socketPath = join(this.runtime, `nbd-${target.name.tid}.sock`);
+    const listener = createServer((socket) => {
+      listener.close();
+      target.socket = socket;
+      this.parts.accept(socket, { local: true, remote: true });
+    });
+    await listenPrivately(listener, socketPath);
+    try {
+      await target.file.open({ ...source, socketPath });
+    } finally {
+      if (listener.listening) listener.close();
+    }
   }
 
   /** Sessions end first, so that initiators resend their commands instead of seeing errors. */
@@ -166,7 +190,7 @@ export class IscsiTargets {
   }
 
   private get isRunning(): boolean {
-    return this.listener !== undefined && this.tgt.isRunning;
+    return this.isStarted && this.tgt.isRunning;
   }
 
   private async start(): Promise<void> {
@@ -184,17 +208,12 @@ export class IscsiTargets {
       this.parts.portal,
       [...this.targets.values()].map(({ name }) => name),
     );
-    const listener = createServer((socket) =>
-      this.parts.accept(socket, { local: true, remote: true }),
-    );
-    await listenPrivately(listener, join(this.runtime, 'nbd.sock'));
-    this.listener = listener;
+    this.isStarted = true;
   }
 
   /** Also kills the daemons of a crashed predecessor, which could repeat an old write. */
   private async stop(): Promise<void> {
-    this.listener?.close();
-    this.listener = undefined;
+    this.isStarted = false;
     if (!fs.existsSync(this.runtime)) return;
     this.tgt.kill();
     const files = join(this.runtime, 'files');
@@ -208,7 +227,7 @@ export class IscsiTargets {
     this.timer = systemClock.after(checkMs, () => this.check());
     const nowMs = systemClock.monotonicMs();
     for (const target of this.targets.values()) {
-      const isServed = this.isRunning && target.served !== undefined && target.file.isOpen;
+      const isServed = this.isRunning && target.served !== undefined && isConnected(target);
       if (target.isChecking || (isServed && nowMs < target.dueMs)) continue;
       target.isChecking = true;
       target.dueMs = nowMs + compareMs;

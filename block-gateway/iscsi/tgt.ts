@@ -29,6 +29,12 @@ export interface LogicalUnit {
 
 export const lun = 1;
 const exitMs = 10_000;
+/**
+ * tgtd reinstates a session only for the same ISID, since another may be a second path. NOP-In pings
+ * end a silent session before an initiator gives it up, which takes 5 s or more.
+ */
+const pingS = 1;
+const pingsMissedMax = 3;
 
 const prelude = `
 admin() { tgtadm --lld iscsi "$@"; }
@@ -54,6 +60,8 @@ admin --op new --mode logicalunit --tid $tid --lun ${lun} --bstype rdwr --bsofla
 admin --op update --mode logicalunit --tid $tid --lun ${lun} \\
   --params "vendor_id=PILEUS,product_id=VOLUME,scsi_id=$serial,scsi_sn=$serial,thin_provisioning=1,readonly=$readOnly"
 for name in MaxRecvDataSegmentLength MaxXmitDataSegmentLength FirstBurstLength; do state 262144 --mode target --tid $tid --name $name; done
+state ${pingS} --mode target --tid $tid --name nop_interval
+state ${pingsMissedMax} --mode target --tid $tid --name nop_count
 admin --op new --mode account --user "$username" --password "$password"
 admin --op bind --mode account --tid $tid --user "$username"
 admin --op bind --mode target --tid $tid --initiator-address ALL

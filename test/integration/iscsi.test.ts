@@ -1,12 +1,14 @@
 /** A volume over iSCSI, with QEMU's libiscsi driver as the initiator. */
 // @needs root iscsi qemu-block-extra
 
+import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { runtimeFolder } from '../../block-gateway/iscsi/targets.ts';
+import { startHoldingRelay } from '../../block-gateway/testing/holding-relay.ts';
 import { exportTarget, io } from '../conformance/hypervisors/initiator.ts';
 import { runOk, TestCloud } from '../support/cloud.ts';
 
@@ -39,4 +41,34 @@ test('an initiator writes, flushes, unmaps and reads the same blocks as an NBD c
   expect(await runOk('nbdinfo', ['--map', nbd])).toMatch(/^ *0 +2097152 +3 +hole/);
   await io(nbd, 'read -P 1 2M 2M', 'write -P 2 2M 1M');
   await io(uri, 'read -P 2 2M 1M');
+  await abandonWrite(uri);
 });
+
+/** QEMU's next session has another ISID, so only the pings can end the abandoned one. */
+async function abandonWrite(uri: string): Promise<void> {
+  const { port } = new URL(uri);
+  const relay = await startHoldingRelay(Number(port));
+  onTestFinished(relay.close);
+  const old = spawn('qemu-io', [
+    '-f',
+    'raw',
+    '-t',
+    'none',
+    uri.replace(`:${port}/`, `:${relay.port}/`),
+  ]);
+  onTestFinished(() => void old.kill('SIGKILL'));
+  let output = '';
+  old.stdout.on('data', (bytes: Buffer) => {
+    output += bytes.toString();
+  });
+  old.stdin.write('write -P 3 0 4k\n');
+  await until(() => output.includes('wrote'));
+  relay.hold();
+  old.stdin.write('write -P 4 0 4k\n');
+  await until(() => relay.heldBytes() > 4096);
+  old.kill('SIGKILL');
+  await io(uri, 'write -P 5 0 4k');
+  await until(() => relay.connections() === 0);
+  relay.release();
+  await io(uri, 'read -P 5 0 4k');
+}
