@@ -41,6 +41,8 @@ export interface NbdServer {
 
 /** Clients resend unanswered requests to the next server, so cutting them off is safe. */
 const leaveMsMax = 2000;
+/** Ends abandoned connections, which keep their volume open. Node sends ten probes. */
+const keepAlive = { keepAlive: true, keepAliveInitialDelay: 300_000 };
 
 export function createNbdServer(options: NbdServerOptions): NbdServer {
   const { settings, net, log, clock } = options;
@@ -90,7 +92,7 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
     },
     async listen(address, of) {
       const client = of === undefined ? { local: 'path' in address } : { local: false, ...of };
-      const listening = { noDelay: true, pauseOnConnect: true, allowHalfOpen: true };
+      const listening = { noDelay: true, pauseOnConnect: true, allowHalfOpen: true, ...keepAlive };
       const server = createServer(listening, (accepted) =>
         accept(accepted, { ...client, remote: isRemote(accepted) }),
       );

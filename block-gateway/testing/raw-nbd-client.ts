@@ -49,8 +49,9 @@ export class Client {
   private changed = Promise.withResolvers<void>();
   closed = false;
 
-  constructor(path: string) {
-    this.socket = connect({ path });
+  /** A unix socket's path, or a port of this machine. */
+  constructor(at: string | number) {
+    this.socket = connect(typeof at === 'string' ? { path: at } : { host: '127.0.0.1', port: at });
     this.socket.on('data', (bytes: Buffer) => {
       this.received.push(bytes);
       this.wake();

@@ -34,6 +34,8 @@ import { statsOf, type VolumeStats } from './volume-stats.ts';
 import { WriteThrottle } from './write-throttle.ts';
 import { Writer } from './writer.ts';
 
+type Cancellation = Pick<AbortSignal, 'throwIfAborted'>;
+
 export class Volume {
   readonly id: string;
   /** The pins that were ending, or drafts, when it was opened. */
@@ -221,7 +223,7 @@ export class Volume {
     source: Buffer,
     from: number,
     length: number,
-    signal?: AbortSignal,
+    signal?: Cancellation,
   ): Promise<void> {
     this.check(offset, length);
     if (this.backlog.isPending) await this.backlog.stored();
@@ -241,7 +243,7 @@ export class Volume {
     source: Buffer,
     from: number,
     length: number,
-    signal?: AbortSignal,
+    signal?: Cancellation,
   ): Promise<void> {
     const start = offset - (offset % sectorBytes);
     this.check(start, sectorBytes);
@@ -266,7 +268,7 @@ export class Volume {
     return length === 0 || (isAdmitted && this.cut(offset, length));
   }
 
-  async zero(offset: number, length: number, signal?: AbortSignal): Promise<void> {
+  async zero(offset: number, length: number, signal?: Cancellation): Promise<void> {
     this.check(offset, length);
     await this.whenBufferFree(() => length === 0 || this.cut(offset, length), signal);
     // The trim is applied first, because it may free the space for the recovered segments.
@@ -297,7 +299,7 @@ export class Volume {
   /** Retries `take` as buffers become free. Each attempt checks the lease and `signal` first. */
   private async whenBufferFree(
     take: () => boolean,
-    signal: AbortSignal | undefined,
+    signal: Cancellation | undefined,
   ): Promise<void> {
     for (;;) {
       await this.confirm();

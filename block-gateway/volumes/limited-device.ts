@@ -1,16 +1,22 @@
-/** One client's view of a volume, with QoS limits. A disconnect cancels queued requests. */
+/**
+ * One connection's view of a volume, with QoS limits. A disconnect cancels queued requests, and its
+ * session decides whether it may still write.
+ */
 import type { NbdDevice, Reservation } from '../nbd/exports.ts';
 import type { AllocationRun } from '../volume/segments/allocation.ts';
 import type { Volume } from '../volume/volume.ts';
 import type { NbdWriter, WriterPolicy } from './holder/router.ts';
+import type { SessionConnection } from './holder/sessions.ts';
 
 export class LimitedDevice implements NbdDevice {
   private readonly volume: Volume;
   private readonly signal: AbortSignal;
   private readonly writer: NbdWriter;
   private readonly policy: () => WriterPolicy;
+  private readonly session: SessionConnection;
 
-  constructor(writer: NbdWriter, policy: () => WriterPolicy) {
+  constructor(writer: NbdWriter, policy: () => WriterPolicy, session: SessionConnection) {
+    this.session = session;
     this.volume = writer.volume;
     this.signal = writer.gone;
     this.writer = writer;
@@ -23,6 +29,7 @@ export class LimitedDevice implements NbdDevice {
 
   readNow(offset: number, length: number, target: Buffer, at: number): boolean {
     const { limits } = this.volume;
+    this.session.noteRead(offset, length);
     if (!this.policy().mayReadNow(this.writer) || !limits.tryTake('read', length)) return false;
     if (this.volume.readNow(offset, length, target, at)) return true;
     limits.giveBack('read', length);
@@ -31,13 +38,15 @@ export class LimitedDevice implements NbdDevice {
 
   async read(offset: number, length: number, target: Buffer, at: number): Promise<void> {
     const { limits } = this.volume;
+    this.session.noteRead(offset, length);
     if (!limits.unlimited) await limits.take('read', length, this.signal);
     await this.policy().read(this.writer, () => this.volume.read(offset, length, target, at));
   }
 
   writeNow(offset: number, source: Buffer, from: number, length: number): boolean {
     const { limits } = this.volume;
-    if (!limits.tryTake('write', length)) return false;
+    if (!this.session.admitWriteNow(offset, length) || !limits.tryTake('write', length))
+      return false;
     if (this.volume.writeNow(offset, source, from, length)) return true;
     limits.giveBack('write', length);
     return false;
@@ -45,8 +54,9 @@ export class LimitedDevice implements NbdDevice {
 
   async write(offset: number, source: Buffer, from: number, length: number): Promise<void> {
     const { limits } = this.volume;
+    const admitted = await this.session.admitWrite(offset, length);
     if (!limits.unlimited) await limits.take('write', length, this.signal);
-    await this.volume.write(offset, source, from, length, this.signal);
+    await this.volume.write(offset, source, from, length, admitted);
   }
 
   reserve(offset: number, length: number, onRevoked: () => void): Reservation | undefined {
@@ -54,7 +64,8 @@ export class LimitedDevice implements NbdDevice {
     if (reservation === undefined) return undefined;
     const commit = (): boolean => {
       const { limits } = this.volume;
-      if (!limits.tryTake('write', length)) return false;
+      if (!this.session.admitWriteNow(offset, length) || !limits.tryTake('write', length))
+        return false;
       if (reservation.commit()) return true;
       limits.giveBack('write', length);
       return false;
@@ -64,13 +75,14 @@ export class LimitedDevice implements NbdDevice {
 
   async patch(offset: number, source: Buffer, from: number, length: number): Promise<void> {
     const { limits } = this.volume;
+    const admitted = await this.session.admitWrite(offset, length);
     if (!limits.unlimited) await limits.take('write', length, this.signal);
-    await this.volume.patch(offset, source, from, length, this.signal);
+    await this.volume.patch(offset, source, from, length, admitted);
   }
 
   zeroNow(offset: number, length: number): boolean {
     const { limits } = this.volume;
-    if (!limits.tryTake('write', 0)) return false;
+    if (!this.session.admitWriteNow(offset, length) || !limits.tryTake('write', 0)) return false;
     if (this.volume.zeroNow(offset, length)) return true;
     limits.giveBack('write', 0);
     return false;
@@ -78,8 +90,9 @@ export class LimitedDevice implements NbdDevice {
 
   async zero(offset: number, length: number): Promise<void> {
     const { limits } = this.volume;
+    const admitted = await this.session.admitWrite(offset, length);
     if (!limits.unlimited) await limits.take('write', 0, this.signal);
-    await this.volume.zero(offset, length, this.signal);
+    await this.volume.zero(offset, length, admitted);
   }
 
   flush(): Promise<void> {
@@ -92,6 +105,7 @@ export class LimitedDevice implements NbdDevice {
 
   /** Under QoS limits, holes take the ordinary read path, so that they are charged too. */
   isHole(offset: number, length: number): boolean {
+    this.session.noteRead(offset, length);
     if (!this.policy().mayReadNow(this.writer)) return false;
     return this.volume.limits.unlimited && this.volume.isHole(offset, length);
   }

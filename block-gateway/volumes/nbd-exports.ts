@@ -24,6 +24,7 @@ import { missingVolume } from '../volume/head/head-row.ts';
 import type { AuthenticatedAttachment } from './attachments.ts';
 import type { ConnectionFilter } from './holder/holder-calls.ts';
 import type { NbdWriter } from './holder/router.ts';
+import { type SessionConnection, Sessions } from './holder/sessions.ts';
 import { LimitedDevice } from './limited-device.ts';
 import { bestEffort } from './points.ts';
 import type { OpenPoint } from './service.ts';
@@ -55,7 +56,7 @@ interface Granted {
   readonly readOnly: boolean;
 }
 
-type Opened = NbdAttachment & { readonly writer?: NbdWriter };
+type Opened = NbdAttachment & { readonly writer?: NbdWriter; readonly session?: SessionConnection };
 
 const contextsMax = 64;
 /** Snapshot IDs contain no colon, so they never match. */
@@ -73,10 +74,12 @@ class VolumeExports implements NbdExports {
   private readonly options: VolumeExportsOptions;
   /** By volume, each connection's disconnect function and grant. */
   private readonly cuts = new Map<string, Map<() => void, Granted>>();
+  private readonly sessions: Sessions;
 
   constructor(volumes: VolumesOfGateway, options: VolumeExportsOptions) {
     this.volumes = volumes;
     this.options = options;
+    this.sessions = new Sessions(volumes.routerParts.context);
     volumes.onDetach((volume, ended) => {
       for (const [cut, by] of this.cuts.get(volume) ?? []) if (isOf(by, ended)) cut();
     });
@@ -115,13 +118,14 @@ class VolumeExports implements NbdExports {
   }
 
   async attach(name: string, options: AttachOptions): Promise<NbdAttachment> {
+    const sinceMs = this.volumes.routerParts.context.clock.monotonicMs();
     const granted = await this.grant(name, options.client);
     if (granted === undefined) throw missingVolume(name.slice(0, 36));
     const info = await this.volumes.get(granted.volume);
     const opened: Opened =
       granted.readOnly || info.sealed || info.mirror === true
         ? await this.openPoint(granted)
-        : await this.openVolume(granted, options);
+        : await this.openVolume(granted, options, sinceMs);
     if (options.client.host !== undefined) this.replace(granted);
     let uncount = () => {};
     // A closed connection stops counting at once, although its requests may still be ending.
@@ -150,6 +154,7 @@ class VolumeExports implements NbdExports {
       release();
       throw error;
     }
+    opened.session?.noteReady();
     return { ...opened, release };
   }
 
@@ -211,6 +216,7 @@ class VolumeExports implements NbdExports {
   private async openVolume(
     granted: Granted,
     { client, contexts, cut }: AttachOptions,
+    sinceMs: number,
   ): Promise<Opened> {
     const { volume: id, attachment, nonce } = granted;
     const { volume, release } = await this.volumes.open(id);
@@ -235,11 +241,13 @@ class VolumeExports implements NbdExports {
     }
     const policy = () => this.volumes.router.writers;
     const { writeThrough } = this.volumes.routerParts.context.settings;
+    const session = this.sessions.join(writer, sinceMs);
     return {
       writer,
+      session,
       isWriteThrough: () =>
         writeThrough === 'auto' ? policy().outlivesGateway(writer) : writeThrough === 'always',
-      device: new LimitedDevice(writer, policy),
+      device: new LimitedDevice(writer, policy, session),
       readOnly: false,
       status: (context, offset, length, runsMax) => {
         const point = points.get(context);
