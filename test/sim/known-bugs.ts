@@ -346,6 +346,14 @@ export const bugs: readonly Bug[] = [
     file: 'block-gateway/volumes/nbd-exports.ts',
     from: "ending.abort(new Failure('closed', 'nbd-gone', 'The NBD client disconnected'));",
     to: '',
+    // Otherwise the next session would fence them.
+    also: [
+      {
+        file: 'block-gateway/volumes/holder/sessions.ts',
+        from: 'one.isSuperseded = true;',
+        to: '',
+      },
+    ],
   },
   {
     name: 'an incremental backup takes a cut segment for a whole one',

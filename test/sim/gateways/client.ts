@@ -1,7 +1,8 @@
 /** An NBD client that reconnects like QEMU, seldom flushes, and verifies every read. */
 import type { Random, Timer, VirtualClock } from '#common';
 import type { Moments } from '../volumes/content.ts';
-import { NbdDisk, type NbdDiskParts } from '../volumes/nbd-client.ts';
+import { MultiConnDisk } from '../volumes/multi-conn-disk.ts';
+import type { NbdDiskParts } from '../volumes/nbd-client.ts';
 import { sectorBytes, stamped, stampsIn } from '../volumes/stamps.ts';
 import type { VolumeModel } from '../volumes/volume-model.ts';
 
@@ -19,10 +20,13 @@ export interface ClientParts extends Pick<NbdDiskParts, 'connect' | 'exportName'
   readonly timeoutMs?: number;
   /** A writer notices a fenced gateway at its next write. Only the lease protects a reader. */
   readonly onlyReads?: boolean;
+  readonly connections?: number;
+  /** Before one request in this many, a connection's path breaks and delays what is sent. */
+  readonly abandonsEvery?: number | undefined;
 }
 
 export class Client {
-  readonly disk: NbdDisk;
+  readonly disk: MultiConnDisk;
   answers = 0;
   private readonly parts: ClientParts;
   private working: Promise<void> | undefined;
@@ -30,7 +34,7 @@ export class Client {
 
   constructor(parts: ClientParts) {
     this.parts = parts;
-    this.disk = new NbdDisk(parts);
+    this.disk = new MultiConnDisk(parts, parts.connections ?? 1);
   }
 
   start(): this {
@@ -50,7 +54,7 @@ export class Client {
     const { model, moments, report } = this.parts;
     const asked = moments.next();
     const seen = await this.readAll();
-    await this.disk.flush();
+    await this.disk.any.flush();
     const wrong = model.settle(seen, asked);
     if (wrong !== undefined) report(`at boot: ${wrong}`);
     this.start();
@@ -73,10 +77,13 @@ export class Client {
 
   private async request(): Promise<void> {
     const { random, model, moments, first, report } = this.parts;
+    const { abandonsEvery, connections = 1 } = this.parts;
+    if (abandonsEvery !== undefined && random.below(abandonsEvery) === 0)
+      this.disk.any.abandon(connections === 1);
     const from = moments.next();
     const kind = this.parts.onlyReads === true ? 1 : random.below(20);
     if (kind === 0) {
-      await this.disk.flush();
+      await this.disk.any.flush();
       model.flushed(from);
     } else if (kind < 9) {
       const wrong = model.content.misread(first, await this.readAll(), {
@@ -89,7 +96,10 @@ export class Client {
 
   private async readAll(): Promise<(number | undefined)[]> {
     const { first } = this.parts;
-    return stampsIn(await this.disk.read(first * sectorBytes, clientSectors * sectorBytes), first);
+    return stampsIn(
+      await this.disk.any.read(first * sectorBytes, clientSectors * sectorBytes),
+      first,
+    );
   }
 
   private async write(stamp: number): Promise<void> {
@@ -99,8 +109,8 @@ export class Client {
     const unlock = model.lock({ first, count });
     if (unlock === undefined) return;
     const write = model.begin({ first, count }, stamp);
-    if (stamp === 0) await this.disk.zero(first * sectorBytes, count * sectorBytes, 'zeroes');
-    else await this.disk.write(first * sectorBytes, stamped(stamp, first, count));
+    if (stamp === 0) await this.disk.any.zero(first * sectorBytes, count * sectorBytes, 'zeroes');
+    else await this.disk.any.write(first * sectorBytes, stamped(stamp, first, count));
     write.answered = moments.next();
     unlock();
   }

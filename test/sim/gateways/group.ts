@@ -41,6 +41,8 @@ export class Group {
           exportName,
           first: half * clientSectors,
           timeoutMs: 8000,
+          connections: id === 'right' ? 2 : 1,
+          abandonsEvery: 40,
           onlyReads: readers.has(id),
           connect: (party) =>
             (readers.get(id) ?? cloud.some(cloud.gateways)).connect(party, nbdSockets.external),

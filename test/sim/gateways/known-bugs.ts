@@ -68,6 +68,24 @@ const planted: readonly Bug[] = [
     from: 'if (isAlone()) guest.cut();',
     to: '',
   },
+  {
+    name: 'a late write of an abandoned connection is applied',
+    file: 'block-gateway/volumes/holder/sessions.ts',
+    from: 'one.isSuperseded = true;',
+    to: '',
+  },
+  {
+    name: 'a session supersedes only connections through other gateways',
+    file: 'block-gateway/volumes/holder/sessions.ts',
+    from: 'one.isSuperseded = true;',
+    to: 'one.isSuperseded ||= one.writer.client.via !== this.writer.client.via;',
+  },
+  {
+    name: 'an unused connection stays in the next session',
+    file: 'block-gateway/volumes/holder/sessions.ts',
+    from: ' && sinceMs - newest.joinedMs <= togetherMs',
+    to: '',
+  },
 ];
 
 export const gatewayBugs: readonly Bug[] = planted.map((bug) => ({ ...bug, only: 'gateways' }));

@@ -47,7 +47,7 @@ export class Server {
       await target.disk.ready;
       await cloud.time.sleep(2000);
       await source.stop();
-      await source.disk.flush();
+      await source.disk.any.flush();
       source.disk.leave();
       await cloud.until((volumes) => volumes.settleAttachment(volume, attachment, 'next'));
       target.start();

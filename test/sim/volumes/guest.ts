@@ -3,7 +3,7 @@ import type { Random, VirtualClock } from '#common';
 import { commandFlag } from '../../../block-gateway/nbd/protocol.ts';
 import type { Moments } from './content.ts';
 import type { Gateway } from './gateway.ts';
-import { NbdDisk } from './nbd-client.ts';
+import { MultiConnDisk } from './multi-conn-disk.ts';
 import { sectorBytes, stamped, stampsIn } from './stamps.ts';
 import type { Range, VolumeModel } from './volume-model.ts';
 
@@ -30,7 +30,7 @@ export class Guest {
   readonly volume: VolumeModel;
   readonly gateway: Gateway;
   private readonly parts: GuestParts;
-  private readonly disk: NbdDisk;
+  private readonly disk: MultiConnDisk;
   private isHere = true;
   private working = 0;
   /** The flush interval, which varies between guests. */
@@ -47,7 +47,10 @@ export class Guest {
     this.flushMs = 200 * 10 ** (random.unit() * 2);
     const report = (violation: string) => this.report(violation);
     const connect = gateway.connect.bind(gateway);
-    this.disk = new NbdDisk({ time, random, connect, exportName: volume.id, report });
+    this.disk = new MultiConnDisk(
+      { time, random, connect, exportName: volume.id, report },
+      random.below(4) === 0 ? 2 : 1,
+    );
     volume.guests.add(this);
   }
 
@@ -63,7 +66,7 @@ export class Guest {
     const seen = await this.readAll();
     if (!this.isHere) return;
     // An earlier guest's unflushed writes are visible, but a power loss could still drop them.
-    await this.disk.flush();
+    await this.disk.any.flush();
     if (!this.isHere) return;
     if (volume.guests.size === 1) {
       const wrong = volume.settle(seen, requested);
@@ -71,7 +74,7 @@ export class Guest {
     }
     for (let worker = 0; worker < workers; worker++) void this.work();
     // After a reconnect, verify that no acknowledged write was lost.
-    this.disk.onReturn = () => void this.review();
+    for (const connection of this.disk.connections) connection.onReturn = () => void this.review();
   }
 
   private async review(): Promise<void> {
@@ -87,6 +90,10 @@ export class Guest {
 
   cut(): void {
     this.disk.cut();
+  }
+
+  abandon(): void {
+    this.disk.any.abandon(this.disk.connections.length === 1);
   }
 
   /** Completes its requests and disconnects. Most guests flush first. */
@@ -114,7 +121,7 @@ export class Guest {
     const { sectors } = this.volume;
     for (let first = 0; first < sectors && this.volume.guests.has(this); first += readSectors) {
       const count = Math.min(readSectors, sectors - first);
-      const bytes = await this.disk.read(first * sectorBytes, count * sectorBytes);
+      const bytes = await this.disk.any.read(first * sectorBytes, count * sectorBytes);
       seen.push(...stampsIn(bytes, first));
     }
     return seen;
@@ -166,14 +173,14 @@ export class Guest {
   private async flush(): Promise<void> {
     const requested = this.parts.moments.next();
     this.flushedMs = requested;
-    await this.disk.flush();
+    await this.disk.any.flush();
     this.volume.flushed(requested);
   }
 
   private async read({ first, count }: Range): Promise<void> {
     const { moments } = this.parts;
     const from = moments.next();
-    const bytes = await this.disk.read(first * sectorBytes, count * sectorBytes);
+    const bytes = await this.disk.any.read(first * sectorBytes, count * sectorBytes);
     const seen = stampsIn(bytes, first);
     const wrong = this.volume.content.misread(first, seen, { from, until: moments.next() });
     if (wrong !== undefined) this.report(`read at ${from}: ${wrong}`);
@@ -182,14 +189,14 @@ export class Guest {
   private async write({ first, count }: Range, flags: number): Promise<void> {
     const stamp = this.volume.nextStamp();
     const write = this.volume.begin({ first, count }, stamp);
-    await this.disk.write(first * sectorBytes, stamped(stamp, first, count), flags);
+    await this.disk.any.write(first * sectorBytes, stamped(stamp, first, count), flags);
     write.answered = this.parts.moments.next();
     if (flags !== 0) this.volume.flushed(write.requested);
   }
 
   private async zero({ first, count }: Range, how: 'trim' | 'zeroes'): Promise<void> {
     const write = this.volume.begin({ first, count }, 0);
-    await this.disk.zero(first * sectorBytes, count * sectorBytes, how);
+    await this.disk.any.zero(first * sectorBytes, count * sectorBytes, how);
     write.answered = this.parts.moments.next();
   }
 }

@@ -13,7 +13,8 @@ import {
   simpleReplyMagic,
   structuredReplyMagic,
 } from '../../../block-gateway/nbd/protocol.ts';
-import type { SimProcess } from './wire.ts';
+import { togetherMs } from '../../../block-gateway/volumes/holder/sessions.ts';
+import { End, type HeldBytes, type SimProcess } from './wire.ts';
 
 export interface NbdDiskParts {
   readonly time: VirtualClock;
@@ -36,6 +37,7 @@ interface Request {
 }
 
 const retryMs = 500;
+const lateMsMax = 300_000;
 
 /** Buffers a stream and returns it in pieces of a requested size. */
 class Incoming {
@@ -76,6 +78,10 @@ export class NbdDisk {
   private readonly parts: NbdDiskParts;
   private socket: Socket | undefined;
   private isReady = false;
+  /** The server has answered a read or write on this connection. */
+  private isUsed = false;
+  private stalled: Socket | undefined;
+  private readonly abandoned = new Set<HeldBytes>();
   private cookie = 0;
   private readonly unanswered = new Map<number, Request>();
   private readonly onReady = Promise.withResolvers<void>();
@@ -110,7 +116,7 @@ export class NbdDisk {
   leave(): void {
     if (this.isReady) this.send(this.encode(command.disconnect, { offset: 0, length: 0 }, 0, 0));
     this.socket?.end();
-    this.isAlive = false;
+    this.end();
   }
 
   /** Drops the connection, sometimes in the middle of a write's payload. */
@@ -121,12 +127,43 @@ export class NbdDisk {
       this.send(Buffer.concat([half, Buffer.alloc(1 + parts.random.below(4000), 0xee)]));
     }
     socket?.destroy();
+    this.end();
+  }
+
+  /** A client that has ended retransmits nothing. */
+  private end(): void {
     this.isAlive = false;
+    for (const held of this.abandoned) held.close();
+    this.abandoned.clear();
+  }
+
+  /**
+   * The path breaks, and the client times out and reconnects. What it has sent meanwhile arrives up
+   * to minutes later. `evenUnused` is for a client that opens no other connection meanwhile.
+   */
+  abandon(evenUnused: boolean): void {
+    const { socket, parts } = this;
+    const { time, random } = parts;
+    if (!(socket instanceof End) || socket === this.stalled || !this.isAlive) return;
+    if (!this.isReady || !(this.isUsed || evenUnused)) return;
+    const held = socket.hold();
+    this.stalled = socket;
+    this.abandoned.add(held);
+    const late = (then: () => void) => time.after(random.unit() ** 4 * lateMsMax, then);
+    const close = () => void (this.abandoned.delete(held) && held.close());
+    time.after(togetherMs * (1.1 + random.unit()), () => {
+      socket.destroy();
+      late(() => {
+        if (this.abandoned.has(held)) held.deliverData();
+        if (random.below(2) === 0) close();
+        else late(close);
+      });
+    });
   }
 
   /** Breaks the connection. The client then reconnects. */
   cut(): void {
-    this.socket?.destroy();
+    if (this.socket !== this.stalled) this.socket?.destroy();
   }
 
   private call(
@@ -193,6 +230,7 @@ export class NbdDisk {
     socket.on('end', () => socket.destroy());
     socket.once('close', () => {
       this.isReady = false;
+      this.isUsed = false;
       reconnect();
     });
     this.talk(socket, incoming).catch((error: unknown) => {
@@ -275,6 +313,7 @@ export class NbdDisk {
 
   private finish(cookie: number, request: Request): void {
     this.unanswered.delete(cookie);
+    this.isUsed ||= request.type !== command.flush;
     if (this.isAlive) request.done(request.data);
   }
 

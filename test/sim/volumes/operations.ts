@@ -436,7 +436,9 @@ export class Operations {
 
   private cut(volume: VolumeModel): void {
     this.parts.note(`guests of volume ${volume.number} are cut off`);
-    for (const guest of volume.guests) guest.cut();
+    for (const guest of volume.guests)
+      if (this.parts.random.below(2) === 0) guest.cut();
+      else guest.abandon();
   }
 }
 

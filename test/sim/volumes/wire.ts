@@ -15,12 +15,20 @@ export interface WireParts {
   readonly random: Random;
 }
 
+/** What a destroyed socket had sent on a broken path. */
+export interface HeldBytes {
+  deliverData(): void;
+  /** Data that was not delivered before is lost. */
+  close(): void;
+}
+
 /** One end of a connection: a `Socket` without a file descriptor. */
-class End extends Socket {
+export class End extends Socket {
   private readonly parts: WireParts;
   private readonly own: SimProcess;
   private other: End | undefined;
   private lastMs = 0;
+  private held: ((other: End) => void)[] | undefined;
 
   constructor(parts: WireParts, own: SimProcess) {
     super({ allowHalfOpen: true });
@@ -38,10 +46,12 @@ class End extends Socket {
 
   override _write(chunk: Buffer, _encoding: string, done: (error?: Error | null) => void): void {
     const bytes = Buffer.from(chunk);
+    const isHeld = this.held !== undefined;
     this.carry((other) => {
       other.push(bytes);
-      this.own.run(() => done());
+      if (!isHeld) this.own.run(() => done());
     });
+    if (isHeld) done();
   }
 
   override _writev(
@@ -63,6 +73,21 @@ class End extends Socket {
     nextTick(() => this.emit('close', error !== null));
   }
 
+  /** Holds back all that this end sends from now on, its close included. */
+  hold(): HeldBytes {
+    const held: ((other: End) => void)[] = [];
+    this.held = held;
+    const deliver = (arrivals: typeof held) => {
+      this.held = undefined;
+      for (const arrive of arrivals) this.carry(arrive);
+      this.held = held;
+    };
+    return {
+      deliverData: () => deliver(held.splice(0, held.length - 1)),
+      close: () => deliver([(other) => other.hangUp()]),
+    };
+  }
+
   hangUp(): void {
     if (!this.destroyed) this.destroy();
   }
@@ -72,6 +97,10 @@ class End extends Socket {
     const { time, random } = this.parts;
     const { other, own } = this;
     if (other === undefined || !own.isAlive) return;
+    if (this.held !== undefined) {
+      this.held.push(arrive);
+      return;
+    }
     this.lastMs = Math.max(this.lastMs, time.monotonicMs() + 0.05 + random.unit() * 0.2);
     time.after(this.lastMs - time.monotonicMs(), () =>
       other.own.run(() => {
