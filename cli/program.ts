@@ -5,6 +5,7 @@ import { version } from '#membership/version';
 import { backupCommand, restoreCommand } from './commands/backup/backup.ts';
 import { recoveryCommand } from './commands/backup/recovery.ts';
 import { benchCommand } from './commands/bench.ts';
+import { clockCommand } from './commands/clock.ts';
 import { clusterCommand } from './commands/cluster.ts';
 import { completionCommand } from './commands/completion.ts';
 import { containerCommand } from './commands/container.ts';
@@ -50,6 +51,7 @@ export function program(): Command {
     downCommand(),
     statusCommand(),
     doctorCommand(),
+    clockCommand(),
     demoCommand(),
     testCommand(),
     benchCommand(),

@@ -1,12 +1,16 @@
 /** The clock interface, with the system clock and a virtual one for tests and simulations. */
 import { Failure } from './failure.ts';
+import { processTime } from './time/timeline.ts';
 
 export interface Timer {
   cancel(): void;
 }
 
 export interface Clock {
-  /** Wall time in whole microseconds since 1970; may jump either way. */
+  /**
+   * Wall time in whole microseconds since 1970; may jump either way. On a machine whose system
+   * clock disagrees with its cluster, it is the cluster's time.
+   */
   nowUs(): number;
   /**
    * A time that has certainly passed, for deleting, expiring and ending a lock. It equals `nowUs`
@@ -60,15 +64,15 @@ const sleepTimers: Pick<Clock, 'after'> = {
 };
 
 export const systemClock: Clock = {
-  // Unlike `performance`, `Date` follows an administrator's correction of the clock.
-  nowUs: () => Date.now() * 1000,
+  nowUs: () => processTime.nowUs(),
+  // A copy that replaces `nowUs`, as in tests, has bounds that follow it.
   earliestUs() {
-    return this.nowUs();
+    return this.nowUs === systemClock.nowUs ? processTime.earliestUs() : this.nowUs();
   },
   latestUs() {
-    return this.nowUs();
+    return this.nowUs === systemClock.nowUs ? processTime.latestUs() : this.nowUs();
   },
-  isConfirmed: () => true,
+  isConfirmed: () => processTime.isConfirmed(),
   monotonicMs: () => performance.now(),
   after(delayMs, run) {
     const handle = setTimeout(run, delayMs);

@@ -28,6 +28,9 @@ export const adviceTemplates = {
   'add-disk':
     'mount an empty disk, and run `pileus ring add-device MOUNT_POINT`{there}, then `pileus ring apply --wait`',
 
+  // Clocks
+  'confirm-clock': 'if `pileus clock` shows the right system time, run `pileus clock confirm`',
+
   // The ring
   rebalance: 'run `pileus ring apply --wait`',
   'set-replicas': 'run `pileus ring apply --replicas {replicas} --wait`',

@@ -14,6 +14,7 @@ import {
 } from '#wire/operator/call-table';
 import type { Progress } from '#wire/operator/protocol';
 import {
+  type ClockReport,
   type LossReport,
   type MaintenanceStatus,
   RingChangeRequest,
@@ -76,6 +77,8 @@ export const membershipCallTable = {
     name: string;
   }>(),
   'node-may-stop': takes(machine).returns<object>(),
+  'clock-show': takes({}).returns<ClockReport>(),
+  'clock-confirm': takes({}).returns<ClockReport & { changed: boolean }>(),
 
   'maintenance-start': takes({
     ...machine,

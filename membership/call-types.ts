@@ -2,6 +2,21 @@
 import { type Static, Type } from 'typebox';
 import type { ChangeFile } from './folder/change-file.ts';
 
+/** Times are ISO 8601. The true time is between `earliest` and `latest`. */
+export interface ClockReport {
+  readonly confirmed: boolean;
+  readonly systemTime: string;
+  /** The kernel reports that NTP keeps the system clock. */
+  readonly synchronized: boolean;
+  readonly earliest: string;
+  readonly latest: string;
+  /** How far the system clock is ahead of the last confirmed time. */
+  readonly offsetSeconds: number;
+  /** The reachable members. Empty on a single machine. */
+  readonly members: readonly { readonly name: string; readonly offsetSeconds: number }[];
+  readonly problems: readonly string[];
+}
+
 const DeviceName = Type.String({ pattern: '^d[1-9][0-9]{0,4}$' });
 
 export const RingChangeRequest = Type.Object({

@@ -95,6 +95,22 @@ const cloudSettings = declareSettings({
     max: 86_400_000,
     about: 'A control plane process that does not respond for this long is killed and restarted.',
   },
+  clockSkewMaxMs: {
+    type: 'integer',
+    default: 10_000,
+    min: 2_000,
+    max: 600_000,
+    about:
+      "A system clock that jumps by more than this, or differs by more from the cluster's time, is not trusted.",
+  },
+  clockGapMaxMs: {
+    type: 'integer',
+    default: 3_600_000,
+    min: 900_000,
+    max: 31_536_000_000,
+    about:
+      'After a reboot, a system clock that is further than this past the last recorded time needs confirming: by NTP, by the other members or by `pileus clock confirm`.',
+  },
   memberTimeoutMs: {
     type: 'integer',
     default: 3_500,

@@ -194,10 +194,9 @@ function serialNumber(random: Random): string {
 }
 
 function validity(clock: Clock, days: number): { notBefore: Date; notAfter: Date } {
-  const nowUs = clock.nowUs();
   // An hour of grace for nodes whose clocks are behind.
-  const notBefore = new Date(nowUs / 1000 - 3_600_000);
-  return { notBefore, notAfter: new Date((nowUs + days * dayUs) / 1000) };
+  const notBefore = new Date(Math.max(0, clock.earliestUs() / 1000 - 3_600_000));
+  return { notBefore, notAfter: new Date((clock.latestUs() + days * dayUs) / 1000) };
 }
 
 function isAddress(host: string): boolean {

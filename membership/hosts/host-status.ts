@@ -27,7 +27,7 @@ export function watchHosts(parts: HostStatusParts): () => Promise<Partial<Contro
   const forecasts = cachedForecasts(parts);
   return async () => {
     const hosts = await parts.members.list();
-    const refusals = parts.sessions.refusals();
+    const refusals = [...parts.sessions.refusals(), ...parts.sessions.clocks.problems()];
     if (hosts.length === 0) return refusals.length === 0 ? {} : { outages: refusals };
     const memberHosts = (await parts.memberHosts?.list()) ?? [];
     const known = await forecasts();

@@ -13,13 +13,14 @@ import {
   type Server,
   type TLSSocket,
 } from 'node:tls';
-import { type Address, type Logger, messageOf, type Net } from '#common';
-import { lastingFingerprint, type TlsIdentity } from '#wire';
+import { type Address, type Clock, type Logger, messageOf, type Net } from '#common';
+import { isTrustedPeer, lastingFingerprint, type TlsIdentity } from '#wire';
 import { alpn, type HostSessions, memberServerName } from '../cluster-port.ts';
 import type { MemberSlot } from '../members/member-slot.ts';
 
 export interface ListenerParts {
   readonly net: Net;
+  readonly clock: Clock;
   readonly address: Address;
   readonly log: Logger;
   /** Renewed in place. */
@@ -123,13 +124,13 @@ export class HostsListener {
 
   /** Routes a connection by its protocol and its certificate. */
   private async lead(socket: TLSSocket): Promise<void> {
-    const { nodes, gateway, control, members } = this.parts;
+    const { nodes, gateway, control, members, tls, clock } = this.parts;
     if (socket.alpnProtocol === alpn.join) return await nodes.admit(socket);
     if (socket.alpnProtocol === alpn.memberJoin && members !== undefined)
       return await members.admit(socket);
     const member = socket.alpnProtocol === alpn.member ? members?.hooks() : undefined;
     if (member !== undefined) return member.take(socket);
-    if (!socket.authorized) {
+    if (!isTrustedPeer(socket, { authority: tls.authority, clock })) {
       socket.destroy();
       return;
     }

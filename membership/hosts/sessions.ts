@@ -10,6 +10,7 @@ import type { Networks } from '#cloud/network';
 import { Failure, isFailure, joinStreams, messageOf, pollUntil } from '#common';
 import type { Compute, ComputeHost } from '#compute-hooks';
 import { RpcClient } from '#wire';
+import { NodeClocks } from '../clock/node-clocks.ts';
 import { alpn, type HostConnection, type KnownHost, metadataPath } from '../cluster-port.ts';
 import type { MembershipContext } from '../context.ts';
 import { ProgramIdentity } from '../program-identity.ts';
@@ -44,6 +45,7 @@ interface Session {
 
 export class HostSessions {
   readonly work: PeerWork;
+  readonly clocks: NodeClocks;
   private readonly parts: SessionParts;
   private readonly joined = new Map<string, Session>();
   /** Why each host of an incompatible release was refused. */
@@ -54,6 +56,7 @@ export class HostSessions {
   constructor(parts: SessionParts) {
     this.parts = parts;
     this.work = new PeerWork(parts.context.clock, parts.context.log);
+    this.clocks = new NodeClocks(parts.context.clock, parts.context.log);
     this.metadata = createHttpServer((request, response) => {
       const network = String(request.headers['pileus-network']);
       const address = String(request.headers['pileus-address']);
@@ -169,6 +172,7 @@ export class HostSessions {
     // A member reports its background work as a node.
     if (own === undefined) void this.work.follow(name, client);
     else void this.announceMembers();
+    if (own === undefined) void this.clocks.follow(name, client);
     context.log.info({ host: name }, 'a compute host has joined');
     void client.ended.then(() => {
       context.log.warn({ host: name }, 'a compute host is unreachable');

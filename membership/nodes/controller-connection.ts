@@ -1,8 +1,8 @@
 /** A node's connection to the controller. It receives maps, and reconnects indefinitely. */
-import { connect as connectTls, type TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { Value } from 'typebox/value';
 import type { Clock, Failure, JobStatus, Logger, Undo, WorkHealth } from '#common';
-import { type CallHandler, serveCalls, type TlsIdentity } from '#wire';
+import { type CallHandler, connectWithinCluster, serveCalls, type TlsIdentity } from '#wire';
 import { type ClusterMap, decodeMap } from '../cluster-map.ts';
 import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
 import { ProgramIdentity } from '../program-identity.ts';
@@ -95,12 +95,15 @@ function connectToController(
   signal: AbortSignal,
 ): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
-    const socket = connectTls({
-      ...tlsTo(controller, tls.authority),
-      cert: tls.certificate,
-      key: tls.key,
-      ALPNProtocols: [alpn.node],
-    });
+    const socket = connectWithinCluster(
+      {
+        ...tlsTo(controller, tls.authority),
+        cert: tls.certificate,
+        key: tls.key,
+        ALPNProtocols: [alpn.node],
+      },
+      { authority: tls.authority, clock },
+    );
     const giveUp = () => socket.destroy(new Error('closing'));
     signal.addEventListener('abort', giveUp, { once: true });
     const limit = clock.after(connectMsMax, () => socket.destroy(new Error('timed out')));

@@ -4,6 +4,7 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Logger, messageOf } from '#common';
 import { lastingFingerprint, RpcClient } from '#wire';
+import { NodeClocks } from '../clock/node-clocks.ts';
 import { type ClusterMap, encodeMap, MapFile } from '../cluster-map.ts';
 import type { MapPublisher, Membership } from '../membership.ts';
 import { isLoopback, isWildcard } from '../ports.ts';
@@ -40,6 +41,7 @@ const mapMsMax = 60_000;
 export class NodeSessions implements MapPublisher {
   /** The jobs and failing work of the connected processes. */
   readonly work: PeerWork;
+  readonly clocks: NodeClocks;
   private readonly membership: Membership;
   private readonly log: Logger;
   private readonly links = new Map<string, NodeSession>();
@@ -55,6 +57,7 @@ export class NodeSessions implements MapPublisher {
     this.membership = membership;
     this.log = log;
     this.work = new PeerWork(membership.clock, log);
+    this.clocks = new NodeClocks(membership.clock, log);
   }
 
   /** Handles the connection of a node with a certificate of the cluster. */
@@ -87,6 +90,7 @@ export class NodeSessions implements MapPublisher {
       this.log.warn({ node: name }, 'a node is unreachable');
     });
     void this.work.follow(name, client);
+    void this.clocks.follow(name, client);
     await this.sendMap(name, link, this.membership.map);
     await this.followAddress(hello);
   }

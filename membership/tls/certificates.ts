@@ -29,8 +29,12 @@ const checkEveryMs = 3_600_000;
 
 export type SigningContext = Pick<ProcessContext, 'clock' | 'random' | 'clusterId'>;
 
-export const isRenewalDue = (certificate: string, clock: Clock, days = renewDays): boolean =>
-  new X509Certificate(certificate).validToDate.getTime() - clock.nowUs() / 1000 < days * 86_400_000;
+/** A wrong clock causes no renewal, and a certificate that was dated ahead by one is replaced. */
+export function isRenewalDue(certificate: string, clock: Clock, days = renewDays): boolean {
+  const { validFromDate, validToDate } = new X509Certificate(certificate);
+  const isPostdated = clock.isConfirmed() && validFromDate.getTime() > clock.latestUs() / 1000;
+  return isPostdated || validToDate.getTime() - clock.earliestUs() / 1000 < days * 86_400_000;
+}
 
 export const isCaRenewalDue = (certificate: string, clock: Clock): boolean =>
   isRenewalDue(certificate, clock, caRenewDays);

@@ -6,7 +6,6 @@ import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { connect } from 'node:tls';
 import {
   type Clock,
   Failure,
@@ -16,7 +15,12 @@ import {
   type Random,
   type Undo,
 } from '#common';
-import { type CertificateAndKey, renewCertificate, type TlsIdentity } from '#wire';
+import {
+  type CertificateAndKey,
+  connectWithinCluster,
+  renewCertificate,
+  type TlsIdentity,
+} from '#wire';
 import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
 import { writePrivate } from '../folder/data-folder.ts';
 import { isCaRenewalDue, isRenewalDue, keepRenewed } from './certificates.ts';
@@ -91,7 +95,7 @@ async function renewalFor(tls: TlsIdentity, parts: NodeCertificateParts): Promis
   let why = 'no controller is known';
   for (const controller of parts.controllers()) {
     try {
-      return await requestRenewal(controller, tls);
+      return await requestRenewal(controller, tls, clock);
     } catch (error) {
       why = messageOf(error);
     }
@@ -101,13 +105,20 @@ async function renewalFor(tls: TlsIdentity, parts: NodeCertificateParts): Promis
   throw new Failure('unreachable', 'no-controller', message);
 }
 
-async function requestRenewal(controller: ClusterPort, tls: TlsIdentity): Promise<string> {
-  const socket = connect({
-    ...tlsTo(controller, tls.authority),
-    cert: tls.certificate,
-    key: tls.key,
-    ALPNProtocols: [alpn.renew],
-  });
+async function requestRenewal(
+  controller: ClusterPort,
+  tls: TlsIdentity,
+  clock: Clock,
+): Promise<string> {
+  const socket = connectWithinCluster(
+    {
+      ...tlsTo(controller, tls.authority),
+      cert: tls.certificate,
+      key: tls.key,
+      ALPNProtocols: [alpn.renew],
+    },
+    { authority: tls.authority, clock },
+  );
   socket.setTimeout(answerMsMax, () => socket.destroy(new Error('the controller did not answer')));
   const answer = await text(socket);
   if (answer === '') throw new Error('the controller does not know this certificate');

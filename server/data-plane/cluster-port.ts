@@ -42,6 +42,7 @@ export async function openClusterPort(
     ...parts,
     log,
     net,
+    clock: context.clock,
     address,
     tls: parts.certificates,
     renew: async (old) => renewalResponse(old, await ensureCa(folder, context), context),

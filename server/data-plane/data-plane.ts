@@ -65,6 +65,7 @@ export async function openDataPlane(
   const calls: ControlCalls = {
     status: () => status(),
     ...storageCalls(plane, context),
+    ...context.time?.calls(),
     ...disks.calls,
     ...regions.calls,
     ...overview.calls,

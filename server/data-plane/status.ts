@@ -10,6 +10,7 @@ import { publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { ServerContext } from '../process/context.ts';
 import { processFailingWork } from '../workers/worker-threads.ts';
 import { addressWarnings } from './address-warnings.ts';
+import { meterClocks } from './clock-metrics.ts';
 import type { Objects } from './objects.ts';
 import type { Disks } from './open-disks.ts';
 import type { DataPlaneParts } from './parts.ts';
@@ -39,6 +40,11 @@ export async function openStatus(
     ...(await control.failingWork()),
   ];
   meterWork(failingWork, context.metrics, context.clock);
+  const { time } = context;
+  const name = () => membership.member ?? context.name;
+  const ownOffset = () => ({ name: name(), offsetSeconds: time?.offsetSeconds() ?? 0 });
+  meterClocks(() => [ownOffset(), ...links.clocks.offsets()], context);
+  const clocks = () => [time?.problems() ?? {}, { outages: links.clocks.problems() }];
   const watched = watchStatus({
     ...parts,
     host: baseAddress.host,
@@ -52,7 +58,12 @@ export async function openStatus(
     notes: () => warnings,
     sharedFileSystems: watchFileSystems(folder, membership),
     control: async () =>
-      joinStatus([await control.status(), tls?.report() ?? {}, regions.status() ?? {}]),
+      joinStatus([
+        await control.status(),
+        ...clocks(),
+        tls?.report() ?? {},
+        regions.status() ?? {},
+      ]),
   });
   return async () => ({
     ...(await watched()),

@@ -28,6 +28,7 @@ import type { MemberHooks } from '#membership/members/member-slot';
 import { MemberStatus } from '#membership/members/member-status';
 import { openMemberStorage, type ServeDevices } from '#membership/members/member-storage';
 import { openMemberStore } from '#membership/members/member-store';
+import { MemberClocks } from '#membership/members/mesh/member-clocks';
 import { ensureMemberCertificate, TlsTransport } from '#membership/members/mesh/member-tls';
 import { MemberAddress } from '#membership/members/shared-address';
 import { Invitations } from '#membership/nodes/invitations';
@@ -79,6 +80,7 @@ export async function openMember(parts: MemberParts, below: Undo): Promise<Runni
     identityChanged,
   });
   below.add(() => core.mesh.close());
+  if (context.time) context.time.cluster = new MemberClocks(core, context.time.keeper);
   shareRepair(core, dataPlane.replicator);
   const serve: ServeDevices = (served) =>
     serveFromWorkers({ ...served, tls: certificate.tls }, context, below);
@@ -148,6 +150,7 @@ export class RunningMember {
       endpoints: () => publishedEndpoints(this.access.endpoints(), only),
       isRingBlocked: () => reconciler.isBlocked,
     });
+    this.status.roles.push(async () => context.time?.cluster?.problems() ?? {});
     this.router = new CallRouter<ControlCalls>({ ...common, dataCalls: data.calls, dispatch });
     this.data = controllerData(data, { core, router: this.router, access: this.access });
     this.control = {

@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import type { Clock, Logger, Timer } from '#common';
+import { processTime } from '#common/time/timeline';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { RpcChannel } from '#wire/rpc/rpc-channel';
 import type { DataPlane } from '../interfaces/plane-interfaces.ts';
@@ -79,7 +80,9 @@ export class ControlChild implements ControlPlaneInstance {
 
   /** The child reaches S3 and Swift through a socket, and does not get their handlers. */
   async open(input: ControlInput): Promise<OpenServices> {
-    const opened = await (await this.root).open({ ...input, data: served(input.data) });
+    const root = await this.root;
+    await root.ping(processTime.timeline);
+    const opened = await root.open({ ...input, data: served(input.data) });
     return () => opened.openServices();
   }
 
@@ -97,7 +100,7 @@ export class ControlChild implements ControlPlaneInstance {
     const { clock, stallMsMax } = this.parts;
     this.timer = clock.after(pingMs, () => this.tick());
     if (this.isPingPending) this.silentMs += pingMs;
-    else this.awaitReply(this.root.then((root) => root.ping()));
+    else this.awaitReply(this.root.then((root) => root.ping(processTime.timeline)));
     if (this.silentMs >= stallMsMax) this.kill(`it did not respond for ${stallMsMax / 1000} s`);
   }
 

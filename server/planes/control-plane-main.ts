@@ -16,6 +16,7 @@ import {
   WorkHealth,
 } from '#common';
 import { watchIdleMemory } from '#common/system/idle-memory';
+import { processTime } from '#common/time/timeline';
 import { dataFolder } from '#membership/folder/data-folder';
 import { socketsOf } from '#membership/folder/sockets';
 import { nodeJobs } from '#membership/status/jobs';
@@ -138,7 +139,9 @@ process.on('SIGTERM', stop);
 // A terminal signals the whole process group, but the data plane decides when this one stops.
 process.on('SIGINT', () => undefined);
 const served: ControlRoot = {
-  ping: async () => {},
+  ping: async (timeline) => {
+    processTime.timeline = timeline;
+  },
   open: (handover) => inTurn(() => open(handover)),
 };
 const link = new RpcChannel(new Socket({ fd: linkDescriptor }), {

@@ -1,5 +1,6 @@
 /** The values that the two planes exchange when the control plane starts. */
 import type { KeyAndCertificate } from '#common';
+import type { Timeline } from '#common/time/timeline';
 import type { ControlPlaneParts } from '../control-plane/control-plane.ts';
 import type { ControlPlane, DataPlane } from '../interfaces/plane-interfaces.ts';
 import type { GatewayCalls } from '../interfaces/storage-calls.ts';
@@ -40,7 +41,8 @@ export interface ServedControlPlane {
 }
 
 export interface ControlRoot {
-  ping(): Promise<void>;
+  /** The data plane keeps the time for both. */
+  ping(timeline: Timeline): Promise<void>;
   /** Opens the database and identity. */
   open(handover: Handover): Promise<{ openServices(): Promise<ServedControlPlane> }>;
 }

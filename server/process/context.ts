@@ -1,5 +1,6 @@
 /** The components and settings that every part of a process receives. */
 import type { ProcessContext, ThreadCalls } from '#common';
+import type { ProcessClock } from '#membership/clock/process-clock';
 import type { WorkerStores } from '#storage-node';
 import type { Settings } from '../settings.ts';
 
@@ -7,6 +8,8 @@ import type { Settings } from '../settings.ts';
 export const firstProcessName = 'pileus';
 
 export interface ServerContext extends ProcessContext<Settings> {
+  /** Set only in the main thread of a data plane or a node. */
+  readonly time?: ProcessClock | undefined;
   /** Set only in the main thread of a process with several workers. */
   readonly workers?: WorkerThreads | undefined;
 }

@@ -11,7 +11,7 @@ import * as fs from 'node:fs';
 import { connect as connectSocket, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { connect as connectTls, type TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { type NetworkHost, openNetworkHost, physicalNetworksOf } from '#cloud/network';
 import { prepareNetworkHost } from '#cloud/network/machine/requirements';
 import {
@@ -25,6 +25,8 @@ import {
 } from '#common';
 import { installPackages } from '#common/system/packages';
 import { hypervisorCalls } from '#compute-hooks';
+import { nodeClockCalls } from '#membership/clock/node-clocks';
+import { openProcessClock } from '#membership/clock/process-clock';
 import { alpn, tlsTo } from '#membership/cluster-port';
 import { claimWhenFree, dataFolder, releaseDataFolder } from '#membership/folder/data-folder';
 import { KnownMembers } from '#membership/hosts/known-members';
@@ -34,7 +36,13 @@ import { OutageLog } from '#membership/nodes/outage';
 import { workCalls } from '#membership/status/peer-work';
 import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
 import { abilities, releaseMismatch, releaseOf, version } from '#membership/version';
-import { type CallHandler, isProtocolRefused, serveCalls, type TlsIdentity } from '#wire';
+import {
+  type CallHandler,
+  connectWithinCluster,
+  isProtocolRefused,
+  serveCalls,
+  type TlsIdentity,
+} from '#wire';
 import { allowGuestAccess, ensureGuestSocketFolder } from '../host/guest-sockets.ts';
 import { openHypervisor } from '../host/hypervisor.ts';
 import { stopGuests } from '../host/stop-guests.ts';
@@ -89,6 +97,8 @@ class ComputeRole {
   async open(opened: Undo): Promise<void> {
     const { config, log } = this;
     const work = new WorkHealth(log, systemClock);
+    const timed = { folder: dataFolder(config.data), settings: config.settings.cloud, log };
+    const time = await openProcessClock({ ...timed, clock: systemClock, role: 'node' }, opened);
     const renewal = { secrets: config.secrets, name: 'host', random: systemRandom, log };
     openNodeCertificate(
       { ...renewal, clock: systemClock, controllers: () => [this.members.current] },
@@ -125,6 +135,7 @@ class ComputeRole {
       ...hypervisorCalls(hypervisor),
       ...network.calls,
       ...workCalls(work),
+      ...nodeClockCalls(time.keeper),
     };
     void this.stayJoined(calls);
     opened.add(() => {
@@ -161,12 +172,15 @@ class ComputeRole {
 
   private to(protocol: string): TLSSocket {
     const { authority, certificate: cert, key } = this.tls;
-    const socket = connectTls({
-      ...tlsTo(this.members.current, authority),
-      cert,
-      key,
-      ALPNProtocols: [protocol],
-    });
+    const socket = connectWithinCluster(
+      {
+        ...tlsTo(this.members.current, authority),
+        cert,
+        key,
+        ALPNProtocols: [protocol],
+      },
+      { authority, clock: systemClock },
+    );
     this.sockets.set(socket, this.members.current);
     return socket.once('close', () => this.sockets.delete(socket));
   }

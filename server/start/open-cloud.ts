@@ -11,6 +11,7 @@ import {
   Undo,
   WorkHealth,
 } from '#common';
+import { openProcessClock } from '#membership/clock/process-clock';
 import { loadMap, ownDevices, saveNextMap } from '#membership/cluster-map';
 import { closeDevices } from '#membership/disks/close-devices';
 import { OwnDevices } from '#membership/disks/own-devices';
@@ -81,7 +82,10 @@ export async function openCloud(
     const self = isMember
       ? (await import('#membership/members/member-core')).prepareMember(folder, log, readSettings)
       : undefined;
+    const role = isMember ? 'member' : 'single';
+    const timed = { folder, log, role, settings: settings.cloud, clock: systemClock } as const;
     const main: ServerContext = {
+      time: await openProcessClock(timed, opened),
       clusterId: cluster.clusterId,
       name: self?.processName ?? firstProcessName,
       settings,

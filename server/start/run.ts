@@ -15,6 +15,8 @@ import {
   WorkHealth,
 } from '#common';
 import { watchIdleMemory } from '#common/system/idle-memory';
+import { nodeClockCalls } from '#membership/clock/node-clocks';
+import { openProcessClock } from '#membership/clock/process-clock';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
 import type { ClusterPort } from '#membership/cluster-port';
 import { closeDevices } from '#membership/disks/close-devices';
@@ -32,7 +34,7 @@ import {
   readRequired,
 } from '#membership/tls/node-certificate';
 import { decodeRingFile } from '#ring';
-import { type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
+import { type CallHandler, type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
 import type { ServerContext } from '../process/context.ts';
 import { watchDataFolder } from '../process/folder-watch.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
@@ -65,12 +67,15 @@ function hasSalt(config: NodeConfig): boolean {
   return fs.existsSync(join(config.secrets, 'salt'));
 }
 
-function contextOf(config: NodeConfig): ServerContext {
+async function contextOf(config: NodeConfig, opened: Undo): Promise<ServerContext> {
   const { clusterId, name, settings } = config;
   const file = join(config.data, 'log', 'pileus.log');
   const log = createLogger({ level: settings.cloud.logLevel, file }).child({ node: config.name });
   void prepareChecksums(settings.cloud, log);
+  const role = controllerOf(config) === undefined ? 'single' : 'node';
+  const timed = { folder: dataFolder(config.data), settings: settings.cloud, clock: systemClock };
   return {
+    time: await openProcessClock({ ...timed, log, role }, opened),
     clusterId,
     name,
     settings,
@@ -110,7 +115,8 @@ async function live(
   process.exit(0);
 }
 
-const workOf = (context: ServerContext) => ({
+const reportsOf = (context: ServerContext, calls: Readonly<Record<string, CallHandler>> = {}) => ({
+  calls: { ...calls, ...(context.time && nodeClockCalls(context.time.keeper)) },
   work: context.work,
   jobs: () => processJobs(context, context.name),
 });
@@ -119,7 +125,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
   return live(config, print, async (opened, refusal) => {
     const folder = dataFolder(config.data);
     const machine = { folder, devices: Math.max(1, config.devices.length) };
-    const context = await startWorkers(contextOf(config), machine, opened);
+    const context = await startWorkers(await contextOf(config, opened), machine, opened);
     watchDataFolder({ folder }, context, opened);
     const node = await openStorageNode(folder, config, context);
     opened.add(() => closeDevices(node.devices, context.clock));
@@ -173,8 +179,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
         clock: context.clock,
         adopt,
         refused: (mismatch) => refusal.abort(mismatch),
-        calls: repair.calls,
-        ...workOf(context),
+        ...reportsOf(context, repair.calls),
       },
       opened,
     );
@@ -187,7 +192,11 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
     const { startPlanes } = await import('./start-planes.ts');
     const { localControlPlane } = await import('../planes/local-control-plane.ts');
     const folder = dataFolder(config.data);
-    const context = await startWorkers(contextOf(config), { folder, devices: 0 }, opened);
+    const context = await startWorkers(
+      await contextOf(config, opened),
+      { folder, devices: 0 },
+      opened,
+    );
     watchDataFolder({ folder }, context, opened);
     const salt = saltOf(config);
     const baseAddress = { host: config.host, portBase: config.port };
@@ -217,7 +226,7 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
         refused,
       } as const;
       stayConnected(
-        { ...parts, tls, log: context.log, clock: context.clock, ...workOf(context) },
+        { ...parts, tls, log: context.log, clock: context.clock, ...reportsOf(context) },
         link,
       );
       await opening.begin(systemClock);

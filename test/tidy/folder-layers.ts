@@ -8,7 +8,7 @@ export const folderLayers: Readonly<Record<string, readonly (readonly string[])[
     ['nodes', 'disks'],
     ['record'],
     ['status'],
-    ['ring', 'tls'],
+    ['ring', 'tls', 'clock'],
     ['.'],
     ['folder'],
   ],

@@ -1,7 +1,8 @@
 /** Opens the client side of a framed connection: a Unix socket, or TCP with mutual TLS. */
 import * as nodeNet from 'node:net';
-import * as nodeTls from 'node:tls';
+import type * as nodeTls from 'node:tls';
 import { type Address, type Clock, type Random, renderAddress } from '#common';
+import { connectWithinCluster } from '../peer-certificate.ts';
 import type { WireSettings } from '../settings.ts';
 import { alpnFramed, nodeServerName, secretOf, type Tls, tlsMaterial } from '../tls.ts';
 import type { NodeTransport } from '../transport.ts';
@@ -39,6 +40,7 @@ export function dialSocket(target: SocketTarget): NodeTransport {
     servername: nodeServerName,
     ALPNProtocols: [alpnFramed],
   };
-  link.attach(nodeTls.connect(options).setNoDelay(true));
+  const trust = { authority: material.ca, clock: target.clock };
+  link.attach(connectWithinCluster(options, trust).setNoDelay(true));
   return link;
 }

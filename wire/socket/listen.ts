@@ -12,6 +12,7 @@ import {
   systemNet,
 } from '#common';
 import { createGrpcServer, type GrpcServer } from '../grpc/grpc-server.ts';
+import { isTrustedPeer } from '../peer-certificate.ts';
 import { alpnFramed, alpnGrpc, grpcMaterial, secretOf, tlsMaterial } from '../tls.ts';
 import type { NodeTransport } from '../transport.ts';
 import type { SocketTarget } from './dial.ts';
@@ -81,11 +82,19 @@ function createServer(
     ...material,
     noDelay: true,
     requestCert: true,
-    rejectUnauthorized: true,
+    // `isTrustedPeer` decides, before anything is read.
+    rejectUnauthorized: false,
     handshakeTimeout: parts.settings.handshakeMs,
     ALPNProtocols: protocolsOf[transport],
   };
+  const rejected = (err: unknown, { remoteAddress: from }: nodeTls.TLSSocket) =>
+    parts.log.warn({ err, from }, 'rejected a connection from an unauthenticated peer');
   const server = nodeTls.createServer(options, (socket) => {
+    const authority = (tlsMaterial(parts.tls) ?? material).ca;
+    if (!isTrustedPeer(socket, { authority, clock: parts.clock })) {
+      rejected(socket.authorizationError, socket);
+      return void socket.destroy();
+    }
     if (transport === 'grpc' || socket.alpnProtocol === alpnGrpc) return acceptGrpc(socket);
     const link = linkOf(parts, links, socket);
     link.attach(socket);
@@ -99,10 +108,7 @@ function createServer(
     if (now.cert !== cert) server.setSecureContext(now);
     cert = now.cert;
   });
-  server.on('tlsClientError', (error, socket) => {
-    const from = socket.remoteAddress;
-    parts.log.warn({ err: error, from }, 'rejected a connection from an unauthenticated peer');
-  });
+  server.on('tlsClientError', rejected);
   return server;
 }
 

@@ -1,7 +1,7 @@
 /** The mesh's TLS transport, and the certificate that a member issues and renews itself. */
-import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
+import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import { type Clock, messageOf } from '#common';
-import type { TlsIdentity } from '#wire';
+import { connectWithinCluster, isTrustedPeer, type TlsIdentity } from '#wire';
 import { readLine } from '#wire/rpc/read-line';
 import { alpn, memberServerName } from '../../cluster-port.ts';
 import type { DataFolder } from '../../folder/data-folder.ts';
@@ -27,13 +27,13 @@ export class TlsTransport implements MeshTransport {
   }
 
   dial(member: Member, protocol: string, timeoutMs: number): Promise<TLSSocket> {
-    const { secureContext } = this.certificate;
-    return dialMember(member, protocol, { secureContext, clock: this.clock, timeoutMs });
+    return dialMember(member, protocol, { ...this.certificate, clock: this.clock, timeoutMs });
   }
 
   /** Passes a connection from the cluster port to the mesh, if it has a member's certificate. */
   accept(socket: TLSSocket, mesh: Pick<Mesh, 'take'>): void {
-    const id = memberIdOf(socket);
+    const trust = { authority: this.certificate.tls.authority, clock: this.clock };
+    const id = isTrustedPeer(socket, trust) ? memberIdOf(socket) : undefined;
     if (id === undefined) socket.destroy();
     else mesh.take(socket.setNoDelay(true).setKeepAlive(true, 10_000), id);
   }
@@ -55,7 +55,6 @@ export async function ensureMemberCertificate(
 
 /** The cluster CA also signs for storage nodes and compute hosts, whose names have no dot. */
 function memberIdOf(socket: TLSSocket): string | undefined {
-  if (!socket.authorized) return undefined;
   return /^([0-9a-f]+)\.member$/.exec(String(socket.getPeerCertificate().subject?.CN))?.[1];
 }
 
@@ -63,19 +62,18 @@ function memberIdOf(socket: TLSSocket): string | undefined {
 function dialMember(
   member: Member,
   protocol: string,
-  {
-    secureContext,
-    clock,
-    timeoutMs,
-  }: { secureContext: SecureContext; clock: Clock; timeoutMs: number },
+  { secureContext, tls, clock, timeoutMs }: MemberCertificate & { clock: Clock; timeoutMs: number },
 ): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
-    const socket = connect({
-      ...addressOf(member, 'hosts'),
-      secureContext,
-      servername: memberServerName,
-      ALPNProtocols: [alpn.member],
-    });
+    const socket = connectWithinCluster(
+      {
+        ...addressOf(member, 'hosts'),
+        secureContext,
+        servername: memberServerName,
+        ALPNProtocols: [alpn.member],
+      },
+      { authority: tls.authority, clock },
+    );
     const fail = (why: string) => {
       limit.cancel();
       socket.destroy();
@@ -85,6 +83,7 @@ function dialMember(
     socket.on('error', (error) => fail(messageOf(error)));
     socket.once('close', () => fail(`it does not accept ${protocol}`));
     socket.once('secureConnect', () => {
+      if (socket.destroyed) return;
       if (memberIdOf(socket) !== member.id) return fail('another machine has its address');
       socket.setNoDelay(true).write(`${protocol}\n`);
       readLine(socket, () => {

@@ -1,0 +1,57 @@
+/**
+ * Verifies the peer of a connection within the cluster. OpenSSL judges a certificate's dates by the
+ * system clock, so a machine with a wrong date could not connect to learn the right one. If the
+ * dates are OpenSSL's complaint, the certificate is verified again here, by the process's time.
+ */
+import { X509Certificate } from 'node:crypto';
+import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import type { Clock } from '#common';
+import { machineClocks } from '#common/time/timeline';
+import { nodeServerName } from './tls.ts';
+
+export interface Trust {
+  /** The certificates of the cluster CA, PEM. It signs all others directly. */
+  readonly authority: string;
+  readonly clock: Clock;
+}
+
+const dateErrors = ['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID'];
+/** Certificates are backdated by more than this. */
+const dateErrorUsMax = 60_000_000;
+const pemBlocks = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+
+/** Replaces `socket.authorized`. A client also passes the name that the server must have. */
+export function isTrustedPeer(socket: TLSSocket, trust: Trust, serverName?: string): boolean {
+  if (socket.authorized) return true;
+  if (!dateErrors.includes(String(socket.authorizationError))) return false;
+  // OpenSSL reports only its last error, so nothing else can be taken as checked.
+  const { raw } = socket.getPeerCertificate();
+  if (raw === undefined) return false;
+  const peer = new X509Certificate(raw);
+  if (peer.ca || !isInDate(peer, trust.clock)) return false;
+  if (serverName !== undefined && peer.checkHost(serverName) === undefined) return false;
+  return (trust.authority.match(pemBlocks) ?? []).some((pem) => {
+    const ca = new X509Certificate(pem);
+    return ca.ca && isInDate(ca, trust.clock) && peer.checkIssued(ca) && peer.verify(ca.publicKey);
+  });
+}
+
+/** `tls.connect` to a server of the cluster. The socket of an untrusted one is destroyed. */
+export function connectWithinCluster(options: ConnectionOptions, trust: Trust): TLSSocket {
+  const { clock } = trust;
+  const { servername = nodeServerName } = options;
+  const isDateRight =
+    clock.isConfirmed() && Math.abs(machineClocks.wallUs() - clock.nowUs()) < dateErrorUsMax;
+  const socket = connect({ ...options, servername, rejectUnauthorized: isDateRight });
+  // Node refuses a server at the same point, before it sends what was written meanwhile.
+  return socket.prependOnceListener('secureConnect', () => {
+    if (isTrustedPeer(socket, trust, servername)) return;
+    socket.destroy(new Error(`its certificate was refused: ${socket.authorizationError}`));
+  });
+}
+
+/** Without a confirmed time, nothing shows that a certificate is too new. */
+function isInDate({ validFromDate, validToDate }: X509Certificate, clock: Clock): boolean {
+  const hasBegun = !clock.isConfirmed() || validFromDate.getTime() * 1000 <= clock.latestUs();
+  return hasBegun && clock.earliestUs() <= validToDate.getTime() * 1000;
+}
