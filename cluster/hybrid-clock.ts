@@ -1,42 +1,67 @@
 /**
- * The coordinator's hybrid logical clock. Versions always increase, follow wall time, and are newer
- * than every version that this process has seen. They are unique in the cluster only if
- * `coordinator` differs between processes and restarts.
+ * The coordinator's hybrid logical clock. Versions follow wall time, and a row's next version is
+ * newer than every version of it that this process has seen. They are unique in the cluster only if
+ * `coordinator` differs between processes and restarts. No clock loses a write, because a
+ * superseded writer observes the newer version and retries.
  *
- * If wall time jumps back, versions advance by a microsecond each. If it jumps forward, they follow
- * and stay ahead until it catches up. Neither loses a write, because a superseded writer observes
- * the newer version and retries.
+ * A tombstone's age is read from its version, so a wrong date must not spread to other rows. There
+ * are two increasing sequences: even times follow the confirmed time, and odd times serve the rows
+ * whose versions are far in the future, and all rows while the time is not confirmed.
  */
 import { type Clock, Failure } from '#common';
-import { inEpoch, type Version } from '#wire';
+import { inEpoch, type RowKey, type Version } from '#wire';
+import { nameOf } from './rows/row-key.ts';
 
 // 2^53 µs is the year 2255. Adopting a broken clock's version near it would end all writes.
 const timeUsMax = 2 ** 53 - 2 ** 43;
+/** A version that is further ahead affects only its own row. */
+const adoptedAheadUsMax = 3 * 3_600_000_000;
+/** A row that is forgotten costs its next write one more round trip. */
+const futureRowsMax = 10_000;
 
 export class HybridClock {
   private readonly clock: Clock;
   private readonly coordinator: number;
   private lastUs = 0;
+  private aheadUs = 0;
+  private readonly futureRows = new Set<string>();
 
   constructor(clock: Clock, coordinator: number) {
     this.clock = clock;
     this.coordinator = coordinator;
   }
 
-  next(epoch = 0): Version {
-    this.lastUs = Math.max(this.clock.nowUs(), this.lastUs + 1);
-    if (this.lastUs > timeUsMax) throw clockFailure(this.lastUs);
-    return inEpoch({ timeUs: this.lastUs, coordinator: this.coordinator }, epoch);
+  next(key: RowKey, epoch = 0): Version {
+    const { clock, futureRows } = this;
+    let timeUs = Math.max(clock.latestUs(), this.lastUs + 1);
+    if (futureRows.size > 0 && this.lastUs >= this.aheadUs) futureRows.clear();
+    if (!clock.isConfirmed() || (futureRows.size > 0 && futureRows.has(nameOf(key)))) {
+      timeUs = Math.max(timeUs, this.aheadUs + 1);
+      timeUs += 1 - (timeUs % 2);
+      this.aheadUs = checked(timeUs);
+    } else {
+      timeUs += timeUs % 2;
+      this.lastUs = checked(timeUs);
+    }
+    return inEpoch({ timeUs, coordinator: this.coordinator }, epoch);
   }
 
-  /** Makes every later version of its epoch newer than this one. */
-  observe(version: Version): void {
-    if (version.timeUs > timeUsMax) throw clockFailure(version.timeUs);
-    if (version.timeUs > this.lastUs) this.lastUs = version.timeUs;
+  /** Makes the row's later versions in that epoch newer than this one. */
+  observe(key: RowKey, { timeUs }: Version): void {
+    const { clock, futureRows } = this;
+    if (checked(timeUs) <= this.lastUs) return;
+    if (timeUs <= clock.earliestUs() + adoptedAheadUsMax) {
+      this.lastUs = timeUs;
+      return;
+    }
+    this.aheadUs = Math.max(this.aheadUs, timeUs);
+    if (futureRows.size >= futureRowsMax) futureRows.clear();
+    if (clock.isConfirmed()) futureRows.add(nameOf(key));
   }
 }
 
-function clockFailure(timeUs: number): Failure {
+function checked(timeUs: number): number {
+  if (timeUs <= timeUsMax) return timeUs;
   const message = "A row's timestamp is centuries in the future. Check the clocks of all nodes";
-  return new Failure('bug', 'clock-out-of-range', message, { facts: { timeUs } });
+  throw new Failure('bug', 'clock-out-of-range', message, { facts: { timeUs } });
 }

@@ -1,7 +1,5 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '#common';
 import { Ring } from '#ring';
-import { HybridClock } from './hybrid-clock.ts';
 import { ringPlacement } from './ring-placement.ts';
 
 function smallRing(): Ring {
@@ -37,37 +35,4 @@ it('a ring places hashes by their upper bits, and lists every set of primaries o
     [0, 2, 3],
     [0, 1, 3],
   ]);
-});
-
-it('versions always increase, follow observed ones, and survive clock jumps in both directions', () => {
-  const clock = new VirtualClock();
-  let skewUs = 0;
-  const versions = new HybridClock(
-    {
-      nowUs: () => clock.nowUs() + skewUs,
-      earliestUs() {
-        return this.nowUs();
-      },
-      latestUs() {
-        return this.nowUs();
-      },
-      isConfirmed: () => true,
-      monotonicMs: () => clock.monotonicMs(),
-      after: (delayMs, run) => clock.after(delayMs, run),
-      sleep: (delayMs) => clock.sleep(delayMs),
-    },
-    7,
-  );
-  let last = 0;
-  const rises = () => {
-    const { timeUs, coordinator } = versions.next();
-    expect(coordinator).toBe(7);
-    expect(timeUs).toBeGreaterThan(last);
-    last = timeUs;
-  };
-  for (skewUs of [0, 0, 3_600_000_000, -3_600_000_000, 0]) rises();
-  versions.observe({ timeUs: last + 1_000_000, coordinator: 9 });
-  last += 1_000_000;
-  rises();
-  expect(() => versions.observe({ timeUs: 2 ** 53 - 1, coordinator: 9 })).toThrow('centuries');
 });

@@ -48,7 +48,7 @@ export { type Locks, ThreadLocks } from './threads/thread-locks.ts';
 export * from './time/iso-time.ts';
 export * from './time/poll.ts';
 export * from './time/retry.ts';
-export * from './time/steady-time.ts';
+export * from './time/stored-times.ts';
 export * from './undo.ts';
 export * from './utf8.ts';
 export { Budget, threadProcessorMs, type Usage } from './work/budget.ts';

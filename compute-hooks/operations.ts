@@ -74,7 +74,7 @@ export async function begin(
     host: server.host,
     message: null,
     detail: kind,
-    started_at_us: core.clock.nowUs(),
+    started_at_us: core.clock.latestUs(),
     ended_at_us: null,
   });
   return operation.id;
@@ -114,7 +114,7 @@ export async function record(
   server: ServerRow,
   action: string,
 ): Promise<void> {
-  const now = core.clock.nowUs();
+  const now = core.clock.latestUs();
   await insertRows(transaction, 'compute_action', {
     id: core.newId(),
     server_id: server.id,
@@ -144,7 +144,7 @@ export async function finish(
   change: Partial<ServerRow> = {},
 ): Promise<void> {
   const failure = failureOf(operation);
-  const now = core.clock.nowUs();
+  const now = core.clock.latestUs();
   await changeServers(core, transaction, atWork(serverId, operation), {
     operation_id: null,
     failure,

@@ -26,7 +26,7 @@ export function missing(ref: ObjectRef, more: Facts = {}): Error {
 }
 
 export function isExpired(context: ObjectContext, info: ObjectInfo): boolean {
-  return info.deleteAtS !== undefined && info.deleteAtS * 1_000_000 <= context.clock.nowUs();
+  return info.deleteAtS !== undefined && info.deleteAtS * 1_000_000 <= context.clock.earliestUs();
 }
 
 /** Undefined for a missing row, a delete marker or an expired object. */

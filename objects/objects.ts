@@ -132,7 +132,7 @@ async function putObject(context: ObjectContext, request: PutObject): Promise<Pu
     const later = request.onBodyEnd?.({ size: stored.size, md5: stored.md5 });
     const fields = later === undefined ? withKey(request) : mergeFields(withKey(request), later);
     const body = { size: stored.size, etag: stored.md5, kind: request.kind ?? 'plain' };
-    info = infoOf(request.name, body, fields, request.modifiedUs ?? context.clock.nowUs());
+    info = infoOf(request.name, body, fields, request.modifiedUs ?? context.clock.latestUs());
     const { encryption } = request;
     if (encryption?.encryptsMetadata === true)
       info = context.encryption.encryptFields(info, encryption.key);

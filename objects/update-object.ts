@@ -55,7 +55,7 @@ export async function updateObject(
     }
     const opened = key === undefined ? old.info : decryptMetadata(old.info, key);
     const { size, etag, kind, parts, versionId: id } = opened;
-    const modifiedUs = keepModified === true ? opened.modifiedUs : context.clock.nowUs();
+    const modifiedUs = keepModified === true ? opened.modifiedUs : context.clock.latestUs();
     info = {
       ...infoOf(ref.name, { size, etag, kind }, keepEncryption(opened, change(opened)), modifiedUs),
       ...(parts === undefined ? {} : { parts }),

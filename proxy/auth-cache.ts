@@ -58,7 +58,7 @@ export function cacheAuthenticator(
   const recent = <T>(values: RecentValues<T>, key: string) =>
     inner.isCurrent?.() === false ? undefined : values.get(key);
   const isFresh = (identity: Identity) =>
-    identity.expiresMs === undefined || identity.expiresMs > clock.nowUs() / 1000;
+    identity.expiresMs === undefined || identity.expiresMs > clock.latestUs() / 1000;
   const isFor = ({ permits }: Identity, line: RequestLine | undefined) =>
     permits === undefined || (line !== undefined && permits(line));
   const fetchKey = async (accessKey: string) => {

@@ -72,7 +72,7 @@ export class Writer {
     if (open === undefined) return undefined;
     // The write may never arrive. A segment without entries would be left out of the log, and
     // recovery would stop at that gap.
-    if (open.entries.count === 0) this.addTime(open, Math.floor(context.clock.nowUs() / 1000));
+    if (open.entries.count === 0) this.addTime(open, Math.floor(context.clock.latestUs() / 1000));
     const revoked = (): void => onRevoked();
     open.onRevoked = revoked;
     const cancel = (): void => {
@@ -152,7 +152,7 @@ export class Writer {
   /** Adds a timestamp entry if the last one is `instantMs` or more from now. */
   private noteTime(open: PendingSegment): void {
     const { clock, settings } = this.options.context;
-    const nowMs = Math.floor(clock.nowUs() / 1000);
+    const nowMs = Math.floor(clock.latestUs() / 1000);
     if (Math.abs(nowMs - open.notedMs) >= settings.instantMs) this.addTime(open, nowMs);
   }
 

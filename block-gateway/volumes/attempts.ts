@@ -50,7 +50,7 @@ export class Attempts {
   /** A unique `createdUs`. The clock has only milliseconds, so the microseconds are random. */
   nextUs(): number {
     const { random, clock } = this.options;
-    const nowUs = Math.floor(clock.nowUs() / 1000) * 1000 + random.below(1000);
+    const nowUs = Math.floor(clock.latestUs() / 1000) * 1000 + random.below(1000);
     this.lastUs = Math.abs(nowUs - this.lastUs) < 1000 ? this.lastUs + 1 : nowUs;
     return this.lastUs;
   }

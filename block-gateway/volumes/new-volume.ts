@@ -115,6 +115,6 @@ export function changedHead(
     ...changed,
     ...(change.durability === undefined ? {} : { durabilityChosen: true }),
     ...((sealed ?? present.sealed) === true ? { sealed: true } : {}),
-    ...(begins ? { keptSinceUs: clock.nowUs() } : {}),
+    ...(begins ? { keptSinceUs: clock.latestUs() } : {}),
   };
 }

@@ -206,7 +206,7 @@ export class Points {
       name,
       state,
       sizeBytes,
-      createdUs: this.options.context.clock.nowUs(),
+      createdUs: this.options.context.clock.latestUs(),
       border,
       ...(checkpoint === undefined ? {} : { checkpoint }),
       tail: closeRuns(head.tail, border),

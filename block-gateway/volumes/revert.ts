@@ -17,11 +17,12 @@ export interface Revert {
   readonly before: VolumeHead;
   readonly closed: VolumeHead;
   readonly nowUs: number;
+  readonly passedUs: number;
 }
 
 /** A request that a retry or another revert has overtaken must not discard later writes. */
 export function afterRevert(present: VolumeHead, revert: Revert): VolumeHead {
-  const { id, pin, before, closed, nowUs } = revert;
+  const { id, before, closed } = revert;
   const facts = { volumeId: present.id };
   if (revertsOf(present).includes(id)) return present;
   if (present.revertedBy !== before.revertedBy) {
@@ -34,7 +35,7 @@ export function afterRevert(present: VolumeHead, revert: Revert): VolumeHead {
   }
   const earlier = revertsOf(present).slice(0, revertsMax - 1);
   return {
-    ...revertedHead(present, pin, nowUs),
+    ...revertedHead(present, revert),
     revertedBy: id,
     ...(earlier.length === 0 ? {} : { revertedEarlierBy: earlier }),
   };
@@ -46,7 +47,7 @@ export function revertsOf({ revertedBy, revertedEarlierBy = [] }: VolumeHead): r
 }
 
 /** The volume must be closed. */
-function revertedHead(head: VolumeHead, pin: Pin, nowUs: number): VolumeHead {
+function revertedHead(head: VolumeHead, { pin, nowUs, passedUs }: Revert): VolumeHead {
   const end = nextSegmentOf(head);
   const { checkpoint } = head;
   const left = {
@@ -60,6 +61,7 @@ function revertedHead(head: VolumeHead, pin: Pin, nowUs: number): VolumeHead {
     tail: [...pin.tail, { epoch, first: end }],
   };
   const isInstant = pin.tail.some(({ entries }) => entries !== undefined);
-  const reverted = rebase({ ...head, epoch }, { manifest, next: end, nowUs, abandons: left });
+  const base = { manifest, next: end, nowUs, passedUs, abandons: left };
+  const reverted = rebase({ ...head, epoch }, base);
   return isInstant ? { ...reverted, revertedUs: nowUs } : reverted;
 }

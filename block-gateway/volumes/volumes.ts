@@ -191,7 +191,7 @@ export class VolumesOfGateway implements Volumes {
 
   async get(id: string): Promise<VolumeInfo> {
     const head = await this.head(id);
-    const oldestMs = oldestInstantMs(head, this.options.clock.nowUs() / 1000);
+    const oldestMs = oldestInstantMs(head, this.options.clock.earliestUs() / 1000);
     return { ...this.infoOf(head), ...(oldestMs === undefined ? {} : { oldestMs }) };
   }
 
@@ -295,7 +295,7 @@ export class VolumesOfGateway implements Volumes {
   async usage(id: string): Promise<VolumeUsage> {
     const head = await this.head(id);
     const snapshots = (await this.points.snapshots(head.id)).length;
-    const nowMs = this.options.clock.nowUs() / 1000;
+    const nowMs = this.options.clock.earliestUs() / 1000;
     const shared = { sizeBytes: head.sizeBytes, snapshots, oldestMs: oldestInstantMs(head, nowMs) };
     if (head.sealed === true) {
       const point = await this.reader.open(head, undefined);

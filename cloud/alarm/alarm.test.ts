@@ -147,13 +147,18 @@ describe.each(engines)('the alarm service on %s', (engine) => {
   let cloud: ServiceCloud<{ readonly core: AlarmCore; readonly events: Events }>;
   let core: AlarmCore;
   let nowUs: number;
+  /** A forward jump that is not confirmed. */
+  let jumpUs = 0;
   let values: readonly number[] | undefined;
   let queries: MeasureQuery[];
   let calls: Omit<ActionCall, 'signal'>[];
   beforeEach(async () => {
     nowUs = us('2026-12-01T10:00:30');
     [values, queries, calls] = [undefined, [], []];
-    const clock: Clock = Object.assign(Object.create(systemClock), { nowUs: () => nowUs });
+    const clock: Clock = Object.assign(Object.create(systemClock), {
+      nowUs: () => nowUs + jumpUs,
+      earliestUs: () => nowUs,
+    });
     let isDown = true;
     cloud = await startServiceCloud({
       engine,
@@ -405,11 +410,11 @@ describe.each(engines)('the alarm service on %s', (engine) => {
     const path = `/alarms/${(await create()).alarm_id}/history`;
     const expiry = historyExpiry(core);
     const yearsUs = 2 * 365 * 86_400_000_000;
-    nowUs += yearsUs;
+    jumpUs = yearsUs;
     await expiry.step(new AbortController().signal);
     expect((await call('member', 'GET', path)).body).toHaveLength(1);
     await runOnce(thresholdAlarmEvaluator);
-    nowUs -= yearsUs;
+    jumpUs = 0;
     await runOnce(thresholdAlarmEvaluator);
     await runOnce(thresholdAlarmEvaluator);
     expect(queries).toHaveLength(2);

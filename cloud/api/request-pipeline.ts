@@ -428,7 +428,7 @@ export class RequestPipeline<C extends Caller> {
     this.parts.durations.observe(labels, seconds);
     this.parts.requests.inc({ ...labels, status: String(status) });
     const record: AuditRecord = {
-      atUs: this.parts.clock.nowUs(),
+      atUs: this.parts.clock.latestUs(),
       service: this.service.name,
       action: actionOf(route),
       method: request.method,

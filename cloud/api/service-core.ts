@@ -29,8 +29,9 @@ export class ServiceCore<Tables extends Record<string, Record<string, unknown>>>
     return randomUuid(this.random);
   }
 
+  /** For stored times. What cannot be undone is decided by `clock.earliestUs`. */
   nowUs(): number {
-    return this.clock.nowUs();
+    return this.clock.latestUs();
   }
 
   /** The transaction may be retried. Transactions with the same `lock` run one at a time. */

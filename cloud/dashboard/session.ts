@@ -44,7 +44,8 @@ export class SessionCookies {
   }
 
   touch(response: ServerResponse, session: Session): void {
-    if (this.nowMs() - session.activeAtMs > renewAfterMs) this.write(response, session.token);
+    if (Math.abs(this.nowMs() - session.activeAtMs) > renewAfterMs)
+      this.write(response, session.token);
   }
 
   clear(response: ServerResponse): void {
@@ -65,7 +66,7 @@ export class SessionCookies {
   }
 
   private nowMs(): number {
-    return Math.floor(this.options.clock.nowUs() / 1_000);
+    return Math.floor(this.options.clock.latestUs() / 1_000);
   }
 }
 
@@ -89,7 +90,7 @@ export function findAnySession(request: IncomingMessage, options: Opening): Sess
 function openSession(encrypted: string, { sealer, clock, idleMs }: Opening): Session | undefined {
   try {
     const session = JSON.parse(sealer.open(purpose, encrypted)) as Session;
-    return Math.floor(clock.nowUs() / 1_000) - session.activeAtMs > idleMs ? undefined : session;
+    return Math.abs(clock.latestUs() / 1_000 - session.activeAtMs) > idleMs ? undefined : session;
   } catch (error) {
     // The cookie is forged, or from another cloud at this address.
     if (isFailure(error, 'corrupt')) return undefined;

@@ -21,7 +21,7 @@ export class Contexts implements Resolver {
 
   async resolve(question: ContextQuery): Promise<Context | undefined> {
     const { epoch, facts, clock } = this.core;
-    const nowUs = clock.nowUs();
+    const nowUs = clock.latestUs();
     // Not cached, because a federated token's groups are not part of the cache key.
     if (question.federated !== undefined) return resolveContext(facts, question, nowUs);
     const key = keyOf(question);

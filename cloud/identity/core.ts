@@ -7,7 +7,7 @@
  */
 
 import type { Transaction } from 'kysely';
-import type { State } from '#cloud/state';
+import { findRow, type State } from '#cloud/state';
 import {
   type Clock,
   type Logger,
@@ -26,7 +26,7 @@ import { FormerNames } from './regions/former-names.ts';
 import type { IdentitySettings } from './settings.ts';
 import type { Db, IdentityTables } from './tables.ts';
 import { Keyring } from './tokens/keyring.ts';
-import { type Revocation, Revocations } from './tokens/revocations.ts';
+import { afterCutoffUs, type Revocation, Revocations } from './tokens/revocations.ts';
 
 export type { Db };
 export type Tx = Transaction<IdentityTables>;
@@ -184,7 +184,7 @@ export class IdentityCore {
   /** Call inside a change. */
   async revoke(transaction: Tx, revocation: Revocation): Promise<void> {
     await this.revocations.add(transaction, revocation, {
-      nowUs: this.clock.nowUs(),
+      clock: this.clock,
       tokenLifetimeS: this.settings.tokenLifetimeS + this.settings.allowExpiredS,
       random: this.random,
     });
@@ -192,7 +192,9 @@ export class IdentityCore {
 
   /** Call inside a change. Revokes all of the user's tokens, and delegations made from them. */
   async revokeUser(transaction: Tx, userId: string): Promise<void> {
-    const issuedBeforeUs = this.clock.nowUs();
+    const last = await findRow(transaction, 'identity_user_cutoff', { user_id: userId });
+    const coveredUs = last === undefined ? 0 : last.issued_before_us + afterCutoffUs;
+    const issuedBeforeUs = Math.max(this.clock.latestUs(), coveredUs);
     await this.revoke(transaction, { userId, issuedBeforeUs });
     await transaction
       .insertInto('identity_user_cutoff')
@@ -217,7 +219,7 @@ export class IdentityCore {
   }
 
   private async refresh(epoch: number): Promise<void> {
-    await this.revocations.reload(this.db, this.clock.nowUs());
+    await this.revocations.reload(this.db, this.clock);
     await this.keyring.reload();
     // Two changes may finish in either order.
     this.knownEpoch = Math.max(this.knownEpoch, epoch);

@@ -73,7 +73,7 @@ export class Events {
       project_id: event.projectId ?? null,
       user_id: event.userId ?? null,
       request_id: event.requestId ?? null,
-      at_us: this.clock.nowUs(),
+      at_us: this.clock.latestUs(),
       payload,
     });
   }

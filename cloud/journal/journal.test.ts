@@ -167,6 +167,7 @@ describe.each(engines)('the journal on %s', (engine) => {
       const clock = new VirtualClock(isRecovery ? 10_000 * 86_400_000_000 : 0);
       const isHeld = async () => {
         clock.nowUs = () => 10_000 * 86_400_000_000;
+        if (!isRecovery) clock.earliestUs = () => 0;
         return isRecovery;
       };
       // Stopping waits for the first step.

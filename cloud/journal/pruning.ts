@@ -1,6 +1,6 @@
 /** Deletes expired events and audit records, in bounded batches. */
 import type { State } from '#cloud/state';
-import { type Clock, type Logger, type RunningWorker, startWorker, steadyTime } from '#common';
+import { type Clock, type Logger, type RunningWorker, startWorker } from '#common';
 import type { JournalTables } from './migrations.ts';
 import type { JournalSettings } from './settings.ts';
 
@@ -17,12 +17,11 @@ export function startJournalPruning(options: {
 }): RunningWorker {
   const { state, settings, clock, log } = options;
   const db = state.db.$extendTables<JournalTables>();
-  const nowUs = steadyTime(clock);
   const work = {
     name: 'journal',
     step: async () => {
       if (await options.isHeld?.()) return 'idle';
-      const before = (days: number) => nowUs() - days * dayUs;
+      const before = (days: number) => clock.earliestUs() - days * dayUs;
       const events = db
         .selectFrom('event')
         .select('seq')

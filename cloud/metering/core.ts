@@ -4,7 +4,7 @@ import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Quotas } from '#cloud/quotas';
 import { isPostgres } from '#cloud/state';
 import type { Rows } from '#cluster';
-import { steadyTime, type TaskPool } from '#common';
+import type { TaskPool } from '#common';
 import { keepUsOfGroup } from './resources/archive-rows.ts';
 import type { MeteringSettings } from './settings.ts';
 import { MeasureStore } from './store/measure-store.ts';
@@ -32,8 +32,6 @@ export class MeteringCore extends ServiceCore<MeteringTables> {
   readonly pool: TaskPool;
   readonly buffers = new Buffers();
   readonly settings: MeteringSettings;
-  /** The clock for deleting ended resources, which does not follow jumps of the wall clock. */
-  readonly steadyUs: () => number;
   readonly holdsDeletions: () => Promise<boolean>;
 
   constructor(options: MeteringCoreOptions) {
@@ -43,13 +41,12 @@ export class MeteringCore extends ServiceCore<MeteringTables> {
     this.quotas.add([{ resource: metricQuota, defaultLimit: options.settings.metricsPerProject }]);
     this.holdsDeletions = options.holdsDeletions ?? (async () => false);
     this.measures = new MeasureStore(options.tables, {
-      nowUs: () => this.nowUs(),
+      nowUs: () => this.clock.earliestUs(),
       keepUs: async (group) =>
         (await this.holdsDeletions())
           ? Number.POSITIVE_INFINITY
           : await keepUsOfGroup(this.db, group),
     });
-    this.steadyUs = steadyTime(options.clock);
     this.settings = options.settings;
     this.pool = options.pool;
   }

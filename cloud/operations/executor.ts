@@ -53,6 +53,8 @@ export class Executor {
   private pollAgain = false;
   private closed = false;
   private prunedMs = Number.NEGATIVE_INFINITY;
+  private rewoundMs = Number.NEGATIVE_INFINITY;
+  private polledUs = 0;
 
   constructor(parts: ExecutorParts) {
     this.parts = parts;
@@ -151,6 +153,7 @@ export class Executor {
     if (!this.parts.mayWork()) return;
     await this.guard(async () => {
       await this.prune();
+      await this.rewind();
       const { store, settings, owner, workflows } = this.parts;
       if (workflows.size === 0 || this.closed) return;
       const filter = { except: [...this.running.keys()], nowUs: this.clock.nowUs() };
@@ -241,10 +244,20 @@ export class Executor {
     }
   }
 
+  /** Runs when this clock was set back, and now and then for the clocks of other processes. */
+  private async rewind(): Promise<void> {
+    const [nowUs, nowMs] = [this.clock.nowUs(), this.clock.monotonicMs()];
+    if (nowUs < this.polledUs || nowMs - this.rewoundMs >= pruneEveryMs) {
+      await this.parts.store.rewind(nowUs, this.parts.settings.leaseMs * 1000);
+      this.rewoundMs = nowMs;
+    }
+    this.polledUs = nowUs;
+  }
+
   private async prune(): Promise<void> {
     const nowMs = this.clock.monotonicMs();
     if (nowMs - this.prunedMs < pruneEveryMs) return;
-    const beforeUs = this.clock.nowUs() - this.parts.settings.keepDays * 86_400_000_000;
+    const beforeUs = this.clock.earliestUs() - this.parts.settings.keepDays * 86_400_000_000;
     const pruned = await this.parts.store.prune(beforeUs, pruneMax);
     if (pruned < pruneMax) this.prunedMs = nowMs;
   }

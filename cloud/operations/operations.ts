@@ -226,7 +226,8 @@ class StoredOperations implements Operations {
       held: holds.none,
       error: null,
       due_at_us: nowUs,
-      created_at_us: nowUs,
+      // Restore periods count from here.
+      created_at_us: this.options.clock.latestUs(),
       updated_at_us: nowUs,
       ended_at_us: null,
     };

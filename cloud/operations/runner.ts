@@ -409,7 +409,7 @@ export class Runner {
       const ended = await store.update(tx, this.lease, {
         state,
         step: Math.max(0, Math.min(this.row.step, this.workflow.steps.length - 1)),
-        ended_at_us: nowUs,
+        ended_at_us: clock.latestUs(),
         updated_at_us: nowUs,
         owner: null,
         lease_until_us: 0,

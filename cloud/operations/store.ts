@@ -6,7 +6,7 @@
  */
 import type { Expression, ExpressionBuilder, Kysely, Transaction, Updateable } from 'kysely';
 import { findRow, type State, sortedRows } from '#cloud/state';
-import { Failure } from '#common';
+import { Failure, toleratedSkewUs } from '#common';
 import type { CountedGroup } from './pools.ts';
 import { holds, type OperationRow, type OperationStepRow, type OperationTables } from './record.ts';
 
@@ -128,6 +128,21 @@ export class OperationStore {
       .execute();
   }
 
+  /** Makes operations due whose wait or lease began while the clock was ahead. */
+  async rewind(nowUs: number, leaseUs: number): Promise<void> {
+    const aheadUs = nowUs + toleratedSkewUs;
+    const unfinished = this.db.updateTable('operation').where('ended_at_us', 'is', null);
+    await unfinished
+      .set({ due_at_us: nowUs, updated_at_us: nowUs })
+      .where('due_at_us', '>', nowUs)
+      .where('updated_at_us', '>', aheadUs)
+      .execute();
+    await unfinished
+      .set({ lease_until_us: nowUs + leaseUs })
+      .where('lease_until_us', '>', aheadUs + leaseUs)
+      .execute();
+  }
+
   /** Returns the leases that are still held, with their cancellation flags. */
   renew(owner: string, ids: readonly string[], untilUs: number) {
     return this.db
@@ -182,7 +197,7 @@ export class OperationStore {
   async hasten(tx: Kysely<OperationTables>, id: string, nowUs: number): Promise<void> {
     await tx
       .updateTable('operation')
-      .set({ due_at_us: nowUs })
+      .set({ due_at_us: nowUs, updated_at_us: nowUs })
       .where('id', '=', id)
       .where('ended_at_us', 'is', null)
       .execute();

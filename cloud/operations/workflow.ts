@@ -51,7 +51,7 @@ const pollDelayMs = { min: 50, max: 5_000 };
 
 /** Frees a waiting step's slot, and reruns it after a twentieth of the operation's age. */
 export function rerunLater({ createdAtUs }: Operation, clock: Clock): StepResult {
-  const lastedMs = (clock.nowUs() - createdAtUs) / 1000;
+  const lastedMs = Math.abs(clock.latestUs() - createdAtUs) / 1000;
   return { againAfterMs: Math.max(pollDelayMs.min, Math.min(lastedMs / 20, pollDelayMs.max)) };
 }
 

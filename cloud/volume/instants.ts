@@ -28,7 +28,7 @@ export async function retainedInstant(
     throw volumeFailure('invalid-volume', {
       why: `Volume ${volumeId} has no point-in-time history. Retype it to a type with the extra spec pileus:retention.`,
     });
-  const nowMs = core.clock.nowUs() / 1000;
+  const nowMs = core.clock.latestUs() / 1000;
   if (atMs >= oldestMs && atMs <= nowMs) return atMs;
   throw volumeFailure('invalid-input', {
     why: `Volume ${volumeId} has no history for ${text.slice(0, 64)}. Choose a time between ${timeOf(Math.ceil(oldestMs) * 1000)}Z and now.`,

@@ -78,7 +78,7 @@ export class RowReader {
       seen = await this.widen(key, seen, first.unused);
     this.repairLater(key, seen);
     // Makes a subsequent write newer, however far behind this process's clock is.
-    if (seen.newest !== undefined) this.core.versions.observe(seen.newest.version);
+    if (seen.newest !== undefined) this.core.versions.observe(key, seen.newest.version);
     if (seen.holders >= majority) return this.complete(key, body, seen);
     return this.writeBack(key, body, { seen, primaries, frees: false });
   }

@@ -95,7 +95,7 @@ export class RowRegister {
       if (attempt > 0) await this.retrying(attempt);
       onVersion?.();
       const epoch = Math.max(key.epoch ?? 0, ...past.open.map(({ ballot }) => epochOf(ballot)));
-      const ballot = this.core.versions.next(epoch);
+      const ballot = this.core.versions.next(key, epoch);
       const promised = await this.prepare(key, frees, ballot, past.unfenced).catch(
         (error: unknown) => {
           throw isRowFenced(error) && past.open.length > 0 ? new InterruptedWrite(past) : error;
@@ -135,7 +135,7 @@ export class RowRegister {
   async renew(key: WriteKey, held: Row, frees = false): Promise<void> {
     for (let attempt = 0; attempt < this.core.settings.updateAttemptsMax; attempt++) {
       if (attempt > 0) await this.retrying(attempt);
-      const ballot = this.core.versions.next(Math.max(key.epoch ?? 0, epochOf(held.version)));
+      const ballot = this.core.versions.next(key, Math.max(key.epoch ?? 0, epochOf(held.version)));
       const promised = await this.prepare(key, frees, ballot);
       if (promised === undefined) continue;
       const newest = newestOf([promised.present, held]) ?? held;
@@ -155,7 +155,7 @@ export class RowRegister {
     const promised = await this.prepare(
       key,
       false,
-      movedBallot(this.core.versions.next(epochOf(copied))),
+      movedBallot(this.core.versions.next(key, epochOf(copied))),
     );
     if (promised !== undefined) {
       const { present, ballot } = promised;
@@ -244,7 +244,7 @@ export class RowRegister {
   private async prepare(
     key: RowKey,
     frees: boolean,
-    ballot: Version = this.core.versions.next(),
+    ballot: Version = this.core.versions.next(key),
     deferred?: readonly number[],
   ): Promise<Promised | undefined> {
     const primaries = this.core.primariesOf(key.hash);
@@ -258,13 +258,13 @@ export class RowRegister {
         else quorum.no(reply.by);
       },
     });
-    if (quorum.newestRefusal !== undefined) this.core.versions.observe(quorum.newestRefusal);
+    if (quorum.newestRefusal !== undefined) this.core.versions.observe(key, quorum.newestRefusal);
     if (verdict === 'hopeless') throw quorumFailure('update', quorum.failures);
     if (verdict !== 'enough') {
       // No timestamp can supersede a later epoch, so move to that epoch.
       const epoch = epochOf(quorum.newestRefusal);
       if (epoch <= epochOf(ballot)) return undefined;
-      const { timeUs } = this.core.versions.next();
+      const { timeUs } = this.core.versions.next(key);
       return this.prepare(key, frees, inEpoch({ ...ballot, timeUs }, epoch), deferred);
     }
     const rows = quorum.answers.map(({ value }) => value);
@@ -296,7 +296,8 @@ export class RowRegister {
         countAccept(quorum, replica, reply);
       },
     });
-    if (quorum.newestRefusal !== undefined) this.core.versions.observe(quorum.newestRefusal);
+    if (quorum.newestRefusal !== undefined)
+      this.core.versions.observe(write.key, quorum.newestRefusal);
     return { verdict, quorum };
   }
 }

@@ -71,7 +71,7 @@ export class RowWriter {
       if (attempt > 1) await this.core.backOff(attempt);
       // Invariant: a strict write is retried only if no replica can have accepted it.
       assert(mode !== 'strict' || open.length === 0, 'no earlier attempt is open');
-      const version = this.core.versions.next(epoch);
+      const version = this.core.versions.next(key, epoch);
       try {
         allow?.(version);
       } catch (error) {
@@ -148,7 +148,7 @@ export class RowWriter {
         countAccept(quorum, replica, reply);
       },
     });
-    if (quorum.newestRefusal !== undefined) this.core.versions.observe(quorum.newestRefusal);
+    if (quorum.newestRefusal !== undefined) this.core.versions.observe(key, quorum.newestRefusal);
     return { verdict, quorum };
   }
 
@@ -168,7 +168,10 @@ export class RowWriter {
   ): Promise<WriteOutcome> {
     try {
       const outcome = await this.register.update(key, change, options);
-      return { version: outcome.version ?? this.core.versions.next(), previous: outcome.previous };
+      return {
+        version: outcome.version ?? this.core.versions.next(key),
+        previous: outcome.previous,
+      };
     } catch (error) {
       throw unconditionalFailure(error, key);
     }

@@ -84,7 +84,10 @@ export class RowMover {
         }),
       );
       if (written !== undefined)
-        return { version: written.version ?? core.versions.next(), previous: written.previous };
+        return {
+          version: written.version ?? core.versions.next(way.from),
+          previous: written.previous,
+        };
       await this.leave(way, frees);
     } catch (error) {
       throw unconditionalFailure(error, way.from);

@@ -1,6 +1,6 @@
 /** Evacuates the servers of fenced hosts, and records why some must wait. */
 import { findRow } from '#cloud/state';
-import { isFailure, messageOf } from '#common';
+import { isFailure, isRecent, messageOf } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
 import { parseFlavor } from '../guests/flavor-spec.ts';
 import { beginEvacuation, reschedule } from '../resources/actions/moves.ts';
@@ -65,7 +65,7 @@ export class Evacuations implements FencedServers {
     if (server.operation_id !== null) return await this.endOperation(server, server.operation_id);
     if (!hasGuest(server)) return undefined;
     const failedAtUs = (server.operation_kind === 'server.evacuate' && server.failed_at_us) || 0;
-    if (core.clock.nowUs() - failedAtUs < retryUs)
+    if (isRecent(core.clock, failedAtUs, retryUs))
       return `its evacuation failed: ${server.failure}`;
     const obstacle = await findObstacle(core, server);
     if (obstacle !== undefined) return obstacle;

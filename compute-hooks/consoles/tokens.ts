@@ -1,7 +1,7 @@
 /** Console tokens: short-lived, valid for one connection, and stored only as hashes. */
 import { createHash } from 'node:crypto';
 import { insertRows } from '#cloud/state';
-import { randomUuid } from '#common';
+import { randomUuid, toleratedSkewUs } from '#common';
 import type { ComputeCore } from '../core.ts';
 import type { ConsoleRow } from '../tables.ts';
 
@@ -17,7 +17,7 @@ export async function createConsoleToken(
   { serverId, kind, standing }: NewConsole,
 ): Promise<string> {
   const token = randomUuid(core.random);
-  const now = core.clock.nowUs();
+  const now = core.clock.latestUs();
   await core.change(async (transaction) => {
     await transaction.deleteFrom('compute_console').where('until_us', '<=', now).execute();
     await insertRows(transaction, 'compute_console', {
@@ -35,11 +35,13 @@ export async function findConsole(
   core: ComputeCore,
   token: string,
 ): Promise<ConsoleRow | undefined> {
+  const nowUs = core.clock.latestUs();
   return core.db
     .selectFrom('compute_console')
     .selectAll()
     .where('id', '=', hashOf(token))
-    .where('until_us', '>', core.clock.nowUs())
+    .where('until_us', '>', nowUs)
+    .where('until_us', '<', nowUs + core.settings.consoleTokenMs * 1000 + toleratedSkewUs)
     .executeTakeFirst();
 }
 

@@ -120,7 +120,7 @@ async function* compareServer(
     const failed = {
       operation_kind: 'server.create',
       failure: `The server ${what}.`,
-      failed_at_us: core.clock.nowUs(),
+      failed_at_us: core.clock.latestUs(),
     };
     yield {
       ...about(what),
@@ -171,7 +171,7 @@ async function leaveBin(
 ): Promise<string> {
   if (server.retired_until_us !== null && guest === undefined) {
     // A retired server gets a host and quota back only when its owner restores it.
-    const nowUs = core.clock.nowUs();
+    const nowUs = core.clock.latestUs();
     await amend(core, server, { retired_until_us: nowUs + dayUs, updated_at_us: nowUs });
     return `it stays soft-deleted for another day: openstack server restore ${server.id}`;
   }
@@ -196,7 +196,7 @@ function syncWithGuest(
       mode,
       ...place,
       retired_until_us: null,
-      updated_at_us: core.clock.nowUs(),
+      updated_at_us: core.clock.latestUs(),
     });
     if (server.retired_until_us !== null)
       for (const holder of await quotaHoldersOf(transaction, server.id))

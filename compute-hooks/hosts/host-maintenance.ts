@@ -1,5 +1,5 @@
 /** The compute steps of a machine's maintenance. Every action is idempotent. */
-import { isFailure } from '#common';
+import { isFailure, isRecent } from '#common';
 import { ownerOf, serversOn } from '../availability/eligibility.ts';
 import type { ComputeCore } from '../core.ts';
 import type { ServerRow } from '../tables.ts';
@@ -60,7 +60,7 @@ async function migrate(core: ComputeCore, host: string): Promise<string[]> {
 }
 
 async function begin(core: ComputeCore, server: ServerRow): Promise<string | undefined> {
-  if (core.clock.nowUs() - (server.failed_at_us ?? 0) < retryUs)
+  if (isRecent(core.clock, server.failed_at_us ?? 0, retryUs))
     return `${server.failure} (retried after a minute)`;
   try {
     return (await drainServer(core, server, ownerOf(core, server))).reason;

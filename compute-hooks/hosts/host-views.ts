@@ -1,5 +1,6 @@
 /** Hosts with their inventories and usage. */
 
+import { isRecent } from '#common';
 import type { ComputeCore, Db, Tx } from '../core.ts';
 import type { HypervisorDetails } from '../drivers/driver.ts';
 import type { AggregateRow, HostRow } from '../tables.ts';
@@ -27,7 +28,7 @@ export const hostReport = (row: Pick<HostRow, 'facts_json'>): ReportedFacts =>
 export function isUp(core: ComputeCore, row: HostRow): boolean {
   if (row.forced_down === 1 || core.fenced.has(row.name)) return false;
   return (
-    core.hosts.has(row.name) || core.clock.nowUs() - row.seen_at_us < core.settings.silentMs * 1000
+    core.hosts.has(row.name) || isRecent(core.clock, row.seen_at_us, core.settings.silentMs * 1000)
   );
 }
 

@@ -104,7 +104,7 @@ export class HostRegistry {
     try {
       await this.core.db
         .updateTable('compute_host')
-        .set({ seen_at_us: this.core.clock.nowUs() })
+        .set({ seen_at_us: this.core.clock.latestUs() })
         .where('name', 'in', names)
         .execute();
       reportSuccess(this.core.log, { name: 'host heartbeat' });
@@ -150,7 +150,7 @@ async function markShutOff(core: ComputeCore, host: ComputeHost, id: string): Pr
         row('power', 'in', ['running', 'paused']),
         row('operation_id', 'is', null),
       ],
-      { power: 'stopped', updated_at_us: core.clock.nowUs() },
+      { power: 'stopped', updated_at_us: core.clock.latestUs() },
     ),
   );
 }
@@ -216,7 +216,7 @@ function serversAt(core: ComputeCore, hostName: string) {
 async function register(core: ComputeCore, host: ComputeHost): Promise<void> {
   const facts = await host.hypervisor.facts();
   const space = await host.space();
-  const now = core.clock.nowUs();
+  const now = core.clock.latestUs();
   const row = {
     type: facts.type,
     version: facts.version,

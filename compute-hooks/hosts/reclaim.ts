@@ -17,7 +17,7 @@ export async function reclaimServers(core: ComputeCore): Promise<void> {
 }
 
 function due(core: ComputeCore, db: Db | Tx) {
-  const nowUs = core.clock.nowUs();
+  const nowUs = core.clock.earliestUs();
   return db
     .selectFrom('compute_server')
     .selectAll()

@@ -148,7 +148,7 @@ export class MetadataService {
     const seconds = Number(request.headers['x-aws-ec2-metadata-token-ttl-seconds']);
     if (!Number.isSafeInteger(seconds) || seconds < 1 || seconds > tokenSecondsMax)
       return { status: 400, body: '400 Bad Request\n' };
-    const until = String(Math.floor(this.core.clock.nowUs() / 1_000_000) + seconds);
+    const until = String(Math.floor(this.core.clock.latestUs() / 1_000_000) + seconds);
     return { status: 200, body: `${until}.${this.sign(until, who)}` };
   }
 
@@ -163,7 +163,7 @@ export class MetadataService {
     const expected = Buffer.from(this.sign(until, who));
     const shown = Buffer.from(signature);
     const same = shown.length === expected.length && timingSafeEqual(shown, expected);
-    return same && Number(until) * 1_000_000 > this.core.clock.nowUs();
+    return same && Number(until) * 1_000_000 > this.core.clock.latestUs();
   }
 }
 

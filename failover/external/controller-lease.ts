@@ -4,6 +4,8 @@ import type { SqlSession } from '../database/sql-session.ts';
 import { leaseMs } from '../election/candidate.ts';
 
 const expiry = `now() + interval '${leaseMs} milliseconds'`;
+/** The second condition ends a lease that was renewed before the clock was set back. */
+const isExpired = `expires_at <= now() or expires_at > ${expiry} + interval '1 minute'`;
 
 export class ControllerLease {
   private readonly session: SqlSession;
@@ -24,7 +26,7 @@ export class ControllerLease {
       );
     this.isCreated = true;
     const rows = await this.session.query(
-      `update controller_lease set holder = $1, expires_at = ${expiry} where holder = $1 or expires_at <= now() returning term`,
+      `update controller_lease set holder = $1, expires_at = ${expiry} where holder = $1 or ${isExpired} returning term`,
       [this.holder],
     );
     return rows.length > 0;

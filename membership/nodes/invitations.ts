@@ -4,7 +4,7 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, Failure, ifThere, type Random, randomHex } from '#common';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
-import { hashOf, tokenLifeUs } from './join-tokens.ts';
+import { hashOf, isTokenValid, tokenLifeUs } from './join-tokens.ts';
 
 const Stored = Type.Object({
   secretHash: Type.String(),
@@ -31,7 +31,7 @@ export class Invitations {
   /** Returns the secret. */
   create(machines: number, random: Random): string {
     const secret = randomHex(random, 24);
-    const untilUs = this.clock.nowUs() + tokenLifeUs;
+    const untilUs = this.clock.latestUs() + tokenLifeUs;
     const created = { secretHash: hashOf(secret), untilUs, machines, usedBy: [] };
     this.save([...this.all(), created].slice(-invitationsMax));
     return secret;
@@ -62,7 +62,7 @@ export class Invitations {
       const message = 'The join token file is corrupt. Delete it and create new tokens';
       throw new Failure('corrupt', 'tokens-damaged', message, { facts: { path: this.path } });
     }
-    return document.invitations.filter(({ untilUs }) => untilUs > this.clock.nowUs());
+    return document.invitations.filter(({ untilUs }) => isTokenValid(this.clock, untilUs));
   }
 
   private save(invitations: readonly Stored[]): void {

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { type Clock, Failure, type Random, randomHex } from '#common';
+import { type Clock, Failure, isRecent, type Random, randomHex } from '#common';
 import { decodeToken, encodeToken } from '#common/documents/pasted-token';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 
@@ -46,7 +46,7 @@ export class JoinTokens {
 
   make(what: Invited, at: Omit<Invitation, 'secret'>): string {
     const secret = randomHex(this.random, 24);
-    const untilUs = this.clock.nowUs() + tokenLifeUs;
+    const untilUs = this.clock.latestUs() + tokenLifeUs;
     const others = this.all().filter(({ name }) => name !== what.name);
     this.save([...others, { ...what, secretHash: hashOf(secret), untilUs }]);
     return renderToken('node', { ...at, secret });
@@ -68,14 +68,16 @@ export class JoinTokens {
       const message = 'The join token file is corrupt. Delete it and create new tokens';
       throw new Failure('corrupt', 'tokens-damaged', message, { facts: { path: this.path } });
     }
-    const nowUs = this.clock.nowUs();
-    return document.tokens.filter(({ untilUs }) => untilUs > nowUs);
+    return document.tokens.filter(({ untilUs }) => isTokenValid(this.clock, untilUs));
   }
 
   private save(tokens: readonly Token[]): void {
     writePrivate(this.path, `${JSON.stringify({ version: 1, tokens })}\n`);
   }
 }
+
+export const isTokenValid = (clock: Clock, untilUs: number): boolean =>
+  isRecent(clock, untilUs - tokenLifeUs, tokenLifeUs);
 
 // Secrets are long and random, so an unsalted hash is enough.
 export const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');

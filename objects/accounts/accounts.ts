@@ -33,7 +33,7 @@ export function createAccounts(context: ObjectContext, recentUsage: RecentUsage)
       let next: Account | undefined;
       const decide = (present: StoredRow | undefined): RowValue => {
         const old = decodeAccount(account, present);
-        next = { ...old, createdUs: old.createdUs ?? context.clock.nowUs(), ...change(old) };
+        next = { ...old, createdUs: old.createdUs ?? context.clock.latestUs(), ...change(old) };
         const { createdUs, metadata, system } = next;
         return jsonRowValue('a', { createdUs, metadata, system });
       };

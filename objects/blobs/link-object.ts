@@ -27,7 +27,7 @@ export async function linkObject(
   const system = blobs.length === 0 ? info.system : { ...info.system, [borrowedField]: '1' };
   const row = {
     blobs,
-    info: { ...info, system, name: target.name, modifiedUs: context.clock.nowUs() },
+    info: { ...info, system, name: target.name, modifiedUs: context.clock.latestUs() },
   };
   const value = {
     meta: encodeObjectRow(row),

@@ -20,7 +20,7 @@ export async function shareBlobs(
   { sources, target }: ShareBlobs,
 ): Promise<ObjectInfo | undefined> {
   const rows = await Promise.all(sources.map((source) => currentRow(context, source)));
-  const borrowed = borrow(target.name, rows, context.clock.nowUs());
+  const borrowed = borrow(target.name, rows, context.clock.latestUs());
   if (borrowed === undefined) return undefined;
   const { info, blobs } = borrowed;
   const ref = objectRef(target.container, target.name);

@@ -2,7 +2,9 @@
  * The global registry of bucket names, by which S3 finds a bucket without its account. The first
  * container to register a name owns it. Names that are invalid in S3 are not registered.
  */
+
 import type { StoredRow } from '#cluster';
+import { type Clock, isRecent } from '#common';
 import type { ObjectContext } from '../context.ts';
 import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
@@ -25,8 +27,9 @@ export type FindContainer = (account: string, name: string) => Promise<Container
 const claimLifeUs = 60_000_000;
 const bucketName = /^[A-Za-z0-9][A-Za-z0-9._-]{1,253}[A-Za-z0-9]$/;
 
-function isSettled(row: StoredRow | undefined, nowUs: number): boolean {
-  return row !== undefined && new JsonRow('b', row.meta).number('atUs') + claimLifeUs < nowUs;
+function isSettled(row: StoredRow | undefined, clock: Clock): boolean {
+  if (row === undefined || !clock.isConfirmed()) return false;
+  return !isRecent(clock, new JsonRow('b', row.meta).number('atUs'), claimLifeUs);
 }
 
 function ownerOf(row: StoredRow | undefined): string | undefined {
@@ -34,16 +37,15 @@ function ownerOf(row: StoredRow | undefined): string | undefined {
 }
 
 export function createNames(context: ObjectContext, findContainer: FindContainer): NameRegistry {
-  const { tables } = context;
+  const { tables, clock } = context;
   const take = async (name: string, account: string, stale: string | undefined) => {
     let owner = account;
     await tables.update(nameRef(name), (present) => {
       const holder = ownerOf(present);
       owner = holder ?? account;
-      const nowUs = context.clock.nowUs();
-      if (holder !== undefined && (holder !== stale || !isSettled(present, nowUs))) return 'keep';
+      if (holder !== undefined && (holder !== stale || !isSettled(present, clock))) return 'keep';
       owner = account;
-      return jsonRowValue('b', { account, atUs: nowUs });
+      return jsonRowValue('b', { account, atUs: clock.latestUs() });
     });
     return owner;
   };

@@ -63,7 +63,7 @@ async function writeRow(
       if (present === undefined) throw containerMissing(account, name);
       const container = decodeContainer(account, present);
       const { setsVersioning = false, ...fields } = change(container);
-      const changed = { ...container, ...fields, modifiedUs: context.clock.nowUs() };
+      const changed = { ...container, ...fields, modifiedUs: context.clock.latestUs() };
       const [before, after] = [versioningOf(container), versioningOf(changed)];
       const mustSettle = after !== 'off' && (before !== after || setsVersioning);
       const isRepeat = before === after && container.epoch !== undefined;

@@ -118,7 +118,7 @@ async function insertContainer(
   request: CreateContainer,
   ours: Set<string>,
 ): Promise<Container> {
-  const nowUs = context.clock.nowUs();
+  const nowUs = context.clock.latestUs();
   const fresh: Container = {
     account: request.account,
     name: request.name,

@@ -58,7 +58,7 @@ export async function deleteImported(
   if (conditions !== undefined && versionId === undefined)
     checkDeletion(conditions, local.live, false);
   const chosen = versionId === undefined ? undefined : await local.find(versionId);
-  if (chosen) checkUnlocked(chosen.info, active.context.clock.nowUs(), options.bypassGovernance);
+  if (chosen) checkUnlocked(chosen.info, active.context.clock, options.bypassGovernance);
   const uncopied = await findUncopied(active, local, versionId);
   if (versionId !== undefined && active.config.hasVersions)
     await copyUncovered(active, name, versionId);

@@ -97,7 +97,7 @@ async function reconcileOnce(
   }
   const retained = new Set([...history.map(({ versionId }) => versionId), ...deleted]);
   for (const [versionId, old] of outdated(active, local, history)) {
-    if (retained.has(versionId) || isLocked(old.info, active.context.clock.nowUs())) continue;
+    if (retained.has(versionId) || isLocked(old.info, active.context.clock)) continue;
     await swapCopy(active, { name, versionId, old, next: undefined });
     differences += 1;
   }

@@ -195,7 +195,8 @@ export class ShardMover {
         if (present === undefined) return 'keep';
         const { map } = decodeShardRow(present);
         if (map.epoch !== row.map.epoch) return 'keep';
-        next = change(map, present.version.timeUs);
+        // Tombstones before this time are not moved, and a row's version may be in the future.
+        next = change(map, Math.min(present.version.timeUs, clock.earliestUs()));
         // Invariant: the map advances one step at a time, because each step needs its own fence.
         assert(next.epoch === map.epoch || next.epoch === map.epoch + 1, 'no step is skipped');
         // Invariant: a move goes to a new generation, so old and new shards share no partition key.

@@ -14,7 +14,7 @@
  * completion in progress can still write, and `deletion-queue.ts` waits for it.
  */
 import { Buffer } from 'node:buffer';
-import { messageOf } from '#common';
+import { isRecent, messageOf } from '#common';
 import { stopwatch } from '../blobs/body-writer.ts';
 import type { ObjectContext } from '../context.ts';
 import { partIvsField } from '../encryption/object-encryption.ts';
@@ -55,7 +55,7 @@ export async function completeUpload(
 ): Promise<PutOutcome> {
   const repeated = await findCompleted(context, request);
   if (repeated !== undefined) return repeated;
-  const mine = { by: await context.sharedProcessId(), atUs: context.clock.nowUs() };
+  const mine = { by: await context.sharedProcessId(), atUs: context.clock.latestUs() };
   const allow = whileClaimed(context, request);
   const { upload, state: before } = await claim(context, request, mine);
   let isSent = false;
@@ -138,7 +138,7 @@ function objectOf(
       : { ...upload.fields.system, [partIvsField]: Buffer.concat(ivs).toString('base64') };
   const fields = { ...upload.fields, system, checksums };
   return {
-    info: { ...infoOf(upload.name, body, fields, context.clock.nowUs()), parts },
+    info: { ...infoOf(upload.name, body, fields, context.clock.latestUs()), parts },
     blobs: chosen.flatMap(({ blobs }) => blobs),
     uploadId: upload.uploadId,
   };
@@ -178,7 +178,7 @@ async function claim(context: ObjectContext, ref: UploadRef, mine: Claim): Promi
 /** Whether another process holds an unexpired claim. */
 function isClaimed(context: ObjectContext, { state, claim }: UploadRow, self: string): boolean {
   if (state !== 'completing' || claim === undefined || claim.by === self) return false;
-  return claim.atUs + claimLifeUs > context.clock.nowUs();
+  return isRecent(context.clock, claim.atUs, claimLifeUs);
 }
 
 async function reopen(context: ObjectContext, ref: UploadRef, mine: Claim): Promise<void> {

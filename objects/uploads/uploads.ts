@@ -105,7 +105,7 @@ async function createUpload(
   fields: ObjectFields,
 ): Promise<Upload> {
   checkName(ref.name);
-  const startedUs = context.clock.nowUs();
+  const startedUs = context.clock.latestUs();
   // The time comes first, so that a name's uploads list in order. The rest is unguessable.
   const uploadId = startedUs.toString(16).padStart(14, '0') + randomHex(context.random, 9);
   const upload: Upload = {
@@ -163,7 +163,7 @@ async function putPart(context: ObjectContext, request: PutPart): Promise<Upload
       number,
       size,
       etag: md5,
-      modifiedUs: context.clock.nowUs(),
+      modifiedUs: context.clock.latestUs(),
       checksums: later?.checksums ?? noFields,
     };
     row = { part, blobs: stored.blobs, ...(key && { iv: key.iv.toString('base64') }) };

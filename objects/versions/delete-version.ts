@@ -25,7 +25,7 @@ export function deleteVersion(
       return await hideCurrent(versions, top, options);
     await checkDeletionRule(versions, options, { found, top });
     if (found === undefined) return { answer: outcome(options, false) };
-    checkUnlocked(found.info, context.clock.nowUs(), bypassGovernance);
+    checkUnlocked(found.info, context.clock, bypassGovernance);
     if (conditions !== undefined) checkDeletion(conditions, found.info, false);
     const answer = {
       ...outcome(options, true),
@@ -52,7 +52,7 @@ async function hideCurrent(
   const answer = outcome(options, versions.live !== undefined);
   if (top?.version.kind !== 'object') return { answer };
   const removed = top.version.isNull ? top : undefined;
-  if (removed !== undefined) checkUnlocked(removed.info, versions.context.clock.nowUs());
+  if (removed !== undefined) checkUnlocked(removed.info, versions.context.clock);
   const next = await topWithout(versions, { gone: removed, isCovered: true });
   return (
     next && {

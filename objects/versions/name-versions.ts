@@ -138,7 +138,7 @@ export class NameVersions {
     const { clock, random } = this.context;
     const newest = await this.newest();
     const afterUs = newest === undefined ? 0 : orderTimeUs(newest.version.order) + 1;
-    return orderOf(Math.max(clock.nowUs(), afterUs), randomHex(random, 10).slice(1));
+    return orderOf(Math.max(clock.latestUs(), afterUs), randomHex(random, 10).slice(1));
   }
 }
 

@@ -84,7 +84,7 @@ async function addVersion(
   const isNull = versioningOf(request.container) !== 'enabled';
   const nullOrder = isNull ? nullOrderOf(top) : undefined;
   const replaced = nullOrder === undefined ? undefined : await versions.at(nullOrder);
-  if (replaced !== undefined) checkUnlocked(replaced.info, versions.context.clock.nowUs());
+  if (replaced !== undefined) checkUnlocked(replaced.info, versions.context.clock);
   const version = { order: await versions.nextOrder(), isNull, kind };
   return { version, deleted: replaced === undefined ? [] : [replaced], under: request };
 }

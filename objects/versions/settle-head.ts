@@ -16,9 +16,9 @@ const settlingUs = 3_600_000_000;
 export function isUnsettled({ context, ref, stamp }: NameVersions): boolean {
   const { versioningSinceUs: sinceUs, epoch } = ref.container;
   if (sinceUs === undefined) return false;
-  const ageUs = context.clock.nowUs() - sinceUs;
-  if (ageUs >= settlingUs) return false;
+  if (context.clock.earliestUs() - sinceUs >= settlingUs) return false;
   if (epoch !== undefined) return containerEpochOf(stamp) < epoch;
+  const ageUs = context.clock.latestUs() - sinceUs;
   return (stamp?.timeUs ?? 0) <= sinceUs && ageUs >= -containerLeaseMs * 1000;
 }
 

@@ -1,4 +1,5 @@
-/** Object lock rules, enforced for S3 and Swift alike. Pure. */
+/** Object lock rules, enforced for S3 and Swift alike. */
+import type { Clock } from '#common';
 import { objectFailure } from '../failures.ts';
 import type { Fields } from '../fields.ts';
 import type { ObjectInfo } from '../object-service.ts';
@@ -19,22 +20,22 @@ export function keepsLocks(system: Fields): boolean {
 
 export type LockMode = 'GOVERNANCE' | 'COMPLIANCE';
 
-/** The mode that protects the version now. */
-export function lockInForce({ system }: ObjectInfo, nowUs: number): LockMode | undefined {
+/** The mode that protects the version, until its retention has certainly ended. */
+export function lockInForce({ system }: ObjectInfo, clock: Clock): LockMode | undefined {
   const until = Number(system[lockUntilField] ?? 0);
-  if (until * 1_000_000 <= nowUs) return undefined;
+  if (until * 1_000_000 <= clock.earliestUs()) return undefined;
   const mode = system[lockModeField];
   return mode === 'GOVERNANCE' || mode === 'COMPLIANCE' ? mode : undefined;
 }
 
-export function isLocked(info: ObjectInfo, nowUs: number, bypassGovernance = false): boolean {
+export function isLocked(info: ObjectInfo, clock: Clock, bypassGovernance = false): boolean {
   if (info.system[legalHoldField] === 'ON') return true;
-  const mode = lockInForce(info, nowUs);
+  const mode = lockInForce(info, clock);
   return mode === 'COMPLIANCE' || (mode === 'GOVERNANCE' && !bypassGovernance);
 }
 
-export function checkUnlocked(info: ObjectInfo, nowUs: number, bypassGovernance = false): void {
-  if (!isLocked(info, nowUs, bypassGovernance)) return;
+export function checkUnlocked(info: ObjectInfo, clock: Clock, bypassGovernance = false): void {
+  if (!isLocked(info, clock, bypassGovernance)) return;
   const message =
     'The object version is locked. Wait for its retention to end, or remove its legal hold';
   throw objectFailure('version-locked', message, {

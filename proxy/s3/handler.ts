@@ -274,6 +274,7 @@ function requestOf(
   return {
     ...claims,
     nowMs,
+    clock: services.clock,
     requestId,
     trace: progress.trace,
     dayMs: services.settings.lifecycleDayS * 1000,

@@ -149,7 +149,7 @@ export function isAdminInfoRequest(
 ): boolean {
   if (swift.infoAdminKey === '') return false;
   const expires = query.get('swiftinfo_expires') ?? '';
-  if (!/^\d{1,12}$/.test(expires) || Number(expires) * 1_000_000 < clock.nowUs()) return false;
+  if (!/^\d{1,12}$/.test(expires) || Number(expires) * 1_000_000 < clock.latestUs()) return false;
   // A signature for GET also allows HEAD.
   const methods = method === 'HEAD' ? ['HEAD', 'GET'] : [method];
   return methods.some((each) => {

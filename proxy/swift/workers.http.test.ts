@@ -220,7 +220,7 @@ describe('expiring objects', () => {
     ] as const) {
       await objects.objects.put({ container, name: object, body: Buffer.from('x'), deleteAtS });
       const noted = { account, container: container.name, object };
-      await queueExpiry({ objects }, noted, deleteAtS, { frees: false });
+      await queueExpiry({ objects, clock: systemClock }, noted, deleteAtS, { frees: false });
     }
     const cursor = { key: 'hour', value: String(Math.floor(nowS / 3_600) - 3) };
     await writeNote(objects, 'expirer', cursor);

@@ -98,7 +98,7 @@ export class Job {
     const { scan, destination, failures, backlog } = this;
     const auditUs = (destination.auditMs ?? Number.POSITIVE_INFINITY) * 1000;
     const isAudit = scan?.epoch === epoch;
-    if (!isAudit || (scan.after === undefined && startedUs - scan.startedUs > auditUs)) {
+    if (!isAudit || (scan.after === undefined && Math.abs(startedUs - scan.startedUs) > auditUs)) {
       this.scanSinceUs = this.throughUs(feedThroughUs);
       this.scan = { epoch, after: '', isAudit, startedUs };
     }

@@ -8,7 +8,7 @@
 import { type Static, Type } from 'typebox';
 import type { Rows } from '#cluster';
 import { ControlRecords } from '#cluster/control-records';
-import { type Clock, messageOf, unlessLate } from '#common';
+import { type Clock, isInFuture, messageOf, unlessLate } from '#common';
 import { type LeaseStore, RowLease } from '../lease/row-lease.ts';
 import type { RegionEntry } from './directory.ts';
 import type { Lag } from './region-interfaces.ts';
@@ -136,6 +136,7 @@ export class LagBoard {
   reportOf({ id, name, joinedAtUs }: RegionEntry): PeerReport {
     const stored = this.stored?.peers.find((peer) => peer.id === id);
     const heartbeat = this.heartbeats.get(id);
+    const heard = [heartbeat?.atUs ?? 0, stored?.heardAtUs ?? joinedAtUs];
     const known: PeerReport = {
       ...(stored ?? {
         id,
@@ -144,7 +145,7 @@ export class LagBoard {
         pendingBytes: 0,
         resources: [],
       }),
-      heardAtUs: Math.max(heartbeat?.atUs ?? 0, stored?.heardAtUs ?? joinedAtUs),
+      heardAtUs: Math.max(0, ...heard.filter((atUs) => !isInFuture(this.parts.clock, atUs))),
       receivedUntilUs: heartbeat?.receivedUntilUs ?? stored?.receivedUntilUs ?? joinedAtUs,
     };
     if (!this.isSender) return known;

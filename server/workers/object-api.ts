@@ -75,7 +75,7 @@ export function createObjects(
           (settings.swift.encryption ? { kind: 'AES256', metadata: true } : undefined),
         scheduleExpiry: ({ container, name }, deleteAtS) => {
           const object = { account: container.account, container: container.name, object: name };
-          return queueExpiry({ objects }, object, deleteAtS, { frees: false });
+          return queueExpiry({ objects, clock: systemClock }, object, deleteAtS, { frees: false });
         },
       };
     },

@@ -143,7 +143,7 @@ export class Checkpointer implements SegmentListener {
       const kind = raw === true ? { raw } : { owner };
       rows.push({ slot, number, epoch, blobId, headerBytes, dataBytes, packed, death, ...kind });
     }
-    return { segments: rows, map: map.snapshot(), next, takenUs: context.clock.nowUs() };
+    return { segments: rows, map: map.snapshot(), next, takenUs: context.clock.latestUs() };
   }
 
   private async write(snapshot: Snapshot): Promise<void> {
@@ -179,7 +179,7 @@ export class Checkpointer implements SegmentListener {
     { takenUs: nowUs, storeThrough }: Snapshot,
   ): Promise<void> {
     const { next } = checkpoint;
-    const { headWriter, withNewRun, volumeId } = this.options;
+    const { headWriter, withNewRun, volumeId, context } = this.options;
     await headWriter.change((row) => {
       const present = withNewRun(row);
       const { checkpoint: now } = present;
@@ -191,7 +191,7 @@ export class Checkpointer implements SegmentListener {
         throw new Failure('conflict', 'retention-begun', message, { facts: { volumeId } });
       }
       const manifest = { checkpoint, tail: runsFrom(present.tail, next) };
-      return rebase(present, { manifest, next, nowUs });
+      return rebase(present, { manifest, next, nowUs, passedUs: context.clock.earliestUs() });
     });
   }
 

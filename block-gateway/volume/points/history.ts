@@ -10,6 +10,9 @@ import {
 } from '../head/head.ts';
 import { headNeeds } from './pin-set.ts';
 
+/** A time that is less far ahead may be right, and soon passes anyway. */
+const aheadUsMax = 3 * 3_600_000_000;
+
 /** Merges adjacent runs of the same volume and epoch, unless the first is truncated. */
 export function joinRuns(runs: readonly Run[]): Run[] {
   const joined: Run[] = [];
@@ -50,6 +53,8 @@ export interface NewBase {
   /** The segment at which the previous base ends. */
   readonly next: number;
   readonly nowUs: number;
+  /** A time that has certainly passed, from which the retention is counted back. */
+  readonly passedUs: number;
   /** The content that a revert abandons. Unset for a checkpoint, which lists those segments. */
   readonly abandons?: Manifest;
 }
@@ -57,7 +62,12 @@ export interface NewBase {
 /** Replaces the head's base. The old one joins the history, or its checkpoint is retired. */
 export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
   const { checkpoint: old, history: before = [], retired = [], abandoned = [], ...rest } = head;
-  const { nowUs, manifest, abandons } = base;
+  const { passedUs, manifest, abandons } = base;
+  const isConfirmed = passedUs >= base.nowUs;
+  // A clock that is behind must not make the old base look expired.
+  const nowUs = isConfirmed ? base.nowUs : Math.max(base.nowUs, head.sinceUs ?? head.createdUs);
+  // A time in the future would keep its entry, and every later one, until that date.
+  const corrected = (atUs: number) => (isConfirmed && atUs > nowUs + aheadUsMax ? nowUs : atUs);
   const left = abandons === undefined ? [] : [...abandoned, abandons];
   const entry: HistoryEntry = {
     atUs: head.sinceUs ?? head.createdUs,
@@ -68,10 +78,12 @@ export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
   // After a revert the base does not continue the earlier runs, even if their numbers meet.
   const all =
     abandoned.length > 0 ? [...before, entry] : join(before, entry, retention / historyMax);
-  const history = retention === 0 ? [] : prune(all, nowUs, nowUs - retention);
+  const dated = all.map((one) => ({ ...one, atUs: corrected(one.atUs) }));
+  const history = retention === 0 ? [] : prune(dated, nowUs, passedUs - retention);
   const fresh: VolumeHead = {
     ...rest,
     ...manifest,
+    ...(rest.keptSinceUs === undefined ? {} : { keptSinceUs: corrected(rest.keptSinceUs) }),
     sinceUs: nowUs,
     ...some('history', history),
     ...some('abandoned', left),
@@ -95,7 +107,11 @@ function join(
   spacingUs: number,
 ): HistoryEntry[] {
   const last = before.at(-1);
-  if (last === undefined || entry.atUs - last.atUs >= spacingUs || !continues(last, entry))
+  if (
+    last === undefined ||
+    Math.abs(entry.atUs - last.atUs) >= spacingUs ||
+    !continues(last, entry)
+  )
     return [...before, entry];
   return [...before.slice(0, -1), { ...last, tail: joinRuns([...last.tail, ...entry.tail]) }];
 }

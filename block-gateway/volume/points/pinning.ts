@@ -9,7 +9,7 @@
  *   5. Confirm the row. The pin can now be used.
  */
 
-import { assert, Failure, isFailure } from '#common';
+import { assert, Failure, isFailure, isRecent } from '#common';
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
 import type { Manifest, VolumeHead } from '../head/head.ts';
@@ -104,10 +104,10 @@ export class Pinning {
 
   private async takeBackOldDrafts(): Promise<void> {
     const { pins, context, checkpointer } = this.options;
-    const beforeUs = context.clock.nowUs() - draftLifeMs * 1000;
     const drafts = pins.where(
       ({ id, isDraft, createdUs }) =>
-        (isDraft === true || this.unsure.has(id)) && createdUs < beforeUs,
+        (isDraft === true || this.unsure.has(id)) &&
+        !isRecent(context.clock, createdUs, draftLifeMs * 1000),
     );
     for (const draft of drafts) {
       const confirmed = await withdrawDraft(context.tables, draft);
@@ -164,7 +164,7 @@ export class Pinning {
     const paused = request.meeting?.paused;
     const cut = () => queue.border();
     const border = paused === undefined ? cut() : await lease.whilePaused(paused, cut);
-    const createdUs = this.options.context.clock.nowUs();
+    const createdUs = this.options.context.clock.latestUs();
     await this.settle(border);
     const head = headWriter.now;
     const tail = closeRuns(head.tail, border);
@@ -177,7 +177,7 @@ export class Pinning {
     await this.settle(end);
     const { id: volumeId, sizeBytes } = headWriter.now;
     const loader = new ManifestLoader({ context, volumeId, sizeBytes, ciphers });
-    const nowMs = context.clock.nowUs() / 1000;
+    const nowMs = context.clock.earliestUs() / 1000;
     const manifest = await findInstant(headWriter.now, loader, { atMs, nowMs, end });
     const border = manifest.tail.at(-1)?.end ?? manifest.checkpoint?.next ?? 1;
     return await this.write(request, border, Math.floor(atMs * 1000), manifest);

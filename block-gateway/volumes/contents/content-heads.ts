@@ -128,7 +128,12 @@ export class ContentHeads {
       const revert = { id: revertId ?? user, pin, before };
       return await this.atRest(before, (closed) =>
         changeHead(tables, id, (present) =>
-          afterRevert(present, { ...revert, closed, nowUs: clock.nowUs() }),
+          afterRevert(present, {
+            ...revert,
+            closed,
+            nowUs: clock.latestUs(),
+            passedUs: clock.earliestUs(),
+          }),
         ),
       );
     } finally {

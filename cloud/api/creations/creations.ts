@@ -22,7 +22,7 @@ import {
   updateRows,
   withoutInsertObserver,
 } from '#cloud/state';
-import { type Clock, isFailure, type Logger, type Random, randomHex } from '#common';
+import { type Clock, isFailure, isRecent, type Logger, type Random, randomHex } from '#common';
 import { commonFailure } from '../failures.ts';
 import type { ApiReply } from '../routes.ts';
 import { withChildKeys } from './child-keys.ts';
@@ -136,8 +136,8 @@ export class Creations {
   private begin(id: string, digest: string): Promise<Begun | { readonly answer: ApiReply }> {
     const { owner, sealer, clock } = this.options;
     return this.change(async (tx) => {
-      const nowUs = clock.nowUs();
-      await pruneExpired(tx, nowUs - retentionUs);
+      const nowUs = clock.latestUs();
+      await pruneExpired(tx, clock.earliestUs() - retentionUs);
       const known = await findRow(tx, 'api_creation', { id });
       const held = { owner, until_us: this.leaseEndUs() };
       if (known === undefined) {
@@ -154,7 +154,7 @@ export class Creations {
       }
       if (sealer.open(id, known.request) !== digest) throw commonFailure('idempotency-key-reused');
       if (known.answer !== null) return { answer: JSON.parse(sealer.open(id, known.answer)) };
-      if (known.owner !== owner && known.until_us > nowUs)
+      if (known.owner !== owner && isRecent(clock, known.until_us - leaseUs, leaseUs))
         throw commonFailure('creation-under-way');
       const epoch = known.epoch + 1;
       await updateRows(tx, 'api_creation', { id }, { ...held, epoch });
@@ -213,7 +213,7 @@ export class Creations {
   }
 
   private leaseEndUs(): number {
-    return this.options.clock.nowUs() + leaseUs;
+    return this.options.clock.latestUs() + leaseUs;
   }
 }
 

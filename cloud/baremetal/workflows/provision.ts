@@ -23,7 +23,7 @@ import {
   type Workflow,
 } from '#cloud/operations';
 import { findRow, tablesOf } from '#cloud/state';
-import { isFailure } from '#common';
+import { isFailure, isRecent } from '#common';
 import { type BareMetalCore, getNode, type ImageDisk, labelOf, type Tx } from '../core.ts';
 import { inspectionColumns, type Job, reportedError } from '../jobs.ts';
 import { columnsOf, fieldsOf } from '../node-fields.ts';
@@ -178,10 +178,11 @@ async function wait(context: Context): Result {
     return undefined;
   }
   const bootedUs = node.provision_updated_at_us ?? 0;
-  const silentS = (core.nowUs() - Math.max(node.heartbeat_at_us ?? bootedUs, core.startedUs)) / 1e6;
+  const silentS =
+    (core.clock.earliestUs() - Math.max(node.heartbeat_at_us ?? bootedUs, core.startedUs)) / 1e6;
   if (
     silentS > core.parts.settings.callbackTimeoutS ||
-    core.nowUs() - operation.createdAtUs > jobUsMax
+    core.clock.earliestUs() - operation.createdAtUs > jobUsMax
   )
     throw conflict(
       `Timeout while waiting for the ramdisk of node ${labelOf(node)}. Check the machine's console, and the address and local_link_connection of its port.`,
@@ -192,7 +193,7 @@ async function wait(context: Context): Result {
     await boot(context);
     return pollAgain;
   }
-  if (core.nowUs() - Number(memory.checkedUs) < checkUs) return pollAgain;
+  if (isRecent(core.clock, Number(memory.checkedUs), checkUs)) return pollAgain;
   let isOff = false;
   await logFailure(context, async () => {
     await connectNics(core, node.uuid, 'provisioning');

@@ -52,7 +52,7 @@ export async function issue(
   projectId: string,
   month: string,
 ): Promise<InvoiceRow> {
-  if (monthOf(month).toUs > core.nowUs())
+  if (monthOf(month).toUs > core.clock.earliestUs())
     throw conflict(
       `The month ${month} has not ended and cannot be invoiced. Request a draft instead`,
     );

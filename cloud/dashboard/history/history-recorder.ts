@@ -79,6 +79,7 @@ export class HistoryRecorder {
   async sample(): Promise<void> {
     const { clock } = this.parts;
     const [atMs, endS] = [clock.monotonicMs(), Math.floor(clock.nowUs() / 1e6)];
+    const isConfirmed = clock.isConfirmed();
     const [own, others] = await Promise.all([
       this.parts.reading(),
       this.askPeers((peer) => peer.reading()),
@@ -88,7 +89,8 @@ export class HistoryRecorder {
       if (atMs - last.atMs > silenceMsMax) this.previous.delete(run);
     const seconds = Math.round(atMs - (this.sampledMs ?? atMs)) / 1_000;
     this.sampledMs = atMs;
-    if (seconds === 0) return;
+    // A sample with a wrong date would expire all others.
+    if (seconds === 0 || !isConfirmed) return;
     if (atMs >= this.dueMs.usage) {
       this.usedBytes = await this.parts.usedBytes();
       this.postpone('usage');

@@ -183,7 +183,7 @@ export class Authenticator {
     proven: AuthResult,
     trustId: string,
   ): Promise<IssuedToken | undefined> {
-    const trust = await findUsableTrust(this.core.facts, trustId, this.core.clock.nowUs());
+    const trust = await findUsableTrust(this.core.facts, trustId, this.core.clock.latestUs());
     if (trust === undefined || trust.trustee_user_id !== proven.userId) return undefined;
     if (proven.applicationCredential !== undefined) return undefined;
     const issued = await this.tokens.issue({

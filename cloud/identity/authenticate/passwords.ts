@@ -3,7 +3,7 @@
  */
 
 import { updateRows } from '#cloud/state';
-import { isFailure, messageOf } from '#common';
+import { isFailure, isRecent, messageOf } from '#common';
 import type { IdentityCore } from '../core.ts';
 import type { Directories } from '../directory/directories.ts';
 import type { Directory } from '../directory/directory.ts';
@@ -97,15 +97,14 @@ export class PasswordAuthenticator {
 
   private isExpired(user: UserRow, stored: PasswordRow): boolean {
     if (stored.expires_at_us === null || hasOption(user, 'ignore_password_expiry')) return false;
-    return stored.expires_at_us <= this.core.clock.nowUs();
+    return stored.expires_at_us <= this.core.clock.earliestUs();
   }
 
   isLocked(user: UserRow): boolean {
     const { lockoutFailuresMax, lockoutDurationS } = this.core.settings;
     if (lockoutFailuresMax === 0 || user.failed_count < lockoutFailuresMax) return false;
     if (hasOption(user, 'ignore_lockout_failure_attempts')) return false;
-    const sinceUs = this.core.clock.nowUs() - (user.failed_at_us ?? 0);
-    return sinceUs < lockoutDurationS * 1e6;
+    return isRecent(this.core.clock, user.failed_at_us ?? 0, lockoutDurationS * 1e6);
   }
 
   async countFailure(user: UserRow): Promise<void> {
@@ -118,7 +117,7 @@ export class PasswordAuthenticator {
       .set((set) => ({
         // The count restarts when a lockout has expired.
         failed_count: over ? 1 : set('failed_count', '+', 1),
-        failed_at_us: this.core.clock.nowUs(),
+        failed_at_us: this.core.clock.latestUs(),
       }))
       .where('id', '=', user.id)
       .execute();
@@ -126,7 +125,7 @@ export class PasswordAuthenticator {
 
   /** Call only after all factors, or repeating the password would reset the passcode failures. */
   async noteSuccess(user: UserRow): Promise<void> {
-    const nowUs = this.core.clock.nowUs();
+    const nowUs = this.core.clock.latestUs();
     const today = Math.floor(nowUs / dayUs);
     const seen = Math.floor((user.last_active_at_us ?? 0) / dayUs);
     const active = this.core.settings.inactiveDaysMax > 0 && seen !== today;

@@ -20,7 +20,7 @@ export function encryptReceipt(
   userId: string,
   methods: readonly string[],
 ): { readonly text: string; readonly receipt: Receipt } {
-  const issuedAtUs = core.clock.nowUs();
+  const issuedAtUs = core.clock.latestUs();
   const expiresAtUs = issuedAtUs + core.settings.receiptLifetimeS * 1e6;
   const receipt = { userId, methods, issuedAtUs, expiresAtUs };
   return { text: core.sealer.seal(purpose, JSON.stringify(receipt)), receipt };
@@ -38,5 +38,5 @@ export function decryptReceipt(core: IdentityCore, text: string): Receipt | unde
   }
   // Decryption authenticated the text, so the cast is safe.
   const receipt = JSON.parse(opened) as Receipt;
-  return receipt.expiresAtUs > core.clock.nowUs() ? receipt : undefined;
+  return receipt.expiresAtUs > core.clock.latestUs() ? receipt : undefined;
 }

@@ -26,7 +26,7 @@ export class CopiedIdentity implements Facts {
 
   constructor({ sealer, clock, verifiedMax }: CopiedIdentityParts) {
     this.sealer = sealer;
-    this.contexts = { resolve: (query) => resolveContext(this, query, clock.nowUs()) };
+    this.contexts = { resolve: (query) => resolveContext(this, query, clock.latestUs()) };
     this.tokens = new SignedTokens({
       clock,
       verifiedMax,

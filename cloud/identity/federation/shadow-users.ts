@@ -75,7 +75,7 @@ export async function renewMemberships(
   // Memberships that the provider no longer asserts end at once.
   await deleteRows(transaction, 'identity_expiring_membership', key);
   if (minutes === 0) return;
-  const nowUs = core.clock.nowUs();
+  const nowUs = core.clock.latestUs();
   for (const groupId of groupIds)
     await insertRows(transaction, 'identity_expiring_membership', {
       ...key,

@@ -83,7 +83,7 @@ export class Replica {
     this.unsent = present.filter(
       (change) =>
         change.kind === 'revocation' &&
-        Number(change.row?.forget_at_us) > clock.nowUs() &&
+        Number(change.row?.forget_at_us) > clock.earliestUs() &&
         !known.has(addressOf(change)),
     );
     return difference(present, [...snapshot, ...this.unsent]);

@@ -47,7 +47,7 @@ export class DelegationTokens {
     const authorization = parseAuthorizationSnapshot(delegation);
     const digest = createHmac('sha256', this.secret).update(delegation).digest('base64url');
     const token = delegationTokenPrefix + digest;
-    const nowUs = this.core.clock.nowUs();
+    const nowUs = this.core.clock.latestUs();
     const { applicationCredentialId, trustId } = authorization;
     // A password change ends password logins, but not application credentials or trusts.
     const outlivesPassword = applicationCredentialId !== undefined || trustId !== undefined;
@@ -55,7 +55,9 @@ export class DelegationTokens {
     this.lent.set(token, {
       standing: authorization,
       auditId: digest.slice(0, 22),
-      issuedAtUs: outlivesPassword ? nowUs : authorization.issuedAtUs,
+      issuedAtUs: outlivesPassword
+        ? this.core.revocations.issueTimeUs(authorization.userId, this.core.clock)
+        : authorization.issuedAtUs,
       expiresAtUs: nowUs + this.core.settings.tokenLifetimeS * 1e6,
     });
     return (await this.validate(token)) === undefined ? undefined : token;
@@ -67,7 +69,7 @@ export class DelegationTokens {
 
   async validate(token: string): Promise<TokenInfo | undefined> {
     const lent = this.lent.get(token);
-    if (lent === undefined || lent.expiresAtUs <= this.core.clock.nowUs()) return undefined;
+    if (lent === undefined || lent.expiresAtUs <= this.core.clock.latestUs()) return undefined;
     const { standing, issuedAtUs, auditId } = lent;
     const auditIds = [auditId, auditId] as const;
     if (this.core.revocations.covers({ userId: standing.userId, auditIds, issuedAtUs }))

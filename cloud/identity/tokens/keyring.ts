@@ -4,7 +4,7 @@
  */
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import type { Kysely, Transaction } from 'kysely';
-import { type Clock, Failure, type Random } from '#common';
+import { type Clock, Failure, isInFuture, type Random } from '#common';
 import type { AtRestCipher } from '../at-rest-cipher.ts';
 import type { IdentityTables, TokenKeyRow } from '../tables.ts';
 import { encodeToken, publicKeyOf, type TokenClaims, verifyToken } from './claims.ts';
@@ -40,8 +40,9 @@ export class Keyring {
   }
 
   isOld(): boolean {
-    const ageUs = this.options.clock.nowUs() - (this.signing?.createdAtUs ?? 0);
-    return this.signing === undefined || ageUs > this.options.keyLifetimeS * 1e6;
+    const { clock, keyLifetimeS } = this.options;
+    if (this.signing === undefined || isInFuture(clock, this.signing.createdAtUs)) return true;
+    return clock.earliestUs() - this.signing.createdAtUs > keyLifetimeS * 1e6;
   }
 
   /** Call inside a change. The key signs after `reload`; old keys verify until tokens expire. */
@@ -49,7 +50,7 @@ export class Keyring {
     const { clock, random, sealer } = this.options;
     const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const kid = random.bytes(9).toString('base64url');
-    const nowUs = clock.nowUs();
+    const nowUs = clock.latestUs();
     const row: TokenKeyRow = {
       kid,
       public_key: JSON.stringify(pair.publicKey.export({ format: 'jwk' })),
@@ -60,7 +61,7 @@ export class Keyring {
       created_at_us: nowUs,
       retired_at_us: null,
     };
-    const expired = nowUs - this.options.tokenLifetimeS * 1e6;
+    const expired = clock.earliestUs() - this.options.tokenLifetimeS * 1e6;
     await transaction
       .deleteFrom('identity_token_key')
       .where('retired_at_us', '<', expired)

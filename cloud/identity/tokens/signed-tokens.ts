@@ -1,6 +1,6 @@
 /** Validates signed tokens: the signature (cached), expiry, revocations and the context. */
 import { LRUCache } from 'lru-cache';
-import type { Clock } from '#common';
+import { type Clock, toleratedSkewUs } from '#common';
 import type { Context, Resolver } from '../rules/context.ts';
 import type { FederatedClaims, TokenClaims } from './claims.ts';
 import type { Revocations } from './revocations.ts';
@@ -40,7 +40,10 @@ export class SignedTokens {
     const claims = this.verified?.get(token) ?? (await this.verify(token));
     if (claims === undefined) return undefined;
     const endUs = claims.expiresAtUs + graceS * 1e6;
-    if (endUs <= clock.nowUs() || revocations.covers(claims)) return undefined;
+    if (endUs <= clock.latestUs() || revocations.covers(claims)) return undefined;
+    // Issued while the clock was ahead, it would outlive its lifetime and escape later cutoffs.
+    if (claims.issuedAtUs > revocations.issueTimeUs(claims.userId, clock) + toleratedSkewUs)
+      return undefined;
     const context = await contexts.resolve(claims);
     return context === undefined ? undefined : infoOf(claims, context);
   }

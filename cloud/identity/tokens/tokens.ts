@@ -35,7 +35,7 @@ export class Tokens {
   async issue(request: IssueRequest): Promise<{ token: string; info: TokenInfo } | undefined> {
     const context = await this.contexts.resolve(request);
     if (context === undefined) return undefined;
-    const nowUs = this.core.clock.nowUs();
+    const nowUs = this.core.clock.latestUs();
     const auditId = this.core.random.bytes(16).toString('base64url');
     const ends = [request.parent?.expiresAtUs, context.expiresAtUs];
     const latestUs = nowUs + this.core.settings.tokenLifetimeS * 1e6;
@@ -44,7 +44,7 @@ export class Tokens {
       scope: request.scope,
       methods: request.methods,
       auditIds: [auditId, request.parent?.auditIds[1] ?? auditId],
-      issuedAtUs: nowUs,
+      issuedAtUs: this.core.revocations.issueTimeUs(request.userId, this.core.clock),
       // A token never outlives its parent token, application credential or trust.
       expiresAtUs: Math.min(latestUs, ...ends.filter((us) => us !== undefined)),
       ...(request.applicationCredentialId === undefined

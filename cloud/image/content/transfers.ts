@@ -9,6 +9,7 @@
  */
 
 import { findRow, updateRows } from '#cloud/state';
+import { toleratedSkewUs } from '#common';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict, imageFailure } from '../failures.ts';
 import { quotaLeft, reserve } from '../images/quotas.ts';
@@ -280,7 +281,14 @@ export async function endTransfers(
 ): Promise<void> {
   let ended = tx.selectFrom('image_transfer').select('content_id as contentId');
   if (which.heldBefore === true) ended = ended.where('holder', '=', core.holder);
-  else if (which.alive !== true) ended = ended.where('lease_until_us', '<=', core.nowUs());
+  else if (which.alive !== true)
+    ended = ended.where((where) =>
+      where.or([
+        where('lease_until_us', '<=', core.clock.earliestUs()),
+        // The lease was taken while the clock was ahead.
+        where('lease_until_us', '>', leaseEnd(core) + toleratedSkewUs),
+      ]),
+    );
   if (which.imageId !== undefined) ended = ended.where('image_id', '=', which.imageId);
   const rows = await ended.limit(1_000).execute();
   for (const row of rows) await abandonTransfer(core, tx, row);

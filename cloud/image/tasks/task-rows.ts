@@ -92,5 +92,8 @@ export async function endTask(
 }
 
 export async function removeExpiredTasks(core: ImageCore): Promise<void> {
-  await core.db.deleteFrom('image_task').where('expires_at_us', '<=', core.nowUs()).execute();
+  await core.db
+    .deleteFrom('image_task')
+    .where('expires_at_us', '<=', core.clock.earliestUs())
+    .execute();
 }

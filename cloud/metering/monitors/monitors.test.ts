@@ -11,7 +11,11 @@ let cloud: MeteringCloud;
 let jumpUs: number;
 beforeEach(async () => {
   jumpUs = 0;
-  const clock: Clock = { ...systemClock, nowUs: () => systemClock.nowUs() + jumpUs };
+  const clock: Clock = {
+    ...systemClock,
+    nowUs: () => systemClock.nowUs() + jumpUs,
+    earliestUs: () => systemClock.nowUs(),
+  };
   cloud = await startMeteringCloud('sqlite', clock);
 });
 afterEach(() => cloud.close());

@@ -106,7 +106,7 @@ export class Recorder {
       });
     }
     if (await this.core.holdsDeletions()) return;
-    const nowUs = Math.min(atUs, this.core.steadyUs());
+    const nowUs = Math.min(atUs, this.core.clock.earliestUs());
     for (const id of await this.expired(this.core.db, { type, nowUs }))
       await this.core.change(async (tx) => {
         // Checked again: the resource may have returned, or the policy may have been extended.

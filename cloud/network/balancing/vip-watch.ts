@@ -109,7 +109,7 @@ export class VipWatch {
     if (failure !== undefined) return { ...seen, phase: 'error', reason: failure };
     if (applied && applied.revision >= vip.revision)
       return { ...seen, phase: 'active', reason: undefined };
-    if (core.nowUs() - Math.max(vip.updatedAtUs, this.startedUs) < pendingMaxUs)
+    if (core.clock.earliestUs() - Math.max(vip.updatedAtUs, this.startedUs) < pendingMaxUs)
       return { ...seen, phase: 'pending', reason: status?.reason };
     const reason = `The last change is not in effect (${status?.reason ?? 'waiting for OVN'}): ask an operator to check \`pileus network status\``;
     return { ...seen, phase: 'error', reason };

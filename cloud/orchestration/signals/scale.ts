@@ -1,6 +1,7 @@
 /** Applies a scaling policy by revising the group's nested stack, and records an event. */
 
 import { findRow, updateRows } from '#cloud/state';
+import { isInFuture } from '#common';
 import type { StackCore, Tx } from '../core.ts';
 import { notFound } from '../failures.ts';
 import { authorOf, authorOfApplied, commonAuthor } from '../resource-runtime/rights.ts';
@@ -73,7 +74,8 @@ export async function scaleOnSchedule(
   return await core.change(async (tx) => {
     const policy = await read(core, tx, resource);
     const group = await read(core, tx, groupOf(view, policy));
-    if (Number(at(policy.state.data, scheduledKey) ?? 0) >= timeMs) return true;
+    const doneMs = Number(at(policy.state.data, scheduledKey) ?? 0);
+    if (doneMs >= timeMs && !isInFuture(core.clock, doneMs * 1000)) return true;
     if (await isBeingChanged(tx, view.stack, group)) return false;
     const { said, data } = await scale(view, tx, { policy, group, priced, isScheduled: true });
     await write(core, tx, policy, { ...data, [scheduledKey]: timeMs });
@@ -137,7 +139,7 @@ async function scale(view: StackView, tx: Tx, scaling: Scaling): Promise<Scaled>
     return only(`${group.name} was not scaled: an update is in progress`);
   const nowMs = core.nowUs() / 1000;
   const restS = [policy, group].map((one) => {
-    const sinceMs = nowMs - Number(at(one.state.data, scaledKey) ?? 0);
+    const sinceMs = Math.abs(nowMs - Number(at(one.state.data, scaledKey) ?? 0));
     return Number(at(propertiesOf(one), 'cooldown') ?? 0) - sinceMs / 1000;
   });
   const leftS = isScheduled ? 0 : Math.ceil(Math.max(...restS));

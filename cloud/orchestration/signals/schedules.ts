@@ -6,7 +6,7 @@
  */
 import { LRUCache } from 'lru-cache';
 import { findRow } from '#cloud/state';
-import { type BackgroundWork, isFailure, messageOf } from '#common';
+import { type BackgroundWork, isFailure, isInFuture, messageOf } from '#common';
 import type { StackCore } from '../core.ts';
 import { openResource } from '../resource-runtime/state.ts';
 import { findStack, viewOf } from '../stack-model/view.ts';
@@ -41,7 +41,8 @@ export function scheduleWork(core: StackCore): BackgroundWork {
   return {
     name: 'scaling-schedules',
     step: async (signal) => {
-      if (await core.operations.restore.holdsDeletions()) return 'idle';
+      if (!core.clock.isConfirmed() || (await core.operations.restore.holdsDeletions()))
+        return 'idle';
       const due: Due[] = [];
       for (const { id, stack_id: stackId, updated_at_us } of await policies(core)) {
         const stamp = String(updated_at_us);
@@ -52,7 +53,12 @@ export function scheduleWork(core: StackCore): BackgroundWork {
           one = { stamp, schedule: await scheduleIn(core, id), doneMs };
           known.set(id, one);
         }
-        const timeMs = one.schedule?.last(core.nowUs() / 1_000);
+        const nowMs = core.clock.earliestUs() / 1_000;
+        if (isInFuture(core.clock, one.doneMs * 1_000)) {
+          one = { ...one, doneMs: nowMs };
+          known.set(id, one);
+        }
+        const timeMs = one.schedule?.last(nowMs);
         if (timeMs !== undefined && timeMs > one.doneMs) due.push({ id, stackId, timeMs });
       }
       for (const one of due.sort((a, b) => a.timeMs - b.timeMs)) {
@@ -79,7 +85,7 @@ const policies = (core: StackCore) =>
 
 /** A group's data changes without any other column changing, so every row is decrypted. */
 async function removeAllDrained(core: StackCore): Promise<void> {
-  const nowMs = core.nowUs() / 1_000;
+  const nowMs = core.clock.earliestUs() / 1_000;
   for (const row of await settled(core, autoScalingGroup.name).selectAll().execute()) {
     const { names, untilMs } = drainingIn(openResource(core.sealer, row).state.data);
     if (names.length === 0 || untilMs > nowMs) continue;

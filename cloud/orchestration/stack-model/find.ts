@@ -13,7 +13,7 @@ import {
 } from './view.ts';
 
 export const expiredUs = (core: StackCore): number =>
-  core.nowUs() - core.settings.deletedKeepDays * 86_400e6;
+  core.clock.earliestUs() - core.settings.deletedKeepDays * 86_400e6;
 
 export async function stackOf(core: StackCore, request: Request): Promise<StackRow> {
   const name = parameter(request, 'stack_name');

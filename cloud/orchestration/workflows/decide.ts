@@ -46,7 +46,7 @@ export async function decide(view: StackView): Promise<Decision> {
   const busy = records.filter((one) => one.status === 'IN_PROGRESS');
   const endUs =
     Number(stack.begun_at_us) + (stack.timeout_mins ?? core.settings.timeoutMins) * 60e6;
-  if (core.nowUs() > endUs)
+  if (core.clock.earliestUs() > endUs)
     return { ...emptyDecision, failure: 'Timed out', records: busy.map(aborted) };
   const [first] = failed;
   if (first !== undefined) {

@@ -1,7 +1,7 @@
 /** Deletes resources kept only for a restore, such as a rebuilt disk's image, when they expire. */
 import Type from 'typebox';
 import { declareWorkflow, type Workflow } from '#cloud/operations';
-import { isFailure } from '#common';
+import { isFailure, waitMsUntil } from '#common';
 import type { StackCore, Tx } from '../core.ts';
 import { isTransientFailure } from '../failures.ts';
 import { sendServiceRequest } from '../resource-runtime/requests.ts';
@@ -52,7 +52,7 @@ export const expireWorkflow = (core: StackCore): Workflow =>
         timeoutMs: 60_000,
         retriesMax: 10,
         run: async ({ input: { atMs } }) => {
-          const leftMs = Math.ceil(atMs - core.nowUs() / 1000);
+          const leftMs = waitMsUntil(core.clock, atMs * 1000);
           return leftMs > 0 ? { againAfterMs: leftMs } : undefined;
         },
       },

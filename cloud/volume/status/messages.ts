@@ -20,8 +20,11 @@ export async function addUserMessage(
   transaction: Tx,
   message: UserMessageSpec,
 ): Promise<void> {
-  const now = core.clock.nowUs();
-  await transaction.deleteFrom('volume_message').where('forget_at_us', '<', now).execute();
+  const now = core.clock.latestUs();
+  await transaction
+    .deleteFrom('volume_message')
+    .where('forget_at_us', '<', core.clock.earliestUs())
+    .execute();
   await insertRows(transaction, 'volume_message', {
     id: randomUuid(core.random),
     project_id: message.projectId,

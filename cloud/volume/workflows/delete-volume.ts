@@ -8,7 +8,7 @@ import {
   type Workflow,
 } from '#cloud/operations';
 import { deleteRows, findRows, tablesOf, updateRows } from '#cloud/state';
-import { Failure, isFailure } from '#common';
+import { Failure, isFailure, waitMsUntil } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 import { releaseKey } from '../key-holders.ts';
 import { mirrorPinsOf } from '../mirrors/mirror-rules.ts';
@@ -120,8 +120,8 @@ function discardWorkflow(core: VolumeCore): Workflow {
         retriesMax: 10,
         run: async ({ input, operation }) => {
           const { volumeId, retiredMs } = input;
-          const retainedMs = (core.clock.nowUs() - operation.createdAtUs) / 1000;
-          const leftMs = Math.ceil((retiredMs ?? core.settings.restorableMs) - retainedMs);
+          const keptUs = (retiredMs ?? core.settings.restorableMs) * 1000;
+          const leftMs = keptUs === 0 ? 0 : waitMsUntil(core.clock, operation.createdAtUs + keptUs);
           if (leftMs > 0) return { againAfterMs: leftMs };
           if (await isBeingCopied(core, volumeId)) return rerunLater(operation, core.clock);
           if (input.force !== true) await refuseConnected(core, [volumeId]);

@@ -32,7 +32,7 @@ export function serverDetailRoutes(core: ComputeCore): Route<ComputeCaller>[] {
 }
 
 async function writeTags(core: ComputeCore, row: ServerRow, tags: string[]): Promise<void> {
-  const set = { tags_json: JSON.stringify(tags), updated_at_us: core.clock.nowUs() };
+  const set = { tags_json: JSON.stringify(tags), updated_at_us: core.clock.latestUs() };
   await updateServers(core.db, (server) => server('id', '=', row.id), set);
 }
 
@@ -67,7 +67,7 @@ function metadataRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       await checkMetadataQuota(core, row.project_id, metadata);
       const set = {
         metadata_json: JSON.stringify(metadata),
-        updated_at_us: core.clock.nowUs(),
+        updated_at_us: core.clock.latestUs(),
       };
       await core.change((tx) =>
         changeServers(core, tx, (server) => server('id', '=', row.id), set),

@@ -112,7 +112,7 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
           ...(server['OS-DCF:diskConfig'] === undefined
             ? {}
             : { disk_config: server['OS-DCF:diskConfig'] }),
-          updated_at_us: core.clock.nowUs(),
+          updated_at_us: core.clock.latestUs(),
         };
         await updateServers(core.db, (server) => server('id', '=', row.id), set);
         return { body: { server: await changedReply(core, request, { ...row, ...set }) } };

@@ -54,7 +54,7 @@ function retrying(run: Change['run']): Change['run'] {
         isFailure(error) &&
         (['busy', 'unreachable', 'closed'].includes(error.kind) ||
           ['guest-failed', 'update-contended'].includes(error.code));
-      const isLate = core.clock.nowUs() - step.operation.createdAtUs > retryWindowUs;
+      const isLate = core.clock.earliestUs() - step.operation.createdAtUs > retryWindowUs;
       if (!isTransient || isLate || step.signal.aborted) throw error;
       core.log.warn({ server: step.server.id }, `retrying a server's start: ${messageOf(error)}`);
       return { again: true };

@@ -51,7 +51,7 @@ export const retireChanges: Readonly<Record<string, Change>> = {
         if (disk.boot_index !== 0 || disk.kind === 'rescue')
           await core.db.deleteFrom('compute_disk').where('id', '=', disk.id).execute();
       }
-      const untilUs = core.clock.nowUs() + Number(input.retiredMs) * 1_000;
+      const untilUs = core.clock.latestUs() + Number(input.retiredMs) * 1_000;
       return {
         row: { mode: 'soft-deleted', power: 'stopped', host: null, retired_until_us: untilUs },
         commit: (transaction) => vacate(core, transaction, server.id),

@@ -57,7 +57,8 @@ export class RollingUpgrade {
     if (!this.member.leadership.isLeading() || key !== this.keyOf(entry)) return;
     if ('next' in outcome) return this.save(outcome.next);
     this.current = { key, pending: outcome.pending.join('; ').slice(0, pendingCharactersMax) };
-    if (this.member.context.clock.nowUs() - (entry.sinceUs ?? 0) < entry.timeoutS * 1e6) return;
+    if (this.member.context.clock.earliestUs() - (entry.sinceUs ?? 0) < entry.timeoutS * 1e6)
+      return;
     const failure = `timed out after ${entry.timeoutS} s: ${this.current.pending}`;
     await this.save({ ...entry, state: 'failed', failure });
   }
@@ -98,7 +99,7 @@ export class RollingUpgrade {
   private async save(entry: UpgradeEntry): Promise<void> {
     await this.member.shared.set(upgradeKey, {
       ...entry,
-      sinceUs: this.member.context.clock.nowUs(),
+      sinceUs: this.member.context.clock.latestUs(),
     });
     this.member.context.log.info(this.describe(entry));
   }

@@ -41,7 +41,7 @@ export function writableRegions(container: Container): BucketRegions {
 
 /** The clock has millisecond resolution, so writes within one millisecond get rising times. */
 function timeNow({ clock, regions: { stampedUs } }: ObjectContext): number {
-  const nowUs = clock.nowUs();
+  const nowUs = clock.latestUs();
   return stampedUs >= nowUs && stampedUs < nowUs + 1000 ? stampedUs + 2 : nowUs;
 }
 
@@ -179,7 +179,7 @@ export function stampRevision(
     throw deferredFailure(
       `Only the home region of ${container.name} can change the lock of ${before.name}`,
     );
-  const revisedUs = Math.max(clock.nowUs(), stamp.revisedUs + 1);
+  const revisedUs = Math.max(clock.latestUs(), stamp.revisedUs + 1);
   return withStamp(after, {
     ...stamp,
     locks: stamp.locks + Number(isLock),

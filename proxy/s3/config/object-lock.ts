@@ -1,5 +1,6 @@
 /** Object Lock: a bucket's default retention, and the lock headers of writes. */
 
+import type { Clock } from '#common';
 import {
   type Container,
   containerLockField,
@@ -113,17 +114,17 @@ export function lockOfWrite(request: S3Request, container: Container): Fields {
     fields[lockUntilField] = untilSeconds(until, request.nowMs);
     return fields;
   }
-  return { ...fields, ...defaultLock(container, request.nowMs) };
+  return { ...fields, ...defaultLock(container, request.clock) };
 }
 
 /** Applies to S3 and Swift writes without lock headers. */
-export function defaultLock(container: Container, nowMs: number): Fields {
+export function defaultLock(container: Container, clock: Clock): Fields {
   const retention = documentOf(objectLockDocument, container)?.retention;
   if (retention === undefined) return {};
   const days = retention.days ?? (retention.years ?? 0) * 365;
   return {
     [lockModeField]: retention.mode,
-    [lockUntilField]: String(Math.ceil(nowMs / 1000) + days * 86_400),
+    [lockUntilField]: String(Math.ceil(clock.latestUs() / 1e6) + days * 86_400),
   };
 }
 

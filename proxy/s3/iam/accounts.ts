@@ -144,7 +144,7 @@ export class Accounts implements AccountKeys {
 
   /** Issues temporary keys, with a token that contains the whole session. */
   startSession({ base, lifeS, role, policy }: SessionRequest): SessionKeys {
-    const untilMs = this.options.clock.nowUs() / 1000 + lifeS * 1000;
+    const untilMs = this.options.clock.latestUs() / 1000 + lifeS * 1000;
     const session: Session = {
       key: this.newId('ASIA'),
       secret: this.options.random.bytes(30).toString('base64'),
@@ -162,7 +162,8 @@ export class Accounts implements AccountKeys {
     if (text === undefined) throw new S3Failure('InvalidToken');
     const session = Value.Parse(SessionDocument, JSON.parse(text));
     if (session.key !== accessKey) throw new S3Failure('InvalidToken');
-    if (session.untilMs <= this.options.clock.nowUs() / 1000) throw new S3Failure('ExpiredToken');
+    if (session.untilMs <= this.options.clock.latestUs() / 1000)
+      throw new S3Failure('ExpiredToken');
     const { s3Secret } = this.options.authenticator;
     const base = (await s3Secret(session.base)) ?? (await this.findUserKey(session.base));
     if (base === undefined) throw new S3Failure('InvalidAccessKeyId');

@@ -1,7 +1,14 @@
 /** Writes inventories daily, weekly and when they are configured, one file per step. */
 
 import { hash } from 'node:crypto';
-import { type BackgroundWork, isFailure, type Logger, messageOf, type StepOutcome } from '#common';
+import {
+  type BackgroundWork,
+  isFailure,
+  isInFuture,
+  type Logger,
+  messageOf,
+  type StepOutcome,
+} from '#common';
 import { type Container, type ContainerName, isAtHome } from '#objects';
 import {
   type Inventory,
@@ -73,9 +80,10 @@ async function visit(context: ReportContext, entry: ContainerName): Promise<bool
     const inventory = parseInventory(parseStoredXml(inner));
     const note = `inventory ${source.id} ${inventory.id}`;
     const [written, last] = ((await objects.workIndex.readCursor(note)) ?? '').split(' ');
-    const nowMs = context.clock.nowUs() / 1000;
+    const nowMs = context.clock.earliestUs() / 1000;
     const everyMs = inventory.frequency === 'Daily' ? dayMs : 7 * dayMs;
-    const isDue = Math.floor(Number(last ?? 0) / everyMs) < Math.floor(nowMs / everyMs);
+    const lastMs = isInFuture(context.clock, Number(last) * 1000) ? 0 : Number(last ?? 0);
+    const isDue = Math.floor(lastMs / everyMs) < Math.floor(nowMs / everyMs);
     // A changed configuration is written at once.
     const mark = hash('md5', inner);
     if (!inventory.enabled || (!isDue && written === mark)) continue;

@@ -27,6 +27,6 @@ export function dayMsOf({ settings }: LifecycleContext): number {
   return settings.lifecycleDayS * 1000;
 }
 
-export function nowMsOf({ clock }: LifecycleContext): number {
-  return clock.nowUs() / 1000;
+export function hasPassed({ clock }: LifecycleContext, atMs: number): boolean {
+  return atMs * 1000 <= clock.earliestUs();
 }

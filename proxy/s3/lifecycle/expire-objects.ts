@@ -4,7 +4,7 @@ import { type Container, type ObjectInfo, type ObjectSummary, storageClassField 
 import type { LifecycleRule } from '../config/lifecycle.ts';
 import { standardClass } from '../storage-class.ts';
 import { expire, isConcurrentChange, transition } from './actions.ts';
-import { dayMsOf, inFlightMax, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
+import { dayMsOf, hasPassed, inFlightMax, type LifecycleContext, pageMax } from './context.ts';
 import { commonPrefix, dueMs, matchesObject, mayTransition } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
 
@@ -52,7 +52,7 @@ export function isPastExpiration(
 ): boolean {
   const { expiration } = rule;
   if (expiration === undefined) return false;
-  return dueMs(expiration, modifiedUs / 1000, dayMsOf(context)) <= nowMsOf(context);
+  return hasPassed(context, dueMs(expiration, modifiedUs / 1000, dayMsOf(context)));
 }
 
 /** The class that the latest due transition leads to, if the object is not in it. */
@@ -75,7 +75,7 @@ function transitionOf(
       to: each.storageClass,
       ms: dueMs(each, modifiedUs / 1000, dayMsOf(context)),
     }))
-    .filter(({ ms }) => ms <= nowMsOf(context))
+    .filter(({ ms }) => hasPassed(context, ms))
     .sort((a, b) => b.ms - a.ms);
   const to = due[0]?.to;
   return to === (storageClass ?? standardClass) ? undefined : to;

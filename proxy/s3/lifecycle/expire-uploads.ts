@@ -1,7 +1,7 @@
 /** Aborts incomplete multipart uploads. */
 import { inParallel } from '#common';
 import { hasSameRules, isConcurrentChange } from './actions.ts';
-import { dayMsOf, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
+import { dayMsOf, hasPassed, type LifecycleContext, pageMax } from './context.ts';
 import { commonPrefix, dueMs } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
 
@@ -27,7 +27,7 @@ export async function expireUploads(
     const isDue = acting.some(
       ({ filter, abortDays = 0 }) =>
         name.startsWith(filter.prefix) &&
-        dueMs({ days: abortDays }, startedUs / 1000, dayMsOf(context)) <= nowMsOf(context),
+        hasPassed(context, dueMs({ days: abortDays }, startedUs / 1000, dayMsOf(context))),
     );
     if (isDue) await abort(context, { container, name, uploadId });
   });

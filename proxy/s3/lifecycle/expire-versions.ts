@@ -11,7 +11,7 @@ import {
 import type { LifecycleRule } from '../config/lifecycle.ts';
 import { standardClass } from '../storage-class.ts';
 import { expire, transition } from './actions.ts';
-import { dayMsOf, inFlightMax, type LifecycleContext, nowMsOf, pageMax } from './context.ts';
+import { dayMsOf, hasPassed, inFlightMax, type LifecycleContext, pageMax } from './context.ts';
 import { isPastExpiration } from './expire-objects.ts';
 import { commonPrefix, dueMs, matchesObject, mayTransition } from './rule-match.ts';
 import type { PhasePage } from './worker.ts';
@@ -135,7 +135,7 @@ function isDue(
   { sinceMs, newer }: { readonly sinceMs: number; readonly newer: number },
 ): boolean {
   if (noncurrentDays === undefined || newer < newerNoncurrent) return false;
-  return dueMs({ days: noncurrentDays }, sinceMs, dayMsOf(context)) <= nowMsOf(context);
+  return hasPassed(context, dueMs({ days: noncurrentDays }, sinceMs, dayMsOf(context)));
 }
 
 interface Noncurrent extends Pick<PhasePage, 'container' | 'rules'> {
@@ -161,7 +161,7 @@ function classOf(
       ),
     )
     .map(({ days, storageClass: to }) => ({ to, ms: dueMs({ days }, sinceMs, dayMsOf(context)) }))
-    .filter(({ ms }) => ms <= nowMsOf(context))
+    .filter(({ ms }) => hasPassed(context, ms))
     .sort((a, b) => b.ms - a.ms);
   const to = due[0]?.to;
   return to === storageClass ? undefined : to;

@@ -1,6 +1,6 @@
 /** Finds a rule's local destination, and checks that the source's project may write to it. */
 import { Readable } from 'node:stream';
-import { isFailure } from '#common';
+import { type Clock, isFailure } from '#common';
 import {
   type Container,
   type Fields,
@@ -23,7 +23,7 @@ interface Replicating {
   readonly source: Container;
   readonly rule: ReplicationRule;
   readonly key: string;
-  readonly nowMs: number;
+  readonly clock: Clock;
   readonly isDeleteMarker?: boolean;
 }
 
@@ -58,9 +58,9 @@ export async function getDestination(
 
 /** A lock binds the destination's owner, so it needs the same permission as setting one. */
 export function checkMayLock(replicating: Replicating, target: Container, system: Fields): void {
-  const { key, nowMs } = replicating;
+  const { key, clock } = replicating;
   const request = { ...requestOfOwner(replicating), requestLock: lockHeaders(system) };
-  if (Number(system[lockUntilField] ?? 0) * 1000 > nowMs)
+  if (Number(system[lockUntilField] ?? 0) * 1e6 > clock.earliestUs())
     checkMayReplicate(request, target, 's3:PutObjectRetention', { key });
   if (system[legalHoldField] === 'ON')
     checkMayReplicate(request, target, 's3:PutObjectLegalHold', { key });
@@ -79,7 +79,7 @@ export function checkMayReplicate(
 }
 
 /** A request from the source's project, with no user that a policy could name. */
-function requestOfOwner({ source, rule, key, nowMs }: Replicating): S3Request {
+function requestOfOwner({ source, rule, key, clock }: Replicating): S3Request {
   const identity = {
     userId: '',
     userName: '',
@@ -99,7 +99,8 @@ function requestOfOwner({ source, rule, key, nowMs }: Replicating): S3Request {
     caller: { accessKey: '', identity, account: source.account },
     payload: { kind: 'unsigned' },
     signature: undefined,
-    nowMs,
+    nowMs: clock.nowUs() / 1000,
+    clock,
     clientIp: '',
     secure: true,
     prefix: '',

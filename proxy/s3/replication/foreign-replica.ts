@@ -1,6 +1,6 @@
 /** Replicates a version to an external S3 store. Keeping its parts preserves its ETag. */
 
-import { Failure, isFailure, messageOf, systemCodeOf } from '#common';
+import { type Clock, Failure, isFailure, messageOf, systemCodeOf } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import { uriEncode } from '#common/http/uri-encode';
 import {
@@ -40,12 +40,12 @@ export async function writeForeignReplica(
     );
   const send = senderTo(store, source);
   if (replicaId !== '') {
-    await updateReplica(send, source, clock.nowUs());
+    await updateReplica(send, source, clock);
     return replicaId;
   }
   const upload = async () => {
     const stored = await objects.objects.get(ref, ref);
-    const headers = headersOf({ ...source, info: stored.info }, clock.nowUs());
+    const headers = headersOf({ ...source, info: stored.info }, clock);
     if (stored.info.parts !== undefined) return await uploadParts(send, stored, headers);
     return await send('', putRange(stored, { ...stored.info, offset: 0 }, headers));
   };
@@ -82,10 +82,10 @@ function senderTo(store: ForeignStore, { ref, rule, signal }: ReplicaSource): Se
   };
 }
 
-function headersOf({ info, rule }: ReplicaSource, nowUs: number): Headers {
+function headersOf({ info, rule }: ReplicaSource, clock: Clock): Headers {
   const { etag: _, ...fields } = renderFields(info);
   const { system } = info;
-  const mode = lockInForce(info, nowUs);
+  const mode = lockInForce(info, clock);
   const optional = {
     'x-amz-tagging': system[tagsField],
     'x-amz-storage-class': rule.storageClass,
@@ -156,11 +156,11 @@ const xml = (root: string, inner: string) => ({
 async function updateReplica(
   send: Send,
   { info, replicaId }: ReplicaSource,
-  nowUs: number,
+  clock: Clock,
 ): Promise<void> {
   const put = (resource: string, root: string, inner: string) =>
     send(`?${resource}=&versionId=${replicaId}`, { method: 'PUT', ...xml(root, inner) });
-  const [mode, hold] = [lockInForce(info, nowUs), info.system[legalHoldField]];
+  const [mode, hold] = [lockInForce(info, clock), info.system[legalHoldField]];
   try {
     await put('tagging', 'Tagging', renderTagSet(tagsOf(info.system)));
   } catch (error) {

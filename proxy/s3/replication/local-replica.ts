@@ -1,4 +1,5 @@
 /** Replicates a version, with its ID, to a local bucket, whose project owns the replica. */
+import type { Clock } from '#common';
 import {
   type Container,
   encryptionField,
@@ -30,12 +31,11 @@ export async function writeLocalReplica(
 ): Promise<string> {
   const { objects, clock, quotas } = parts;
   const { ref, rule, info, isDeleteMarker, order } = source;
-  const nowUs = clock.nowUs();
   const request = {
     source: ref.container,
     rule,
     key: ref.name,
-    nowMs: nowUs / 1000,
+    clock,
     isDeleteMarker,
   };
   const target = await getDestination(objects, request);
@@ -45,7 +45,7 @@ export async function writeLocalReplica(
   await objects.versions.copy({
     source: ref,
     target,
-    system: (present) => (present === undefined ? fields : updated(present, info.system, nowUs)),
+    system: (present) => (present === undefined ? fields : updated(present, info.system, clock)),
   });
   parts.stored?.(target.account);
   return order;
@@ -63,7 +63,7 @@ async function fieldsOfReplica(
   );
   const storageClass = rule.storageClass ?? storageClassOf(info.system);
   const fields = withChanges(
-    { ...defaultLock(target, clock.nowUs() / 1000), ...Object.fromEntries(retained) },
+    { ...defaultLock(target, clock), ...Object.fromEntries(retained) },
     {
       [replicaField]: order,
       [storageClassField]: storageClass === standardClass ? undefined : storageClass,
@@ -74,9 +74,9 @@ async function fieldsOfReplica(
 }
 
 /** The source cannot release a legal hold or weaken a retention at the destination. */
-function updated(present: ObjectInfo, source: Fields, nowUs: number): Fields {
+function updated(present: ObjectInfo, source: Fields, clock: Clock): Fields {
   if (present.system[replicaField] !== present.versionId) return present.system;
-  const mode = lockInForce(present, nowUs);
+  const mode = lockInForce(present, clock);
   const hold = present.system[legalHoldField];
   const isLonger =
     Number(source[lockUntilField] ?? 0) >= Number(present.system[lockUntilField] ?? 1);

@@ -1,5 +1,6 @@
 /** The request and response types of the S3 API. */
 
+import type { Clock } from '#common';
 import type { BodySource, Container } from '#objects';
 import type { Identity } from '../../authenticator.ts';
 import type { Reply } from '../../exchange.ts';
@@ -28,6 +29,7 @@ export interface S3Request {
   readonly requestTags?: readonly (readonly [string, string])[];
   /** The arrival time, in milliseconds since 1970. */
   readonly nowMs: number;
+  readonly clock: Clock;
   readonly clientIp: string;
   readonly secure: boolean;
   /** The path prefix if one address serves several APIs; otherwise empty. */

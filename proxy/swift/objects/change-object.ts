@@ -27,7 +27,7 @@ export const postObject: Operation<ObjectRequest> = async (request, services) =>
     throw refusal('bad-request', 'A PUT request is required to set a symlink target');
   const metadata = toFields(readMetadata(exchange, 'object').set);
   const headers = readStoredHeaders(exchange);
-  const deleteAtS = readDeleteAt(exchange, services.clock.nowUs());
+  const deleteAtS = readDeleteAt(exchange, services.clock);
   const type = headerOf(exchange, 'content-type');
   const contentType = type ? fromHeader(type) : undefined;
   const manifest = readManifest(exchange);

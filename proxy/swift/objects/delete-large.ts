@@ -79,7 +79,8 @@ async function deleteLater(
       await pacer.pause();
       authorize(request.caller, account, holder, 'write', { object, deletes: true });
     }
-    const nowS = Math.floor(services.clock.nowUs() / 1_000_000);
+    // A stored expiry of 0 means none.
+    const nowS = Math.max(1, Math.floor(services.clock.earliestUs() / 1_000_000));
     for (let at = 0; at < paths.length; at += inFlightMax)
       await Promise.all(
         paths.slice(at, at + inFlightMax).map(async (path) => {

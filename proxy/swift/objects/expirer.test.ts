@@ -17,7 +17,7 @@ test('a round resumes after a restart, and advances past an empty hour', async (
   const { container } = await objects.containers.create({ account: 'a', name: 'c' });
   const hour = Math.floor(clock.nowUs() / 3_600_000_000) + 1;
   const add = async (object: string, deleteAtS: number) => {
-    await queueExpiry({ objects }, { account: 'a', container: 'c', object }, deleteAtS, {
+    await queueExpiry({ objects, clock }, { account: 'a', container: 'c', object }, deleteAtS, {
       frees: false,
     });
     await objects.objects.put({ container, name: object, body: Buffer.alloc(1), deleteAtS });

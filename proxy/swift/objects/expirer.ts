@@ -7,12 +7,15 @@
  *
  * A step handles one page of notes and stores its position, so a round survives a restart. API
  * nodes of earlier releases ignore that position.
+ *
+ * Only hours that have certainly passed are left. A cursor in the future is rewound.
  */
 
 import {
   type BackgroundWork,
   inParallel,
   isFailure,
+  isInFuture,
   messageOf,
   type RoundProgress,
   type RunningWorker,
@@ -28,6 +31,8 @@ const pageMax = 1_000;
 const inFlightMax = 128;
 /** A round's progress counts the notes of at most this many hours. */
 const countedHoursMax = 168;
+/** A cursor in the future does not tell when it jumped, so this many hours are read again. */
+const rewoundHours = 31 * 24;
 const cursorSet = 'expirer';
 /** The first hour that may still have notes. */
 const firstHourKey = 'hour';
@@ -50,7 +55,7 @@ function hourSet(hour: number): string {
 
 /** Call this before the write. `frees`: the write adds no data, so full devices must accept it. */
 export async function queueExpiry(
-  { objects }: Pick<SwiftServices, 'objects'>,
+  { objects, clock }: Pick<SwiftServices, 'objects' | 'clock'>,
   { account, container, object }: ObjectAddress,
   deleteAtS: number,
   options: { readonly frees: boolean },
@@ -58,12 +63,9 @@ export async function queueExpiry(
   // The write may compute its expiry a moment later.
   const dueS = deleteAtS + 1;
   const key = `${account}/${container}/${object}`;
-  await writeNote(
-    objects,
-    hourSet(Math.floor(dueS / hourS)),
-    { key, value: String(dueS) },
-    options,
-  );
+  // The worker never returns to an hour that it has left.
+  const hour = Math.floor(Math.max(dueS, clock.latestUs() / 1_000_000) / hourS);
+  await writeNote(objects, hourSet(hour), { key, value: String(dueS) }, options);
 }
 
 /** Undefined where objects do not expire. */
@@ -93,12 +95,13 @@ export class Expirer implements BackgroundWork {
   }
 
   async step(): Promise<StepOutcome> {
-    const { objects, clock } = this.services;
+    const { objects } = this.services;
     this.round ??= await this.openRound();
     const { round } = this;
+    if (round === undefined) return 'idle';
     const range = { after: round.after, limit: pageMax };
     const { entries, more } = await listNotes(objects, hourSet(round.hour), range);
-    const due = entries.filter(({ value }) => Number(value) * 1_000_000 <= clock.nowUs());
+    const due = entries.filter((note) => this.isDue(note));
     await inParallel(due, inFlightMax, (note) => this.expire(round, note));
     round.notesRead += entries.length;
     if (more) {
@@ -106,7 +109,7 @@ export class Expirer implements BackgroundWork {
       await this.save(round, `${round.hour}/${round.after}`);
       return 'busy';
     }
-    if (round.hour < this.nowHour()) {
+    if (round.hour < this.passedHour()) {
       await this.leaveHour(round);
       return 'busy';
     }
@@ -116,25 +119,40 @@ export class Expirer implements BackgroundWork {
     return 'idle';
   }
 
-  private nowHour(): number {
-    return Math.floor(this.services.clock.nowUs() / 1_000_000 / hourS);
+  private isDue({ value }: Note): boolean {
+    return Number(value) * 1_000_000 <= this.services.clock.earliestUs();
   }
 
-  private async openRound(): Promise<Round> {
+  private passedHour(): number {
+    return Math.floor(this.services.clock.earliestUs() / 1_000_000 / hourS);
+  }
+
+  private async openRound(): Promise<Round | undefined> {
     const { objects } = this.services;
-    const known = await readNote(objects, cursorSet, firstHourKey);
-    // No note can predate the first start.
-    const firstHour = known === undefined ? this.nowHour() - 1 : Number(known);
-    if (known === undefined) await this.write(firstHourKey, String(firstHour));
+    const firstHour = await this.readFirstHour();
+    if (firstHour === undefined) return undefined;
     const saved = (await readNote(objects, cursorSet, positionKey)) ?? '';
     const savedHour = Number.parseInt(saved, 10);
-    const isResumed = savedHour >= firstHour;
+    const isResumed = savedHour >= firstHour && savedHour <= this.passedHour();
     const hour = isResumed ? savedHour : firstHour;
     const after = isResumed ? saved.slice(saved.indexOf('/') + 1) : '';
     let notesTotal = 0;
-    for (let each = hour; each <= Math.min(this.nowHour(), hour + countedHoursMax); each++)
+    for (let each = hour; each <= Math.min(this.passedHour(), hour + countedHoursMax); each++)
       notesTotal += await countNotes(objects, hourSet(each));
     return { firstHour, hour, after, saved, notesRead: 0, notesTotal };
+  }
+
+  /** Undefined if the cursor must be set, but the time is not confirmed. */
+  private async readFirstHour(): Promise<number | undefined> {
+    const { objects, clock } = this.services;
+    const known = await readNote(objects, cursorSet, firstHourKey);
+    if (known !== undefined && !isInFuture(clock, Number(known) * hourS * 1_000_000))
+      return Number(known);
+    if (!clock.isConfirmed()) return undefined;
+    // No note can predate the first start.
+    const firstHour = this.passedHour() - (known === undefined ? 1 : rewoundHours);
+    await this.write(firstHourKey, String(firstHour));
+    return firstHour;
   }
 
   /** An object that cannot be deleted keeps `firstHour` at its hour, and holds up no other. */
@@ -169,7 +187,8 @@ export class Expirer implements BackgroundWork {
           if (!isFailure(error, 'missing')) throw error;
         },
       );
-      await finishNote(objects, hourSet(round.hour), note);
+      // The clock may have been set back since the note was due.
+      if (this.isDue(note)) await finishNote(objects, hourSet(round.hour), note);
     } catch (error) {
       if (round.error === undefined)
         log.info(

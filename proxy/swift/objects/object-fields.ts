@@ -1,5 +1,6 @@
 /** Parses the object metadata of requests, and builds the response to a PUT. */
 
+import type { Clock } from '#common';
 import type { Fields, ObjectFields, ObjectInfo, ObjectKind, PutObject } from '#objects';
 import type { Exchange, Reply } from '../../exchange.ts';
 import { writtenUs } from '../containers/synced-writes.ts';
@@ -73,10 +74,10 @@ export function kindOf(exchange: Exchange): ObjectKind {
   return headerOf(exchange, 'x-object-manifest') ? 'dlo' : 'plain';
 }
 
-export function readFields(exchange: Exchange, name: string, nowUs: number): ObjectFields {
+export function readFields(exchange: Exchange, name: string, clock: Clock): ObjectFields {
   const metadata = readMetadata(exchange, 'object');
   const manifest = readManifest(exchange);
-  const deleteAtS = readDeleteAt(exchange, nowUs);
+  const deleteAtS = readDeleteAt(exchange, clock);
   return {
     contentType: readContentType(exchange, name),
     metadata: toFields(metadata.set),
@@ -117,11 +118,11 @@ const deleteAtMax = 9_999_999_999;
 const integerForm = /^\s*[-+]?\d+\s*$/;
 
 /** Seconds since 1970. `X-Delete-After` takes precedence over `X-Delete-At`. */
-export function readDeleteAt(exchange: Exchange, nowUs: number): number | undefined {
-  const nowS = nowUs / 1_000_000;
+export function readDeleteAt(exchange: Exchange, clock: Clock): number | undefined {
   const after = headerOf(exchange, 'x-delete-after');
   if (after !== undefined && after !== '') {
     if (!integerForm.test(after)) throw refusal('bad-request', 'Non-integer X-Delete-After');
+    const nowS = clock.latestUs() / 1_000_000;
     const at = Math.min(deleteAtMax, Math.floor(nowS + Number(after)));
     if (at <= nowS) throw refusal('bad-request', 'X-Delete-After in past');
     return at;
@@ -129,7 +130,8 @@ export function readDeleteAt(exchange: Exchange, nowUs: number): number | undefi
   const at = headerOf(exchange, 'x-delete-at');
   if (at === undefined || at === '') return undefined;
   if (!integerForm.test(at)) throw refusal('bad-request', 'Non-integer X-Delete-At');
-  if (Number(at) <= nowS) throw refusal('bad-request', 'X-Delete-At in past');
+  if (Number(at) * 1_000_000 <= clock.earliestUs())
+    throw refusal('bad-request', 'X-Delete-At in past');
   return Math.min(deleteAtMax, Number(at));
 }
 

@@ -68,7 +68,7 @@ async function storeManifest(
   const etag = manifestEtag(segments);
   const header = headerOf(exchange, 'etag');
   if (header && stripQuotes(header).toLowerCase() !== etag) throw refusal('unprocessable');
-  const fields = readFields(exchange, path.object, services.clock.nowUs());
+  const fields = readFields(exchange, path.object, services.clock);
   const conditions = readPutConditions(request);
   const encryption = await encryptionOf(services);
   const { info } = await services.objects.objects.put({
@@ -78,7 +78,7 @@ async function storeManifest(
     system: {
       'slo-etag': etag,
       'slo-size': String(size),
-      ...defaultLock(container, services.clock.nowUs() / 1000),
+      ...defaultLock(container, services.clock),
     },
     kind: 'slo',
     ...writtenAt(request),

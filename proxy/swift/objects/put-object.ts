@@ -53,13 +53,12 @@ export const putObject: Operation<ObjectRequest> = async (request, services) => 
   const etag = headerOf(exchange, 'etag');
   const { length } = exchange.body;
   const encryption = await encryptionOf(services);
-  const nowUs = services.clock.nowUs();
-  const fields = readFields(exchange, path.object, nowUs);
+  const fields = readFields(exchange, path.object, services.clock);
   const put: PutObject = {
     container,
     name: path.object,
     ...fields,
-    system: { ...fields.system, ...defaultLock(container, nowUs / 1000) },
+    system: { ...fields.system, ...defaultLock(container, services.clock) },
     body: exchange.body,
     mode: 'available',
     kind: kindOf(exchange),

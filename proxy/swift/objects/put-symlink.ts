@@ -40,7 +40,7 @@ export async function putSymlink(
   if (at.account === path.account && at.container === path.container && at.object === path.object)
     throw refusal('bad-request', 'Symlink cannot target itself');
   const resolved = etag === undefined ? undefined : await findTarget(request, services, at, etag);
-  const fields = readFields(exchange, path.object, services.clock.nowUs());
+  const fields = readFields(exchange, path.object, services.clock);
   const conditions = readPutConditions(request);
   const encryption = await encryptionOf(services);
   const { info } = await services.objects.objects.put({

@@ -14,7 +14,7 @@ import {
 export function createExpirer(services: SwiftServices): SwiftStage {
   const note = async (request: ObjectRequest, next: SwiftHandler) => {
     const { path, caller, exchange } = request;
-    const deleteAtS = readDeleteAt(exchange, services.clock.nowUs());
+    const deleteAtS = readDeleteAt(exchange, services.clock);
     if (deleteAtS === undefined) return await next(request);
     // An unauthorized request must not create a queue entry.
     const container = await openContainer(request, services, path.account, path.container);
@@ -22,7 +22,7 @@ export function createExpirer(services: SwiftServices): SwiftStage {
     await queueExpiry(services, path, deleteAtS, { frees: exchange.method === 'POST' });
     const reply = await next(request);
     // The upload outlasted its expiry, so the worker may have dropped the note already.
-    const nowS = Math.floor(services.clock.nowUs() / 1_000_000);
+    const nowS = Math.floor(services.clock.latestUs() / 1_000_000);
     if (nowS > deleteAtS) await queueExpiry(services, path, nowS, { frees: true });
     return reply;
   };

@@ -106,7 +106,7 @@ class Poster {
     if (this.keys.length === 0) throw unauthorized('invalid signature');
     const bytesMax = integer(fields, 'max_file_size', 'max_file_size not an integer');
     const headers = this.headersFor(file, fields);
-    const nowS = this.services.clock.nowUs() / 1_000_000;
+    const nowS = this.services.clock.latestUs() / 1_000_000;
     if (integer(fields, 'expires', 'expired not an integer') < nowS)
       throw unauthorized('form expired');
     const grant = this.grantOf(fields);

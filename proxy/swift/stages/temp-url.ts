@@ -46,7 +46,7 @@ export function createTempUrl(services: SwiftServices): SwiftStage {
 
   const serve = async (request: SwiftRequest, next: SwiftHandler): Promise<Reply> => {
     const { exchange } = request;
-    const signed = readSigned(request, services.clock.nowUs());
+    const signed = readSigned(request, services.clock.latestUs());
     if (signed === undefined) return invalid(request);
     const problem = digestProblem(signed.signature, swift.digests);
     if (problem !== undefined) return invalid(request, `: ${problem}`);

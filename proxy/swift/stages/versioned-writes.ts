@@ -109,12 +109,12 @@ class VersionKeeper {
    */
   async laterThan(versionUs: number): Promise<void> {
     const { clock } = this.options.services;
-    if (Math.abs(clock.nowUs() - versionUs) < tickUs) await clock.sleep((2 * tickUs) / 1_000);
+    if (Math.abs(clock.latestUs() - versionUs) < tickUs) await clock.sleep((2 * tickUs) / 1_000);
   }
 
   /** Adds a delete marker to the history. The next write gets a later timestamp. */
   async mark(hadObject: boolean): Promise<void> {
-    const atUs = this.options.services.clock.nowUs();
+    const atUs = this.options.services.clock.latestUs();
     const name = `${this.prefix}${timestamp(atUs).padStart(16, '0')}`;
     const headers = { 'content-type': deleteMarkerType };
     const path = this.versionPath(name);

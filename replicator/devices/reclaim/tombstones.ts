@@ -64,7 +64,7 @@ export class Tombstones {
 
   async note({ position: name, tombstones, unchecked }: RootsPage): Promise<void> {
     const { clock, settings } = this.parts;
-    const newestUs = clock.nowUs() - settings.tombstoneAgeMs * 1000;
+    const newestUs = clock.earliestUs() - settings.tombstoneAgeMs * 1000;
     const old = { name, rows: tombstones.filter(({ version }) => version.timeUs <= newestUs) };
     const { rows } = unchecked ? await agreedRows(unchecked, old) : old;
     if (rows.length > 0) this.lines.push(encodeGroup({ name, rows }));

@@ -1,5 +1,5 @@
 /** Completes changes of a bucket's copies when its row changes. `deferredFailure` retries. */
-import { inParallel, pollUntil } from '#common';
+import { inParallel, isRecent, pollUntil } from '#common';
 import { type Container, isAtHome, regionsOf } from '#objects';
 import {
   type BucketRegions,
@@ -97,8 +97,10 @@ async function keepAtHome(site: BucketSite, container: Container): Promise<void>
     return;
   }
   if (!isClosing && copies.length > 1) return;
-  const idleMs = Math.abs(site.context.clock.nowUs() - container.modifiedUs) / 1000;
-  if (idleMs < abandonedPolls * site.pollMs) throw deferredFailure('The bucket is being changed');
+  const { clock } = site.context;
+  const abandonedUs = abandonedPolls * site.pollMs * 1000;
+  if (!clock.isConfirmed() || isRecent(clock, container.modifiedUs, abandonedUs))
+    throw deferredFailure('The bucket is being changed');
   if (isBeingCreated(getRegions(container))) await finishCreation(site, container);
   else if (isClosing) await reviseRegions(site, container, () => ({ isClosing: false }));
   else await detach(site, container);

@@ -43,6 +43,6 @@ export function isInactive(core: IdentityCore, user: UserRow): boolean {
   const { inactiveDaysMax } = core.settings;
   if (inactiveDaysMax === 0 || hasOption(user, 'ignore_user_inactivity')) return false;
   const lastUs = user.last_active_at_us ?? user.created_at_us;
-  const today = Math.floor(core.clock.nowUs() / dayUs);
+  const today = Math.floor(core.clock.earliestUs() / dayUs);
   return today - Math.floor(lastUs / dayUs) >= inactiveDaysMax;
 }

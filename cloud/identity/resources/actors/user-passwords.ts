@@ -1,7 +1,7 @@
 /** Stored passwords: setting one, the password history, and the rules for new passwords. */
 
 import { insertRows } from '#cloud/state';
-import { randomUuid } from '#common';
+import { isInFuture, randomUuid } from '#common';
 import type { Db, IdentityCore, Tx } from '../../core.ts';
 import { identityFailure } from '../../failures.ts';
 import type { PasswordRow, UserRow } from '../../tables.ts';
@@ -34,8 +34,8 @@ export async function refuseOwnChange(
   const known = await passwordsOf(core.db, user.id);
   const [current] = known;
   const { passwordMinimumAgeDays: days, passwordsUniqueLast: count } = core.settings;
-  if (current?.self_service === 1) {
-    const leftUs = current.created_at_us + days * dayUs - core.clock.nowUs();
+  if (current?.self_service === 1 && !isInFuture(core.clock, current.created_at_us)) {
+    const leftUs = current.created_at_us + days * dayUs - core.clock.latestUs();
     if (leftUs > 0)
       throw identityFailure('password-young', { days, left: Math.floor(leftUs / dayUs) });
   }
@@ -53,7 +53,7 @@ export async function setPassword(
   hash: string,
   chosenBy: 'user' | 'administrator' = 'administrator',
 ): Promise<void> {
-  const nowUs = core.clock.nowUs();
+  const nowUs = core.clock.latestUs();
   const known = await passwordsOf(transaction, user.id);
   const dropped = known.slice(core.settings.passwordsUniqueLast).map((row) => row.id);
   if (dropped.length > 0)

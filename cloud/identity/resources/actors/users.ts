@@ -56,7 +56,7 @@ function userRow(core: IdentityCore, user: NewUser): UserRow {
     name: user.name.trim(),
     enabled: user.enabled === false ? 0 : 1,
     default_project_id: user.defaultProjectId ?? null,
-    created_at_us: core.clock.nowUs(),
+    created_at_us: core.clock.latestUs(),
     options: mergeOptions('{}', user.options),
     extra: JSON.stringify(user.extra ?? {}),
     failed_count: 0,
@@ -274,7 +274,7 @@ function changedUser(core: IdentityCore, before: UserRow, input: Static<typeof u
     extra: fields.mergeExtra(before.extra, fields.extraOf(input, known)),
     failed_count: freed ? 0 : before.failed_count,
     failed_at_us: freed ? null : before.failed_at_us,
-    last_active_at_us: freed ? core.clock.nowUs() : before.last_active_at_us,
+    last_active_at_us: freed ? core.clock.latestUs() : before.last_active_at_us,
   };
 }
 
@@ -365,7 +365,7 @@ async function groupsOf(core: IdentityCore, userId: string): Promise<View[]> {
     .selectAll('identity_group')
     .select('identity_expiring_membership.expires_at_us')
     .where('identity_expiring_membership.user_id', '=', userId)
-    .where('identity_expiring_membership.expires_at_us', '>', core.clock.nowUs())
+    .where('identity_expiring_membership.expires_at_us', '>', core.clock.latestUs())
     .execute();
   return [
     ...permanent.map(({ extra, ...row }) => ({ ...fields.parseExtra(extra), ...row })),

@@ -69,7 +69,7 @@ export function trustRoutes(core: IdentityCore): Route<IdentityCaller>[] {
         if (trustor !== null) rows = rows.where('trustor_user_id', '=', trustor);
         if (trustee !== null) rows = rows.where('trustee_user_id', '=', trustee);
         const listed = await rows.orderBy('id').limit(core.settings.listMax).execute();
-        const nowUs = core.clock.nowUs();
+        const nowUs = core.clock.latestUs();
         const views = listed
           .filter((row) => isThere(row, nowUs))
           .map((row) => linked(request, 'OS-TRUST/trusts', trustView(row)));
@@ -139,7 +139,7 @@ const isThere = (row: TrustRow, nowUs: number): boolean =>
 async function theTrust(core: IdentityCore, request: Request): Promise<TrustRow> {
   const id = parameter(request, 'trust_id');
   const row = await trusts.find(core.db, id);
-  if (row === undefined || !isThere(row, core.clock.nowUs())) throw notFound('trust', id);
+  if (row === undefined || !isThere(row, core.clock.latestUs())) throw notFound('trust', id);
   return row;
 }
 
@@ -247,7 +247,7 @@ async function refuseUnheld(core: IdentityCore, spec: TrustSpec, db: Db): Promis
   const held = await heldRoleIds(factsIn(db), {
     userId: trustorId,
     projectId,
-    nowUs: core.clock.nowUs(),
+    nowUs: core.clock.latestUs(),
   });
   const missing = roleIds.find((id) => !held.has(id));
   if (missing !== undefined) throw notFound('role', missing);

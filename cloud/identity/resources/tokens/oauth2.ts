@@ -93,7 +93,7 @@ async function issue(
       ],
       { kind: 'default' },
     );
-    const seconds = Math.floor((info.expiresAtUs - core.clock.nowUs()) / 1e6);
+    const seconds = Math.floor((info.expiresAtUs - core.clock.latestUs()) / 1e6);
     return {
       body: { access_token: token, token_type: 'Bearer', expires_in: seconds },
       headers: { 'Cache-Control': 'no-store' },

@@ -132,7 +132,7 @@ function subjectToken(request: Request): string {
 
 function groupsBeside(core: IdentityCore, request: Request): EffectiveRoleOptions {
   const { federated } = callerOf(request).info;
-  return { nowUs: core.clock.nowUs(), groupIds: federated?.groupIds ?? [] };
+  return { nowUs: core.clock.latestUs(), groupIds: federated?.groupIds ?? [] };
 }
 
 const knowsAccessRules = (request: Request): boolean =>

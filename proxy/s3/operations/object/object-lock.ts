@@ -1,5 +1,6 @@
 /** Retention and legal hold of a version. */
 
+import type { Clock } from '#common';
 import {
   legalHoldField,
   lockInForce,
@@ -51,7 +52,7 @@ export const putObjectRetention: Operation = async (request, services) => {
     services,
     { container, lookup, changesLock: true, frees: bypass },
     (present) => {
-      checkRetention(present, next, { nowMs: request.nowMs, bypass });
+      checkRetention(present, next, { clock: request.clock, bypass });
       return { [lockModeField]: next?.mode, [lockUntilField]: next?.until };
     },
   );
@@ -81,9 +82,9 @@ function lockNames(retention: Retention | undefined): Readonly<Record<string, st
 function checkRetention(
   present: ObjectInfo,
   next: Retention | undefined,
-  { nowMs, bypass }: { readonly nowMs: number; readonly bypass: boolean },
+  { clock, bypass }: { readonly clock: Clock; readonly bypass: boolean },
 ): void {
-  const inForce = lockInForce(present, nowMs * 1000);
+  const inForce = lockInForce(present, clock);
   if (inForce === undefined) return;
   const until = Number(present.system[lockUntilField] ?? 0);
   const isLonger = next !== undefined && Number(next.until) >= until;

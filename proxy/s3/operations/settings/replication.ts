@@ -24,7 +24,7 @@ export const putReplication: Operation = async (request, services) => {
   await objects.replication.follow(containerNameOf(container));
   await objects.containers.update(container.account, container.name, (present) => {
     checkVersioned(present);
-    const since = startTimes(present, document.rules, request.nowMs * 1000);
+    const since = startTimes(present, document.rules, request.clock.earliestUs());
     return { system: { ...present.system, ...since, [field]: render(document) } };
   });
   return emptyReply(200);
@@ -62,7 +62,7 @@ async function checkRule(
   }
   if (rule.storageClass !== undefined) checkStorageClass(rule.storageClass, settings);
   const key = `${rule.prefix}*`;
-  const target = await getDestination(objects, { source, rule, key, nowMs: request.nowMs });
+  const target = await getDestination(objects, { source, rule, key, clock: request.clock });
   checkMayReplicate(request, target, 's3:ReplicateObject', selected);
   if (rule.takesMarkers) checkMayReplicate(request, target, 's3:ReplicateDelete', selected);
 }

@@ -111,6 +111,6 @@ export async function expireHeldRows(
   { tables, clock }: ObjectContext,
   signal: AbortSignal,
 ): Promise<void> {
-  const isDue = ({ version }: StoredRow) => version.timeUs + lifeUs < clock.nowUs();
+  const isDue = ({ version }: StoredRow) => version.timeUs + lifeUs < clock.earliestUs();
   for (const scope of [conflicts, transfers]) await deleteRows(tables, scope, { signal, isDue });
 }

@@ -42,7 +42,7 @@ export async function purgeDeletions(
   if (!peersOf(regions).every(({ region }) => site.link.isReachable(region))) return undefined;
   const progress = await site.replication.progress();
   const shipped = peersOf(regions).map((peer) => throughUsOf(progress, container, peer));
-  const beforeUs = Math.min(clock.nowUs(), ...shipped) - purgeAfterMs * 1000;
+  const beforeUs = Math.min(clock.earliestUs(), ...shipped) - purgeAfterMs * 1000;
   const page = await tables.list({ ...deletionsOf(regions), marker, limit: pageRows });
   const rows = page.entries.flatMap(({ row }) => row ?? []);
   const timeOf = (row: StoredRow) => decodeDeletion(row).stamp.timeUs;
