@@ -8,14 +8,12 @@
  * are two increasing sequences: even times follow the confirmed time, and odd times serve the rows
  * whose versions are far in the future, and all rows while the time is not confirmed.
  */
-import { type Clock, Failure } from '#common';
+import { type Clock, Failure, farAheadUs } from '#common';
 import { inEpoch, type RowKey, type Version } from '#wire';
 import { nameOf } from './rows/row-key.ts';
 
 // 2^53 µs is the year 2255. Adopting a broken clock's version near it would end all writes.
 const timeUsMax = 2 ** 53 - 2 ** 43;
-/** A version that is further ahead affects only its own row. */
-const adoptedAheadUsMax = 3 * 3_600_000_000;
 /** A row that is forgotten costs its next write one more round trip. */
 const futureRowsMax = 10_000;
 
@@ -50,7 +48,7 @@ export class HybridClock {
   observe(key: RowKey, { timeUs }: Version): void {
     const { clock, futureRows } = this;
     if (checked(timeUs) <= this.lastUs) return;
-    if (timeUs <= clock.earliestUs() + adoptedAheadUsMax) {
+    if (timeUs <= clock.earliestUs() + farAheadUs) {
       this.lastUs = timeUs;
       return;
     }

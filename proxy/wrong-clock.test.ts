@@ -100,7 +100,7 @@ test.each([
   clock.jumpUs = written * dayUs;
   await objects.objects.put({ ...ref, body });
   await objects.objects.put({ ...ref, body });
-  await objects.uploads.create(ref);
+  await objects.uploads.create(ref, {});
   clock.jumpUs = applied * dayUs;
   expect(await countAfterRound()).toBe(3);
   expect((await objects.objects.head(ref)).size).toBe(1);

@@ -3,6 +3,8 @@ import type { Clock } from '../clock.ts';
 
 /** The clock skew between two processes that stored times tolerate. */
 export const toleratedSkewUs = 300_000_000;
+/** A time that is further ahead than this is a wrong date, and must not spread. */
+export const farAheadUs = 3 * 3_600_000_000;
 const unconfirmedWaitMsMax = 60_000;
 
 /** Whether a record of something that has happened can only come from a clock that was ahead. */

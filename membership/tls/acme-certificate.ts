@@ -118,7 +118,7 @@ export class AcmeCertificate {
     let valid: CertificateAndKey | undefined;
     try {
       const stored = this.read();
-      if (stored !== undefined && this.nowMs < this.keepUntilMs) return stored;
+      if (stored !== undefined && this.isWaiting(this.keepUntilMs, hourMs)) return stored;
       valid = stored && this.isValid(stored) ? stored : undefined;
       const renewed = valid && this.isFromThisCa() ? valid : undefined;
       const attempt = this.lastAttempt();
@@ -143,9 +143,7 @@ export class AcmeCertificate {
     renewed: CertificateAndKey | undefined,
   ): Promise<CertificateAndKey> {
     const { folder, settings, log } = this.parts;
-    const waitMs = last.retryAtMs - this.nowMs;
-    // A time further ahead was written by a wrong clock.
-    if (waitMs > 0 && waitMs <= retryAfterMsMax)
+    if (this.isWaiting(last.retryAtMs, retryAfterMsMax))
       throw new Failure('busy', 'acme-busy', describe(last));
     const count = last.count + 1;
     const attempt = {
@@ -214,7 +212,7 @@ export class AcmeCertificate {
   private async isDue({ certificate }: CertificateAndKey): Promise<boolean> {
     const { validFromDate, validToDate, raw } = new X509Certificate(certificate);
     // The end of the signature is random, and picks the same moment at every start.
-    if (this.nowMs >= this.windowCheckAtMs)
+    if (!this.isWaiting(this.windowCheckAtMs, 24 * hourMs))
       await this.fetchWindow(certificate, raw.readUInt16BE(raw.length - 2) / 2 ** 16);
     const endMs = validToDate.getTime();
     return this.nowMs >= (this.renewAtMs ?? endMs - (endMs - validFromDate.getTime()) / 3);
@@ -304,6 +302,12 @@ export class AcmeCertificate {
       parsed.validToDate.getTime() >= this.nowMs &&
       this.names.every((name) => parsed.checkHost(name) !== undefined)
     );
+  }
+
+  /** A time further ahead than `waitMsMax` was set by a wrong clock. */
+  private isWaiting(untilMs: number, waitMsMax: number): boolean {
+    const waitMs = untilMs - this.nowMs;
+    return waitMs > 0 && waitMs <= waitMsMax;
   }
 
   private get nowMs(): number {

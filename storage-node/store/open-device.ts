@@ -297,7 +297,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     ownFileBytesMin: settings.ownFileBytesMin,
     gatherBytes: settings.gatherBytes,
   });
-  const purger = new RowPurger({ registers, committer, fences, rows });
+  const purger = new RowPurger({ registers, committer, fences, rows, clock: options.clock });
   const compaction = new Compaction({
     log,
     index,

@@ -116,6 +116,18 @@ test.each([1, 2, 3, 4, 5, 6, 7, 55])('purged rows never reappear, seed %i', asyn
   await same(device, twin);
 });
 
+test('a promise from a clock that is days ahead does not raise the purge fence', async () => {
+  const device = await new Life(seededRandom(1)).open();
+  const nowUs = new VirtualClock().nowUs();
+  const at = (timeUs: number) => ({ timeUs, coordinator: 1 });
+  const tombstone = { deleted: true, meta: nothing, bytes: 0, body: nothing };
+  await device.acceptRow({ key: keyOf(0), version: at(1), ...tombstone });
+  await device.prepareRow(keyOf(0), at(nowUs + 8 * 86_400e6));
+  await device.survey({ what: 'forget', rows: [{ key: keyOf(0), version: at(1) }] });
+  const accepted = await device.acceptRow({ key: keyOf(1), version: at(nowUs), ...tombstone });
+  expect(accepted.outcome).toBe('ok');
+});
+
 async function same(
   device: DeviceStore,
   twin: DeviceStore | ReturnType<typeof createMemoryDevice>,

@@ -7,6 +7,7 @@
  * 3. Only then is a purge record written for each row.
  */
 
+import { type Clock, farAheadUs } from '#common';
 import { compareVersions, type PurgedRow, purgeFenceScope, type RowKey } from '#wire';
 import type { Decided } from '../index/lookups.ts';
 import { type RecordFields, type RecordHead, recordTypes } from '../log/record.ts';
@@ -22,6 +23,7 @@ export interface RowPurgerParts {
   readonly committer: Committer;
   readonly fences: Fences;
   readonly rows: Rows;
+  readonly clock: Clock;
 }
 
 const nothing = Buffer.alloc(0);
@@ -63,6 +65,9 @@ export class RowPurger {
     const { row, promise } = this.parts.registers.current(named(key));
     // A quarantined row must be repaired first.
     if (row === undefined || row.lost) return undefined;
+    // Purging it would raise the fence, and so the versions of all new rows, to a wrong date.
+    const aheadUs = Math.max(version.timeUs, this.parts.clock.earliestUs()) + farAheadUs;
+    if (row.deleted && (promise?.ballot.timeUs ?? 0) > aheadUs) return undefined;
     const state = { accepted: row.version, promised: promise?.ballot };
     return decidePurge(state, version, row.deleted);
   }

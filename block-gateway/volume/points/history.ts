@@ -1,4 +1,5 @@
 /** The earlier bases that a head retains for point-in-time recovery. */
+import { farAheadUs } from '#common';
 import {
   type CheckpointRef,
   type HistoryEntry,
@@ -9,9 +10,6 @@ import {
   type VolumeHead,
 } from '../head/head.ts';
 import { headNeeds } from './pin-set.ts';
-
-/** A time that is less far ahead may be right, and soon passes anyway. */
-const aheadUsMax = 3 * 3_600_000_000;
 
 /** Merges adjacent runs of the same volume and epoch, unless the first is truncated. */
 export function joinRuns(runs: readonly Run[]): Run[] {
@@ -67,7 +65,7 @@ export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
   // A clock that is behind must not make the old base look expired.
   const nowUs = isConfirmed ? base.nowUs : Math.max(base.nowUs, head.sinceUs ?? head.createdUs);
   // A time in the future would keep its entry, and every later one, until that date.
-  const corrected = (atUs: number) => (isConfirmed && atUs > nowUs + aheadUsMax ? nowUs : atUs);
+  const corrected = (atUs: number) => (isConfirmed && atUs > nowUs + farAheadUs ? nowUs : atUs);
   const left = abandons === undefined ? [] : [...abandoned, abandons];
   const entry: HistoryEntry = {
     atUs: head.sinceUs ?? head.createdUs,
@@ -75,9 +73,7 @@ export function rebase(head: VolumeHead, base: NewBase): VolumeHead {
     tail: closeRuns(head.tail, base.next),
   };
   const retention = (head.retentionS ?? 0) * 1e6;
-  // After a revert the base does not continue the earlier runs, even if their numbers meet.
-  const all =
-    abandoned.length > 0 ? [...before, entry] : join(before, entry, retention / historyMax);
+  const all = basesOf(head, entry, { spacingUs: retention / historyMax, passedUs });
   const dated = all.map((one) => ({ ...one, atUs: corrected(one.atUs) }));
   const history = retention === 0 ? [] : prune(dated, nowUs, passedUs - retention);
   const fresh: VolumeHead = {
@@ -100,18 +96,20 @@ function some<K extends string, T>(name: K, list: readonly T[]): { [k in K]?: re
   return list.length === 0 ? {} : ({ [name]: list } as { [k in K]: readonly T[] });
 }
 
-/** Merges an entry into the last one if it follows within `spacingUs`. */
-function join(
-  before: readonly HistoryEntry[],
+/**
+ * The history with `entry`, the present base. That is merged into the last entry if it follows
+ * within `spacingUs`, or if its time may be a wrong date, which no request would select.
+ */
+export function basesOf(
+  { history: before = [], abandoned = [] }: VolumeHead,
   entry: HistoryEntry,
-  spacingUs: number,
+  { spacingUs, passedUs }: { readonly spacingUs: number; readonly passedUs: number },
 ): HistoryEntry[] {
   const last = before.at(-1);
-  if (
-    last === undefined ||
-    Math.abs(entry.atUs - last.atUs) >= spacingUs ||
-    !continues(last, entry)
-  )
+  // After a revert the base does not continue the earlier runs, even if their numbers meet.
+  if (last === undefined || abandoned.length > 0 || !continues(last, entry))
+    return [...before, entry];
+  if (Math.abs(entry.atUs - last.atUs) >= spacingUs && entry.atUs <= passedUs + farAheadUs)
     return [...before, entry];
   return [...before.slice(0, -1), { ...last, tail: joinRuns([...last.tail, ...entry.tail]) }];
 }

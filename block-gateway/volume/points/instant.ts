@@ -7,7 +7,7 @@ import { Failure } from '#common';
 import type { HistoryEntry, Manifest, Run, VolumeHead } from '../head/head.ts';
 import { timeEntry } from '../map/entries.ts';
 import type { ManifestLoader } from '../map/manifest-loader.ts';
-import { closeRuns } from './history.ts';
+import { basesOf, closeRuns } from './history.ts';
 
 /** The oldest recoverable time, or undefined without retention. */
 export function oldestInstantMs(head: VolumeHead, nowMs: number): number | undefined {
@@ -40,7 +40,7 @@ export async function findInstant(
     ...(head.checkpoint === undefined ? {} : { checkpoint: head.checkpoint }),
     tail: closeRuns(head.tail, end),
   };
-  const bases = [...(head.history ?? []), now];
+  const bases = basesOf(head, now, { spacingUs: 0, passedUs: nowMs * 1000 });
   const base = bases.findLast((entry) => entry.atUs <= atMs * 1000) ?? now;
   const { checkpoint } = base;
   const tail = await runsUntil(base.tail, loader, atMs);

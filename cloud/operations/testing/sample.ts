@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import Type from 'typebox';
 import { openState, type State, stateSettings } from '#cloud/state';
 import {
+  type Clock,
   createMetrics,
   defaultsOf,
   Failure,
@@ -102,6 +103,7 @@ export async function openSample(
     readonly workflows?: readonly Workflow[];
     readonly settings?: Partial<OperationSettings>;
     readonly owner?: string;
+    readonly clock?: Clock;
     readonly log?: Logger;
     readonly reached?: (point: string) => void;
     /** Defaults to SQLite in the folder. */
@@ -122,7 +124,7 @@ export async function openSample(
     state,
     settings: { ...quick, ...options.settings },
     owner: options.owner ?? 'one',
-    clock: systemClock,
+    clock: options.clock ?? systemClock,
     random: systemRandom,
     log: options.log ?? silentLogger,
     metrics: createMetrics(),

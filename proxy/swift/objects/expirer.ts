@@ -63,9 +63,11 @@ export async function queueExpiry(
   // The write may compute its expiry a moment later.
   const dueS = deleteAtS + 1;
   const key = `${account}/${container}/${object}`;
-  // The worker never returns to an hour that it has left.
-  const hour = Math.floor(Math.max(dueS, clock.latestUs() / 1_000_000) / hourS);
-  await writeNote(objects, hourSet(hour), { key, value: String(dueS) }, options);
+  // The worker never returns to an hour that it has left. While the time is not confirmed, its
+  // present hour is one of two.
+  const hourAt = (nowUs: number) => Math.floor(Math.max(dueS, nowUs / 1_000_000) / hourS);
+  for (const hour of new Set([clock.earliestUs(), clock.latestUs()].map(hourAt)))
+    await writeNote(objects, hourSet(hour), { key, value: String(dueS) }, options);
 }
 
 /** Undefined where objects do not expire. */
