@@ -6,7 +6,7 @@
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Clock, isFailure, type Logger } from '#common';
-import type { CallHandler, RpcClient } from '#wire';
+import type { RpcClient } from '#wire';
 import { type ClockOffset, wrongClockProblem } from './clock-problems.ts';
 import type { Timekeeper } from './timekeeper.ts';
 
@@ -26,11 +26,11 @@ const roundTripMsMax = 1_000;
 const answerMsMax = 30_000;
 
 /** The calls that a node serves. */
-export function nodeClockCalls(keeper: Timekeeper): Readonly<Record<string, CallHandler>> {
+export function nodeClockCalls(keeper: Timekeeper) {
   const { machine } = keeper;
   return {
     'read-clock': async () => ({ atUs: machine.monotonicUs(), wallUs: machine.wallUs() }),
-    'tell-time': async (args) => {
+    'tell-time': async (args: unknown) => {
       Value.Assert(Told, args);
       const { atUs, wallUs, timeUs, isConfirmed } = args;
       const isOff = Math.abs(wallUs - timeUs) > keeper.toleranceUs;

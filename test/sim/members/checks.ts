@@ -84,6 +84,7 @@ export class Checks {
       if (state !== 'active') return `${name} is still ${state}`;
       if (!isPlaced) return `the devices of ${name} have no weights`;
       if (core?.isServing() !== true) return `${name} does not serve`;
+      if (!core.clock.isConfirmed()) return `${name} has no confirmed time`;
       if (core.membership.map.epoch !== epoch) return `${name} has an old map`;
     }
     if (next !== undefined || controller.data.change.isRunning) return 'a ring change is running';

@@ -8,8 +8,8 @@ import type { ClusterRecord, MemberEntry } from '#membership/record/cluster-reco
 import { newDevice } from '#membership/ring/ring-calls';
 import { buildClusterRing } from '#ring';
 import type { SimulationRun } from '../failover/scene.ts';
-import { HostClock } from '../simulation/host-clock.ts';
 import { Checks } from './checks.ts';
+import { SimClocks } from './clocks.ts';
 import { Copies } from './devices.ts';
 import { MemberDisk } from './member-disk.ts';
 import { MemberNetwork } from './network.ts';
@@ -31,6 +31,7 @@ export class SimCluster {
   readonly network: MemberNetwork;
   readonly copies: Copies;
   readonly checks: Checks;
+  readonly clocks = new SimClocks(this);
   /** Both by machine name. Only processes that are alive are listed. */
   readonly disks = new Map<string, MemberDisk>();
   readonly processes = new Map<string, SimMember>();
@@ -61,8 +62,9 @@ export class SimCluster {
   start(name: string): void {
     const disk = this.disks.get(name);
     if (disk === undefined || this.processes.has(name)) return;
-    const clock = new HostClock(this.scene.clock, { us: 0 });
+    const clock = this.clocks.open(name);
     const store = disk.open(clock);
+    clock.isAlive = store !== undefined;
     if (store === undefined) return;
     const member = new SimMember(this, { disk, store, clock });
     this.processes.set(name, member);
@@ -103,6 +105,7 @@ export class SimCluster {
       await setImmediate();
       if (this.failure !== undefined) throw this.failure;
       this.checks.checkProcesses();
+      this.clocks.check();
       this.scene.clock.step();
     }
   }

@@ -44,6 +44,7 @@ export function injectFault(cluster: SimCluster): void {
 
 /** Removed machines are switched off for good, and all others run. */
 export function endFaults(cluster: SimCluster): void {
+  cluster.clocks.correct();
   healNetwork(cluster);
   for (const name of cluster.disks.keys()) {
     const member = cluster.processes.get(name);

@@ -13,6 +13,20 @@ const reconciler = { only: 'members', file: `${controller}/reconciler.ts` } as c
 
 export const memberBugs: readonly Bug[] = [
   {
+    only: 'members',
+    file: 'membership/clock/compare-clocks.ts',
+    name: 'clocks that jumped together confirm each other',
+    from: "walls?.members.some(({ history }) => history === 'steady')",
+    to: 'walls !== undefined',
+  },
+  {
+    only: 'members',
+    file: 'membership/clock/timekeeper.ts',
+    name: 'a member that boots trusts its own clock',
+    from: "if (this.isAlone && (history === 'steady' || isSynchronized))",
+    to: 'if (!this.isExact)',
+  },
+  {
     ...leadership,
     name: 'a deposed controller keeps its control plane',
     from: 'if (this.work === undefined || record.isLeading) return;',

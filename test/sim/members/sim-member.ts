@@ -7,10 +7,11 @@ import { MemberCore } from '#membership/members/member-core';
 import type { ControlPlaneProcess, RingParts } from '#membership/members/member-parts';
 import { openMemberStorage } from '#membership/members/member-storage';
 import type { MemberStore } from '#membership/members/member-store';
+import { MemberClocks } from '#membership/members/mesh/member-clocks';
 import { Membership } from '#membership/membership';
 import { RingChange } from '#membership/ring/ring-change';
 import type { RingEpochs } from '#wire';
-import type { HostClock } from '../simulation/host-clock.ts';
+import type { KeptClock } from './clocks.ts';
 import type { SimCluster } from './cluster.ts';
 import { nodeClient } from './devices.ts';
 import type { MemberDisk } from './member-disk.ts';
@@ -20,7 +21,8 @@ const settings = { memberTimeoutMs: 3_000, waveMovesMax: 4 };
 export class SimMember {
   readonly name: string;
   readonly disk: MemberDisk;
-  readonly clock: HostClock;
+  readonly clock: KeptClock;
+  readonly clocks: MemberClocks;
   readonly core: MemberCore;
   readonly data: RingParts;
   readonly role: ControllerRole;
@@ -33,7 +35,7 @@ export class SimMember {
 
   constructor(
     cluster: SimCluster,
-    { disk, store, clock }: { disk: MemberDisk; store: MemberStore; clock: HostClock },
+    { disk, store, clock }: { disk: MemberDisk; store: MemberStore; clock: KeptClock },
   ) {
     const { name, id } = store.self;
     const host = { name, id, clock };
@@ -62,6 +64,7 @@ export class SimMember {
       identityChanged,
     });
     this.core = core;
+    this.clocks = new MemberClocks(core, clock.keeper);
     this.data = this.ringParts(membership);
     this.role = new ControllerRole({
       core,

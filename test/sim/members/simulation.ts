@@ -7,6 +7,7 @@ import { Operator } from './operator.ts';
 const faultsMsMax = 120_000;
 const convergeMsMax = 180_000;
 const roundMs = 500;
+const clockFaultOdds = 40;
 
 export async function simulateMembers(options: SimulationOptions): Promise<SimulationReport> {
   const scene = new SimulationRun(options);
@@ -23,9 +24,11 @@ async function runEpisodes(cluster: SimCluster, faultsMs: number): Promise<void>
     for (let elapsedMs = 0; elapsedMs < faultsMs; elapsedMs += roundMs) {
       await scene.clock.sleep(2 * roundMs * scene.random.unit());
       if (scene.random.below(faultOdds) === 0) injectFault(cluster);
+      if (scene.random.below(clockFaultOdds) === 0) cluster.clocks.injectFault();
       operator.act(claimOdds);
     }
     await converge(cluster, operator);
+    await cluster.clocks.checkOneWrongClock();
   }
 }
 

@@ -1,0 +1,145 @@
+/** The machines' system clocks, their faults, and the checks of the members' time. */
+import type { VirtualClock } from '#common';
+import type { MachineTime } from '#common/system/machine-time';
+import { CheckedTime } from '#common/time/timeline';
+import { type ClockRecord, Timekeeper } from '#membership/clock/timekeeper';
+import { HostClock } from '../simulation/host-clock.ts';
+import type { SimCluster } from './cluster.ts';
+
+const settings = { clockSkewMaxMs: 10_000, clockGapMaxMs: 3_600_000 };
+const toleranceUs = settings.clockSkewMaxMs * 1000;
+const dayUs = 86_400_000_000;
+const recordEveryMs = 5_000;
+/** Pauses and delays from the time of faults may still last. */
+const noticeMsMax = 30_000;
+
+/** What outlasts a member's process. */
+class SimMachine implements MachineTime {
+  bootId = 'first';
+  skewUs = 0;
+  record: ClockRecord | undefined;
+  private readonly time: VirtualClock;
+  private bootedMs = 0;
+
+  constructor(time: VirtualClock) {
+    this.time = time;
+  }
+
+  reboot(): void {
+    this.bootedMs = this.time.monotonicMs();
+    this.bootId = String(this.bootedMs);
+  }
+
+  wallUs = (): number => this.time.nowUs() + this.skewUs;
+  monotonicUs = (): number => (this.time.monotonicMs() - this.bootedMs) * 1000;
+  uptimeUs = (): number => this.monotonicUs();
+  isSynchronized = (): boolean => false;
+}
+
+/** A process's clock with the production timekeeper. */
+export class KeptClock extends HostClock {
+  readonly keeper: Timekeeper;
+  private readonly keptTime: CheckedTime;
+
+  constructor(time: VirtualClock, machine: SimMachine) {
+    super(time, { us: 0 });
+    this.keptTime = new CheckedTime(machine);
+    this.keeper = new Timekeeper({
+      machine,
+      settings,
+      record: machine.record,
+      isAlone: false,
+      publish: (timeline) => {
+        this.keptTime.timeline = timeline;
+      },
+    });
+    const save = () => {
+      machine.record = this.keeper.record();
+      this.after(recordEveryMs, save);
+    };
+    save();
+  }
+
+  override nowUs = (): number => this.keptTime.nowUs();
+  override earliestUs = (): number => this.keptTime.earliestUs();
+  override latestUs = (): number => this.keptTime.latestUs();
+  override isConfirmed = (): boolean => this.keptTime.isConfirmed();
+}
+
+export class SimClocks {
+  private readonly cluster: SimCluster;
+  private readonly machines = new Map<string, SimMachine>();
+  private wrongDates = 0;
+
+  constructor(cluster: SimCluster) {
+    this.cluster = cluster;
+  }
+
+  open(name: string): KeptClock {
+    return new KeptClock(this.cluster.scene.clock, this.machineOf(name));
+  }
+
+  /** One clock jumps, all jump together, or a machine boots with a wrong date. */
+  injectFault(): void {
+    const { scene, processes } = this.cluster;
+    if (processes.size === 0) return;
+    const member = scene.pick([...processes.values()]);
+    const kind = scene.pick(['clock-jump', 'clock-jump', 'common-clock-jump', 'wrong-date']);
+    const skewUs = this.wrongSkewUs();
+    scene.fault(`${kind} ${member.name} by ${Math.round(skewUs / dayUs)} days`);
+    if (kind === 'wrong-date') {
+      this.cluster.crash(member);
+      this.machineOf(member.name).reboot();
+    }
+    // Machines that have no time of this boot to compare with would be a wrong majority.
+    for (const [name, machine] of this.machines) {
+      const { record, bootId } = machine;
+      if (record?.isExact === true && record.bootId === bootId && kind === 'common-clock-jump')
+        machine.skewUs = skewUs;
+      else if (name === member.name && kind !== 'common-clock-jump' && record !== undefined)
+        machine.skewUs = skewUs;
+    }
+  }
+
+  correct(): void {
+    for (const machine of this.machines.values()) machine.skewUs = 0;
+  }
+
+  /** Holds between any two events. */
+  check(): void {
+    const { scene, processes } = this.cluster;
+    const trueUs = scene.clock.nowUs();
+    for (const { name, clock } of processes.values()) {
+      if (clock.earliestUs() > trueUs + toleranceUs)
+        scene.violations.add(`${name} takes a future time to have passed`);
+      if (clock.isConfirmed() && Math.abs(clock.nowUs() - trueUs) > toleranceUs)
+        scene.violations.add(`${name} has confirmed a wrong time`);
+    }
+  }
+
+  /** In a healthy cluster, a member with a wrong clock is named, does not serve, and recovers. */
+  async checkOneWrongClock(): Promise<void> {
+    const { scene, processes, checks } = this.cluster;
+    const members = [...processes.values()].filter(({ name }) => checks.isMember(name));
+    const { name, core, clocks } = scene.pick(members);
+    const isNamed = () => clocks.problems().outages?.join().includes(`clock of ${name}`) === true;
+    this.machineOf(name).skewUs = this.wrongSkewUs();
+    const isOut = await core.waitUntil(() => isNamed() && !core.isServing(), noticeMsMax);
+    scene.check(isOut, `${name} has a wrong clock, and serves or is not named`);
+    this.correct();
+    const isBack = await core.waitUntil(() => !isNamed() && core.isServing(), noticeMsMax);
+    scene.check(isBack, `${name} does not recover after its clock was corrected`);
+  }
+
+  /** No two faults give the same date. */
+  private wrongSkewUs(): number {
+    const days = 2 + this.wrongDates++;
+    return this.cluster.scene.pick([days, -days]) * dayUs;
+  }
+
+  private machineOf(name: string): SimMachine {
+    const machine = this.machines.get(name) ?? new SimMachine(this.cluster.scene.clock);
+    this.machines.set(name, machine);
+    return machine;
+  }
+}
