@@ -1,6 +1,7 @@
 /** `pileus clock`: whether the cloud trusts the system clock, and the command that confirms it. */
 import type { Command } from 'commander';
 import type { ClockReport } from '#membership/call-types';
+import { renderOffset } from '#membership/clock/clock-problems';
 import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
 import { renderTable } from './table.ts';
@@ -9,7 +10,7 @@ function render(report: ClockReport): string {
   const { confirmed, systemTime, synchronized, earliest, latest, members, problems } = report;
   const offsets = members.map(({ name, offsetSeconds }) => [
     name,
-    `${offsetSeconds > 0 ? '+' : ''}${offsetSeconds.toFixed(1)} s`,
+    Math.abs(offsetSeconds) < 1 ? 'under 1 s' : `${renderOffset(offsetSeconds * 1e6)} the cloud`,
   ]);
   return [
     `System clock: ${systemTime}, ${synchronized ? '' : 'not '}synchronized by NTP`,

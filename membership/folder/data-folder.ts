@@ -7,7 +7,7 @@
  *   devices/dN/    the storage devices                    run/         PID files, sockets
  *   state/         the control plane's database           replicator/  cursors
  *   kept/          copies of the small files              log/         pileus.log
- *   openrc, clouds.yaml
+ *   clock.json     the last trusted time                  openrc, clouds.yaml
  */
 import * as fs from 'node:fs';
 import { connect } from 'node:net';

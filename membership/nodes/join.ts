@@ -131,7 +131,7 @@ function connected(options: ConnectionOptions, protocol: string): Promise<TLSSoc
         new Failure(
           'unreachable',
           'no-controller',
-          `The controller is unreachable (${messageOf(error)}). Check that it is running and that its port is open`,
+          `The controller is unreachable (${messageOf(error)}). Check that it is running, that its port is open, and that this machine's clock is right`,
           {
             cause: error,
           },

@@ -42,6 +42,9 @@ cluster-map:
 cluster-record:
   test: membership/golden/cluster-record.test.ts
   1: membership/golden/cluster-record-1
+clock-record:
+  test: membership/clock/timekeeper.test.ts
+  1: membership/golden/clock-record-1.json
 kept-file:
   test: membership/golden/folder-files.test.ts
   1: membership/golden/kept-file-1
