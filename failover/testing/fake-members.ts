@@ -8,6 +8,7 @@ import {
   silentLogger,
   VirtualClock,
 } from '#common';
+import { decideVerdict } from '#membership/members/liveness/verdict';
 import type { Member, Peers } from '#membership/members/member-interfaces';
 import type { FailoverContext, FailoverMember } from '../election/failover-member.ts';
 
@@ -54,6 +55,16 @@ export class FakeMembers {
       self: fakeMember(name),
       list: () => this.list,
       isReachable: (other) => !this.down.has(other),
+      verdict: () => {
+        const voters = this.list.map((member) => member.name);
+        const misses = [...this.down];
+        const running = voters.filter((one) => !this.down.has(one));
+        return decideVerdict({
+          members: voters.map((one) => ({ name: one, state: 'active' })),
+          electorate: { term: 1, serial: 1, voters, formerVoters: voters },
+          reports: new Map(running.map((one) => [one, { name: one, misses, isLeading: false }])),
+        });
+      },
       offer: (service, calls) => void this.services.set(`${name} ${service}`, calls),
       of: <Calls>(other: string, service: string) =>
         this.services.get(`${other} ${service}`) as Calls,

@@ -4,6 +4,7 @@ import type { MembershipSettings } from '../context.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import type { Membership } from '../membership.ts';
 import {
+  activeMembers,
   type ClusterRecord,
   type MemberEntry,
   votersOf,
@@ -24,6 +25,7 @@ import {
   withTransferDeadline,
 } from './identity/open-identity.ts';
 import { Listeners } from './listeners.ts';
+import { Connectivity } from './liveness/connectivity.ts';
 import type { CheckSettings } from './member-parts.ts';
 import { type MemberStore, openMemberStore, removedText } from './member-store.ts';
 import { HeartbeatReports } from './mesh/heartbeat-reports.ts';
@@ -93,6 +95,7 @@ export class MemberCore {
       timeoutMs: settings.memberTimeoutMs,
       transport,
       wasRemoved: (id) => wasRemoved(this.record.value, id),
+      verdict: () => connectivity.verdict(),
       answer: (caller) => this.answer(caller),
       onHeartbeat: (member, heartbeat, sentMs) => this.onHeartbeat(member, heartbeat, sentMs),
     });
@@ -122,6 +125,18 @@ export class MemberCore {
       log,
       changed: parts.identityChanged,
     });
+    const connectivity: Connectivity = new Connectivity({
+      self: self.name,
+      clock,
+      reports: this.reports,
+      peers: mesh.others,
+      cluster: () => ({ members: activeMembers(record.value), electorate: record.state.accepted }),
+      isLeading: () => record.isLeading,
+      whyNotServing: () => this.whyNotServing(),
+      decided: (verdict) => mesh.reroute(verdict),
+    });
+    mesh.follow(() => connectivity.decide());
+    this.changes.add(() => connectivity.decide());
     mesh.offer<RecordCalls<ClusterRecord>>('record', record.calls);
     this.updateMesh();
   }
@@ -135,7 +150,7 @@ export class MemberCore {
   /** The controller, if it leads and is reachable. */
   get controller(): string | undefined {
     const { controller } = this.record.state.committed;
-    const leads = this.record.isLeading || this.mesh.others.get(controller)?.last?.isLeading;
+    const leads = this.record.isLeading || this.mesh.lastHeartbeat(controller)?.isLeading;
     return leads === true ? controller : undefined;
   }
 
@@ -149,13 +164,21 @@ export class MemberCore {
   }
 
   isServing(): boolean {
-    return (
-      !this.closing.signal.aborted &&
-      this.entry !== undefined &&
-      this.healthChecks.every((check) => check() === undefined) &&
-      this.identity.replica.isCurrent() &&
-      isQuorum(this.record.state.accepted, (name) => !this.membership.isDisconnected(name))
-    );
+    return this.whyNotServing() === undefined;
+  }
+
+  whyNotServing(): string | undefined {
+    if (this.closing.signal.aborted) return 'it is stopping';
+    if (this.entry === undefined) return 'it was removed from the cluster';
+    for (const check of this.healthChecks) {
+      const problem = check();
+      if (problem !== undefined) return problem;
+    }
+    if (!this.identity.replica.isCurrent())
+      return 'no majority of the members has confirmed its copy of identity';
+    if (!isQuorum(this.record.state.accepted, (name) => !this.membership.isDisconnected(name)))
+      return 'it cannot reach the devices of a majority of the members';
+    return undefined;
   }
 
   /** On the controller: commits a change, together with the shared files as they are now. */

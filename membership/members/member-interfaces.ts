@@ -17,7 +17,9 @@ import type { MemberEntry } from '../record/cluster-record.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
 import type { RingControl } from './controller/ring-control.ts';
+import type { Verdict } from './liveness/verdict.ts';
 import type { Program } from './member-parts.ts';
+import type { HeartbeatReports } from './mesh/heartbeat-reports.ts';
 
 export type Member = Omit<MemberEntry, 'state' | 'devices' | 'isPlaced'>;
 
@@ -28,8 +30,13 @@ export interface Peers {
   list(): readonly Member[];
   /** Called when the list or a member's reachability changes. Returns how to unsubscribe. */
   follow(listener: () => void): () => void;
-  /** Decided by heartbeats. Calls and streams to a silent member fail after about 3 s. */
+  /**
+   * Whether calls and streams reach it, directly or through a third member. Those to a silent
+   * member fail after about 3 s.
+   */
   isReachable(name: string): boolean;
+  /** Who is alive, by the reports of all members. Whatever acts on a member's death asks this. */
+  verdict(): Verdict;
   /** `calls` is a plain object of async functions, with the types that `wire/rpc/` can carry. */
   offer<Calls extends object>(service: string, calls: Calls): void;
   /** Survives reconnections. Calls fail `unreachable`, also before the service is offered. */
@@ -52,7 +59,7 @@ export interface LeadOptions {
 
 /** How the controller is chosen. `failover/` implements it. */
 export interface Election {
-  /** While true, only the election calls `lead`. */
+  /** While true, only the election calls `lead`, and a controller does not resume its term. */
   isAutomatic(): boolean;
   switchover(): Promise<unknown>;
 }
@@ -135,6 +142,7 @@ export interface MemberContext {
   readonly context: MembershipContext;
   readonly salt: Buffer;
   readonly peers: Peers;
+  readonly reports: Pick<HeartbeatReports, 'add'>;
   readonly leadership: Leadership;
   readonly shared: SharedState;
   readonly address: SharedAddress;

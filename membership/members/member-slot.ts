@@ -12,7 +12,8 @@ export interface IdentityLease {
 export interface MemberHooks {
   readonly lease: IdentityLease;
   status(): Promise<CloudStatus>;
-  isServing(): boolean;
+  /** Undefined while this member passes its health check. */
+  whyNotServing(): string | undefined;
   runsClusterWork(): boolean;
   sharedAddress(): string | undefined;
   shareFiles(): Promise<void>;

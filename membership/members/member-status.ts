@@ -11,6 +11,8 @@ import { remoteWaitMs } from '../status/device-status.ts';
 import type { NodeJob, NodeWork } from '../status/peer-work.ts';
 import { type ControlStatus, joinStatus } from '../status/status-parts.ts';
 import type { ControllerClient } from './controller/controller-client.ts';
+import { linkProblems } from './liveness/link-report.ts';
+import { brokenLinksOf, stateIn } from './liveness/verdict.ts';
 import type { MemberCore } from './member-core.ts';
 import { removedText } from './member-store.ts';
 
@@ -67,7 +69,9 @@ export class MemberStatus {
       const own = await compose();
       const isDown = own.machines.some(({ controller, state }) => controller && state === 'down');
       if (core.record.isLeading) return { ...own, endpoints: endpoints() };
-      status = isDown ? own : ((await remote) ?? own);
+      // If the controller dies meanwhile, `own` is from before the verdict on it.
+      const isAsked = core.controller !== undefined;
+      status = isDown ? own : ((await remote) ?? (isAsked ? await compose() : own));
     }
     const { pid, restarts } = supervisor;
     return {
@@ -163,16 +167,19 @@ export class MemberStatus {
         `${active[1]?.name} is a spare: the cluster continues without it, but not without ${active[0]?.name}. Add a third machine with \`pileus invite\``,
       );
     if (isRingBlocked()) notes.push(tooFewDevices);
+    const verdict = core.mesh.verdict();
     const machines = core.mesh.list().map(({ name, host }) => ({
       name,
       kind: 'member' as const,
       address: host,
       controller: name === controller,
-      up: core.mesh.isReachable(name),
+      up: stateIn(verdict, name) !== 'down',
+      brokenLinks: brokenLinksOf(verdict, name),
     }));
     return {
       notes,
       machines,
+      outages: linkProblems(verdict, core.mesh.list()),
       problems: this.missingQuorum(),
       faults: core.entry === undefined ? [removedText] : [],
     };

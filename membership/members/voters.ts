@@ -1,4 +1,5 @@
 /** The reachable voters, which decide whether another member could become the controller. */
+import { stateIn } from './liveness/verdict.ts';
 import type { Peers } from './member-interfaces.ts';
 
 function votersOf(peers: Peers): readonly string[] {
@@ -12,5 +13,8 @@ export function hasQuorum(peers: Peers): boolean {
 }
 
 export function reachableSuccessors(peers: Peers): string[] {
-  return votersOf(peers).filter((name) => name !== peers.self.name && peers.isReachable(name));
+  const isFit = (name: string) => stateIn(peers.verdict(), name) === 'fit';
+  return votersOf(peers).filter(
+    (name) => name !== peers.self.name && peers.isReachable(name) && isFit(name),
+  );
 }

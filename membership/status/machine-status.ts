@@ -93,6 +93,7 @@ function machineLine(
   const isConfirmed = contact?.isResponsive === (state !== 'down');
   const sinceUs = isLocal ? self.sinceUs : isConfirmed ? contact?.sinceUs : undefined;
   const node = membership.map.nodes.find((one) => one.name === name);
+  const { brokenLinks = [] } = reported;
   return {
     name,
     address:
@@ -115,16 +116,18 @@ function machineLine(
     ]),
     ...(reported.maintenance && { maintenance: reported.maintenance }),
     ...(reported.dashboard && { dashboard: reported.dashboard }),
+    ...(brokenLinks.length > 0 && { brokenLinks }),
     ...(reported.drain && { drain: reported.drain }),
   };
 }
 
 function stateOf(
   devices: readonly RingDeviceStatus[],
-  { up }: MachineReport,
+  { up, kind }: MachineReport,
 ): ClusterMachineStatus['state'] {
   if (devices.length === 0) return up === false ? 'down' : 'up';
-  if (devices.every(({ offline }) => offline === true)) return 'down';
+  const isRunning = kind === 'member' && up === true;
+  if (!isRunning && devices.every(({ offline }) => offline === true)) return 'down';
   return devices.some(isBeingRepaired) ? 'catching-up' : 'up';
 }
 

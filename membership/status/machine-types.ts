@@ -54,6 +54,8 @@ export interface ClusterMachineStatus {
   readonly drain?: DrainStatus;
   /** The dashboard's URL on this member, while it responds. */
   readonly dashboard?: string;
+  /** The running members with which this one has no direct connection. Absent if there are none. */
+  readonly brokenLinks?: readonly string[];
 }
 
 export interface RingRegionStatus {
@@ -67,13 +69,13 @@ export interface RingRegionStatus {
  * name are merged.
  */
 export interface MachineReport
-  extends Pick<ClusterMachineStatus, 'maintenance' | 'drain' | 'dashboard'> {
+  extends Pick<ClusterMachineStatus, 'maintenance' | 'drain' | 'dashboard' | 'brokenLinks'> {
   readonly name: string;
   /** A report with a kind also lists a machine that has no devices. */
   readonly kind?: MachineKind;
   readonly address?: string;
   readonly controller?: boolean;
-  /** Used for a machine without devices. */
+  /** Of a member: the verdict of all members. Otherwise used for a machine without devices. */
   readonly up?: boolean;
   readonly sharedFileSystems?: CapacityStatus['sharedFileSystems'];
   readonly ifLost?: readonly Consequence[];

@@ -14,6 +14,7 @@ import {
   type TrustedProxies,
   unlessLate,
 } from '#common';
+import type { MemberHooks } from '#membership/members/member-slot';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { locationOf } from '#membership/status/device-problems';
 import { workProblem } from '#membership/status/failing-work';
@@ -22,8 +23,8 @@ import { downServices, outageText, publicOutageText } from '#membership/status/s
 export interface AdminParts {
   readonly metrics: Pick<Metrics, 'contentType' | 'metrics'>;
   readonly status: () => Promise<CloudStatus>;
-  /** Whether this member can serve objects; undefined on a cloud that has no members. */
-  readonly isServing?: () => boolean | undefined;
+  /** Undefined on a cloud that has no members. */
+  readonly member?: () => Pick<MemberHooks, 'whyNotServing'> | undefined;
   /** The bearer token that remote clients need for metrics and for the details of problems. */
   readonly metricsToken: string;
   /** A request that one of them forwards is not local. This port never takes the PROXY protocol. */
@@ -50,7 +51,7 @@ export async function listenAdmin(
 export function adminRoutes({
   metrics,
   status,
-  isServing = () => undefined,
+  member = () => undefined,
   metricsToken,
   proxies,
 }: AdminParts): FastifyInstance {
@@ -72,14 +73,15 @@ export function adminRoutes({
     return metrics.metrics();
   });
   app.get('/health/serving', async (_request, reply) => {
-    const serving = isServing() ?? true;
-    return reply.code(serving ? 200 : 503).send({ serving });
+    const reason = member()?.whyNotServing();
+    const serving = reason === undefined;
+    return reply.code(serving ? 200 : 503).send({ serving, reason });
   });
   app.get('/health', async (request, reply) => {
-    const now = await (isServing() === undefined
+    const now = await (member() === undefined
       ? status()
       : unlessLate(systemClock, memberStatusMsMax, status()));
-    const serving = isServing();
+    const serving = member() && member()?.whyNotServing() === undefined;
     if (now === undefined) {
       const problems = ['a machine is slow to answer; see `pileus status`'];
       return reply.code(serving ? 200 : 503).send({ healthy: false, degraded: serving, problems });

@@ -46,7 +46,7 @@ export async function listenForMonitors(
   const listener = await listenAdmin(addressOf(baseAddress, 'admin'), {
     metrics: { contentType: metrics.contentType, metrics: ofBothPlanes },
     status: () => members?.hooks()?.status() ?? data.status(),
-    isServing: () => members?.hooks()?.isServing(),
+    member: () => members?.hooks(),
     metricsToken: ensureSecret(folder, 'metrics-token', () => randomHex(random, 24)),
     proxies: trustedProxiesOf(settings.api),
   });

@@ -16,6 +16,7 @@ import {
 import { guestsFolder } from '#membership/folder/data-folder';
 import { ControllerSession } from '#membership/hosts/members/controller-session';
 import { openLease } from '#membership/hosts/members/member-lease';
+import { stateIn } from '#membership/members/liveness/verdict';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import { readLine } from '#wire/rpc/read-line';
 import { isQemuMissing, openHypervisor } from '../host/hypervisor.ts';
@@ -85,8 +86,8 @@ function refuseRemovalWithGuests(member: RoleMember, list: Hypervisor['list']): 
     running: async () => (await list()).filter(({ power }) => power !== 'off').length,
   });
   member.onRemove(async ({ name }) => {
-    if (!peers.isReachable(name) || (await peers.of<GuestCalls>(name, 'guests').running()) === 0)
-      return;
+    if (stateIn(peers.verdict(), name) === 'down') return;
+    if ((await peers.of<GuestCalls>(name, 'guests').running()) === 0) return;
     const message = `Member ${name} still runs servers. Migrate or stop them first; openstack server list --all-projects --long shows their hosts`;
     throw new Failure('conflict', 'member-has-servers', message);
   });

@@ -21,6 +21,7 @@ import { memberCalls } from '#membership/members/controller/member-calls';
 import { ringControl } from '#membership/members/controller/ring-control';
 import { followJoin } from '#membership/members/joining/join-progress';
 import type { JoinRequest, JoinResponse } from '#membership/members/joining/join-request';
+import { registerLinkMetric } from '#membership/members/liveness/link-report';
 import { MemberCore } from '#membership/members/member-core';
 import type { ControllerMember } from '#membership/members/member-interfaces';
 import { shareRepair } from '#membership/members/member-repair';
@@ -166,13 +167,17 @@ export class RunningMember {
     this.hooks = {
       lease: core.identity.replica,
       status: () => this.status.whole(),
-      isServing: () => core.isServing() && findOutOfService(shared) !== core.mesh.self.name,
+      whyNotServing: () =>
+        findOutOfService(shared) === core.mesh.self.name
+          ? 'it is in maintenance or being upgraded'
+          : core.whyNotServing(),
       runsClusterWork: watchClusterWork(core),
       sharedAddress: () => this.address.get(),
       shareFiles: shared.shareFiles,
       secureContext: () => transport.certificate.secureContext,
       take: (socket) => transport.accept(socket, core.mesh),
     };
+    registerLinkMetric(context.metrics, core.mesh);
     this.addCalls();
   }
 
@@ -293,9 +298,10 @@ export class RunningMember {
       program: { checkSettings: readSettings, findLaunch, relaunch },
       copierProgram: new URL('./copier-main.ts', import.meta.url),
       peers: core.mesh,
+      reports: core.reports,
       ring: ringControl(core, { ...dataPlane, policies }, reconciler),
       status: this.hooks.status,
-      isServing: this.hooks.isServing,
+      isServing: () => this.hooks.whyNotServing() === undefined,
       addStatus: (part) => this.status.roles.push(part),
       addCalls: (handlers) => this.router.add('here', handlers),
       addControllerCalls: (handlers) => this.router.add('atController', handlers),

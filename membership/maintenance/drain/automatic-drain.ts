@@ -11,6 +11,7 @@ import { ifReachable } from '#common';
 import type { Ring } from '#ring';
 import type { ClusterNode } from '../../cluster-map.ts';
 import { deviceName } from '../../folder/device-name.ts';
+import { isConnected } from '../../members/liveness/verdict.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { hasQuorum } from '../../members/voters.ts';
 import { findOutOfService } from '../../record/planned-work.ts';
@@ -113,7 +114,9 @@ export class AutomaticDrain {
   private observe({ name, devices: ids }: ClusterNode, lines: Devices, goal: Ring): DrainMachine {
     const { shared, peers } = this.member;
     const known = ids.flatMap((id) => lines.get(id) ?? []);
-    const isDown = known.length > 0 && known.every(({ offline }) => offline === true);
+    const isSilent = known.length > 0 && known.every(({ offline }) => offline === true);
+    // A member that only the controller cannot reach still has its share of the data.
+    const isDown = isSilent && !isConnected(peers.verdict(), name);
     const nowMs = this.member.context.clock.monotonicMs();
     const last = name === findOutOfService(shared) ? undefined : this.seen.get(name);
     const sinceMs = last?.isDown === isDown ? last.sinceMs : nowMs;

@@ -1,6 +1,6 @@
 /**
  * Which member coordinates repair, collects garbage and applies lifecycle rules: the controller,
- * or after a minute without one, the first live member. The work is idempotent, so two members
+ * or after a minute without one, the first fit member. The work is idempotent, so two members
  * that disagree for a moment only waste effort.
  */
 import type { MemberCore } from '../member-core.ts';
@@ -15,6 +15,6 @@ export function watchClusterWork(core: MemberCore): () => boolean {
     if (core.controller !== undefined) ledMs = nowMs;
     if (!core.hasQuorum() || core.entry === undefined) return false;
     if (nowMs - ledMs < takeOverMs) return record.isLeading;
-    return mesh.list().find(({ name }) => mesh.isReachable(name))?.id === mesh.self.id;
+    return mesh.verdict().members.find(({ state }) => state === 'fit')?.name === mesh.self.name;
   };
 }

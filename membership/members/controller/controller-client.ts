@@ -5,6 +5,7 @@
 import type { Duplex } from 'node:stream';
 import { Failure, Forwarder, isFailure } from '#common';
 import type { HttpRoute } from '#common/http/forwarding';
+import { stateIn } from '../liveness/verdict.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { ControlPlaneProcess, Stage } from '../member-parts.ts';
 import { removedText } from '../member-store.ts';
@@ -64,8 +65,11 @@ export class ControllerClient {
       return `member ${core.mesh.self.name} cannot reach a quorum of members. Start the others, or check the network`;
     if (core.controller !== undefined)
       return `control plane on ${controller} is starting. Retry in a few seconds`;
-    const state = core.mesh.isReachable(controller) ? 'is not leading' : 'is unreachable';
-    return `controller ${controller} ${state}. If no member takes over within a minute, start it, or run \`pileus recover\` on another member`;
+    const state = stateIn(core.mesh.verdict(), controller);
+    if (state === 'down')
+      return `controller ${controller} is unreachable. If no member takes over within a minute, start it, or run \`pileus recover\` on another member`;
+    const what = core.mesh.isReachable(controller) ? 'is not leading' : 'is running, but cut off';
+    return `controller ${controller} ${what}. If no member takes over within a minute, see \`pileus failover status\``;
   }
 
   connect(controller: string, name: RelayedSocket): Promise<Duplex> {

@@ -1,4 +1,7 @@
-/** The full mesh of members. Calls to a peer share one connection; each stream has its own. */
+/**
+ * The full mesh of members. Calls to a peer share one connection; each stream has its own. Both
+ * take a detour through a third member while the direct link is broken.
+ */
 
 import { type Duplex, duplexPair } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
@@ -8,8 +11,16 @@ import { readLine } from '#wire/rpc/read-line';
 import { RpcChannel } from '#wire/rpc/rpc-channel';
 import { activeMembers, type MemberEntry } from '../../record/cluster-record.ts';
 import { Listeners } from '../listeners.ts';
+import {
+  areLinked,
+  brokenLinksOf,
+  findIntermediary,
+  isConnected,
+  type Verdict,
+} from '../liveness/verdict.ts';
 import type { Member, Peers } from '../member-interfaces.ts';
-import { type Heartbeat, Peer, type PeerRoot } from './peer.ts';
+import { acceptDetours, Detour } from './detour.ts';
+import { type Heartbeat, Peer, type PeerParts, type PeerRoot } from './peer.ts';
 import { type MeshTransport, memberUnreachable } from './transport.ts';
 
 export interface MeshParts {
@@ -19,17 +30,21 @@ export interface MeshParts {
   readonly timeoutMs: number;
   readonly transport: MeshTransport;
   wasRemoved(id: string): boolean;
+  verdict(): Verdict;
   /** `caller` is undefined for a machine that is not in this member's record. */
   answer(caller: string | undefined): Heartbeat;
   onHeartbeat(member: string, heartbeat: Heartbeat, sentMs: number): void;
 }
 
 const callsProtocol = 'calls';
+/** An unused detour is kept for this long, in case the link fails again. */
+const detourKeptMs = 10_000;
 
 export class Mesh implements Peers {
   readonly self: Member;
-  /** All others by name, including those that are still joining. */
+  /** The direct connections to all others by name, including those that are still joining. */
   readonly others = new Map<string, Peer>();
+  private readonly detours = new Map<string, Detour>();
   private readonly parts: MeshParts;
   private readonly listeners: Listeners;
   private readonly services = new Map<string, object>();
@@ -41,6 +56,7 @@ export class Mesh implements Peers {
     this.parts = parts;
     this.self = parts.self;
     this.listeners = new Listeners(parts.log);
+    acceptDetours(this, parts.log);
   }
 
   list(): readonly Member[] {
@@ -52,7 +68,16 @@ export class Mesh implements Peers {
   }
 
   isReachable(name: string): boolean {
-    return name === this.self.name || this.others.get(name)?.last !== undefined;
+    return name === this.self.name || this.lastHeartbeat(name) !== undefined;
+  }
+
+  /** The member's latest answer, while it is reachable directly or by a detour. */
+  lastHeartbeat(name: string): Heartbeat | undefined {
+    return this.others.get(name)?.last ?? this.detours.get(name)?.peer.last;
+  }
+
+  verdict(): Verdict {
+    return this.parts.verdict();
   }
 
   offer<Calls extends object>(service: string, calls: Calls): void {
@@ -60,10 +85,11 @@ export class Mesh implements Peers {
   }
 
   of<Calls extends object>(member: string, service: string): Calls {
-    const invoke = async (method: string, args: readonly unknown[]) =>
-      member === this.self.name
-        ? this.perform(service, method, args)
-        : this.peer(member).connected().call(service, method, args);
+    const invoke = async (method: string, args: readonly unknown[]) => {
+      if (member === this.self.name) return this.perform(service, method, args);
+      const detour = this.detours.has(member) ? await this.chooseDetour(member) : undefined;
+      return (detour ?? this.peer(member).connected()).call(service, method, args);
+    };
     const onIgnored = (err: unknown) =>
       this.parts.log.warn({ err, member, service }, 'a call to a member failed');
     return new Proxy({} as Calls, {
@@ -98,6 +124,11 @@ export class Mesh implements Peers {
 
   async connect(member: string, protocol: string): Promise<Duplex> {
     if (member === this.self.name) return this.connectLocally(protocol);
+    const detour = await this.chooseDetour(member);
+    return detour?.openStream(protocol) ?? this.connectDirectly(member, protocol);
+  }
+
+  async connectDirectly(member: string, protocol: string): Promise<Duplex> {
     const peer = this.peer(member);
     peer.connected();
     const socket = await this.dial(peer.member, protocol);
@@ -107,8 +138,13 @@ export class Mesh implements Peers {
 
   /** Serves an incoming connection. The transport has verified that `id` is the caller's. */
   take(socket: Duplex, id: string): void {
-    const find = () => [...this.others.values()].find(({ member }) => member.id === id);
-    find()?.track(socket);
+    this.findById(id)?.track(socket);
+    this.serve(socket, id);
+  }
+
+  /** Like `take`, but the connection does not end with the direct link to the caller. */
+  serve(socket: Duplex, id: string): void {
+    const find = () => this.findById(id);
     readLine(socket, (protocol) => {
       const [peer, take] = [find(), this.protocols.get(protocol)];
       if (protocol === callsProtocol) return this.serveCalls(socket, id, find);
@@ -125,6 +161,7 @@ export class Mesh implements Peers {
       if (members.some((one) => isDeepStrictEqual(memberOf(one), peer.member))) continue;
       peer.close();
       this.others.delete(name);
+      this.closeDetour(name);
     }
     for (const member of members)
       if (member.name !== this.self.name && !this.others.has(member.name)) this.add(member);
@@ -134,20 +171,64 @@ export class Mesh implements Peers {
     this.listeners.notify();
   }
 
+  /** Opens and closes the detours. Called with each new verdict. */
+  reroute(verdict: Verdict): void {
+    if (this.isClosed) return;
+    const { self, detours } = this;
+    const nowMs = this.parts.clock.monotonicMs();
+    for (const [name, { member }] of this.others) {
+      const isLinked = areLinked(verdict, self.name, name);
+      const find = () => findIntermediary(this.verdict(), [self.name, name]);
+      if (!isLinked && !detours.has(name) && find() !== undefined) {
+        const parts = { ...this.peerParts(member), mesh: this, callsProtocol };
+        detours.set(name, new Detour({ ...parts, findIntermediary: find }));
+      }
+      const detour = detours.get(name);
+      if (detour === undefined) continue;
+      if (!isLinked) detour.neededMs = nowMs;
+      const isUseless = !isLinked && ![self.name, name].every((end) => isConnected(verdict, end));
+      if (isUseless || (detour.uses === 0 && nowMs - detour.neededMs > detourKeptMs))
+        this.closeDetour(name);
+    }
+  }
+
   close(): void {
     this.isClosed = true;
-    for (const peer of this.others.values()) peer.close();
+    for (const peer of [...this.others.values(), ...this.detours.values()]) peer.close();
   }
 
   private add(member: MemberEntry): void {
-    const peer = new Peer({
+    const dial = () => this.dial(member, callsProtocol);
+    this.others.set(member.name, new Peer({ ...this.peerParts(memberOf(member)), dial }));
+  }
+
+  private peerParts(member: Member): Omit<PeerParts, 'dial'> {
+    return {
       ...this.parts,
-      member: memberOf(member),
-      dial: () => this.dial(member, callsProtocol),
+      member,
       onHeartbeat: (heartbeat, sentMs) => this.parts.onHeartbeat(member.name, heartbeat, sentMs),
       changed: () => this.listeners.notify(),
-    });
-    this.others.set(member.name, peer);
+    };
+  }
+
+  private findById(id: string): Peer | undefined {
+    return [...this.others.values()].find(({ member }) => member.id === id);
+  }
+
+  /** A link that flaps, or that only one side can open, counts as broken and is avoided. */
+  private async chooseDetour(name: string): Promise<Detour | undefined> {
+    const detour = this.detours.get(name);
+    if (detour === undefined) return undefined;
+    if (this.others.get(name)?.last === undefined) await detour.tried;
+    else if (!brokenLinksOf(this.verdict(), this.self.name).includes(name)) return undefined;
+    return detour.peer.last === undefined ? undefined : detour;
+  }
+
+  private closeDetour(name: string): void {
+    const wasReachable = this.isReachable(name);
+    this.detours.get(name)?.close();
+    this.detours.delete(name);
+    if (wasReachable !== this.isReachable(name)) this.listeners.notify();
   }
 
   private serveCalls(socket: Duplex, id: string, find: () => Peer | undefined): void {

@@ -13,7 +13,7 @@ test('a running member is removed only when its local volumes are closed', async
     peers: {
       offer: services.set.bind(services),
       of: (_name: string, service: string) => services.get(service),
-      isReachable: (name: string) => name === 'running',
+      verdict: () => ({ members: [{ name: 'running', state: 'fit' }] }),
     },
   };
   const parts = {

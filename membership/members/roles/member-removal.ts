@@ -4,6 +4,7 @@
  */
 import type { VolumesOfGateway } from '#block-gateway';
 import { Failure } from '#common';
+import { stateIn } from '../liveness/verdict.ts';
 import type { MemberContext } from '../member-interfaces.ts';
 
 interface RemovalCalls {
@@ -27,7 +28,7 @@ export function refuseRemovalWithLocalVolumes(
     },
   });
   member.onRemove(async ({ name }) => {
-    if (!peers.isReachable(name)) return;
+    if (stateIn(peers.verdict(), name) === 'down') return;
     const volume = await peers.of<RemovalCalls>(name, service).closeLocalVolumes();
     if (volume === undefined) return;
     const message = `Member ${name} has the only copy of recent writes to volume ${volume}. Detach the volume, or run \`pileus volume set ${volume} --durability replicated\``;

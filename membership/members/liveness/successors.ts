@@ -1,0 +1,26 @@
+/** Which member should be the next controller. Pure, so that all members name the same one. */
+import { brokenLinksOf, type Verdict } from './verdict.ts';
+
+export interface SuccessionFacts {
+  /** The present or last controller. */
+  readonly controller: string;
+  /** The member in maintenance, or the one that a rolling upgrade restarts. */
+  readonly outOfService?: string | undefined;
+}
+
+/**
+ * The fit members, best first: those that stay, then those with the fewest broken links. Among
+ * equals the one after the controller comes first, so that repeated failures try every member.
+ */
+export function rankSuccessors(verdict: Verdict, facts: SuccessionFacts): string[] {
+  const after = verdict.members.findIndex(({ name }) => name === facts.controller) + 1;
+  return [...verdict.members.slice(after), ...verdict.members.slice(0, after)]
+    .filter(({ state }) => state === 'fit')
+    .map(({ name, isLeaving }) => ({
+      name,
+      departs: Number(isLeaving || name === facts.outOfService),
+      brokenLinks: brokenLinksOf(verdict, name).length,
+    }))
+    .sort((one, other) => one.departs - other.departs || one.brokenLinks - other.brokenLinks)
+    .map(({ name }) => name);
+}
