@@ -1,13 +1,21 @@
 /** The cluster's shared address: the calls behind `pileus address …`, and its lines in `status`. */
 import { isIP } from 'node:net';
 import { Failure, isFailure, pollUntil, unlessLate } from '#common';
-import type { MemberRole } from '#membership/members/member-interfaces';
+import { findProgram, installAdvice } from '#common/system/distribution';
+import { installPackages, mayInstall, packagesFor } from '#common/system/packages';
+import type { MemberContext, MemberRole } from '#membership/members/member-interfaces';
 import type { ControlStatus } from '#membership/status/status-parts';
 import type { ArgumentsOf } from '#wire/operator/call-table';
 import { findAddressOwner } from './address-in-use.ts';
+import { addressOfMember, badAddress } from './address-plan.ts';
 import type { AddressReport, addressCallTable } from './call-table.ts';
-import { type AddressMember, VirtualIp, virtualIpKey } from './virtual-ip.ts';
-import { badAddress } from './vrrp-plan.ts';
+import { openInterfaceAddress, planOnThisMachine } from './interface-address.ts';
+import { VirtualIp, virtualIpKey } from './virtual-ip.ts';
+
+type AddressMember = Pick<
+  MemberContext,
+  'context' | 'peers' | 'reports' | 'shared' | 'address' | 'isServing' | 'addStatus' | 'addCalls'
+>;
 
 interface AddressCalls {
   prepare(address: string): Promise<unknown>;
@@ -19,10 +27,11 @@ const electionMsMax = 30_000;
 const hostName = /^(?:[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?\.)*[a-z](?:[a-z\d-]{0,61}[a-z\d])?$/i;
 
 export const addressRole: MemberRole<AddressMember> = async (member, opened) => {
-  const virtualIp = new VirtualIp(member);
+  const open = (address: string) => openInterfaceAddress(member.peers.self.name, address);
+  const virtualIp = new VirtualIp(member, open);
   opened.add(() => virtualIp.close());
   member.peers.offer<AddressCalls>(service, {
-    prepare: (address) => virtualIp.prepare(address),
+    prepare: async (address) => void open(address),
     held: async () => virtualIp.held,
   });
   member.addStatus(async () => statusOf(member, virtualIp));
@@ -66,14 +75,23 @@ async function checkVirtualIp(
     throw badAddress(
       'A virtual IP must be an IPv4 address. For IPv6, use a host name, or a load balancer with --external',
     );
-  const plan = await virtualIp.prepare(address);
+  const plan = planOnThisMachine(member.peers.self.name, address);
+  await Promise.all(reachable(member).map(({ calls }) => calls.prepare(address)));
+  if (member.peers.list().some(({ host }) => host === address)) throw addressOfMember(address);
+  await ensureIp(member.peers.self.name);
   const owner =
     virtualIp.address === address ? undefined : await findAddressOwner(plan, member.context.clock);
   if (owner !== undefined)
     throw badAddress(
       `${address} is in use by the machine with MAC address ${owner}. Choose an unused address, or add --external if that is your load balancer`,
     );
-  await Promise.all(reachable(member).map(({ calls }) => calls.prepare(address)));
+}
+
+async function ensureIp(member: string): Promise<void> {
+  if (findProgram('ip') !== undefined) return;
+  if (mayInstall()) return installPackages(packagesFor.address);
+  const message = `Member ${member} lacks the program ip; ${installAdvice('address')}`;
+  throw new Failure('missing', 'packages-missing', message);
 }
 
 async function awaitHolder(member: AddressMember, address: string): Promise<void> {
@@ -90,7 +108,7 @@ async function awaitHolder(member: AddressMember, address: string): Promise<void
 const holderProblem = (address: string, holders: readonly string[]): string =>
   holders.length === 0
     ? `No member holds the virtual IP ${address}. \`pileus status\` shows why`
-    : `The members ${holders.join(', ')} all hold the virtual IP ${address}. Allow VRRP (IP protocol 112) between them`;
+    : `The members ${holders.join(', ')} all hold the virtual IP ${address}. Members of release 0.3 need VRRP (IP protocol 112) between them: allow it, or finish the upgrade`;
 
 async function report(member: AddressMember, { address }: VirtualIp): Promise<AddressReport> {
   return {

@@ -1,36 +1,53 @@
-/** Runs keepalived while this member can serve objects, and listens on the virtual IP. */
-import { lookup } from 'node:dns/promises';
-import { networkInterfaces } from 'node:os';
-import { backoffMs, Failure, messageOf, unlessLate } from '#common';
-import { findProgram, installAdvice } from '#common/system/distribution';
-import { installPackages, mayInstall, packagesFor } from '#common/system/packages';
+/** Holds the virtual IP while this member has the lease, and listens on it. */
+import { backoffMs, type Clock, type Logger, messageOf, unlessLate } from '#common';
+import { isConnected } from '#membership/members/liveness/verdict';
 import type { MemberContext } from '#membership/members/member-interfaces';
-import { Keepalived } from './keepalived.ts';
-import { badAddress, planVrrp, type VrrpPlan } from './vrrp-plan.ts';
+import { findOutOfService } from '#membership/record/planned-work';
+import { AddressLease } from './address-lease.ts';
+import type { InterfaceAddress } from './interface-address.ts';
 
-export type AddressMember = Pick<
-  MemberContext,
-  'context' | 'folder' | 'peers' | 'shared' | 'address' | 'isServing' | 'addStatus' | 'addCalls'
->;
+export interface VirtualIpParts extends Pick<MemberContext, 'peers' | 'reports' | 'isServing'> {
+  readonly context: { readonly clock: Clock; readonly log: Logger };
+  readonly shared: Pick<MemberContext['shared'], 'get'>;
+  readonly address: Pick<MemberContext['address'], 'listen'>;
+}
 
 export const virtualIpKey = 'virtual-ip';
 
 const tickMs = 500;
-const backoff = { firstMs: tickMs, maxMs: 30_000 };
+const backoff = { firstMs: tickMs, maxMs: 10_000 };
+/** Repeated, because a client that was cut off has missed the first one. */
+const announceEveryMs = 1_000;
+/** For the resets of open connections, which cannot be sent once the address is gone. */
+const resetsMs = 50;
+/** The time that keepalived on a member of release 0.3 needs to give the address up. */
+const keepalivedStopMs = 2_000;
 
 export class VirtualIp {
   /** Why this member cannot take the address. */
   problem: string | undefined;
-  private readonly member: AddressMember;
-  private readonly closing = new AbortController();
+  private readonly member: VirtualIpParts;
+  private readonly open: (address: string) => InterfaceAddress;
+  private readonly clock: Clock;
+  private readonly lease: AddressLease;
   private readonly running: Promise<void>;
-  private keepalived: Keepalived | undefined;
-  private configuredHosts = '';
-  private listeners: { readonly address: string; close(): void } | undefined;
+  private onInterface: InterfaceAddress | undefined;
+  private listeners: { close(): void } | undefined;
+  private isSet = false;
+  private isClosed = false;
+  private announcedMs = Number.NEGATIVE_INFINITY;
+  private keepalivedSeenMs = Number.NEGATIVE_INFINITY;
   private wake: () => void = () => undefined;
 
-  constructor(member: AddressMember) {
+  /** `open` fails with the reason why this member cannot hold the address. */
+  constructor(member: VirtualIpParts, open: (address: string) => InterfaceAddress) {
+    const { peers, reports, context } = member;
+    const { clock } = context;
     this.member = member;
+    this.open = open;
+    this.clock = clock;
+    const voted = () => this.lease.isCandidate && this.wake();
+    this.lease = new AddressLease({ peers, reports, clock, voted });
     this.running = this.run();
   }
 
@@ -41,106 +58,93 @@ export class VirtualIp {
 
   /** The virtual IP, if this member holds it and listens on it. */
   get held(): string | undefined {
-    return this.keepalived?.isMaster ? this.listeners?.address : undefined;
-  }
-
-  /** Installs keepalived, or fails with the reason why this member cannot hold the address. */
-  async prepare(address: string): Promise<VrrpPlan> {
-    const { self } = this.member.peers;
-    const others = this.member.peers.list().filter(({ name }) => name !== self.name);
-    const plan = planVrrp({
-      address,
-      member: self.name,
-      source: await resolve(self.host),
-      peers: await Promise.all(others.map(({ host }) => resolve(host))),
-      interfaces: networkInterfaces(),
-    });
-    if (process.getuid?.() !== 0)
-      throw badAddress(
-        `Member ${self.name} does not run as root, which a virtual IP needs. Run it as root, or use a load balancer with --external`,
-      );
-    if (['keepalived', 'ip'].every((program) => findProgram(program) !== undefined)) return plan;
-    if (!mayInstall()) {
-      const message = `Member ${self.name} lacks keepalived; ${installAdvice('address')}`;
-      throw new Failure('missing', 'packages-missing', message);
-    }
-    await installPackages(packagesFor.address, this.closing.signal);
-    return plan;
+    return this.isSet && this.listeners !== undefined ? this.onInterface?.address : undefined;
   }
 
   async close(): Promise<void> {
-    this.closing.abort();
+    const wasSet = this.isSet;
+    this.isClosed = true;
     this.wake();
     await this.running;
-    await this.stopKeepalived();
-    this.listeners?.close();
+    await this.withdraw();
+    // The others learn of the release with their next heartbeat.
+    if (wasSet) await this.clock.sleep(tickMs);
   }
 
   private async run(): Promise<void> {
+    const { log } = this.member.context;
     let retries = 0;
-    while (!this.closing.signal.aborted) {
+    while (!this.isClosed) {
       try {
-        if (await this.step()) [this.problem, retries] = [undefined, 0];
+        await this.step();
+        this.problem = undefined;
+        if (this.held !== undefined) retries = 0;
         await this.pause(tickMs);
       } catch (error) {
         this.problem = messageOf(error);
-        this.member.context.log.warn({ err: error }, 'cannot take part in the virtual IP');
-        await this.stopKeepalived();
+        log.warn({ err: error }, 'cannot hold the virtual IP');
+        await this.withdraw().catch((err: unknown) => log.warn({ err }, 'the virtual IP expires'));
         await this.pause(backoffMs(retries++, backoff));
       }
     }
   }
 
-  /** Returns false just after keepalived was started or reloaded, when its health is unknown. */
-  private async step(): Promise<boolean> {
-    const { member, address } = this;
-    const target = member.isServing() ? address : undefined;
-    // Close the connections first: once the address has moved, no reset can reach a client.
-    if (this.listeners?.address !== target) {
-      this.listeners?.close();
-      this.listeners = undefined;
+  private async step(): Promise<void> {
+    const { lease, member } = this;
+    const target = this.address !== undefined && this.isEligible() ? this.address : undefined;
+    if (target === undefined || this.onInterface?.address !== target) await this.withdraw();
+    if (target === undefined) return;
+    this.onInterface ??= this.open(target);
+    lease.isCandidate = true;
+    const seconds = lease.renew();
+    if (seconds !== undefined) {
+      this.onInterface.set(seconds);
+      if (!this.isSet) member.context.log.info({ address: target }, 'took the virtual IP');
+      this.isSet = true;
     }
-    if (this.keepalived?.address !== target) await this.stopKeepalived();
-    if (target === undefined) return true;
-    const hosts = member.peers
-      .list()
-      .map(({ host }) => host)
-      .join();
-    if (this.keepalived === undefined || hosts !== this.configuredHosts) {
-      const plan = await this.prepare(target);
-      this.configuredHosts = hosts;
-      this.keepalived?.reload(plan);
-      this.keepalived ??= new Keepalived(member.folder.path('run', 'vrrp'), plan, () =>
-        this.wake(),
-      );
-      return false;
-    }
-    if (this.keepalived.hasExited) {
-      const facts = { output: this.keepalived.output };
-      const message = 'keepalived exited and will be restarted. log/pileus.log has its output';
-      throw new Failure('unreachable', 'keepalived-exited', message, { facts });
-    }
-    this.keepalived.tick();
-    if (this.keepalived.isMaster && this.listeners === undefined) {
-      // A bound socket stays valid while the address is elsewhere.
-      const listening = await member.address.listen(target);
-      this.listeners = { address: target, close: () => listening.close() };
-    }
-    return true;
+    if (!lease.isHeld) return this.remove();
+    // A bound socket stays valid while the address is elsewhere.
+    this.listeners ??= await member.address.listen(target);
+    if (!lease.isHeld || this.clock.monotonicMs() - this.announcedMs < announceEveryMs) return;
+    this.announcedMs = this.clock.monotonicMs();
+    this.onInterface.announce();
   }
 
-  private async stopKeepalived(): Promise<void> {
-    await this.keepalived?.stop();
-    this.keepalived = undefined;
+  /** Members of release 0.3 elect a holder by VRRP, so they keep the address until the last goes. */
+  private isEligible(): boolean {
+    const { peers, shared, isServing } = this.member;
+    const [verdict, nowMs] = [peers.verdict(), this.clock.monotonicMs()];
+    const runsKeepalived = verdict.members.some(
+      ({ name, isLegacy }) =>
+        isLegacy && isConnected(verdict, name) && name !== findOutOfService(shared),
+    );
+    if (runsKeepalived) this.keepalivedSeenMs = nowMs;
+    if (nowMs - this.keepalivedSeenMs < keepalivedStopMs) return false;
+    return isConnected(verdict, peers.self.name) && isServing();
+  }
+
+  private async withdraw(): Promise<void> {
+    this.lease.isCandidate = false;
+    this.listeners?.close();
+    this.listeners = undefined;
+    if (this.isSet) await this.clock.sleep(resetsMs);
+    this.remove();
+    this.onInterface = undefined;
+    this.lease.release();
+  }
+
+  private remove(): void {
+    if (!this.isSet) return;
+    this.onInterface?.remove();
+    this.isSet = false;
+    this.announcedMs = Number.NEGATIVE_INFINITY;
+    this.member.context.log.info('gave up the virtual IP');
   }
 
   private async pause(ms: number): Promise<void> {
-    if (this.closing.signal.aborted) return;
+    if (this.isClosed) return;
     const { promise, resolve: wake } = Promise.withResolvers<void>();
     this.wake = wake;
-    await unlessLate(this.member.context.clock, ms, promise);
+    await unlessLate(this.clock, ms, promise);
   }
 }
-
-const resolve = async (host: string): Promise<string> =>
-  (await lookup(host, { family: 4 })).address;
