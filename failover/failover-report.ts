@@ -41,7 +41,7 @@ function effectOf(
     severity: 'degraded',
     text:
       database === 'sqlite'
-        ? 'Keystone logins, Cinder and ring changes would wait for pileus recover on another member'
+        ? 'Keystone logins and Cinder would pause for about 15 s while another member takes over'
         : 'the OpenStack APIs would pause for about 30 s while another member takes over',
   };
 }

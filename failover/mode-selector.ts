@@ -5,7 +5,7 @@ import type { FailoverMode, PendingItem } from './election/failover-mode.ts';
 import { checkPrograms } from './managed/join-check.ts';
 import type { ManagedFailover } from './managed/managed-failover.ts';
 import { PlanStore } from './managed/plan-store.ts';
-import { ManualFailover } from './ring-log/manual-failover.ts';
+import { RingLogFailover } from './ring-log/ring-log-failover.ts';
 
 export interface ModeSelector {
   mode(): FailoverMode;
@@ -41,7 +41,7 @@ async function externalDatabase(member: FailoverMember, opened: Undo): Promise<M
 async function ownDatabase(member: FailoverMember, opened: Undo): Promise<ModeSelector> {
   const { peers, context } = member;
   const plans = new PlanStore(member);
-  const manual = new ManualFailover(member, () => plans.current() === undefined, opened);
+  const ringLog = new RingLogFailover(member, () => plans.current() === undefined, opened);
   const allowsManaged = () =>
     member.only === 'all' || context.settings.control.failover || plans.current() !== undefined;
   const running = new Undo();
@@ -77,7 +77,7 @@ async function ownDatabase(member: FailoverMember, opened: Undo): Promise<ModeSe
     checkPrograms({ applicant, controller: { name: peers.self.name, facts } });
   });
   return {
-    mode: () => ifManaged() ?? manual,
+    mode: () => ifManaged() ?? ringLog,
     problems: () => (plans.current() && managed?.problems()) ?? [],
     pending: () => {
       if (managed === undefined || plans.current() !== undefined || peers.list().length < 2)

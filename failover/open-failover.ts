@@ -3,11 +3,15 @@
  *
  *  1. `mode-selector.ts` opens the mode that fits the database, which starts its election.
  *  2. `failover.ts` implements the operator's calls on top of that mode.
- *  3. The status lines, the metrics and the join step are added to the member.
+ *  3. `election/step-down.ts` moves a running controller that the verdict finds unsuitable.
+ *  4. The status lines, the metrics and the join step are added to the member.
  */
-import type { Undo } from '#common';
+import { repeat, type Undo } from '#common';
+import { findLeader } from '#membership/members/liveness/verdict';
 import type { failoverCallTable } from './call-table.ts';
 import type { FailoverMember } from './election/failover-member.ts';
+import { StepDown } from './election/step-down.ts';
+import { successionStepMs } from './election/takeover.ts';
 import { Failover } from './failover.ts';
 import { predictMemberLosses, registerFailoverMetrics } from './failover-report.ts';
 import { joinStep } from './join-step.ts';
@@ -24,6 +28,13 @@ export async function openFailover(member: FailoverMember, opened: Undo): Promis
     isAutomatic: () => modes.mode().takeOver === undefined,
     switchover: () => failover.switchover(),
   });
+  const stepDown = new StepDown(member, {
+    ready: () => modes.mode().status().successors,
+    handOver: (to) => modes.mode().handOver(to),
+  });
+  const { clock, log } = context;
+  const run = () => stepDown.step();
+  repeat({ clock, log, name: 'controller-step-down', everyMs: successionStepMs, run }, opened);
   registerFailoverMetrics(
     context.metrics,
     () => leadership.highestTerm(),
@@ -33,8 +44,7 @@ export async function openFailover(member: FailoverMember, opened: Undo): Promis
     modes.problems().map((problem) => `failover on ${peers.self.name}: ${problem}`);
   member.addStatus(async () => {
     const status = failover.ifController();
-    const controller = leadership.current()?.name ?? peers.self.name;
-    const isVacant = controller === peers.self.name || !peers.isReachable(controller);
+    const isVacant = findLeader(peers.verdict()) === undefined;
     if (status === undefined)
       return { outages: problems(), problems: isVacant ? [failover.vacancy()] : [] };
     const members = peers.list().map(({ name }) => ({ name, isUp: peers.isReachable(name) }));
@@ -43,9 +53,7 @@ export async function openFailover(member: FailoverMember, opened: Undo): Promis
       machines: predictMemberLosses(status, members),
     };
   });
-  member.addJoinStep(
-    joinStep({ clock: context.clock, problems, pending: () => failover.pendingItems() }),
-  );
+  member.addJoinStep(joinStep({ clock, problems, pending: () => failover.pendingItems() }));
   member.addCalls<typeof failoverCallTable>({
     'failover-status': () => failover.status(),
     'failover-switchover': ({ to }) => failover.switchover(to),

@@ -147,7 +147,7 @@ const controlSettings = declareSettings({
     type: 'switch',
     default: false,
     about:
-      'Gives a cluster with `--only storage` automatic failover, with PostgreSQL, Patroni and etcd. Other clusters always have it.',
+      'Keeps the database of a cluster with `--only storage` in PostgreSQL, with Patroni and etcd, like that of other clusters. Failover is automatic either way.',
   },
 });
 

@@ -67,8 +67,10 @@ export interface FailoverMode {
   handOver(to: string): Promise<void>;
   /** On the controller: writes the database as a SQLite file. */
   exportTo?(path: string): Promise<void>;
-  /** Makes this member the controller. Absent in the modes with an automatic election. */
+  /** Makes this member the controller. Absent where the database holds the election. */
   takeOver?(): Promise<void>;
+  /** With `takeOver`: whether a controller that is still away has been replaced. */
+  hasFailedOver?(): boolean;
   /** Takes over without a quorum. Returns the losses. */
   force(lead: ForcedTakeover): Promise<string[]>;
 }

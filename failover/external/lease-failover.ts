@@ -1,6 +1,7 @@
 /** Failover with an external PostgreSQL (`state.url`): the controller holds a lease in it. */
 import { ifReachable, repeat, type Undo } from '#common';
-import { hasQuorum, reachableSuccessors } from '#membership/members/voters';
+import { isConnected, stateIn } from '#membership/members/liveness/verdict';
+import { reachableSuccessors } from '#membership/members/voters';
 import { SqlSession } from '../database/sql-session.ts';
 import { Candidate, type Election, leaseMs } from '../election/candidate.ts';
 import type { FailoverMember } from '../election/failover-member.ts';
@@ -77,7 +78,11 @@ export class LeaseFailover implements FailoverMode {
         const at = peers.list().findIndex(({ id }) => id === peers.self.id);
         if (at < 0 || (at > 0 && peers.list().length < 3)) return 'lost';
         // A member that reaches only the database lets its lease expire.
-        if (!hasQuorum(peers)) return 'unknown';
+        const verdict = peers.verdict();
+        if (!isConnected(verdict, peers.self.name)) return 'unknown';
+        // An unfit controller keeps its lease until it has handed over.
+        const isUnfit = stateIn(verdict, peers.self.name) === 'unfit';
+        if (isUnfit && !this.hasLease && reachableSuccessors(peers).length > 0) return 'lost';
         this.hasLease = await this.lease.acquire();
         return this.hasLease ? 'won' : 'lost';
       },

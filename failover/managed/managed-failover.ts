@@ -10,6 +10,7 @@ import {
   repeat,
   type Undo,
 } from '#common';
+import { isConnected } from '#membership/members/liveness/verdict';
 import { SqlSession } from '../database/sql-session.ts';
 import { Candidate, type Election } from '../election/candidate.ts';
 import type { FailoverMember } from '../election/failover-member.ts';
@@ -33,7 +34,7 @@ const confirmEveryMs = 2_500;
 /** A removed member is often replaced at once, which makes the switchover unnecessary. */
 const replacementMs = 120_000;
 const retryMsMax = 600_000;
-/** A primary whose member is unreachable for this long is switched over. */
+/** A primary whose member is down or cut off for this long is switched over. */
 const orphanedAfterMs = 12_000;
 
 export class ManagedFailover implements FailoverMode {
@@ -287,7 +288,7 @@ export class ManagedFailover implements FailoverMode {
     const { peers, context } = this.member;
     const { client } = this.engines;
     const voters = peers.list().filter((member) => isVoter(plan, member));
-    const unreachable = voters.filter(({ name }) => !peers.isReachable(name));
+    const unreachable = voters.filter(({ name }) => !isConnected(peers.verdict(), name));
     const nowMs = this.clock.monotonicMs();
     const isFirst = voters.find((voter) => !unreachable.includes(voter))?.id === peers.self.id;
     if (!isFirst || unreachable.length === 0 || 2 * unreachable.length >= voters.length)

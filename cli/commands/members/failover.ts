@@ -33,7 +33,7 @@ export function failoverCommand(): Command {
     });
   const install = new Command('install')
     .description(
-      'install PostgreSQL, Patroni, etcd and keepalived now, for a member that will run offline or as an ordinary user',
+      'install PostgreSQL, Patroni and etcd now, for a member that will run offline or as an ordinary user',
     )
     .action(async () => {
       // The Debian package disables automatic installs, but this command is an explicit request.
@@ -91,7 +91,7 @@ function renderStatus({
   return [
     `Controller  ${controller === null ? 'none' : `${controller} (term ${term}${serving ? '' : ', starting'})`}`,
     `Database    ${databases[database]}`,
-    `Failover    ${database === 'sqlite' ? 'manual, with pileus recover' : armed}`,
+    `Failover    ${armed}`,
     ...pending.map((line) => `Pending     ${line}`),
     ...(rows.length === 0 ? [] : ['', renderTable(['MEMBER', 'ROLE', 'STATE', 'LAG'], rows)]),
   ].join('\n');

@@ -1,6 +1,6 @@
 /**
- * Failover with SQLite. The controller changes only by `pileus recover` or a switchover, and its
- * successor rebuilds the file from the ring.
+ * Failover with SQLite. A successor fences the controller in the log's head, and rebuilds the file
+ * from the ring. `election/takeover.ts` decides when; `pileus recover` does the same at once.
  */
 import * as fs from 'node:fs';
 import { ifReachable, repeat, type Undo } from '#common';
@@ -14,16 +14,18 @@ import {
   lostTermsMax,
   type ModeStatus,
 } from '../election/failover-mode.ts';
+import { listSuccessors, successionStepMs, Takeover } from '../election/takeover.ts';
 import { LogRows } from './log-rows.ts';
 import { dropLog, salvageLog, takeLogTerm } from './ring-log.ts';
 
 const service = 'sqlite-takeover';
 
-type TakeoverCalls = Pick<ManualFailover, 'takeOver'>;
+type TakeoverCalls = Pick<RingLogFailover, 'takeOver'>;
 
-export class ManualFailover implements FailoverMode {
+export class RingLogFailover implements FailoverMode {
   private readonly member: FailoverMember;
   private readonly rows: LogRows;
+  private readonly takeover: Takeover;
   private fencedChecks = 0;
   private isDropped = false;
 
@@ -43,11 +45,25 @@ export class ManualFailover implements FailoverMode {
     };
     const { clock, log } = context;
     repeat({ clock, log, name: 'sqlite-takeover', everyMs: 5_000, run }, opened);
+    this.takeover = new Takeover(member, () => this.takeOver());
+    const watch = async () => isInUse() && this.takeover.step();
+    repeat(
+      { clock, log, name: 'controller-takeover', everyMs: successionStepMs, run: watch },
+      opened,
+    );
+  }
+
+  hasFailedOver(): boolean {
+    return this.takeover.hasFailedOver;
   }
 
   status(): ModeStatus {
-    const successors = reachableSuccessors(this.member.peers);
-    return { database: 'sqlite', automatic: false, successors, replicas: [], pending: [] };
+    const { peers } = this.member;
+    const successors = reachableSuccessors(peers);
+    const automatic =
+      2 * successors.length > peers.list().length &&
+      listSuccessors(this.member).some((name) => successors.includes(name));
+    return { database: 'sqlite', automatic, successors, replicas: [], pending: [] };
   }
 
   problems(): string[] {
