@@ -1,6 +1,7 @@
 /** The operator's pages while storage members lose power. The tests run in order. */
 // @needs root namespaces procps chromium
 
+import { mkdirSync, rmdirSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
@@ -115,7 +116,12 @@ test('a dead controller is reported even after a reload, but only to administrat
   const body = JSON.stringify({ username: user.name, password: user.password });
   const login = await fetch(`${person.home}session`, { method: 'POST', headers, body });
   expect(login.status).toBe(200);
-  expect.soft(await cutPower('m1', 'Machine m1 is down')).toContain('pileus recover');
+  // No successor can rebuild the database, so the outage lasts.
+  const obstacles = ['m2', 'm3'].map((name) =>
+    dataFolder(machines.get(name).data).path('state', 'pileus.sqlite.draft'),
+  );
+  for (const path of obstacles) mkdirSync(path, { recursive: true });
+  await cutPower('m1', 'Machine m1 is down');
   await checkPage(person, 'controller-down');
   for (const cookie of ['', 'pileus-8083=invalid', ...login.headers.getSetCookie()]) {
     const answer = await fetch(`${person.home}api/control/v1/cloud/status`, {
@@ -127,7 +133,7 @@ test('a dead controller is reported even after a reload, but only to administrat
   await sees('The control plane is unavailable');
   await sees('Machine m1 is down');
   await checkPage(person, 'outage');
-  await machines.get('m3').pileus(['recover']);
+  for (const path of obstacles) rmdirSync(path);
   await person.row('papers').waitFor();
 });
 

@@ -1,4 +1,4 @@
-/** Three storage members survive the loss of any one, and `recover` moves the control plane. */
+/** Three storage members survive the loss of any one, without an operator. */
 // @needs root namespaces procps address images e2fsprogs libnbd-bin nftables
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -78,8 +78,6 @@ test.each(temporaryFaults)('the holder of the address fails: %s', async (name, f
 test('the first machine is destroyed, and nothing is lost', async () => {
   const replace = await machineFaults.destroyed?.(machines.get('m1'), machines);
   await sleep(8_000);
-  await untilWorking(probes.filter((probe) => probe.name !== 'API'));
-  await machines.get('m3').pileus(['recover']);
   await untilWorking(probes);
   await replace?.();
   await untilHealthy(machines.all);

@@ -38,7 +38,6 @@ test("identity and mirrors continue on the next controller of identity's home", 
   );
 
   await first.powerOff();
-  await third.pileus(['recover']);
   await runOk('qemu-io', ['-f', 'raw', '-c', 'write -P 7 0 4M', nbdUri(second, id)]);
   await second.pileus(['region', 'wait', '--timeout', '120']);
   await asAdmin(oslo, 'openstack project create after-the-failover');

@@ -136,13 +136,12 @@ test('the controller is lost with its disks: tokens, sessions and the storage no
   const { token } = await call(folder(1), 'member-invite', { host: m(3).address });
   await m(1).powerOff();
   m(1).wipe();
-  await expectObjects(3);
   await until(
-    () => m(2).status(),
-    ({ problems }) => problems.join().includes('m1 is unreachable'),
+    () => m(3).status(),
+    ({ machines }) => machines.some(({ name, state }) => name === 'm1' && state === 'down'),
   );
   const held = session(3);
-  await m(2).pileus(['recover']);
+  await expectObjects(3);
   expect(await (await held).text()).toContain(user);
   await until(
     () => call(folder(3), 'node-list'),

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { silentLogger as log } from '#common';
+import { HeartbeatReports } from '#membership/members/mesh/heartbeat-reports';
+import { maintenanceKey } from '#membership/record/planned-work';
+import { FakeMembers } from '../testing/fake-members.ts';
+import { VirtualIp, virtualIpKey } from './virtual-ip.ts';
+
+/** The `legacy` members run release 0.3, and send no reports. */
+function cluster(legacy: readonly string[] = []) {
+  const members = new FakeMembers(['a', 'b', 'c']);
+  const { clock, shared } = members;
+  const [holders, unfit] = [new Set<string>(), new Set<string>()];
+  void shared.set(virtualIpKey, '10.0.0.200');
+  const open = (name: string) => {
+    const [reports, peers] = [new HeartbeatReports(), members.peersOf(name)];
+    const verdict = () => {
+      const plain = peers.verdict();
+      const marked = plain.members.map((one) => ({ ...one, isLegacy: legacy.includes(one.name) }));
+      return { ...plain, members: marked };
+    };
+    const parts = {
+      peers: { ...peers, verdict },
+      reports,
+      shared,
+      context: { clock, log },
+      address: { listen: async () => ({ close: () => {} }) },
+      isServing: () => !unfit.has(name),
+    };
+    new VirtualIp(parts, (address) => ({
+      address,
+      set: () => void holders.add(name),
+      remove: () => void holders.delete(name),
+      announce: () => {},
+    }));
+    return { name, reports };
+  };
+  const running = ['a', 'b', 'c'].filter((name) => !legacy.includes(name)).map(open);
+  const holdersAfter = async (ms: number) => {
+    for (let passedMs = 0; passedMs < ms; passedMs += 500) {
+      for (const caller of running)
+        for (const { name, reports } of running.filter((one) => one !== caller))
+          caller.reports.read(name, reports.write(caller.name), clock.monotonicMs());
+      await clock.advance(500);
+      expect(holders.size).toBeLessThan(2);
+    }
+    return [...holders];
+  };
+  return { shared, unfit, holdersAfter };
+}
+
+test('a holder that cannot serve releases the address early, and does not take it back', async () => {
+  const { unfit, holdersAfter } = cluster();
+  expect(await holdersAfter(5_000)).toEqual(['a']);
+  unfit.add('a');
+  expect(await holdersAfter(2_000)).toEqual(['b']);
+  unfit.clear();
+  expect(await holdersAfter(10_000)).toEqual(['b']);
+});
+
+test('the address is left to keepalived until the last member of 0.3 is out of service', async () => {
+  const { shared, holdersAfter } = cluster(['a']);
+  expect(await holdersAfter(10_000)).toEqual([]);
+  await shared.set(maintenanceKey, { machine: 'a' });
+  expect(await holdersAfter(1_500)).toEqual([]);
+  expect(await holdersAfter(2_000)).toEqual(['b']);
+});
