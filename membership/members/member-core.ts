@@ -26,6 +26,7 @@ import {
 } from './identity/open-identity.ts';
 import { Listeners } from './listeners.ts';
 import { Connectivity } from './liveness/connectivity.ts';
+import { brokenLinksOf, isConnected } from './liveness/verdict.ts';
 import type { CheckSettings } from './member-parts.ts';
 import { type MemberStore, openMemberStore, removedText } from './member-store.ts';
 import { HeartbeatReports } from './mesh/heartbeat-reports.ts';
@@ -174,6 +175,9 @@ export class MemberCore {
       const problem = check();
       if (problem !== undefined) return problem;
     }
+    const [verdict, { name: self }] = [this.mesh.verdict(), this.mesh.self];
+    if (!isConnected(verdict, self) && brokenLinksOf(verdict, self).length > 0)
+      return 'it is cut off from the majority of the members';
     if (!this.identity.replica.isCurrent())
       return 'no majority of the members has confirmed its copy of identity';
     if (!isQuorum(this.record.state.accepted, (name) => !this.membership.isDisconnected(name)))
