@@ -33,6 +33,9 @@ export class Group {
       this.volumes.push(volume);
       for (const id of attachments) {
         const { exportName } = await cloud.until((volumes) => volumes.attach({ volume, id }));
+        const at = this.clients.length;
+        const answersOf = () => this.clients[at]?.answers ?? 0;
+        let [gateway, answers] = [cloud.some(cloud.gateways), 0];
         const client = new Client({
           time,
           random,
@@ -44,8 +47,13 @@ export class Group {
           connections: id === 'right' ? 2 : 1,
           abandonsEvery: 40,
           onlyReads: readers.has(id),
-          connect: (party) =>
-            (readers.get(id) ?? cloud.some(cloud.gateways)).connect(party, nbdSockets.external),
+          connect: (party) => {
+            // As at the shared address, "left" returns to the same gateway unless that fails.
+            const isBack = id === 'left' && answersOf() > answers;
+            if (!isBack) gateway = readers.get(id) ?? cloud.some(cloud.gateways);
+            answers = answersOf();
+            return gateway.connect(party, nbdSockets.external);
+          },
           report: (violation) => cloud.report(`the client "${id}": ${violation}`),
         });
         this.clients.push(client.start());
