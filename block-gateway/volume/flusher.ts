@@ -7,6 +7,7 @@
  */
 
 import { assert, Failure, isFailure } from '#common';
+import { isFenced } from './head/head-row.ts';
 import { writeBatchSynced } from './log/batch-writer.ts';
 import {
   type Batch,
@@ -120,7 +121,7 @@ export class Flusher implements SegmentListener {
 
   private noteBroken(error: unknown): false {
     if (!isFailure(error) || error.kind === 'bug') throw error;
-    if (error.kind === 'denied') {
+    if (isFenced(error)) {
       this.options.queue.lose(error);
       throw error;
     }
@@ -256,7 +257,7 @@ function isCheaperToUpload({
 }
 
 function failReplication(error: unknown): never {
-  if (!isFailure(error) || error.kind === 'bug' || error.kind === 'denied') throw error;
+  if (!isFailure(error) || error.kind === 'bug' || isFenced(error)) throw error;
   throw new ReplicationFailure(error);
 }
 

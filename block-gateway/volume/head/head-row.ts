@@ -89,3 +89,6 @@ export function lostVolume(volumeId: string, epoch: number, newer: number): Fail
   const message = 'Another gateway has taken over the volume. Attach it again';
   return new Failure('denied', 'fenced', message, { facts: { volumeId, epoch, newer } });
 }
+
+/** Only a newer epoch ends an open volume. Other refusals, as of a stale ring, are retried. */
+export const isFenced = ({ code }: Failure): boolean => code === 'fenced';

@@ -8,6 +8,7 @@
  */
 import { type Failure, isFailure } from '#common';
 import type { EngineContext } from '../context.ts';
+import { isFenced } from '../head/head-row.ts';
 import type { HeadWriter } from '../head/head-writer.ts';
 import type { SegmentListener, SegmentQueue } from '../segments/segment-queue.ts';
 import { StoredMark } from '../segments/stored-mark.ts';
@@ -79,7 +80,7 @@ export class Backlog implements SegmentListener {
         return;
       } catch (error) {
         if (!isFailure(error) || error.kind === 'bug') throw error;
-        if (error.kind === 'denied' || error.kind === 'missing') return queue.lose(error);
+        if (isFenced(error) || error.kind === 'missing') return queue.lose(error);
         context.log.warn({ err: error, volumeId }, 'volume recovery is incomplete');
         await queue.sleep(context.settings.retryMsMax);
       }

@@ -13,6 +13,7 @@ import { assert, Failure, isFailure, isRecent } from '#common';
 import type { Ciphers } from '../ciphers.ts';
 import type { EngineContext } from '../context.ts';
 import type { Manifest, VolumeHead } from '../head/head.ts';
+import { isFenced } from '../head/head-row.ts';
 import type { HeadWriter } from '../head/head-writer.ts';
 import type { Lease } from '../head/lease.ts';
 import { type Checkpointer, deleteCheckpoint } from '../map/checkpointer.ts';
@@ -153,7 +154,7 @@ export class Pinning {
     try {
       await headWriter.change((head) => head);
     } catch (error) {
-      if (isFailure(error, 'denied')) queue.lose(error);
+      if (isFailure(error) && isFenced(error)) queue.lose(error);
       throw error;
     }
   }

@@ -8,6 +8,7 @@
 
 import { isFailure, type Timer } from '#common';
 import { uploadWindow } from '../context.ts';
+import { isFenced } from '../head/head-row.ts';
 import type { Writer } from '../writer.ts';
 import type { ReclaimerOptions } from './reclaimer.ts';
 import { type SegmentListener, type SegmentQueue, spareSegmentsMax } from './segment-queue.ts';
@@ -112,7 +113,7 @@ export class SpaceFreer implements SegmentListener {
       },
       (error: unknown) => {
         if (!isFailure(error) || error.kind === 'bug') throw error;
-        if (error.kind === 'denied') this.options.queue.lose(error);
+        if (isFenced(error)) this.options.queue.lose(error);
         if (error.kind !== 'closed')
           log.warn({ err: error, volumeId }, "could not free a volume's dead data yet");
         this.isCompacting = false;

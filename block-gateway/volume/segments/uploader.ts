@@ -5,6 +5,7 @@
 import type { ChunkRelease } from '#cluster';
 import { assert, backoffMs, isFailure, reportFailure, reportSuccess, type Timer } from '#common';
 import { type EngineContext, uploadWindow } from '../context.ts';
+import { isFenced } from '../head/head-row.ts';
 import type { PendingSegment } from '../pending-segment.ts';
 import { bytesOf } from '../units.ts';
 import { busyPressure } from './buffers.ts';
@@ -158,7 +159,7 @@ export class Uploader implements SegmentListener {
     const { context, volumeId, queue } = this.options;
     const { number } = pending.segment;
     if (!isFailure(error) || error.kind === 'bug') throw error;
-    if (error.kind === 'denied') {
+    if (isFenced(error)) {
       queue.lose(error);
       return;
     }
