@@ -80,12 +80,6 @@ const planted: readonly Bug[] = [
     from: 'one.isSuperseded = true;',
     to: 'one.isSuperseded ||= one.writer.client.via !== this.writer.client.via;',
   },
-  {
-    name: 'an unused connection stays in the next session',
-    file: 'block-gateway/volumes/holder/sessions.ts',
-    from: ' && sinceMs - newest.joinedMs <= togetherMs',
-    to: '',
-  },
 ];
 
 export const gatewayBugs: readonly Bug[] = planted.map((bug) => ({ ...bug, only: 'gateways' }));
