@@ -22,6 +22,7 @@ type Reason = keyof typeof reasons;
 const failedStartsMax = 3;
 /** Keeps a fault that follows the controller from moving it all the time. */
 const pauseMs = 30_000;
+const pauseAfterFailedStartsMs = 120_000;
 
 export class StepDown {
   private readonly member: SuccessionParts;
@@ -41,7 +42,8 @@ export class StepDown {
     this.pausedMs -= successionStepMs;
     if (due === undefined || this.dueMs < reasons[due.reason] || this.pausedMs > 0) return;
     this.member.context.log.warn(due, 'this member hands over as controller');
-    this.pausedMs = pauseMs;
+    const hasFailedStarts = due.reason === 'its control plane fails to start';
+    this.pausedMs = hasFailedStarts ? pauseAfterFailedStartsMs : pauseMs;
     await this.handover.handOver(due.to);
   }
 

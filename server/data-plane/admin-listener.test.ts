@@ -46,3 +46,21 @@ test('health hides the cause of a restart from other machines', async () => {
   ]);
   await app.close();
 });
+
+test('a member that cannot serve fails its health check with the reason', async () => {
+  let reason: string | undefined;
+  const app = adminRoutes({
+    metrics: createMetrics(),
+    metricsToken: 'sesame',
+    status: () => Promise.reject(new Error('not asked')),
+    member: () => ({ whyNotServing: () => reason }),
+  });
+  const ask = async () => {
+    const answer = await app.inject({ url: '/health/serving' });
+    return [answer.statusCode, answer.json()];
+  };
+  expect(await ask()).toEqual([200, { serving: true }]);
+  reason = 'it is stopping';
+  expect(await ask()).toEqual([503, { serving: false, reason }]);
+  await app.close();
+});
