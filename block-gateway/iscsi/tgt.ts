@@ -30,8 +30,8 @@ export interface LogicalUnit {
 export const lun = 1;
 const exitMs = 10_000;
 /**
- * tgtd reinstates a session only for the same ISID, since another may be a second path. NOP-In pings
- * end a silent session before an initiator gives it up, which takes 5 s or more.
+ * tgtd reinstates a session only for the same ISID, since another may be a second path. NOP-In
+ * pings end a silent session before an initiator gives it up, which takes 5 s or more.
  */
 const pingS = 1;
 const pingsMissedMax = 3;

@@ -39,3 +39,6 @@ export interface EngineContext {
 
 /** Concurrent segment uploads. Recovery relies on this limit, so it is part of the format. */
 export const uploadWindow = 4;
+
+/** Checked just before a queued write is applied. */
+export type Cancellation = Pick<AbortSignal, 'throwIfAborted'>;

@@ -4,7 +4,7 @@
  */
 import { Failure, isFailure, type RunningWorker, startWorker } from '#common';
 import type { Reservation } from '../nbd/exports.ts';
-import type { EngineContext } from './context.ts';
+import type { Cancellation, EngineContext } from './context.ts';
 import { withinDeadline } from './deadline.ts';
 import { Flusher } from './flusher.ts';
 import { closedHead, type Durability, type VolumeHead } from './head/head.ts';
@@ -33,8 +33,6 @@ import { checkRange, pieceBytesOf, sectorBytes } from './units.ts';
 import { statsOf, type VolumeStats } from './volume-stats.ts';
 import { WriteThrottle } from './write-throttle.ts';
 import { Writer } from './writer.ts';
-
-type Cancellation = Pick<AbortSignal, 'throwIfAborted'>;
 
 export class Volume {
   readonly id: string;
