@@ -64,6 +64,20 @@ const MemberList = Type.Object({
   ),
 });
 
+const KeyRange = Type.Object({
+  kvs: optional(
+    Type.Array(
+      Type.Object({ key: Type.String(), value: optionalString, mod_revision: Type.String() }),
+    ),
+  ),
+});
+
+export interface EtcdKey {
+  readonly key: string;
+  readonly value: string;
+  readonly revision: string;
+}
+
 export interface ListedEtcdMember extends EtcdMember {
   readonly id: string;
   readonly hasStarted: boolean;
@@ -146,6 +160,30 @@ export class EngineClient {
     id: string | undefined,
   ): Promise<void> {
     await this.etcd(at, `cluster/member/${action}`, { ID: id });
+  }
+
+  async moveEtcdMember(at: Member, id: string, url: string): Promise<void> {
+    await this.etcd(at, 'cluster/member/update', { ID: id, peerURLs: [url] });
+  }
+
+  /** A linearizable read of the keys below `prefix`, which are ASCII like their values. */
+  async etcdKeys(at: Member, prefix: string): Promise<EtcdKey[]> {
+    const range = { key: btoa(prefix), range_end: btoa(`${prefix}\x7f`) };
+    const { kvs = [] } = parse(KeyRange, await this.etcd(at, 'kv/range', range));
+    return kvs.map(({ key, value = '', mod_revision: revision }) => ({
+      key: atob(key),
+      value: atob(value),
+      revision,
+    }));
+  }
+
+  /** False if the key no longer has that revision. */
+  async replaceEtcdKey(at: Member, { key, value, revision }: EtcdKey): Promise<boolean> {
+    const response = await this.etcd(at, 'kv/txn', {
+      compare: [{ key: btoa(key), target: 'MOD', mod_revision: revision }],
+      success: [{ request_put: { key: btoa(key), value: btoa(value) } }],
+    });
+    return parse(Type.Object({ succeeded: optional(Type.Boolean()) }), response).succeeded === true;
   }
 
   async transferEtcdLeadership(leader: Member, toId: string | undefined): Promise<void> {

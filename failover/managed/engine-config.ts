@@ -15,6 +15,8 @@ export interface EngineConfigInput {
 }
 
 export const certificateName = 'database';
+/** It holds the key too, so that both are replaced at once. */
+export const peerCertificateFile = 'peer.pem';
 
 const tlsFiles = (files: EngineFolder) => ({
   ca: files.inner('ca.pem'),
@@ -25,7 +27,7 @@ const tlsFiles = (files: EngineFolder) => ({
 /** Uses environment variables, because etcd ignores unknown ones but rejects unknown flags. */
 export function etcdEnvironment(
   { plan, self, address, files, isFounder }: EngineConfigInput,
-  name: string,
+  { name, proxy }: { readonly name: string; readonly proxy: string | undefined },
 ): Record<string, string> {
   const { ca, cert, key } = tlsFiles(files);
   const bound = { ...self, host: address };
@@ -45,8 +47,11 @@ export function etcdEnvironment(
     ETCD_KEY_FILE: key,
     ETCD_PEER_CLIENT_CERT_AUTH: 'true',
     ETCD_PEER_TRUSTED_CA_FILE: ca,
-    ETCD_PEER_CERT_FILE: cert,
-    ETCD_PEER_KEY_FILE: key,
+    // etcd reads it for each connection.
+    ETCD_PEER_CERT_FILE: files.inner(peerCertificateFile),
+    ETCD_PEER_KEY_FILE: files.inner(peerCertificateFile),
+    // Its JSON gateway connects to its own client port.
+    ...(proxy !== undefined && { HTTPS_PROXY: proxy, NO_PROXY: endpointOf(bound, 'etcd') }),
     // A machine may connect from any of its addresses. Its certificate is still verified.
     ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION: 'true',
     ETCD_PRE_VOTE: 'true',

@@ -14,10 +14,20 @@ import {
   type EngineConfigInput,
   etcdEnvironment,
   patroniConfig,
+  peerCertificateFile,
 } from './engine-config.ts';
 import { EngineFolder } from './engine-folder.ts';
+import { findPeerAt, hasOutdatedUrl, isAtUrlOfAnother, peerNames } from './etcd-addresses.ts';
 import { ensurePrograms } from './install.ts';
-import { endpointOf, findEtcdMember, isVoter, type ManagedDatabasePlan } from './plan.ts';
+import { releaseOwnUrl } from './patroni-addresses.ts';
+import { PeerProxy } from './peer-proxy.ts';
+import {
+  endpointOf,
+  findEtcdMember,
+  isVoter,
+  type ManagedDatabasePlan,
+  portOffsets,
+} from './plan.ts';
 import type { FailoverPrograms } from './programs.ts';
 
 /** Every member holds the CA's key, so a short lifetime would protect nothing. */
@@ -37,7 +47,12 @@ export class DatabaseEngines {
   private readonly member: FailoverMember;
   private readonly etcd: ChildDaemon;
   private readonly patroni: ChildDaemon;
+  private readonly proxy = new PeerProxy((url) => this.resolvePeer(url));
   private prepared: Prepared | undefined;
+  private plan: ManagedDatabasePlan | undefined;
+  /** The names in etcd's peer certificate. */
+  private certifiedNames = '';
+  private mayStartPatroni = false;
   private readonly missedProbes = { etcd: 0, patroni: 0 };
   private probedMs: number;
 
@@ -98,6 +113,8 @@ export class DatabaseEngines {
     if (!isNeeded) return;
     if (!fs.existsSync(files.path())) await this.stop();
     this.prepared ??= await this.prepare(plan, signal);
+    this.plan = plan;
+    await this.certifyPeer(plan);
     const { programs, address } = this.prepared;
     const config = { plan, self, address, files, isFounder };
     // A voter without its Raft log could vote twice. The controller gives it a new identity.
@@ -107,9 +124,11 @@ export class DatabaseEngines {
     else
       await this.etcd.ensure(etcdMember.name, async () => {
         await this.removeEtcdData(etcdMember.name);
+        const hasMoves = this.member.peers.list().some((one) => hasOutdatedUrl(plan, one));
+        const proxy = hasMoves ? await this.proxy.ensure() : undefined;
         return {
           command: files.wrap([programs.etcd]),
-          env: etcdEnvironment(config, etcdMember.name),
+          env: etcdEnvironment(config, { name: etcdMember.name, proxy }),
         };
       });
     await this.ensurePatroni(config, programs);
@@ -120,7 +139,28 @@ export class DatabaseEngines {
   async stop(): Promise<void> {
     await this.patroni.stop();
     await Promise.all([this.stopPostmaster(), this.etcd.stop()]);
+    this.proxy.close();
     this.prepared = undefined;
+    this.certifiedNames = '';
+  }
+
+  private resolvePeer(url: string): { host: string; port: number } | undefined {
+    const peer = this.plan && findPeerAt(this.plan, this.member.peers.list(), url);
+    return peer && { host: peer.host, port: peer.portBase + portOffsets.etcdPeer };
+  }
+
+  private async certifyPeer(plan: ManagedDatabasePlan): Promise<void> {
+    const hosts = peerNames(plan, this.member.peers.self);
+    if (hosts.join() === this.certifiedNames) return;
+    const { certificate, key } = await this.issue(plan.authority, hosts);
+    this.files.write(peerCertificateFile, `${certificate}\n${key}`);
+    this.certifiedNames = hosts.join();
+  }
+
+  private issue(authority: ManagedDatabasePlan['authority'], hosts: readonly string[]) {
+    const { clock, random } = this.member.context;
+    const subject = { name: certificateName, hosts, validDays: certificateValidDays };
+    return issueCertificate({ authority, clock, random, ...subject });
   }
 
   private async removeEtcdData(except: string): Promise<void> {
@@ -134,19 +174,12 @@ export class DatabaseEngines {
     signal: AbortSignal | undefined,
   ): Promise<Prepared> {
     const { files, member } = this;
-    const { clock, random } = member.context;
+    const { clock } = member.context;
     const { host } = member.peers.self;
     const programs = await ensurePrograms(major, signal);
     const { address } = await lookup(host);
     await files.create(generation);
-    const { certificate, key } = await issueCertificate({
-      authority,
-      validDays: certificateValidDays,
-      name: certificateName,
-      hosts: [...new Set([host, address])],
-      clock,
-      random,
-    });
+    const { certificate, key } = await this.issue(authority, [...new Set([host, address])]);
     files.write('ca.pem', authority.certificate);
     files.write('member.key', key);
     files.write('member.pem', certificate);
@@ -163,6 +196,10 @@ export class DatabaseEngines {
     const voter = usable.find((member) => isVoter(plan, member));
     // This member becomes a voter soon. Wait, because Patroni reads its etcd address only once.
     if (voter === undefined) return;
+    this.mayStartPatroni ||=
+      !isAtUrlOfAnother(plan, self) ||
+      (await ifReachable(releaseOwnUrl(this.client, { self, voter }))) === true;
+    if (!this.mayStartPatroni) return;
     const etcd = endpointOf(voter, 'etcd');
     await this.patroni.ensure(etcd, async () => {
       if (!files.hasDatabase) await files.retire('db', 'data');

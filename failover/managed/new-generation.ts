@@ -107,7 +107,14 @@ async function newPlan(
       validDays: certificateValidDays,
     }),
     replicas: [peers.self.id],
-    etcd: [{ name: `g${generation}`, url: urlOf(peers.self, 'etcdPeer'), isLearner: false }],
+    etcd: [
+      {
+        name: `g${generation}`,
+        url: urlOf(peers.self, 'etcdPeer'),
+        isLearner: false,
+        memberId: peers.self.id,
+      },
+    ],
   };
 }
 

@@ -58,6 +58,11 @@ class FakeEngines implements EngineCalls {
     this.etcd = this.etcd.filter((member) => member.id !== id);
     if (action === 'promote') this.etcd.push(etcdMember(id, false));
   };
+  moveEtcdMember: EngineCalls['moveEtcdMember'] = async (_, id, url) => {
+    expect(this.etcd.map((member) => member.url)).not.toContain(url);
+    this.record(`move ${id} to ${new URL(url).hostname}`);
+    this.etcd = this.etcd.map((member) => (member.id === id ? { ...member, url } : member));
+  };
   transferEtcdLeadership: EngineCalls['transferEtcdLeadership'] = async (_, id = '') => {
     this.record(`lead ${id}`);
     this.leader = id;
@@ -98,7 +103,11 @@ async function cluster(names: string) {
     return engines.changes.splice(0);
   };
   const status = () => reconciler.status(plan(), engines.primary);
-  return { down: members.down, engines, withoutEtcdData, plan, run, status };
+  const move = (name: string, host: string) => {
+    const member = fakeMember(name);
+    members.list[names.indexOf(name)] = { ...member, host, movedFrom: member };
+  };
+  return { move, down: members.down, engines, withoutEtcdData, plan, run, status };
 }
 
 /** `a`, `b` and `c` hold replicas, and failover is automatic. */
@@ -173,4 +182,27 @@ test('a change that etcd refuses is shown in the status and retried', async () =
   });
   engines.refusal = undefined;
   expect(await run(1)).toEqual(['add b']);
+});
+
+test('a voter that has moved keeps its identity in etcd, and gets the new URL', async () => {
+  const { move, run, status } = await armedCluster();
+  move('c', 'new');
+  expect(status().pending).toEqual([{ text: 'etcd does not have the new address of c yet' }]);
+  expect(await run(4)).toEqual(['move c to new']);
+  expect(status()).toMatchObject({ automatic: true, pending: [] });
+});
+
+test('of two voters that swap their addresses, one is parked first', async () => {
+  const { move, run } = await armedCluster();
+  move('b', 'c');
+  move('c', 'b');
+  expect(await run(6)).toEqual(['move c to c.moved.invalid', 'move b to c', 'move c to b']);
+});
+
+test('a voter that is down stays one when another takes its address', async () => {
+  const { down, move, run, plan } = await armedCluster();
+  down.add('c');
+  move('b', 'c');
+  expect(await run(6)).toEqual(['move c to c.moved.invalid', 'move b to c']);
+  expect(plan().etcd.map(({ memberId }) => memberId)).toEqual(['a', 'b', 'c']);
 });

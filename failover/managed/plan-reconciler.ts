@@ -15,6 +15,7 @@ import type {
   PatroniNodeState,
   SyncReplicationConfig,
 } from './engine-client.ts';
+import { hasOutdatedUrl, planEtcdMove, withMemberIds } from './etcd-addresses.ts';
 import {
   findEtcdMember,
   isVoter,
@@ -35,7 +36,7 @@ export interface ReplicaCalls {
   ): Promise<{ hasEtcdData: boolean } | undefined>;
 }
 
-export type EngineCalls = Omit<EngineClient, 'node' | 'switchover'>;
+export type EngineCalls = Omit<EngineClient, 'node' | 'switchover' | 'etcdKeys' | 'replaceEtcdKey'>;
 type MemberParts = Pick<FailoverMember, 'context' | 'peers' | 'shared'>;
 
 const replaceAfterMs = 600_000;
@@ -114,6 +115,9 @@ export class PlanReconciler {
     const pending = pendingReplicas(replicas);
     if (pending.length === 0 && desired.length >= 3 && !isStrict)
       pending.push({ text: 'synchronous commits are not enforced yet' });
+    for (const member of peers.list())
+      if (peers.isReachable(member.name) && hasOutdatedUrl(plan, member))
+        pending.push({ text: `etcd does not have the new address of ${member.name} yet` });
     if (this.problem !== undefined)
       pending.push({ text: `the database cluster is waiting for ${this.problem}` });
     const automatic = isStrict && 2 * successors.length > desired.length;
@@ -178,9 +182,15 @@ export class PlanReconciler {
     const next = {
       ...plan,
       replicas,
-      etcd: listed.map(({ name, url, isLearner }) => ({ name, url, isLearner })),
+      etcd: listed.map(({ id: _id, hasStarted: _hasStarted, ...planned }) => planned),
     };
     if (!isDeepStrictEqual(next, plan)) await shared.set(planKey, next, 'as-controller');
+    const reachable = peers.list().filter(({ name }) => peers.isReachable(name));
+    const move = planEtcdMove(listed, reachable);
+    if (move !== undefined) {
+      await client.moveEtcdMember(at, move.entry.id, move.url);
+      return context.log.info({ url: move.url }, 'changed the address of a member of etcd');
+    }
     const voters = replicas.length < 3 ? [peers.self] : this.membersOf(replicas);
     const desired = await Promise.all(
       voters.map(async (member) => {
@@ -190,11 +200,12 @@ export class PlanReconciler {
           ? await ifReachable(calls.report({ generation: plan.generation }, etcdMember?.name ?? ''))
           : undefined;
         const hasLostData = etcdMember?.hasStarted === true && report?.hasEtcdData === false;
-        return { url: urlOf(member, 'etcdPeer'), isReady: report !== undefined, hasLostData };
+        const url = etcdMember?.url ?? urlOf(member, 'etcdPeer');
+        return { url, isReady: report !== undefined, hasLostData };
       }),
     );
     const isAlive = (url: string) =>
-      peers.list().some((one) => urlOf(one, 'etcdPeer') === url && peers.isReachable(one.name));
+      reachable.some((member) => findEtcdMember(listed, member)?.url === url);
     const change = planEtcdChange(listed, desired, isAlive);
     if (change === undefined) return this.moveEtcdLeader(listed, voters, client);
     const { action, url } = change;
@@ -216,7 +227,7 @@ export class PlanReconciler {
       const listed = await ifReachable(
         client.checkEtcdQuorum(at).then(() => client.etcdMembers(at)),
       );
-      if (listed !== undefined) return { at, listed };
+      if (listed !== undefined) return { at, listed: withMemberIds(listed, plan, peers.list()) };
     }
     throw new Failure('unreachable', 'engine-unavailable', 'a quorum of etcd; see log/etcd.log');
   }

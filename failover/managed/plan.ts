@@ -9,6 +9,8 @@ const EtcdMember = Type.Object({
   name: Type.String({ pattern: '^[a-z0-9]+$' }),
   url: Type.String(),
   isLearner: Type.Boolean(),
+  /** The member that runs it. Release 0.3 identifies that by the URL alone. */
+  memberId: Type.Optional(Type.String()),
 });
 export type EtcdMember = Static<typeof EtcdMember>;
 
@@ -45,6 +47,7 @@ export function parsePlan(document: unknown): ManagedDatabasePlan {
 export const portOffsets = { postgres: 4, patroni: 5, etcd: 6, etcdPeer: 11 } as const;
 type Listener = keyof typeof portOffsets;
 type MemberAddress = Pick<Member, 'host' | 'portBase'>;
+export type AddressedMember = Pick<Member, 'id' | 'host' | 'portBase' | 'movedFrom'>;
 
 export const endpointOf = ({ host, portBase }: MemberAddress, listener: Listener): string =>
   `${isIPv6(host) ? `[${host}]` : host}:${portBase + portOffsets[listener]}`;
@@ -52,12 +55,20 @@ export const endpointOf = ({ host, portBase }: MemberAddress, listener: Listener
 export const urlOf = (member: MemberAddress, listener: Listener): string =>
   `https://${endpointOf(member, listener)}`;
 
-export const findEtcdMember = <T extends EtcdMember>(
+export function findEtcdMember<T extends EtcdMember>(
   etcd: readonly T[],
-  member: MemberAddress,
-): T | undefined => etcd.find(({ url }) => url === urlOf(member, 'etcdPeer'));
+  member: AddressedMember,
+): T | undefined {
+  const findAt = (address: MemberAddress) =>
+    etcd.find(({ url, memberId }) => memberId === undefined && url === urlOf(address, 'etcdPeer'));
+  return (
+    etcd.find(({ memberId }) => memberId === member.id) ??
+    findAt(member.movedFrom ?? member) ??
+    findAt(member)
+  );
+}
 
-export const isVoter = (plan: ManagedDatabasePlan, member: MemberAddress): boolean =>
+export const isVoter = (plan: ManagedDatabasePlan, member: AddressedMember): boolean =>
   findEtcdMember(plan.etcd, member)?.isLearner === false;
 
 export interface ReplicaCandidate extends Pick<Member, 'id' | 'zone'> {
