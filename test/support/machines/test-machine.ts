@@ -37,6 +37,7 @@ export interface TestMachinePlan extends MachinePlan {
 export type Cut = 'both' | 'inbound' | 'outbound';
 
 export class TestMachine extends SimulatedMachine {
+  declare address: string;
   readonly region: number;
   /** The data folder, on its system disk. */
   readonly data: string;
@@ -121,6 +122,12 @@ export class TestMachine extends SimulatedMachine {
       fs.mkdirSync(disk.mountPoint);
       if (this.diskMib !== undefined) createDiskImage(disk, this.diskMib);
     }
+  }
+
+  /** Replaces its address. It then has no default route. */
+  async setAddress(address: string): Promise<void> {
+    await this.sh(`ip -4 address flush dev eth0; ip address add ${address}/24 dev eth0`);
+    this.address = address;
   }
 
   freeze(): void {
