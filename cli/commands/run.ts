@@ -4,6 +4,7 @@ import { Argument, Command } from 'commander';
 import { Failure } from '#common/failure';
 import { systemRandom } from '#common/random';
 import { commandName } from '#common/system/environment';
+import { dataFolder } from '#membership/folder/data-folder';
 import { ensureDataPlaneFlags } from '#server/process/supervisor';
 import { integerArgument, print } from './options.ts';
 
@@ -33,7 +34,11 @@ export function runCommand(): Command {
       const { readNodeConfig } = await import('#server/start/node-config');
       const { runApiNode, runStorage } = await import('#server/start/run');
       const config = readNodeConfig(options.config);
-      if (selected.size === 1 && selected.has('storage')) return runStorage(config, print);
+      if (selected.size === 1 && selected.has('storage')) {
+        const { refuseFormerNode } = await import('#server/start/convert-node');
+        refuseFormerNode(dataFolder(config.data));
+        return runStorage(config, print);
+      }
       if (apiNodeRoles.every((role) => selected.has(role)) && selected.size === apiNodeRoles.length)
         return runApiNode(config, print);
       throw new Failure(

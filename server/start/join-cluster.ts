@@ -5,14 +5,15 @@
  * 2. The machine stores a random ID and applies with it. The reply is the cluster record.
  * 3. It writes the shared files, the record, the map, the device links, and last `pileus.json`.
  *
- * An interrupted join starts over, and the controller replaces the earlier attempt.
+ * An interrupted join starts over, and the controller replaces the earlier attempt. In the folder of
+ * a storage node, it keeps the devices (`convert-node.ts`).
  */
 
 import * as fs from 'node:fs';
 import { hostname } from 'node:os';
 import { Value } from 'typebox/value';
 import { Failure, ifThere, randomHex, silentLogger, systemClock, systemRandom } from '#common';
-import { decodeMap, saveMap } from '#membership/cluster-map';
+import { decodeMap, loadMap, saveMap } from '#membership/cluster-map';
 import { alpn } from '#membership/cluster-port';
 import { dataFormatVersion, findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
@@ -33,8 +34,9 @@ import { fingerprintOf } from '#membership/tls/certificates';
 import { version } from '#membership/version';
 import { RpcClient } from '#wire';
 import { readSettings } from '../settings.ts';
+import { describeNode, findStorageNode, retireNode } from './convert-node.ts';
 import { joinDetails } from './join-details.ts';
-import { checkMachine, checkMemberPorts } from './start-check.ts';
+import { checkMachine, checkMemberPorts, makeFolder } from './start-check.ts';
 
 export interface JoinClusterOptions {
   readonly name?: string;
@@ -51,41 +53,57 @@ export async function writeMemberFolder(
   choice: JoinClusterOptions,
 ): Promise<void> {
   const invitation = parseToken(token);
-  if (hasJoined(folder, invitation)) return;
-  if (findMemberId(folder) === undefined) keepOwnSettings(folder);
-  checkDevicePaths(choice.devices);
-  const host = choice.host ?? (await ownAddress(invitation));
+  const node = findStorageNode(folder);
+  if (node === undefined && hasJoined(folder, invitation)) return;
+  const machine = node ? describeNode(folder, node, choice) : describeNewMachine(folder, choice);
+  const nodeHost = node === undefined || isWildcard(node.host) ? undefined : node.host;
+  const host = choice.host ?? nodeHost ?? (await ownAddress(invitation));
   if (isWildcard(host)) {
     const message = `The other members cannot connect to ${host}. Give one address of this machine, or leave --host out`;
     throw new Failure('invalid', 'bad-address', message);
   }
   const baseAddress = { host, portBase: choice.portBase ?? invitation.port - portOf(0, 'hosts') };
   await checkMachine(folder, baseAddress);
-  await checkMemberPorts(baseAddress);
+  if (node?.port !== portOf(baseAddress.portBase, 'storage')) await checkMemberPorts(baseAddress);
   const application: JoinRequest = {
     ...baseAddress,
     secret: invitation.secret,
-    id: findMemberId(folder) ?? randomHex(systemRandom, 8),
     version,
-    name: choice.name ?? nameFromHost(hostname()),
-    isNameChosen: choice.name !== undefined,
+    ...machine,
     ...(choice.zone !== undefined && { zone: choice.zone }),
     region: choice.region ?? 1,
-    deviceBytes: deviceSizes(choice.devices.length > 0 ? choice.devices : [folder.root]),
     facts: await joinDetails(),
   };
-  saveMemberId(folder, application.id);
+  if (node === undefined) saveMemberId(folder, application.id);
   const { only, record } = await apply(invitation, application);
+  if (node !== undefined) {
+    await retireNode(folder);
+    saveMemberId(folder, application.id);
+  }
   const state = decodeRecord(record, 'from the controller');
   const { files, map, members } = state.committed.value;
   const ids = members.find(({ id }) => id === application.id)?.devices.map(({ id }) => id) ?? [];
   await new SharedFiles(folder, silentLogger, readSettings).apply({}, files);
   await saveRecord(folder, state);
-  saveMap(folder, decodeMap(map, 'the controller'));
-  linkDevices(folder, choice.devices, ids);
+  // A node may have received a newer map meanwhile, and its devices must not accept older ones.
+  const ownEpoch = (node && loadMap(folder)?.epoch) ?? 0;
+  if (map.epoch >= ownEpoch) saveMap(folder, decodeMap(map, 'the controller'));
+  if (node === undefined) linkDevices(folder, choice.devices, ids);
   const cluster = { formatVersion: dataFormatVersion, clusterId: map.clusterId, ...baseAddress };
   const file = only === 'all' ? cluster : { ...cluster, only };
   writePrivate(folder.path('pileus.json'), `${JSON.stringify(file, null, 2)}\n`);
+}
+
+function describeNewMachine(folder: DataFolder, { name, devices }: JoinClusterOptions) {
+  if (findMemberId(folder) === undefined) keepOwnSettings(folder);
+  checkDevicePaths(devices);
+  makeFolder(folder);
+  return {
+    id: findMemberId(folder) ?? randomHex(systemRandom, 8),
+    name: name ?? nameFromHost(hostname()),
+    isNameChosen: name !== undefined,
+    deviceBytes: deviceSizes(devices.length > 0 ? devices : [folder.root]),
+  };
 }
 
 /** Settings that were prepared for this machine apply to it alone. */

@@ -158,7 +158,7 @@ async function refuseTaken(address: { readonly host: string; readonly port: numb
   }
 }
 
-function makeFolder(folder: DataFolder): void {
+export function makeFolder(folder: DataFolder): void {
   try {
     fs.mkdirSync(folder.root, { recursive: true, mode: 0o700 });
     fs.accessSync(folder.root, fs.constants.W_OK);

@@ -64,7 +64,7 @@ const matching = (pattern: RegExp, expected: string) => (text: string) => {
 export function joinCommand(): Command {
   return new Command('join')
     .description(
-      'join this machine to a cluster, and start it; an interrupted join can be repeated',
+      'join this machine to a cluster, or make its storage node a member, and start it; an interrupted join can be repeated',
     )
     .argument(
       '<token>',

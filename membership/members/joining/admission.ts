@@ -2,13 +2,13 @@
  * The controller's side of `pileus join`. The machine enters the record as `joining`; it votes and
  * gets data only after it has started.
  */
-import { Failure } from '#common';
 import type { Invitations } from '../../nodes/invitations.ts';
 import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';
 import { acceptsVersion, version } from '../../version.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { JoiningMember } from '../member-interfaces.ts';
 import type { RingParts } from '../member-parts.ts';
+import { placeOfNode, refuse, refuseHostOfNode } from './admit-node.ts';
 import { type JoinRequest, joinAddress, unusedName } from './join-request.ts';
 
 export interface AdmissionParts {
@@ -21,12 +21,10 @@ export interface AdmissionParts {
 /** Every member connects to every other. Larger clusters add storage nodes and compute hosts. */
 const membersMax = 32;
 
-const refuse = (why: string) => new Failure('denied', 'not-admitted', why);
-
 /** Returns the record for the new member. */
 export async function admit(parts: AdmissionParts, application: JoinRequest): Promise<string> {
-  const { core, data, invitations } = parts;
-  const { id, secret, host, portBase, region, zone, deviceBytes, facts } = application;
+  const { core, invitations } = parts;
+  const { id, secret, host, portBase, region, zone, facts } = application;
   const address = joinAddress(application);
   invitations.check(secret, address);
   if (!acceptsVersion(application.version))
@@ -47,9 +45,13 @@ export async function admit(parts: AdmissionParts, application: JoinRequest): Pr
     throw refuse(
       `A cluster has at most ${membersMax} members. Add this machine with \`pileus node add\``,
     );
+  const { map } = core.membership;
+  const place =
+    application.node && (await placeOfNode(core.membership, application, application.node));
+  if (place === undefined) refuseHostOfNode(map, host);
   const name = nameFor(application, [
     ...others.flatMap((one) => [one.name, one.processName]),
-    ...core.membership.map.nodes.map((node) => node.name),
+    ...(place === undefined ? map.nodes.map((node) => node.name) : []),
   ]);
   const member = {
     name,
@@ -57,25 +59,32 @@ export async function admit(parts: AdmissionParts, application: JoinRequest): Pr
     processName: processNameFor(core.record.value, { name, id }),
     host,
     portBase,
-    region,
-    zone: zoneFor(core, others, zone),
+    region: place?.region ?? region,
+    zone: place?.zone ?? zoneFor(core, others, zone),
     ...(zone !== undefined && { availabilityZone: zone }),
   };
   for (const check of parts.joinChecks)
     await check({ ...member, facts, version: application.version });
   invitations.use(secret, address);
+  const isPlaced = place !== undefined;
+  const devices = place?.devices ?? newDevices(parts, application);
+  const entry: MemberEntry = { ...member, devices, state: 'joining', isPlaced };
+  // The operator has formed the ring of a cloud with storage nodes, so the first member's stays too.
+  const kept = others.map((one, at) => (isPlaced && at === 0 ? { ...one, isPlaced } : one));
+  await core.commit((record) => ({ ...record, members: [...kept, entry] }));
+  core.log.info({ member: name, host }, 'admitted a member');
+  const { promised, committed } = core.record.state;
+  return encodeRecord({ promised, committed, accepted: committed });
+}
+
+function newDevices({ core, data }: AdmissionParts, { id, deviceBytes }: JoinRequest) {
   // This request may be a late duplicate, and the machine may already use the IDs of the first.
   const earlier = core.record.value.members.find((one) => one.id === id)?.devices ?? [];
   const ids =
     earlier.length === deviceBytes.length
       ? earlier.map((device) => device.id)
       : data.deviceIds.allocate(core.membership.map, deviceBytes.length);
-  const devices = ids.map((device, at) => ({ id: device, sizeBytes: deviceBytes[at] ?? 0 }));
-  const entry: MemberEntry = { ...member, devices, state: 'joining', isPlaced: false };
-  await core.commit((record) => ({ ...record, members: [...others, entry] }));
-  core.log.info({ member: name, host }, 'admitted a member');
-  const { promised, committed } = core.record.state;
-  return encodeRecord({ promised, committed, accepted: committed });
+  return ids.map((device, at) => ({ id: device, sizeBytes: deviceBytes[at] ?? 0 }));
 }
 
 function nameFor({ name, isNameChosen }: JoinRequest, taken: readonly string[]): string {

@@ -16,6 +16,14 @@ export const JoinRequest = Type.Object({
   region: Type.Integer({ minimum: 0, maximum: 65_535 }),
   deviceBytes: Type.Array(Type.Integer({ minimum: 1 }), { minItems: 1, maxItems: 64 }),
   facts: Type.Record(Type.String(), Type.String({ maxLength: 255 }), { maxProperties: 100 }),
+  /** Set by the storage node `name`, which keeps these devices. `deviceBytes` has their order. */
+  node: Type.Optional(
+    Type.Object({
+      clusterId: Type.String({ maxLength: 64 }),
+      devices: Type.Array(Type.Integer({ minimum: 0, maximum: 65_534 }), { maxItems: 64 }),
+      isRunning: Type.Boolean(),
+    }),
+  ),
 });
 export type JoinRequest = Static<typeof JoinRequest>;
 
