@@ -34,6 +34,10 @@ async function expectWhole(): Promise<void> {
     expect(await trial.write(machine)).toBe(201);
     const tunnels = await machine.sh('bridge fdb show | grep -o "dst [0-9.]*" | sort -u');
     const others = all.filter((other) => other !== machine).map(({ address }) => `dst ${address}`);
+    const sources = await machine.sh(
+      'ip -d link show type vxlan | grep -o "local [0-9.]*" | sort -u',
+    );
+    expect(sources.trim()).toBe(`local ${machine.address}`);
     expect(tunnels.trim().split('\n').sort()).toEqual(others.sort());
   }
   await trial.expectNoLoss(controller);

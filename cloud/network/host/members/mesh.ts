@@ -4,7 +4,7 @@
  * spare NIC nor IP forwarding (docs/decisions/0061-member-networks.md).
  */
 import { createHash } from 'node:crypto';
-import { isIPv6 } from 'node:net';
+import { isIPv6, SocketAddress } from 'node:net';
 import { hasDevice, run, succeeds } from '../commands.ts';
 
 export interface MeshEndpoints {
@@ -31,6 +31,8 @@ export async function ensureMesh(bridge: string, endpoints: MeshEndpoints): Prom
   const { local, remote, port } = endpoints;
   const [device, table] = [deviceOf(bridge), tableOf(bridge)];
   await run('nft', [`add ${table}; delete ${table}; ${table} { ${chainsOf(bridge, endpoints)} }`]);
+  if ((await hasDevice(device)) && !(await sendsFrom(device, local)))
+    await run('ip', ['link', 'delete', device]);
   if (!(await hasDevice(device))) {
     // Otherwise the machine would answer for all of its addresses on the bridge.
     await run('ip', ['link', 'set', bridge, 'arp', 'off']);
@@ -46,6 +48,16 @@ export async function ensureMesh(bridge: string, endpoints: MeshEndpoints): Prom
     run('bridge', ['fdb', verb, flooded, 'dev', device, 'dst', address]);
   for (const address of present) if (!remote.includes(address)) await change('delete', address);
   for (const address of remote) if (!present.includes(address)) await change('append', address);
+}
+
+/** The device outlives the process, and so a change of the member's address. */
+async function sendsFrom(device: string, local: string): Promise<boolean> {
+  const [link] = JSON.parse(await run('ip', ['-details', '-json', 'link', 'show', 'dev', device]));
+  const { local: ipv4, local6: source = ipv4 } = link.linkinfo.info_data;
+  return (
+    source ===
+    new SocketAddress({ address: local, family: isIPv6(local) ? 'ipv6' : 'ipv4' }).address
+  );
 }
 
 /** VXLAN has no authentication, so only members may send it, and no masqueraded guest. */

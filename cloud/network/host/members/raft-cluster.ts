@@ -102,6 +102,8 @@ export class RaftCluster {
     const isMajorityRemoved = left.length <= newest.voters.length / 2;
     if (this.isBroken(isLeaderless) || (isLeaderless && isMajorityRemoved))
       return await this.create(voters, plan.serial + 1);
+    // A voter that has moved would discard the files that the rebuild copies.
+    if (isMajorityRemoved && !hasLeaders) return;
     const settled = await Promise.all(
       [...states].map(([name, state]) =>
         this.attempt(name, () => this.update(name, { state, plan, current, hasLeaders })),
