@@ -24,6 +24,22 @@ export class AddressBook {
     this.stated.set(recorded.id, { address, replaces: recorded });
   }
 
+  /**
+   * The moved entries that the controller can record. The ring tells machines apart by address, so
+   * one that another member still has in the record must wait.
+   */
+  findMoves(members: readonly MemberEntry[], isReachable: (name: string) => boolean): MemberEntry[] {
+    let moves = this.locate(members).filter((one) => !members.includes(one) && isReachable(one.name));
+    for (;;) {
+      const after = members.map((member) => moves.find(({ id }) => id === member.id) ?? member);
+      const distinct = moves.filter(
+        (move) => !after.some((other) => other !== move && isSameBaseAddress(other, move)),
+      );
+      if (distinct.length === moves.length) return moves;
+      moves = distinct;
+    }
+  }
+
   /** The entries at their current addresses. One that has not moved is returned itself. */
   locate(members: readonly MemberEntry[]): MemberEntry[] {
     return members.map((entry) => {
