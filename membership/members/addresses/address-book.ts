@@ -28,8 +28,13 @@ export class AddressBook {
    * The moved entries that the controller can record. The ring tells machines apart by address, so
    * one that another member still has in the record must wait.
    */
-  findMoves(members: readonly MemberEntry[], isReachable: (name: string) => boolean): MemberEntry[] {
-    let moves = this.locate(members).filter((one) => !members.includes(one) && isReachable(one.name));
+  findMoves(
+    members: readonly MemberEntry[],
+    isReachable: (name: string) => boolean,
+  ): MemberEntry[] {
+    let moves = this.locate(members).filter(
+      (one) => !members.includes(one) && isReachable(one.name),
+    );
     for (;;) {
       const after = members.map((member) => moves.find(({ id }) => id === member.id) ?? member);
       const distinct = moves.filter(

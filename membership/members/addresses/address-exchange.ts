@@ -136,11 +136,14 @@ export class AddressExchange {
     return await this.readStatement(socket).finally(() => socket.destroy());
   }
 
-  /** The caller closes the connection. */
   private async answer(socket: Duplex, from: Member): Promise<void> {
     const statement = await this.readStatement(socket);
     if (statement === undefined) return void socket.destroy();
+    const closed = new Promise((resolve) => socket.once('close', resolve));
     socket.resume().end(this.statementLine());
+    // Adopting an address ends all connections with that member, which could lose the answer.
+    await unlessLate(this.core.clock, this.core.settings.memberTimeoutMs, closed);
+    socket.destroy();
     await this.consider(from.id, statement);
   }
 

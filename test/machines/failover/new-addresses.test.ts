@@ -2,18 +2,29 @@
 // @needs root namespaces procps failover networks
 
 import { expect, test } from 'vitest';
+import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { loadRecord } from '#membership/record/cluster-record';
 import { call } from '#server/operator/client';
 import { parsePlan } from '../../../failover/managed/plan.ts';
+import { Keystone } from '../../support/keystone.ts';
 import { lightCloud } from '../../support/light-clouds.ts';
 import { addressBeside, moveMembers } from '../../support/machines/move-machines.ts';
+import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { say, untilHealthy } from './cluster-state.ts';
 import { failoverOf, Trial } from './trial.ts';
 
 const trial = new Trial('new-addresses');
 const m = (number: number) => trial.machines.get(`m${number}`);
+
+async function expectTunnels(machine: TestMachine): Promise<void> {
+  const listed = async (command: string, field: string) =>
+    new Set((await machine.sh(command)).match(new RegExp(`(?<= ${field} )[\\d.]+`, 'g')));
+  const others = trial.machines.all.filter((other) => other !== machine);
+  expect(await listed('ip -d link show type vxlan', 'local')).toEqual(new Set([machine.address]));
+  expect(await listed('bridge fdb show', 'dst')).toEqual(new Set(others.map((one) => one.address)));
+}
 
 async function expectWhole(): Promise<void> {
   const { all } = trial.machines;
@@ -32,13 +43,7 @@ async function expectWhole(): Promise<void> {
   });
   for (const machine of all) {
     expect(await trial.write(machine)).toBe(201);
-    const tunnels = await machine.sh('bridge fdb show | grep -o "dst [0-9.]*" | sort -u');
-    const others = all.filter((other) => other !== machine).map(({ address }) => `dst ${address}`);
-    const sources = await machine.sh(
-      'ip -d link show type vxlan | grep -o "local [0-9.]*" | sort -u',
-    );
-    expect(sources.trim()).toBe(`local ${machine.address}`);
-    expect(tunnels.trim().split('\n').sort()).toEqual(others.sort());
+    await until(() => expectTunnels(machine));
   }
   await trial.expectNoLoss(controller);
 }
@@ -46,6 +51,15 @@ async function expectWhole(): Promise<void> {
 test('three members form a full cloud', async () => {
   await trial.machines.formCluster({ ...lightCloud, network: {} });
   await trial.logIn();
+  // OVN starts with the first router.
+  const info = await m(1).info();
+  const headers = {
+    'x-auth-token': (await Keystone.open(info)).token,
+    'content-type': 'application/json',
+  };
+  const body = JSON.stringify({ router: { name: 'first' } });
+  const routers = `${info.endpoints.network}/v2.0/routers`;
+  expect((await fetch(routers, { method: 'POST', headers, body })).status).toBe(201);
   await expectWhole();
 });
 

@@ -79,12 +79,18 @@ export class Checks {
     const controller = this.cluster.findController();
     if (controller === undefined) return 'there is no controller';
     if (members.length < 3) return 'there are fewer than three members';
-    for (const { name, state, isPlaced } of members) {
+    for (const { name, state, isPlaced, devices } of members) {
       const core = this.cluster.processes.get(name)?.core;
       if (state !== 'active') return `${name} is still ${state}`;
       if (!isPlaced) return `the devices of ${name} have no weights`;
       if (core?.isServing() !== true) return `${name} does not serve`;
       if (!core.clock.isConfirmed()) return `${name} has no confirmed time`;
+      const addresses = [
+        nodes.find((node) => node.name === name)?.host,
+        ring.devices[devices[0]?.id ?? -1]?.ip,
+      ];
+      if (addresses.some((host) => host !== core.mesh.self.host))
+        return `the map has an old address of ${name}`;
       if (core.membership.map.epoch !== epoch) return `${name} has an old map`;
     }
     if (next !== undefined || controller.data.change.isRunning) return 'a ring change is running';

@@ -1,7 +1,9 @@
 /** Crashes, pauses, cut links and slow links, and the end of them all. */
 import type { SimCluster } from './cluster.ts';
+import { moveSome } from './moves.ts';
 
 const kinds = [
+  'move',
   'crash',
   'restart',
   'restart',
@@ -25,6 +27,10 @@ export function injectFault(cluster: SimCluster): void {
     if (kind === 'restart') for (const name of names) cluster.start(name);
     else if (kind === 'heal') healNetwork(cluster);
     else network.delayOdds = 60;
+    return;
+  }
+  if (kind === 'move') {
+    moveSome(cluster);
     return;
   }
   // The controller is hit more often than the others.

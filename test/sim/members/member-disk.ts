@@ -5,7 +5,7 @@ import type { RingChangeStore } from '#membership/folder/change-file';
 import { FileReplica } from '#membership/members/file-replica';
 import type { CopyVersion } from '#membership/members/identity/identity-replica';
 import type { MemberStore } from '#membership/members/member-store';
-import type { ClusterRecord } from '#membership/record/cluster-record';
+import { type ClusterRecord, withAddress } from '#membership/record/cluster-record';
 import type { RecordState } from '#membership/record/replicated-record';
 
 /** Most writes are quick. Calls arrive while one is running. */
@@ -21,6 +21,8 @@ export class MemberDisk {
   /** The copy of identity is reduced to the number of revocations in it. */
   revocations = 0;
   isRemoved = false;
+  /** As given to `up --host`. */
+  host: string | undefined;
   private readonly files: Map<string, string>;
   private readonly random: Random;
 
@@ -62,7 +64,7 @@ export class MemberDisk {
       this.write(clock, () => Object.assign(this, change));
     const empty = Buffer.alloc(0);
     return {
-      self,
+      self: withAddress(self, { ...self, host: this.host ?? self.host }),
       files: this.openFiles(clock),
       loadRecord: () => this.record,
       saveRecord: (record) => update({ record }),

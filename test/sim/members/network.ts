@@ -5,6 +5,7 @@ import { type MeshTransport, memberUnreachable } from '#membership/members/mesh/
 import { readLine } from '#wire/rpc/read-line';
 import type { SimulationRun } from '../failover/scene.ts';
 import type { HostClock } from '../simulation/host-clock.ts';
+import { SimLink } from './moves.ts';
 
 /** One life of a member's process. */
 export interface NetworkHost {
@@ -23,6 +24,7 @@ export class MemberNetwork {
   /** One packet in so many is delayed by up to three seconds. */
   delayOdds = Number.POSITIVE_INFINITY;
   readonly scene: SimulationRun;
+  readonly link = new SimLink(this);
   private readonly servers = new Map<string, { host: NetworkHost; mesh: Mesh }>();
 
   constructor(scene: SimulationRun) {
@@ -44,10 +46,11 @@ export class MemberNetwork {
 
   transportOf(host: NetworkHost): MeshTransport {
     return {
-      dial: ({ name }, protocol, timeoutMs) =>
+      dial: ({ name, host: address }, protocol, timeoutMs) =>
         new Promise((resolve, reject) => {
           const server = this.servers.get(name);
-          if (server === undefined) return reject(memberUnreachable(name, 'nothing listens'));
+          if (server?.mesh.self.host !== address)
+            return reject(memberUnreachable(name, 'nothing listens'));
           const [near, far] = [new Socket(this, host), new Socket(this, server.host)];
           near.connect(far, () => server.mesh.take(far, host.id));
           far.connect(near);

@@ -1,6 +1,7 @@
 /** One life of a member's process, wired as in `server/member/running-member.ts`. */
 import { assert, silentLogger as log, Undo } from '#common';
 import type { MembershipHandlers } from '#membership/call-table';
+import { AddressExchange } from '#membership/members/addresses/address-exchange';
 import { ControllerRole } from '#membership/members/controller/controller-role';
 import { memberCalls } from '#membership/members/controller/member-calls';
 import { MemberCore } from '#membership/members/member-core';
@@ -26,6 +27,7 @@ export class SimMember {
   readonly core: MemberCore;
   readonly data: RingParts;
   readonly role: ControllerRole;
+  readonly exchange: AddressExchange;
   readonly calls: MembershipHandlers<'node-remove'>;
   /** Set while its control plane runs, and has not been told to stop. */
   controlPlaneTerm: number | undefined;
@@ -64,6 +66,8 @@ export class SimMember {
       identityChanged,
     });
     this.core = core;
+    const beacon = cluster.network.link.beaconOf(host, core.mesh.self);
+    this.exchange = new AddressExchange(core, transport, beacon);
     this.clocks = new MemberClocks(core, clock.keeper);
     this.data = this.ringParts(membership);
     this.role = new ControllerRole({
@@ -90,6 +94,7 @@ export class SimMember {
         return async () => {};
       },
     );
+    this.exchange.start(new Undo());
     await this.role.start(async () => {}, new Undo());
   }
 
