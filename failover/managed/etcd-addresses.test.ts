@@ -3,7 +3,7 @@ import { fakeMember } from '../testing/fake-members.ts';
 import type { EtcdKey } from './engine-client.ts';
 import { findPeerAt, peerNames, withMemberIds } from './etcd-addresses.ts';
 import { releaseOwnUrl } from './patroni-addresses.ts';
-import { urlOf } from './plan.ts';
+import { type EtcdMember, urlOf } from './plan.ts';
 
 const moved = (name: string, host: string) => ({
   ...fakeMember(name),
@@ -30,7 +30,7 @@ test('a peer certificate does not name the address that etcd has for another mem
 test('a new learner at the former address of a member belongs to the machine that is there', () => {
   const learner = { name: 'm4', url: urlAt('x'), isLearner: true };
   const members = [a, b, c, moved('x', 'elsewhere'), { ...fakeMember('d'), host: 'x' }];
-  const listed = withMemberIds([...plan.etcd, learner], plan, members);
+  const listed = withMemberIds<EtcdMember>([...plan.etcd, learner], plan, members);
   expect(listed.map(({ memberId }) => memberId)).toEqual(['a', 'b', 'c', 'd']);
 });
 

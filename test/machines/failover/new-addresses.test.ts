@@ -58,7 +58,7 @@ test('three members form a full cloud', async () => {
     'content-type': 'application/json',
   };
   const body = JSON.stringify({ router: { name: 'first' } });
-  const routers = `${info.endpoints.network}/v2.0/routers`;
+  const routers = `${info.endpoints.api}/network/v2.0/routers`;
   expect((await fetch(routers, { method: 'POST', headers, body })).status).toBe(201);
   await expectWhole();
 });

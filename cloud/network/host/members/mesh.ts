@@ -47,6 +47,10 @@ export async function ensureMesh(bridge: string, endpoints: MeshEndpoints): Prom
   const change = (verb: string, address: string): Promise<string> =>
     run('bridge', ['fdb', verb, flooded, 'dev', device, 'dst', address]);
   for (const address of present) if (!remote.includes(address)) await change('delete', address);
+  // Learned entries would send frames to a member's former address. They may expire meanwhile.
+  for (const [, mac = '', address = ''] of entries.matchAll(/^(\S+) dst (\S+)/gm))
+    if (mac !== flooded && !remote.includes(address))
+      await succeeds('bridge', ['fdb', 'delete', mac, 'dev', device, 'dst', address]);
   for (const address of remote) if (!present.includes(address)) await change('append', address);
 }
 
