@@ -90,6 +90,12 @@ export class AddressExchange {
     return [...this.core.mesh.others.values()].map(({ member }) => member);
   }
 
+  /** A member that has moved may still be reachable by a detour, which devices do not use. */
+  private isLinked(name: string): boolean {
+    const { mesh } = this.core;
+    return name === mesh.self.name || mesh.others.get(name)?.last !== undefined;
+  }
+
   private async round(): Promise<void> {
     const { mesh, clock } = this.core;
     this.triedHints.clear();
@@ -98,14 +104,14 @@ export class AddressExchange {
     this.misinformed.clear();
     const missing = mesh
       .list()
-      .flatMap(({ name }) => (mesh.isReachable(name) ? [] : name))
+      .flatMap(({ name }) => (this.isLinked(name) ? [] : name))
       .join();
     if (missing !== this.search.missing) this.search = { missing, attempts: 0, nextMs: 0 };
     if (missing === '') return this.beacon?.close();
     if (clock.monotonicMs() < this.search.nextMs) return;
     const attempt = this.search.attempts++;
     this.search.nextMs = clock.monotonicMs() + backoffMs(attempt, searchBackoff);
-    const reachable = this.peers().filter(({ name }) => mesh.isReachable(name));
+    const reachable = this.peers().filter(({ name }) => this.isLinked(name));
     const informant = reachable[attempt % reachable.length];
     if (informant !== undefined) this.inBackground(this.visit(informant));
     await this.beacon?.announce((id, address) => this.hint(id, address));
@@ -114,7 +120,7 @@ export class AddressExchange {
   private hint(id: string, address: BaseAddress): void {
     const member = this.peers().find((one) => one.id === id);
     if (member === undefined || isSameBaseAddress(member, address)) return;
-    if (this.core.mesh.isReachable(member.name)) return;
+    if (this.isLinked(member.name)) return;
     const key = `${id} ${joinAddress(address)}`;
     if (this.triedHints.has(key) || this.triedHints.size >= hintsPerRoundMax) return;
     this.triedHints.add(key);
@@ -156,7 +162,7 @@ export class AddressExchange {
     const atOld = await this.ask(known).finally(() => probing.delete(id));
     // One process can answer at both addresses, as after a change from an IP address to its name.
     const hasMoved =
-      atOld === undefined ? !core.mesh.isReachable(known.name) : isSameBaseAddress(atOld.own, own);
+      atOld === undefined ? !this.isLinked(known.name) : isSameBaseAddress(atOld.own, own);
     const recorded = core.record.value.members.find((one) => one.id === id);
     if (!hasMoved || recorded === undefined) return;
     const facts = { member: known.name, from: joinAddress(known), to: joinAddress(own) };
