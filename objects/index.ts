@@ -5,6 +5,7 @@ export { type CodingPolicy, parseCodingPolicies } from './blobs/coding-policies.
 export { objectReferrers, sharedBlobCheck } from './blobs/references.ts';
 export * from './conditions.ts';
 export * from './containers/container-service.ts';
+export { partitionKeysOf } from './containers/partition-keys.ts';
 export type { ObjectContext } from './context.ts';
 export * from './create-service.ts';
 export * from './encryption/key-store.ts';

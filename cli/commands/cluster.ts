@@ -1,6 +1,7 @@
 /** `pileus cluster …`: a trial cluster of simulated machines on this machine. */
 import { Command, Option } from 'commander';
 import type { UpOptions } from '../test-cluster/cluster-actions.ts';
+import { faultCommands } from './cluster-faults.ts';
 import { groupCommand, integerArgument, jsonOption } from './options.ts';
 
 const load = () => import('../test-cluster/cluster-actions.ts');
@@ -52,12 +53,13 @@ export function clusterCommand(): Command {
     .description('stop the cluster and remove its machines; the data stays')
     .argument('<folder>')
     .action(async (folder: string) => (await load()).down(folder));
-  return groupCommand('cluster', 'simulate a cluster on this machine', [
+  return groupCommand('cluster', 'simulate a cluster and its failures on this machine', [
     up,
     oneMachine('start', 'start a machine that was stopped or killed'),
     oneMachine('stop', 'stop a machine'),
     oneMachine('kill', "cut a machine's power"),
     restart,
+    ...faultCommands(),
     down,
   ]);
 }

@@ -29,11 +29,17 @@ export class NbdClient {
     this.chunks = socket[Symbol.asyncIterator]();
   }
 
-  /** `uri` is `nbd://HOST:PORT/EXPORT` or `nbd+unix:///EXPORT?socket=PATH`. */
-  static async connect(uri: string): Promise<NbdClient> {
+  /**
+   * `uri` is `nbd://HOST:PORT/EXPORT` or `nbd+unix:///EXPORT?socket=PATH`. The signal closes the
+   * socket, as a client's timeout does: the kernel still delivers what was written to it.
+   */
+  static async connect(uri: string, signal?: AbortSignal): Promise<NbdClient> {
     const { hostname: host, port, pathname, searchParams } = new URL(uri);
     const path = searchParams.get('socket');
-    const socket = connect(path === null ? { host, port: Number(port), noDelay: true } : { path });
+    const socket = connect({
+      ...(path === null ? { host, port: Number(port), noDelay: true } : { path }),
+      ...(signal && { signal }),
+    });
     await once(socket, 'connect');
     // A reset between two calls is reported by the next one.
     socket.on('error', () => socket.destroy());

@@ -7,6 +7,7 @@ import { ensurePackages, packagesFor } from '#common/system/packages';
 import { installMemberPrograms } from '#failover/managed/install';
 import { dataFolder, findRunningPid } from '#membership/folder/data-folder';
 import { print } from '../commands/options.ts';
+import { ClusterFaults } from './cluster-faults.ts';
 import { MemberCluster } from './member-cluster.ts';
 import * as nodes from './test-cluster.ts';
 
@@ -31,7 +32,7 @@ export async function up(folder: string, options: UpOptions): Promise<void> {
     throw new Failure('invalid', 'bad-arguments', '--round-trip-ms needs --regions');
   const existing = MemberCluster.find(folder);
   if ((existing ?? members ?? regions ?? only) === undefined) return upNodes(folder, options);
-  for (const { machine } of existing?.members ?? []) await existing?.start(machine.name);
+  for (const name of existing?.names ?? []) await start(folder, name);
   const cluster = existing ?? (await createMembers(folder, options));
   const machines = cluster.members.map(({ machine, region, data }) => ({
     name: machine.name,
@@ -79,9 +80,11 @@ const readSettings = ({ settings: file }: UpOptions): unknown =>
     ? undefined
     : readYamlFile(file, { code: 'bad-settings', read: (cluster) => cluster });
 
-export const start = (folder: string, name: string): Promise<void> =>
-  MemberCluster.find(folder)?.start(name) ??
-  nodes.startMachine(folder, nodes.getMachineByName(folder, name));
+export function start(folder: string, name: string): Promise<void> {
+  const cluster = MemberCluster.find(folder);
+  if (cluster !== undefined) return new ClusterFaults(cluster).start(name);
+  return nodes.startMachine(folder, nodes.getMachineByName(folder, name));
+}
 
 export const stop = (folder: string, name: string): Promise<void> =>
   MemberCluster.find(folder)?.stop(name) ??
@@ -99,7 +102,7 @@ export async function restart(folder: string): Promise<void> {
   if (cluster === undefined) return nodes.restartAll(folder, print);
   for (const { machine, data } of cluster.members) {
     await nodes.waitUntilSafeToStop(dataFolder(data), machine.name);
-    cluster.restart(machine.name);
+    await cluster.restart(machine.name);
     print(`${machine.name} was restarted`);
   }
 }

@@ -1,11 +1,14 @@
 /** A simulated cluster of members, formed with the commands that an operator would use. */
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, systemRandom } from '#common';
 import { writePrivate } from '#membership/folder/data-folder';
+import { FakeClock } from './fake-clock.ts';
 import { addressAt, bridgeOf, claimNetwork, removeNamespaces } from './namespaces.ts';
 import { makeRegions, regionBridge, removeRegions } from './region-links.ts';
 import { SimulatedMachine } from './simulated-machine.ts';
@@ -31,13 +34,16 @@ interface SimulatedMember {
   readonly machine: SimulatedMachine;
   readonly region: number;
   readonly data: string;
+  readonly clock: FakeClock;
 }
 
 const descriptionIn = (folder: string): string => join(folder, 'members.json');
 
 export class MemberCluster {
   readonly members: readonly SimulatedMember[];
-  private readonly folder: string;
+  readonly folder: string;
+  /** Otherwise the members' commands show their progress and errors on our standard error. */
+  isQuiet = false;
   private readonly description: Static<typeof Description>;
 
   private constructor(folder: string, description: Static<typeof Description>) {
@@ -48,7 +54,8 @@ export class MemberCluster {
       const bridge =
         description.regions > 1 ? regionBridge(description, region) : bridgeOf(description);
       const plan = { name, folder, bridge, network: description, place: 11 + at };
-      return { machine: new SimulatedMachine(plan), region, data: join(folder, name) };
+      const clock = new FakeClock(join(folder, `${name}.clock`));
+      return { machine: new SimulatedMachine(plan), region, data: join(folder, name), clock };
     });
   }
 
@@ -77,6 +84,15 @@ export class MemberCluster {
     return cluster;
   }
 
+  get names(): string[] {
+    return this.members.map(({ machine }) => machine.name);
+  }
+
+  /** This machine's address on the cluster's network. */
+  get clientAddress(): string {
+    return addressAt(this.description, 1);
+  }
+
   get freeAddress(): string {
     return addressAt(this.description, 100);
   }
@@ -84,12 +100,14 @@ export class MemberCluster {
   async start(name: string): Promise<void> {
     const member = this.get(name);
     await member.machine.powerOn();
-    pileus(member, ['up']);
+    member.machine.signal('SIGCONT');
+    await this.pileus(member, ['up']);
   }
 
   async stop(name: string): Promise<void> {
     const member = this.get(name);
-    if (member.machine.isOn) pileus(member, ['down', '--all']);
+    member.machine.signal('SIGCONT');
+    if (member.machine.isOn) await this.pileus(member, ['down', '--all']);
     await member.machine.powerOff();
   }
 
@@ -98,8 +116,14 @@ export class MemberCluster {
   }
 
   /** Guests keep running. */
-  restart(name: string): void {
-    for (const command of ['down', 'up']) pileus(this.get(name), [command]);
+  async restart(name: string): Promise<void> {
+    for (const command of ['down', 'up']) await this.pileus(this.get(name), [command]);
+  }
+
+  /** The folders that stand for a machine's disks. The first is its data folder. */
+  disksOf(name: string): string[] {
+    const devices = fs.readdirSync(this.folder).filter((entry) => entry.startsWith(`${name}-`));
+    return [this.get(name).data, ...devices.map((entry) => join(this.folder, entry))];
   }
 
   async remove(): Promise<void> {
@@ -119,30 +143,40 @@ export class MemberCluster {
     if (member === first) {
       writePrivate(join(member.data, 'settings.yaml'), JSON.stringify(options.settings, null, 2));
       const only = options.only === undefined ? [] : ['--only', options.only];
-      pileus(member, ['up', '--host', member.machine.address, ...devices, ...only]);
+      await this.pileus(member, ['up', '--host', member.machine.address, ...devices, ...only]);
     } else {
-      const { token } = JSON.parse(pileus(first, ['invite', '--json']));
-      pileus(member, ['join', token, '--region', String(member.region), ...devices]);
+      const { token } = JSON.parse(await this.pileus(first, ['invite', '--json']));
+      await this.pileus(member, ['join', token, '--region', String(member.region), ...devices]);
     }
   }
 
-  private get(name: string): SimulatedMember {
+  get(name: string): SimulatedMember {
     const member = this.members.find(({ machine }) => machine.name === name);
     if (member !== undefined) return member;
     const message = `The cluster has no machine ${name}. Use a name that pileus cluster up printed`;
     throw new Failure('missing', 'no-such-machine', message);
   }
-}
 
-/** Progress and errors go to our standard error. */
-function pileus({ machine, data }: SimulatedMember, args: readonly string[]): string {
-  const program = [process.execPath, ...process.execArgv, process.argv[1] ?? ''];
-  const { status, stdout } = spawnSync(
-    'nsenter',
-    [...machine.enter, ...program, ...args, '--data', data],
-    { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] },
-  );
-  if (status === 0) return stdout;
-  const message = `pileus ${args[0]} failed on ${machine.name}, for the reason above. pileus cluster down removes the machines`;
-  throw new Failure('closed', 'start-failed', message);
+  private async pileus(member: SimulatedMember, args: readonly string[]): Promise<string> {
+    const { machine, data, clock } = member;
+    const program = [process.execPath, ...process.execArgv, process.argv[1] ?? ''];
+    // libfaketime creates shared memory, so it must first load inside the machine.
+    const variables = Object.entries(clock.environment()).map((pair) => pair.join('='));
+    const command = ['env', ...variables, ...program, ...args, '--data', data];
+    const child = spawn('nsenter', [...machine.enter, ...command], {
+      stdio: ['ignore', 'pipe', this.isQuiet ? 'pipe' : 'inherit'],
+    });
+    const [stdout, stderr, [status]] = await Promise.all([
+      child.stdout && text(child.stdout),
+      child.stderr && text(child.stderr),
+      once(child, 'exit'),
+    ]);
+    if (status === 0) return stdout ?? '';
+    const reason =
+      stderr === null
+        ? ', for the reason above. pileus cluster down removes the machines'
+        : `: ${stderr.trim().split('\n').at(-1)}`;
+    const message = `pileus ${args[0]} failed on ${machine.name}${reason}`;
+    throw new Failure('closed', 'start-failed', message);
+  }
 }

@@ -54,8 +54,16 @@ export class SimulatedMachine {
     const pid = findProcess(this.pidFile);
     if (pid !== undefined)
       return [`--target=${pid}`, '--net', '--mount', '--uts', '--ipc', `-W${this.plan.folder}`];
+    throw this.offFailure();
+  }
+
+  get isPaused(): boolean {
+    return this.processes().some((pid) => statFieldsOf(pid)[0] === 'T');
+  }
+
+  offFailure(): Failure {
     const message = `The machine ${this.name} is off. Start it with pileus cluster start`;
-    throw new Failure('closed', 'start-failed', message);
+    return new Failure('closed', 'start-failed', message);
   }
 
   async powerOn(): Promise<void> {

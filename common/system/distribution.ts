@@ -17,6 +17,8 @@ export type Feature =
   | 'networks'
   | 'balancers'
   | 'namespaces'
+  | 'packetFaults'
+  | 'clockFaults'
   | 'address'
   | 'checksums';
 
@@ -106,6 +108,8 @@ const debian: DistributionFamily = {
     networks: ['openvswitch-switch', 'ovn-central', 'ovn-host', 'iproute2', 'ethtool', 'nftables'],
     balancers: ['haproxy', 'iputils-ping'],
     namespaces: ['iproute2'],
+    packetFaults: ['nftables', 'iproute2'],
+    clockFaults: ['faketime'],
     address: ['keepalived', 'iproute2'],
     checksums: ['libisal2'],
   },
@@ -146,6 +150,8 @@ const fedora: DistributionFamily = {
     networks: ['openvswitch', 'ovn-central', 'ovn-host', 'iproute', 'ethtool', 'nftables'],
     balancers: ['haproxy', 'iputils'],
     namespaces: ['iproute'],
+    packetFaults: ['nftables', 'iproute-tc'],
+    clockFaults: ['libfaketime'],
     address: ['keepalived', 'iproute'],
     checksums: ['isa-l'],
   },
@@ -200,6 +206,8 @@ const unknown: DistributionFamily = {
     networks: ['ovs-vswitchd', 'ovn-northd', 'ovn-controller', 'ip', 'ethtool', 'nft'],
     balancers: ['haproxy', 'ping'],
     namespaces: ['ip'],
+    packetFaults: ['nft', 'tc'],
+    clockFaults: ['faketime'],
     address: ['keepalived', 'ip'],
     checksums: ['libisal.so.2'],
   },

@@ -58,6 +58,8 @@ export interface KeyVersion {
 
 /** Includes the counts that `container show` prints. */
 export interface ContainerState extends ShardState {
+  /** The partition keys of its objects derive from this. */
+  readonly id: string;
   readonly objects: number;
   readonly bytes: number;
 }

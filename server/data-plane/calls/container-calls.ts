@@ -35,7 +35,7 @@ export function containerCalls({
     'container-show': async ({ account, container: name }) => {
       const container = await containers.open(account, name);
       const { objects, bytes } = await containers.usage(container);
-      return { ...(await shards.show(container)), objects, bytes };
+      return { ...(await shards.show(container)), id: container.id, objects, bytes };
     },
     'container-split': change((present, requested = Math.min(256, present * splitBy)) => {
       if (requested < present) throw wrongWay(present, 'merge');

@@ -1,0 +1,74 @@
+/** What the members say about the cluster: who has which role, and whether it has recovered. */
+import { isFailure, messageOf, pollUntil, systemClock, unlessLate } from '#common';
+import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
+import type { CloudStatus } from '#membership/status/cloud-status';
+import { call } from '#server/operator/client';
+import type { MemberCluster } from '../test-cluster/member-cluster.ts';
+
+const statusMsMax = 15_000;
+
+export class ClusterWatch {
+  private readonly cluster: MemberCluster;
+
+  constructor(cluster: MemberCluster) {
+    this.cluster = cluster;
+  }
+
+  folderOf(name = 'm1'): DataFolder {
+    return dataFolder(this.cluster.get(name).data);
+  }
+
+  /** For a cluster that has recovered. */
+  async findMember(role: 'controller' | 'address'): Promise<string | undefined> {
+    if (role === 'address') return (await call(this.folderOf(), 'address-show')).heldBy[0];
+    const { machines } = await call(this.folderOf(), 'status');
+    return machines.find(({ controller }) => controller)?.name;
+  }
+
+  /** Resolves to nothing once every replica is in place, and otherwise to what is missing. */
+  untilRecovered(limitMs: number): Promise<string[]> {
+    return this.until('m1', limitMs, ({ machines }) => [
+      ...machines
+        .filter(({ state }) => state !== 'up')
+        .map(({ name, state }) => `${name} is ${state}`),
+      ...(machines.some(({ controller }) => controller) ? [] : ['there is no controller']),
+    ]);
+  }
+
+  untilRefilled(name: string, limitMs: number): Promise<string[]> {
+    return this.until(name, limitMs, ({ machines }) =>
+      machines.some((one) => one.name === name && one.state === 'up') ? [] : [`${name} is not up`],
+    );
+  }
+
+  /** Two reports in a row must agree, since the first after a change may be older than it. */
+  private async until(
+    member: string,
+    limitMs: number,
+    findMissing: (status: CloudStatus) => string[],
+  ): Promise<string[]> {
+    let missing: string[] = ['nothing was reported'];
+    const isDone = await pollUntil({ clock: systemClock, everyMs: 1_000, limitMs }, async () => {
+      const wasComplete = missing.length === 0;
+      missing = await this.inspect(member, findMissing);
+      return wasComplete && missing.length === 0;
+    });
+    return isDone ? [] : missing;
+  }
+
+  private async inspect(member: string, findMissing: (status: CloudStatus) => string[]) {
+    try {
+      const status = await unlessLate(
+        systemClock,
+        statusMsMax,
+        call(this.folderOf(member), 'status'),
+      );
+      if (status === undefined) return [`${member} does not answer status`];
+      const missing = findMissing(status);
+      return missing.length === 0 ? [] : [...missing, ...status.problems];
+    } catch (error) {
+      if (isFailure(error)) return [`${member}: ${messageOf(error)}`];
+      throw error;
+    }
+  }
+}
