@@ -61,6 +61,7 @@ const notUnderstood =
   'A storage node could not decode a request. If its release is too old, upgrade with all machines stopped';
 
 export class Exchange {
+  messagesReceived = 0;
   private readonly parts: ExchangeParts;
   private readonly outbox: Outbox;
   // In send order. All have the same timeout, so the first is always the next to expire.
@@ -197,6 +198,7 @@ export class Exchange {
   }
 
   private receive(message: Buffer): void {
+    this.messagesReceived += 1;
     try {
       readFrames(message, (frame) => this.takeFrame(frame));
     } catch (error) {

@@ -10,6 +10,8 @@ export interface HeartbeatParts {
   readonly clock: Clock;
   readonly heartbeatMs: number;
   readonly probe: () => Promise<boolean>;
+  /** Called at each tick while the node has been silent for five intervals. */
+  readonly onLongSilence?: () => void;
 }
 
 const ticksPerProbe = 2;
@@ -72,6 +74,7 @@ export class Heartbeat implements NodeContact {
       this.timer = this.tickLater();
       this.quietTicks += 1;
       if (this.isSilent) this.lost();
+      if (this.quietTicks >= 2 * quietTicksMax) this.parts.onLongSilence?.();
       if (++this.ticks % ticksPerProbe === 0) void this.probe();
     });
   }

@@ -7,9 +7,13 @@
  *    it carries listings and control calls.
  * 3. Rows take the main connection, which costs less, unless they could queue behind blobs there:
  *    while a blob is in transit, and always to a distant node.
+ * 4. After a long silence a spare connection is dialed, and replaces those that are still silent
+ *    when it is welcomed. TCP's retransmission backoff would keep them so for up to 6 s after the
+ *    network is back. A node that was only stalled answers on the old ones first, and keeps them.
  */
 
 import { backoffMs, Failure, Gate, type Logger, messageOf, unlessLate } from '#common';
+import type { Greeting } from '../codec/replies.ts';
 import type { DeviceService } from '../device-service.ts';
 import { dialGrpc } from '../grpc/grpc-transport.ts';
 import { dialSocket, type SocketTarget } from '../socket/dial.ts';
@@ -69,6 +73,7 @@ class Connection implements NodeClient {
   private main: Exchange | undefined;
   private route: Route = 'framed';
   private control: Exchange | undefined;
+  private spare: Exchange | undefined;
   private lastFailure: Failure | undefined;
   private attempts = 0;
   private closed = false;
@@ -82,7 +87,8 @@ class Connection implements NodeClient {
     this.uploads = new UploadWindow(parts.clock, parts.settings);
     this.connect();
     const probe = async () => this.connected && (await this.current('control').probe());
-    this.heartbeat = new Heartbeat({ clock: parts.clock, heartbeatMs, probe });
+    const onLongSilence = () => this.dialSpare();
+    this.heartbeat = new Heartbeat({ clock: parts.clock, heartbeatMs, probe, onLongSilence });
   }
 
   get controlTransport(): NodeClient['controlTransport'] {
@@ -154,21 +160,54 @@ class Connection implements NodeClient {
   }
 
   private connect(route = this.firstRoute()): void {
-    const { settings, log } = this.parts;
     const greetedEpoch = this.ringEpoch;
     this.route = route;
-    this.main = this.open(route, {
-      onWelcome: ({ devices, offersGrpc }) => {
-        this.devices = devices;
-        this.connected = true;
-        this.attempts = 0;
-        if (greetedEpoch !== this.ringEpoch) void this.announce(this.ringEpoch);
-        this.heartbeat.connected();
-        log.debug({ devices }, 'connected to a node');
-        if (offersGrpc === true && settings.transport === 'auto') this.connectControl(0);
-      },
-      onLost: (failure) => this.lost(failure),
+    const main = this.open(route, {
+      onWelcome: (greeting) => this.welcomed(greeting, greetedEpoch),
+      onLost: (failure) => this.main === main && this.lost(failure),
     });
+    this.main = main;
+  }
+
+  private welcomed({ devices, offersGrpc }: Greeting, greetedEpoch: number): void {
+    const { settings, log } = this.parts;
+    this.devices = devices;
+    this.connected = true;
+    this.attempts = 0;
+    if (greetedEpoch !== this.ringEpoch) void this.announce(this.ringEpoch);
+    this.heartbeat.connected();
+    log.debug({ devices }, 'connected to a node');
+    if (offersGrpc === true && settings.transport === 'auto') this.connectControl(0);
+  }
+
+  private dialSpare(): void {
+    const { main, control, ringEpoch: greetedEpoch } = this;
+    if (!this.connected || this.spare !== undefined) return;
+    // Each connection then owes a reply, so one that stays silent is known to be stuck.
+    const [mainHeard, controlHeard] = [main, control].map((one) => {
+      void one?.probe();
+      return one?.messagesReceived;
+    });
+    const spare = this.open(this.route, {
+      onWelcome: (greeting) => {
+        this.spare = undefined;
+        if (main?.messagesReceived !== mainHeard) {
+          spare.close();
+          if (control?.messagesReceived === controlHeard) control?.close();
+          return;
+        }
+        this.main = spare;
+        main?.close();
+        this.control?.close();
+        this.control = undefined;
+        this.welcomed(greeting, greetedEpoch);
+      },
+      onLost: (failure) => {
+        if (this.spare === spare) this.spare = undefined;
+        if (this.main === spare) this.lost(failure);
+      },
+    });
+    this.spare = spare;
   }
 
   private connectControl(failures: number): void {
@@ -215,6 +254,7 @@ class Connection implements NodeClient {
   private lost(failure: Failure): void {
     const next = this.connected ? undefined : this.nextRoute(failure);
     this.connected = false;
+    this.spare?.close();
     this.control?.close();
     this.control = undefined;
     if (this.closed) return;
