@@ -1,4 +1,5 @@
 /** Clients of the control plane at the shared address: logins, and a Cinder volume's metadata. */
+import { loginBody } from './login-body.ts';
 import { type Call, isSuccess, type Reply, type Route, requireSuccess } from './route.ts';
 import type { Attempt, Workload } from './workload.ts';
 
@@ -57,11 +58,7 @@ export class ApiClients {
   }
 
   private async logIn(): Promise<Reply> {
-    const { username: name, password, ...admin } = this.workload.parts.info.admin;
-    const domain = { name: admin.domain };
-    const identity = { methods: ['password'], password: { user: { name, password, domain } } };
-    const auth = { identity, scope: { project: { name: admin.project, domain } } };
-    const body = JSON.stringify({ auth });
+    const body = loginBody(this.workload.parts.info.admin);
     const call = { method: 'POST', path: '/auth/tokens', headers: json, body };
     const reply = await this.route.send('identity', call);
     if (isSuccess(reply)) this.token = String(reply.headers['x-subject-token']);

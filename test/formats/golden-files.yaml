@@ -135,3 +135,6 @@ line-file:
 deletion-queue:
   test: objects/blobs/deletion-journal.test.ts
   1: objects/blobs/golden/deletions-1
+storm-history:
+  test: cli/storm/verdict.test.ts
+  1: cli/storm/golden/history-v1.jsonl

@@ -4,7 +4,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { pileus, root, runOk, scratchFolder } from '../support/cloud.ts';
+import { launcher, pileus, root, runOk, scratchFolder } from '../support/cloud.ts';
 
 const page = fs.readFileSync(join(root, 'docs/operator/simulate-failures.md'), 'utf8');
 const [create = '', byHand = '', storm = ''] = [...page.matchAll(/```sh\n([^`]+)```/g)].map(
@@ -32,12 +32,14 @@ test('faults are injected, listed and healed by hand', { timeout: timeoutMs }, a
     'm4 has a snapshot',
   ])
     expect(printed).toContain(line);
-  expect(JSON.parse(await pileus(['cluster', 'faults', folder, '--json'])).faults).toEqual([]);
+  expect(JSON.parse(await runOk(launcher, ['cluster', 'faults', folder, '--json'])).faults).toEqual(
+    [],
+  );
 });
 
 test('a storm passes, and so does its saved history', { timeout: timeoutMs }, async () => {
   const history = /^The history is (.+)$/m.exec(await runAsPrinted(storm))?.[1] ?? '';
-  const verdict = JSON.parse(await pileus(['cluster', 'check', history, '--json']));
+  const verdict = JSON.parse(await runOk(launcher, ['cluster', 'check', history, '--json']));
   expect(verdict.violations).toEqual([]);
   expect(verdict.rounds).toBeGreaterThan(2);
   expect(verdict.acknowledgedWrites).toBeGreaterThan(1_000);

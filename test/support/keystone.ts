@@ -1,5 +1,6 @@
 /** Creates the projects, users and roles that external suites need. */
 import { request } from '#common/testing/http';
+import { loginBody } from '../../cli/storm/login-body.ts';
 import type { CloudInfo } from './cloud.ts';
 
 export interface KeystoneUserSpec {
@@ -12,14 +13,6 @@ export interface KeystoneUserSpec {
 }
 
 type Json = Readonly<Record<string, unknown>>;
-
-/** The body of a password login with a project scope. */
-export function loginBody({ username: name, password, ...login }: CloudInfo['admin']): string {
-  const domain = { name: login.domain };
-  const identity = { methods: ['password'], password: { user: { name, password, domain } } };
-  const scope = { project: { name: login.project, domain } };
-  return JSON.stringify({ auth: { identity, scope } });
-}
 
 export class Keystone {
   private readonly url: string;

@@ -147,8 +147,7 @@ describe('seams', () => {
     {
       what: 'running a tool',
       pattern: /\b(execFile|execFileSync|execSync|spawnSync)\b/,
-      // The test cluster passes a command's standard error through while it runs.
-      except: /^(common\/system\/tools|cli\/test-cluster\/member-cluster)/,
+      except: /^common\/system\/tools/,
     },
     {
       what: 'exponential backoff',

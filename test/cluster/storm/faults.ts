@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '#common';
 import { unmountDisk } from '../../../cli/test-cluster/disks.ts';
+import { FakeClock } from '../../../cli/test-cluster/fake-clock.ts';
 import type { Machine } from '../../../cli/test-cluster/test-cluster.ts';
 import { makeReadOnly } from '../../support/machines/test-machine.ts';
 import { flipWithin } from './flips.ts';
@@ -31,29 +32,20 @@ const spareBytes = 256 * 1024;
 
 const nothing = async () => undefined;
 
-/** Debian's libfaketime, which reads a process's clock offset from a file. */
-const clockLibrary = '/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1';
-
 /** The machine's clock jumps ahead, then as far behind, while it runs. */
 async function jumpClock(
   machines: StormMachines,
   machine: Machine,
   seconds: number,
 ): Promise<Fault> {
-  const file = join(machines.folder, `${machine.name}.clock`);
-  const turn = (by: string) => fs.writeFileSync(file, `${by}\n`);
-  turn('+0');
+  const clock = new FakeClock(join(machines.folder, `${machine.name}.clock`));
+  clock.set(0);
   await machines.kill(machine);
-  await machines.start(machine, {
-    LD_PRELOAD: clockLibrary,
-    FAKETIME_TIMESTAMP_FILE: file,
-    FAKETIME_CACHE_DURATION: '1',
-    FAKETIME_DONT_FAKE_MONOTONIC: '1',
-  });
-  turn(`+${seconds}`);
+  await machines.start(machine, clock.environment());
+  clock.set(seconds);
   await sleep(4000);
-  turn(`-${seconds}`);
-  return { where: machine.name, end: async () => turn('+0') };
+  clock.set(-seconds);
+  return { where: machine.name, end: async () => clock.set(0) };
 }
 
 async function flipStored(
