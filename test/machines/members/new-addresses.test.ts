@@ -99,3 +99,27 @@ test('without multicast, the printed command tells a member where another is', a
   await follow(printed[2] ?? '', 3);
   await expectFollowed();
 });
+
+test('members that are known by names find each other when all names lead elsewhere', async () => {
+  const { all } = trial.machines;
+  const hosts = join(trial.machines.folder, 'hosts');
+  const startAll = async (args: (name: string) => string[]) => {
+    const lines = all.map(({ name, address }) => `${address} ${name}.pods.test\n`);
+    fs.writeFileSync(hosts, `127.0.0.1 localhost\n${lines.join('')}`);
+    await Promise.all(all.map((machine) => machine.pileus(['up', ...args(machine.name)])));
+  };
+  await Promise.all(all.map((machine) => machine.pileus(['down'])));
+  for (const machine of all) await machine.sh(`touch ${hosts}; mount --bind ${hosts} /etc/hosts`);
+  await startAll((name) => ['--host', `${name}.pods.test`]);
+  await until(() =>
+    expect(ringOf(1)?.devices.every((one) => one?.ip.endsWith('.test'))).toBe(true),
+  );
+  // The first member keeps running, so it must resolve the others' names again.
+  for (const [at, machine] of [m(2), m(3)].entries()) {
+    await machine.pileus(['down']);
+    await machine.setAddress(addressBeside(machine, 61 + at));
+  }
+  await startAll(() => []);
+  await untilHealthy(all);
+  expect(await trial.object(m(1), 'by-name', 'stored')).toBe('stored');
+});
