@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { dataFolder } from '#membership/folder/data-folder';
 import type { FailoverMember } from './election/failover-member.ts';
 import type { FailoverMode, FailoverStatus, PendingItem } from './election/failover-mode.ts';
-import { Failover } from './failover.ts';
+import { Failover, type RecoveryRing } from './failover.ts';
 import { FakeMembers } from './testing/fake-members.ts';
 import { sampleClusterMap } from './testing/sample-map.ts';
 
@@ -15,6 +15,12 @@ function cluster(kind: 'automatic' | 'manual', names = ['a', 'b', 'c']) {
   const membership = { map: sampleClusterMap(names) };
   const state = { name: 'a', term: 1, servesFromMs: 0, startMs: controlPlaneStartMs };
   const pending: PendingItem[] = [];
+  const disks = { away: new Set<number>(), refilling: new Set<number>() };
+  const ring: RecoveryRing['ring'] = {
+    damage: async () => ({ ...disks, rolledBack: new Set(), codes: [] }),
+    trustLastResorts: async (damage) => damage,
+    rebalance: () => {},
+  };
   const elect = (name: string, term = state.term + 1) =>
     void Object.assign(state, { name, term, servesFromMs: clock.monotonicMs() + state.startMs });
 
@@ -52,13 +58,13 @@ function cluster(kind: 'automatic' | 'manual', names = ['a', 'b', 'c']) {
     };
     const [peers, folder] = [members.peersOf(name), dataFolder('/unused')];
     return new Failover(
-      { context, peers, leadership, membership, folder, only: 'storage' },
+      { context, peers, leadership, membership, ring, folder, only: 'storage' },
       { mode: () => mode, pending: () => [] },
     );
   }
 
   const [a, b, c] = [open('a'), open('b'), open('c')];
-  return { members, clock, down, membership, state, pending, elect, a, b, c };
+  return { members, clock, down, disks, membership, state, pending, elect, a, b, c };
 }
 
 test('a switchover from any member returns when the new controller serves', async () => {
@@ -103,7 +109,9 @@ test('recover takes over from a stopped SQLite controller without loss', async (
     controller: 'b',
     term: 2,
     removedMembers: [],
+    removedDevices: [],
     losses: [],
+    changed: true,
   });
 });
 
@@ -123,7 +131,9 @@ test('recover --accept-loss promotes the local replica when no controller is ele
     controller: 'b',
     term: 1_000,
     removedMembers: [],
+    removedDevices: [],
     losses: ['recent commits'],
+    changed: true,
   });
 });
 
@@ -148,11 +158,48 @@ test('recover --accept-loss does not remove members that reconnect just after a 
   expect(state.term).toBe(1);
 });
 
-test('with a quorum but lost partitions, recover must run on the controller', async () => {
-  const { members, down, a, b } = cluster('automatic', ['a', 'b', 'c', 'd', 'e']);
+test('with a quorum but lost partitions, the controller recovers and keeps its database', async () => {
+  const { members, down, b } = cluster('automatic', ['a', 'b', 'c', 'd', 'e']);
   down.add('d').add('e');
-  await expect(b.recover(true)).rejects.toMatchObject({ code: 'controller-runs' });
-  expect(await members.settle(a.recover(true))).toMatchObject({ removedMembers: ['d', 'e'] });
+  const report = await members.settle(b.recover(true));
+  expect(report).toMatchObject({ controller: 'a', term: 1, removedMembers: ['d', 'e'] });
+  expect(report.losses).not.toContain('recent commits');
+});
+
+test.each(['away', 'refilling'] as const)(
+  'after a dead member and a disk that is %s on another, recover previews and then acts',
+  async (kind) => {
+    const { members, down, disks, membership, b } = cluster('manual');
+    const before = membership.map;
+    down.add('c');
+    disks[kind].add(3);
+    const share = /last replica of 32 of 64 ring partitions \(50 %\)/;
+    await expect(b.recover(false)).rejects.toThrow(share);
+    expect(membership.map).toBe(before);
+    expect(await members.settle(b.recover(true))).toMatchObject({
+      removedMembers: ['c'],
+      losses: expect.arrayContaining([expect.stringMatching(share)]),
+    });
+    expect(membership.map.ring.replicaCount).toBe(3);
+  },
+);
+
+test('recover takes over from a dead controller while a disk of another member is empty', async () => {
+  const { members, down, disks, c } = cluster('manual');
+  down.add('a');
+  disks.refilling.add(3);
+  await expect(c.recover(false)).rejects.toMatchObject({ code: 'not-confirmed' });
+  const report = await members.settle(c.recover(true));
+  expect(report).toMatchObject({ controller: 'c', removedMembers: ['a'] });
+});
+
+test('a recovery that changes nothing says so, and fails if it leaves a member down', async () => {
+  const { members, down, a } = cluster('manual');
+  expect(await members.settle(a.recover(true))).toMatchObject({ changed: false });
+  down.add('c');
+  await expect(members.settle(a.recover(true))).rejects.toMatchObject({
+    code: 'nothing-to-recover',
+  });
 });
 
 test("other members receive the causes of pending work, but the operator's status omits them", async () => {

@@ -2,20 +2,31 @@
 
 import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
-import { Failure, Gate, ifReachable, pollUntil, randomHex } from '#common';
-import type { ClusterMap } from '#membership/cluster-map';
+import { Failure, Gate, ifReachable, isFailure, pollUntil, randomHex } from '#common';
+import { advice } from '#membership/advice';
+import type { RecoverReport, Repeatable } from '#membership/call-types';
+import { type ClusterMap, viewOf } from '#membership/cluster-map';
+import { forceRing } from '#membership/disks/forced-ring';
+import { outcomeOf, previewOf, refuseNeedlessLoss } from '#membership/disks/loss-recovery';
+import type { RingControl } from '#membership/members/controller/ring-control';
+import { areLinked, stateIn } from '#membership/members/liveness/verdict';
 import { hasQuorum } from '#membership/members/voters';
+import {
+  type Damage,
+  judgeLoss,
+  namesOfAway,
+  withoutMachines,
+} from '#membership/status/loss-verdict';
 import { removeSqlite } from './database/sqlite-file.ts';
 import type { FailoverMember } from './election/failover-member.ts';
 import {
   type FailoverMode,
   type FailoverStatus,
+  type ForcedTakeover,
   type PendingItem,
   pendingReplicas,
-  type RecoverReport,
 } from './election/failover-mode.ts';
 import { pollEveryMs, waitFor } from './election/wait-for.ts';
-import { forceRing } from './forced-ring.ts';
 import type { ModeSelector } from './mode-selector.ts';
 
 interface ControllerStatus extends FailoverStatus {
@@ -27,14 +38,30 @@ interface ControllerCalls {
   /** Returns undefined on a member that is not the controller. */
   status(): Promise<ControllerStatus | undefined>;
   handOver(to: string): Promise<void>;
+  /** Release 88e80482 lacks it. */
+  recover(acceptLoss: boolean): Promise<RecoverReport>;
   exportDatabase(): Promise<AsyncIterable<Buffer>>;
 }
 
-type MemberParts = Pick<
-  FailoverMember,
-  'context' | 'folder' | 'only' | 'peers' | 'leadership' | 'membership'
->;
-type Losses = Pick<RecoverReport, 'removedMembers' | 'losses'>;
+export interface RecoveryRing {
+  readonly ring: Pick<RingControl, 'damage' | 'trustLastResorts' | 'rebalance'>;
+}
+
+type MemberParts = RecoveryRing &
+  Pick<FailoverMember, 'context' | 'folder' | 'only' | 'peers' | 'leadership' | 'membership'>;
+type Outcome = Omit<RecoverReport, 'controller' | 'term'>;
+
+interface Assessment {
+  /** The members that are down. */
+  readonly lost: readonly string[];
+  /** Includes their devices. */
+  readonly damage: Damage;
+  /** Members or partitions have no quorum, so no controller could take over. */
+  readonly isBlocked: boolean;
+  readonly needsRecovery: boolean;
+}
+
+const noLoss = { removedMembers: [], removedDevices: [], losses: [] };
 
 const service = 'failover';
 const reconnectMs = 8_000;
@@ -58,6 +85,11 @@ export class Failover {
     member.peers.offer<ControllerCalls>(service, {
       status: async () => this.ifController(),
       handOver: (to) => this.lock.within(() => this.leading().handOver(to)),
+      recover: (acceptLoss) =>
+        this.lock.within(async () => {
+          this.leading();
+          return this.recoverHere(await this.assess(acceptLoss), acceptLoss);
+        }),
       exportDatabase: async () => this.exported(),
     });
   }
@@ -92,17 +124,21 @@ export class Failover {
 
   /** The status line for a cluster without a controller. */
   vacancy(): string {
+    const mode = this.modes.mode();
+    const unlinked = this.unlinkedMembers();
+    if (!hasQuorum(this.member.peers) && unlinked.length > 0)
+      return `no controller can be chosen without a quorum: repair the network to ${unlinked.join(', ')}`;
     if (!hasQuorum(this.member.peers))
-      return 'no controller can be chosen without a quorum: start the other members, or run pileus recover --accept-loss if they are lost for good';
-    return this.modes.mode().takeOver === undefined
+      return `no controller can be chosen without a quorum: start the other members. If they are lost for good, ${advice('recover', {})}`;
+    return mode.takeOver === undefined || mode.status().automatic
       ? 'the members are electing a controller'
       : `the controller ${this.controllerName} is not running: start it, or run pileus recover on another member`;
   }
 
   /** Moves the control plane without loss. Resolves when the new controller serves. */
-  async switchover(target?: string): Promise<FailoverStatus> {
+  async switchover(target?: string): Promise<FailoverStatus & Repeatable> {
     const before = await this.status();
-    if (target === before.controller) return before;
+    if (target === before.controller) return { ...before, changed: false };
     if (target !== undefined && !this.member.peers.list().some(({ name }) => name === target))
       throw new Failure(
         'missing',
@@ -124,37 +160,20 @@ export class Failover {
     return this.waitUntilServing(to);
   }
 
+  /** A running controller accepts a loss itself, because it has the newest database. */
   recover(acceptLoss: boolean): Promise<RecoverReport> {
     return this.lock.within(async () => {
       const { peers, context } = this.member;
-      const { name } = peers.self;
       // Just after a start, running members may not be connected yet.
       if (acceptLoss && !hasQuorum(peers)) await context.clock.sleep(reconnectMs);
-      const before = await this.status();
-      const mode = this.modes.mode();
-      let outcome: Losses = { removedMembers: [], losses: [] };
-      if (!hasQuorum(peers)) outcome = await this.force(acceptLoss);
-      else if (acceptLoss && this.hasLostPartitions()) {
-        if (before.serving && before.controller !== name)
-          throw refusal(
-            'controller-runs',
-            `Run this on the controller, ${before.controller}, which has the newest database`,
-          );
-        outcome = await this.force(acceptLoss);
-      } else if (before.serving) {
-        if (before.controller !== name)
-          throw refusal(
-            'controller-runs',
-            `There is nothing to recover: the controller ${before.controller} is running. To move it here, run pileus failover switchover --to ${name}`,
-          );
-      } else if (mode.takeOver !== undefined) await mode.takeOver();
-      else if (acceptLoss) outcome = await this.forceDatabase();
-      else
-        throw refusal(
-          'failover-is-automatic',
-          "The members have a quorum and elect a controller by themselves within a minute. If they do not, see pileus status, or add --accept-loss to continue with this member's copy of the database",
-        );
-      return { ...outcome, controller: name, term: (await this.waitUntilServing(name)).term };
+      const state = await this.assess(acceptLoss);
+      if (!state.needsRecovery || !hasQuorum(peers)) return this.recoverHere(state, acceptLoss);
+      // An election in the ring would need the partitions that are blocked.
+      if (acceptLoss && this.modes.mode().takeOver === undefined) await this.waitForElection();
+      const { controller } = await this.status();
+      return controller === null || controller === peers.self.name
+        ? this.recoverHere(state, acceptLoss)
+        : this.recoverAt(controller, acceptLoss);
     });
   }
 
@@ -224,56 +243,162 @@ export class Failover {
     return peers.list().flatMap(({ name }) => (peers.isReachable(name) ? [] : name));
   }
 
-  /** With five members or more, a minority of them can hold a majority of a partition. */
-  private hasLostPartitions(): boolean {
-    const lost = this.unreachableMembers();
-    return lost.length > 0 && withoutMachines(this.member.membership.map, lost).losses.length > 0;
+  /** Members that run, but whose devices this one cannot reach. */
+  private unlinkedMembers(): string[] {
+    const { peers } = this.member;
+    const verdict = peers.verdict();
+    const isUnlinked = (name: string) =>
+      stateIn(verdict, name) !== 'down' && !areLinked(verdict, peers.self.name, name);
+    return peers.list().flatMap(({ name }) => (isUnlinked(name) ? name : []));
   }
 
-  private async force(acceptLoss: boolean): Promise<Losses> {
-    const { leadership, membership, context } = this.member;
-    const lost = this.unreachableMembers();
-    const servers = `servers on ${lost.join(', ')}: their memory, and recent writes to volumes with durability local`;
-    const forced = (map: ClusterMap) => withoutMachines(map, lost);
-    let { losses } = forced(membership.map);
-    if (!acceptLoss)
-      throw refusal(
-        'no-member-quorum',
-        [
-          `The cluster has no quorum without ${lost.join(', ')}. Start them if you can. If they are lost for good, power them off and add --accept-loss, which removes them and gives up:`,
-          ...['API changes that had not reached this member, if any', ...losses].map(
-            (line) => `  ${line}`,
-          ),
-        ].join('\n'),
-      );
-    const rewriteMap = (newest: typeof membership.map) => {
-      const result = forced(newest);
-      losses = result.losses;
-      return result.map;
+  private async assess(acceptLoss: boolean): Promise<Assessment> {
+    const { peers, membership, ring } = this.member;
+    const judge = (surveyed: Damage): Assessment => {
+      const lost = this.unreachableMembers();
+      const damage = withoutMachines(surveyed, membership.map, lost);
+      const { blocked, needsRecovery } = judgeLoss(viewOf(membership.map), damage);
+      const isBlocked = blocked > 0 || !hasQuorum(peers);
+      return { lost, damage, isBlocked, needsRecovery: needsRecovery || isBlocked };
     };
-    const ofDatabase = await this.modes.mode().force((term, prepare) =>
+    const first = judge(await ring.damage());
+    return acceptLoss && first.needsRecovery ? judge(await ring.damage('confirmed')) : first;
+  }
+
+  private async recoverAt(controller: string, acceptLoss: boolean): Promise<RecoverReport> {
+    try {
+      return await this.controller.recover(acceptLoss);
+    } catch (cause) {
+      if (!isFailure(cause, 'unreachable')) throw cause;
+      const message = `The controller ${controller} did not finish the recovery: ${cause.message}. Run the command there`;
+      throw new Failure('conflict', 'controller-runs', message, { cause });
+    }
+  }
+
+  private async recoverHere(state: Assessment, acceptLoss: boolean): Promise<RecoverReport> {
+    const { name } = this.member.peers.self;
+    const before = await this.status();
+    // Missing fragments alone do not keep a successor from taking over.
+    const isPreviewed = state.isBlocked || (state.needsRecovery && before.controller !== null);
+    const unlinked = state.needsRecovery ? this.unlinkedMembers() : [];
+    if (unlinked.length > 0)
+      throw refusal(
+        'member-runs',
+        `Nothing was changed: ${name} has no connection to ${unlinked.join(', ')}, which other members reach. Repair the links that pileus status names, or power off the machines that are to be given up`,
+      );
+    if (!acceptLoss && isPreviewed) throw this.preview(state);
+    const outcome =
+      acceptLoss && state.needsRecovery
+        ? await this.force(state)
+        : await this.takeOver(state, { before, acceptLoss });
+    return { ...outcome, controller: name, term: (await this.waitUntilServing(name)).term };
+  }
+
+  private async takeOver(
+    { lost, damage, needsRecovery }: Assessment,
+    { before, acceptLoss }: { readonly before: FailoverStatus; readonly acceptLoss: boolean },
+  ): Promise<Outcome> {
+    const { peers, membership } = this.member;
+    const { name } = peers.self;
+    const mode = this.modes.mode();
+    const missing = [...new Set([...lost, ...namesOfAway(membership.map, damage)])];
+    // The members were faster than the operator, or than a script for an earlier release.
+    if (before.serving && mode.hasFailedOver?.() === true) {
+      await this.switchover(name);
+      return noLoss;
+    }
+    if (before.serving) {
+      if (acceptLoss) refuseNeedlessLoss(missing);
+      if (before.controller === name) return { ...noLoss, changed: false };
+      throw refusal(
+        'controller-runs',
+        `There is nothing to recover: the controller ${before.controller} is running. ${advice('move-controller', { machine: name })}`,
+      );
+    }
+    if (mode.takeOver === undefined && acceptLoss) return this.forceDatabase();
+    if (mode.takeOver === undefined)
+      throw refusal(
+        'failover-is-automatic',
+        "The members have a quorum and elect a controller by themselves within a minute. If they do not, see pileus status, or add --accept-loss to continue with this member's copy of the database",
+      );
+    await mode.takeOver();
+    const fragments = `erasure-coded objects with too many fragments on ${missing.join(', ')}, unless those return`;
+    return { ...noLoss, losses: needsRecovery ? [fragments] : [], changed: true };
+  }
+
+  private preview({ lost, damage }: Assessment): Failure {
+    const { peers, membership, leadership } = this.member;
+    const missing = [...new Set([...lost, ...namesOfAway(membership.map, damage)])];
+    const losses = [
+      ...(leadership.isLeading() ? [] : ['API changes that had not reached this member, if any']),
+      ...this.lossesOn(lost),
+      ...outcomeOf(membership.map, damage).losses,
+    ];
+    return hasQuorum(peers)
+      ? refusal('not-confirmed', previewOf('Some data is unavailable', missing, losses))
+      : refusal('no-member-quorum', previewOf('The cluster has no quorum', missing, losses));
+  }
+
+  private lossesOn(lost: readonly string[]): string[] {
+    if (lost.length === 0) return [];
+    const volumes = 'recent writes to volumes with durability local';
+    return this.member.only === 'all'
+      ? [`servers on ${lost.join(', ')}: their memory, and ${volumes}`]
+      : [`${volumes} that were open on ${lost.join(', ')}, if any`];
+  }
+
+  private async force({ lost, damage }: Assessment): Promise<Outcome> {
+    const { leadership, membership, context, peers, ring } = this.member;
+    const mode = this.modes.mode();
+    // Fails before anything is changed if no device is left.
+    let storage = outcomeOf(membership.map, damage);
+    const remaining = await ring.trustLastResorts(damage);
+    let version = Number.POSITIVE_INFINITY;
+    const rewriteMap = (newest: ClusterMap) => {
+      storage = outcomeOf(newest, withoutMachines(damage, newest, lost));
+      const forced = forceRing(newest, withoutMachines(remaining, newest, lost));
+      version = forced.ring.version ?? 0;
+      return forced;
+    };
+    const lead: ForcedTakeover = (term, prepare) =>
       leadership.lead(term, {
         lost,
         rewriteMap,
         prepare: async () => {
           await waitFor({ clock: context.clock, limitMs: takeoverMsMax }, async () =>
-            forced(membership.map).losses.length === 0 ? undefined : 'the new ring is not in force',
+            (membership.map.ring.version ?? 0) >= version
+              ? undefined
+              : 'the new ring is not in force',
           );
           await prepare();
         },
-      }),
-    );
+      });
+    // An elected controller's database is outside the ring, and has its own quorum.
+    const isElected = leadership.isLeading() && hasQuorum(peers) && mode.takeOver === undefined;
+    const ofDatabase = isElected
+      ? await lead(leadership.highestTerm(), async () => {}).then(() => [])
+      : await mode.force(lead);
+    if (damage.refilling.size > 0) ring.rebalance();
     return {
       removedMembers: lost,
-      losses: [...ofDatabase, ...(this.member.only === 'all' ? [servers] : []), ...losses],
+      removedDevices: storage.removedDevices,
+      losses: [...ofDatabase, ...this.lossesOn(lost), ...storage.losses],
+      changed: true,
     };
   }
 
-  /** For members with a quorum whose database cluster has none. Waits for an election first. */
-  private async forceDatabase(): Promise<Losses> {
+  /** Whether there is a controller by the end of an election. */
+  private async waitForElection(): Promise<boolean> {
     const { clock } = this.member.context;
     const polling = { clock, everyMs: pollEveryMs, limitMs: electionMsMax };
-    if (await pollUntil(polling, async () => (await this.status()).controller !== null))
+    return (
+      (await pollUntil(polling, async () => (await this.status()).controller !== null)) === true
+    );
+  }
+
+  /** For members with a quorum whose database cluster has none. Waits for an election first. */
+  private async forceDatabase(): Promise<Outcome> {
+    if (await this.waitForElection())
       throw refusal(
         'controller-runs',
         `There is nothing to recover: the members have elected ${this.controllerName}. See pileus status`,
@@ -281,7 +406,7 @@ export class Failover {
     const losses = await this.modes
       .mode()
       .force((term, prepare) => this.member.leadership.lead(term, { prepare }));
-    return { removedMembers: [], losses };
+    return { ...noLoss, losses, changed: true };
   }
 
   private async waitUntilServing(member: string): Promise<FailoverStatus> {
@@ -293,12 +418,4 @@ export class Failover {
     });
     return this.status();
   }
-}
-
-function withoutMachines(map: ClusterMap, lost: readonly string[]): ReturnType<typeof forceRing> {
-  // The map lists a removed member as `NAME-removed-ID` until its devices are drained.
-  const lostNodes = map.nodes.filter(
-    ({ name }) => lost.includes(name) || /-removed-\w{4}$/.test(name),
-  );
-  return forceRing(map, new Set(lostNodes.flatMap(({ devices }) => devices)));
 }

@@ -12,7 +12,7 @@ import type { failoverCallTable } from './call-table.ts';
 import type { FailoverMember } from './election/failover-member.ts';
 import { StepDown } from './election/step-down.ts';
 import { successionStepMs } from './election/takeover.ts';
-import { Failover } from './failover.ts';
+import { Failover, type RecoveryRing } from './failover.ts';
 import { predictMemberLosses, registerFailoverMetrics } from './failover-report.ts';
 import { joinStep } from './join-step.ts';
 import { openModeSelector } from './mode-selector.ts';
@@ -20,7 +20,10 @@ import { openModeSelector } from './mode-selector.ts';
 export type { CopierReply, CopierRequest } from './managed/copier.ts';
 export type { FailoverMember };
 
-export async function openFailover(member: FailoverMember, opened: Undo): Promise<void> {
+export async function openFailover(
+  member: FailoverMember & RecoveryRing,
+  opened: Undo,
+): Promise<void> {
   const { peers, leadership, context } = member;
   const modes = await openModeSelector(member, opened);
   const failover = new Failover(member, modes);

@@ -9,6 +9,7 @@ export const adviceTemplates = {
   // Machines
   'member-down':
     'check its power and network, and run `pileus up` on {machine}. If it is lost for good, run `pileus node remove {machine}`',
+  'start-member': 'check its power and network, and run `pileus up` on {machine}',
   'storage-node-down':
     'check its power and network, and that its storage process runs. If it is lost for good, run `pileus ring apply {removals} --wait`, then `pileus node remove {machine}`',
   'find-member':
@@ -34,13 +35,13 @@ export const adviceTemplates = {
   // The ring
   rebalance: 'run `pileus ring apply --wait`',
   'set-replicas': 'run `pileus ring apply --replicas {replicas} --wait`',
+  'remove-devices': 'run `pileus ring apply {removals} --wait`',
   'resume-ring-change': 'run `pileus ring resume`',
 
   // Losses
-  recover:
-    'bring back {missing}. If that is impossible, run `pileus recover` to see what may be lost, then `pileus recover --accept-loss`',
+  recover: 'run `pileus recover --accept-loss`; without that flag, it only shows what may be lost',
   'accept-disk-loss':
-    'run `pileus disk accept-loss {devices}` to see what may be lost, then `pileus disk accept-loss {devices} --yes`',
+    'run `pileus disk accept-loss {devices} --yes`; without that flag, it only shows what may be lost',
 } as const;
 
 export type AdviceId = keyof typeof adviceTemplates;

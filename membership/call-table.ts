@@ -17,6 +17,7 @@ import {
   type ClockReport,
   type LossReport,
   type MaintenanceStatus,
+  type Repeatable,
   RingChangeRequest,
   type RingPlan,
   type RingProgress,
@@ -37,8 +38,8 @@ export const membershipCallTable = {
   'ring-plan': takes(RingChangeRequest.properties).returns<RingPlan>(),
   'ring-apply': takes(RingChangeRequest.properties).returns<RingPlan>(),
   'ring-status': takes({}).returns<RingProgress>(),
-  'ring-pause': takes({}).returns<RingProgress>(),
-  'ring-resume': takes({}).returns<RingProgress>(),
+  'ring-pause': takes({}).returns<RingProgress & Repeatable>(),
+  'ring-resume': takes({}).returns<RingProgress & Repeatable>(),
   'ring-undo': takes({}).returns<RingProgress>(),
   // `mounted` requires the path to be a mount point.
   'ring-add-device': takes({
@@ -49,8 +50,8 @@ export const membershipCallTable = {
   }).returns<{
     device: string;
   }>(),
-  'disk-stop': takes({ device: name, force: flag }).returns<{ device: string }>(),
-  'disk-start': takes({ device: name }).returns<{ device: string }>(),
+  'disk-stop': takes({ device: name, force: flag }).returns<{ device: string } & Repeatable>(),
+  'disk-start': takes({ device: name }).returns<{ device: string } & Repeatable>(),
   'disk-replace': takes({
     device: name,
     path: optional(path),

@@ -102,6 +102,22 @@ export interface LossReport {
   readonly accepted: boolean;
 }
 
+/** The result of a command that succeeds when it is repeated. */
+export interface Repeatable {
+  /** False if there was nothing to do. Release 88e80482 omits it. */
+  readonly changed?: boolean;
+}
+
+export interface RecoverReport extends Repeatable {
+  readonly controller: string;
+  readonly term: number;
+  readonly removedMembers: readonly string[];
+  /** The devices that were given up, with those of `removedMembers`. */
+  readonly removedDevices?: readonly string[];
+  /** Descriptions of the data that was lost, or may have been. */
+  readonly losses: readonly string[];
+}
+
 export interface MaintenanceStatus {
   /** `active`: the machine may be stopped. */
   readonly state: 'entering' | 'active';

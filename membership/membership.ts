@@ -11,7 +11,7 @@
  * Invariant: consecutive maps differ in at most one replica per partition. Before the next map,
  * every client has completed step 2 or is fenced by step 3.
  */
-import { type Clock, Failure, type Logger } from '#common';
+import { assert, type Clock, Failure, type Logger } from '#common';
 import { JointRing, type RingView } from '#ring';
 import type { DeviceService, NodeClient } from '#wire';
 import { type ClusterMap, type ClusterNode, viewOf } from './cluster-map.ts';
@@ -161,6 +161,19 @@ export class Membership {
       const map = { ...by(this.current), epoch: this.current.epoch + 1 };
       if (this.shared !== undefined) await this.shared.commit(map);
       await this.activate(map);
+      await this.spread(signal);
+    });
+  }
+
+  /**
+   * A change after the loss of nodes, which can no longer confirm the present map. They must be
+   * powered off, since nothing keeps them from serving clients of that map.
+   */
+  async force(by: (map: ClusterMap) => ClusterMap, signal: AbortSignal): Promise<void> {
+    this.mustLead();
+    assert(this.shared === undefined, 'members force a map together with a term');
+    await this.whileUnchanged(async () => {
+      await this.activate({ ...by(this.current), epoch: this.current.epoch + 1 });
       await this.spread(signal);
     });
   }

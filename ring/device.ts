@@ -17,6 +17,11 @@ export interface RingDevice {
   readonly meta: string;
 }
 
+/** The `meta` of a device that was given up with its data, until it has left the ring. */
+export const removedMark = 'removed';
+/** The `meta` of an added device that has never had a weight. */
+export const newMark = 'new';
+
 /** Reads a device as Swift writes it (`replication_ip`, …); an absent region is region 1. */
 export function parseDevice(value: unknown, where: string): RingDevice {
   const row = asRecord(value, where);

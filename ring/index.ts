@@ -1,7 +1,7 @@
 /** The ring: assigns partitions to devices, and reads and writes ring files. */
 export { type BuildTimes, type BuiltRing, buildRing } from './builder.ts';
 export { buildClusterRing } from './cluster-ring.ts';
-export { parseDevice, type RingDevice } from './device.ts';
+export { newMark, parseDevice, type RingDevice, removedMark } from './device.ts';
 export { JointRing, type RingView } from './joint-ring.ts';
 export { largestGroup, machineOf, redundantDomainsMin } from './machines.ts';
 export { measureRing, type RingMeasures } from './measure.ts';

@@ -44,14 +44,6 @@ export const pendingReplicas = (replicas: readonly DatabaseReplicaStatus[]): Pen
       ...(state === 'unreachable' && { cause: 'replica-down' }),
     }));
 
-export interface RecoverReport {
-  readonly controller: string;
-  readonly term: number;
-  readonly removedMembers: readonly string[];
-  /** Descriptions of the data that was lost, or may have been. */
-  readonly losses: readonly string[];
-}
-
 /** Removes the lost members, rebuilds the ring, runs `prepare`, and starts the control plane. */
 export type ForcedTakeover = (term: number, prepare: () => Promise<void>) => Promise<void>;
 

@@ -14,10 +14,12 @@ import type { Code } from '#cluster';
 import { type Clock, Failure, KeyedLocks, type Logger, unlessLate } from '#common';
 import type { Replicator } from '#replicator';
 import type { Progress } from '#wire/operator/protocol';
+import { advice } from '../advice.ts';
 import type { MembershipArguments, MembershipHandlers, MembershipResult } from '../call-table.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { type Membership, nodeName, noSuchDevice } from '../membership.ts';
+import { removedDevices } from '../removed-devices.ts';
 import type { RingDeviceStatus } from '../status/cloud-status.ts';
 import { deviceStatuses } from '../status/device-status.ts';
 import {
@@ -70,8 +72,9 @@ export function diskCalls(parts: DiskCallsParts): MembershipHandlers<'disk-'> {
     'disk-stop': ({ device, force = false }) =>
       withDevice(device, async (own) => {
         await parts.callController('disk-check', { device, action: 'stop', force });
+        const line = (await deviceStatuses(parts, (id) => id === own.id)).get(own.id);
         await close(parts, own);
-        return { device };
+        return { device, changed: line?.stopped !== true };
       }),
     'disk-start': ({ device }) => withDevice(device, (own) => start(parts, own)),
     'disk-replace': (request) => withDevice(request.device, (own) => replace(parts, own, request)),
@@ -94,6 +97,10 @@ export function diskCalls(parts: DiskCallsParts): MembershipHandlers<'disk-'> {
 function getOwn({ membership, ownDevices }: DiskCallsParts, name: string): Own {
   const id = membership.view.devices.find((one) => one?.device === name)?.id;
   if (id === undefined) throw noSuchDevice(name);
+  if (removedDevices(membership.map).includes(id)) {
+    const message = `Device ${name} was removed. To use a disk in its place, ${advice('add-disk', { there: '' })}`;
+    throw new Failure('missing', 'no-such-device', message);
+  }
   if (ownDevices !== undefined && membership.local.has(id))
     return { id, name, devices: ownDevices };
   const node = nodeName(membership, id);
@@ -120,17 +127,17 @@ async function start(parts: DiskCallsParts, own: Own): Promise<MembershipResult<
   const { id, name, devices } = own;
   const line = (await deviceStatuses(parts, (one) => one === id)).get(id);
   const isRunning = line?.state === 'ok' || line?.state === 'full' || line?.opening === true;
-  if (isRunning) return { device: name };
+  if (isRunning) return { device: name, changed: false };
   const { holds, path } = await examineFolder(parts.folder.path('devices', name), parts.clock);
   // Opening an empty folder would register it as the old disk's replacement.
   if (holds !== 'device') {
-    const message = `${path} does not hold device ${name}. Mount its disk there, or use an empty disk with \`pileus disk replace ${name}\``;
+    const message = `${path} does not hold device ${name}. Mount its disk there, or ${advice('replace-disk', { device: name, there: '' })}`;
     throw new Failure('missing', 'no-such-device', message);
   }
   await close(parts, own);
   await devices.open(id);
   await parts.callController('disk-changed', {});
-  return { device: name };
+  return { device: name, changed: true };
 }
 
 async function replace(

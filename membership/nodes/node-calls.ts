@@ -5,13 +5,15 @@ import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random } from '#common';
 import { issueCertificate, RpcClient } from '#wire';
+import { advice } from '../advice.ts';
 import type { MembershipHandlers, NodeListEntry } from '../call-table.ts';
 import type { ClusterNode } from '../cluster-map.ts';
 import type { DeviceIds } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
-import { newDevice, withDevices } from '../ring/ring-calls.ts';
+import { isRemovedNode } from '../removed-devices.ts';
+import { newDevice, ringChangeRunning, withDevices } from '../ring/ring-calls.ts';
 import type { RingChange } from '../ring/ring-change.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import { checkMayStop } from '../status/machine-problems.ts';
@@ -69,17 +71,18 @@ export function nodeCalls(parts: NodeCallsParts): MembershipHandlers<'node-'> {
       );
       return { token: tokens.make({ name, zone, region }, { ...address, authority }) };
     },
-    'node-list': async () => membership.map.nodes.map((node) => lineOf(node, parts)),
+    'node-list': async () =>
+      membership.map.nodes.flatMap((node) => (isRemovedNode(node) ? [] : lineOf(node, parts))),
     'node-remove': async (args) => {
       const node = nodeCalled(args.name);
       const { devices } = membership.map.ring;
       const held = node.devices.filter((id) => devices[id] !== undefined);
-      if (held.length > 0 || parts.change.isRunning)
-        throw new Failure(
-          'conflict',
-          'node-has-devices',
-          `Node ${node.name} cannot be removed during a ring change or while it has devices in the ring (${held.map(deviceName).join(', ')}). Use pileus ring apply --remove --wait first`,
-        );
+      if (parts.change.isRunning) throw ringChangeRunning('node-has-devices');
+      if (held.length > 0) {
+        const removals = held.map((id) => `--remove ${deviceName(id)}`).join(' ');
+        const message = `Node ${node.name} has devices in the ring. First ${advice('remove-devices', { removals })}`;
+        throw new Failure('conflict', 'node-has-devices', message);
+      }
       await membership.change(
         (map) => ({ ...map, nodes: map.nodes.filter(({ name }) => name !== node.name) }),
         new AbortController().signal,
@@ -160,7 +163,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   const fingerprint = fingerprintOf(issued.certificate);
   const node: ClusterNode = { name, host, port, devices: [...devices], fingerprint };
   const inRing = devices.map((id) =>
-    newDevice({ id, region, zone, ip: host, port, device: deviceName(id), weight: 0, meta: '' }),
+    newDevice({ id, region, zone, ip: host, port, device: deviceName(id) }),
   );
   await membership.change(
     (map) => ({ ...map, nodes: [...map.nodes, node], ring: withDevices(map.ring, inRing) }),

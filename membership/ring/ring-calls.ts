@@ -2,7 +2,7 @@
 import { Failure } from '#common';
 import type { CodingPolicy } from '#objects';
 import type { Replicator } from '#replicator';
-import { machineOf, Ring, type RingDevice } from '#ring';
+import { machineOf, newMark, Ring, type RingDevice } from '#ring';
 import type { DeviceService } from '#wire';
 import type { MembershipArguments, MembershipHandlers } from '../call-table.ts';
 import type { RingChangeRequest } from '../call-types.ts';
@@ -11,7 +11,9 @@ import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { checkDevicePath, linkDevice } from '../folder/link-device.ts';
 import { type Membership, nodeName } from '../membership.ts';
+import { removedDevices } from '../removed-devices.ts';
 import { checkShrink, policiesLost, weightedDevices } from './code-width.ts';
+import { newWeights } from './new-weights.ts';
 import type { RingChange } from './ring-change.ts';
 import { planRing, targetOf } from './ring-plan.ts';
 import { findUnhealthy } from './unhealthy-devices.ts';
@@ -25,6 +27,8 @@ export interface RingCallsParts {
   readonly policies: readonly CodingPolicy[];
   readonly partitionsMax: number;
   readonly bytesPerSecond: number;
+  /** Fails if some of these devices are down, and the data cannot do without them. */
+  checkMayRemove(ids: readonly number[]): Promise<void>;
   /** Opens a local device. Undefined in a process without devices. */
   readonly openDevice: ((id: number) => Promise<DeviceService>) | undefined;
 }
@@ -36,20 +40,33 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
     'ring-plan': async (args) => (await planned(parts, args)).plan,
     'ring-apply': async (args) => {
       const { plan, target } = await planned(parts, args);
-      change.begin(target, plan.bytes);
+      const leaving = parts.membership.view.devices.flatMap((one) =>
+        one !== undefined && (target.devices[one.id]?.weight ?? 0) === 0 ? one.id : [],
+      );
+      await parts.checkMayRemove(leaving);
+      if (change.isRunning && args.remove.length > 0) await redirect(parts, target, plan.bytes);
+      else change.begin(target, plan.bytes);
       return plan;
     },
     'ring-status': async () => progress(),
     'ring-pause': async () => {
+      const changed = progress().state !== 'paused';
       change.pause();
-      return progress();
+      return { ...progress(), changed };
     },
     'ring-resume': async () => {
+      const changed = progress().state === 'paused';
       change.resume();
-      return progress();
+      return { ...progress(), changed };
     },
     'ring-undo': async () => {
-      await checkWidth(parts, change.origin());
+      const origin = change.origin();
+      if (removedDevices(parts.membership.map).some((id) => origin.devices[id] !== undefined)) {
+        const message =
+          'This ring change rebuilds the replicas of removed devices, and cannot be undone. Wait until it has finished';
+        throw new Failure('conflict', 'ring-change-running', message);
+      }
+      await checkWidth(parts, origin);
       change.undo();
       return progress();
     },
@@ -57,19 +74,25 @@ export function ringCalls(parts: RingCallsParts): MembershipHandlers<'ring-'> {
   };
 }
 
-export const ringChangeRunning = (): Failure =>
+export const ringChangeRunning = (code = 'ring-change-running'): Failure =>
   new Failure(
     'conflict',
-    'ring-change-running',
+    code,
     'A ring change is in progress. Wait until pileus ring status shows that it has finished',
   );
 
 async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   const { membership, change, replicator, partitionsMax } = parts;
-  if (change.isRunning) throw ringChangeRunning();
+  const unhealthy = await findUnhealthy(membership.devices);
   const { ring, members, nodes } = membership.map;
+  // A change that waits for dead devices would otherwise keep them from being removed.
+  const isDead = (name: string) => [...unhealthy.keys()].some((id) => deviceName(id) === name);
+  const removesDead = request.remove.length > 0 && request.remove.every(isDead);
+  if (change.isRunning && !removesDead) throw ringChangeRunning();
+  const goal = change.target() ?? ring;
   const first = nodes.find(({ name }) => name === members?.[0]?.name);
-  const target = targetOf(ring, request, first && machineOf({ ip: first.host, port: first.port }));
+  const majorityOn = first && machineOf({ ip: first.host, port: first.port });
+  const target = targetOf(goal, await completed(membership, goal, request), majorityOn);
   const policiesUnusable = await checkWidth(parts, target);
   const plan = await planRing({
     policiesUnusable,
@@ -79,9 +102,33 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
     partitionsMax,
     bytesPerSecond: request.bytesPerSecond ?? parts.bytesPerSecond,
     nodeOf: (device) => nodeName(membership, device),
-    unhealthy: await findUnhealthy(membership.devices),
+    unhealthy,
   });
   return { plan, target };
+}
+
+/** Every change drops the removed devices. One without options also takes in the new ones. */
+async function completed(
+  membership: Membership,
+  goal: Ring,
+  request: RingChangeRequest,
+): Promise<RingChangeRequest> {
+  const { weights, remove, replicas } = request;
+  const isPlain = Object.keys(weights).length + remove.length === 0 && replicas === undefined;
+  const removed = removedDevices(membership.map).filter((id) => goal.devices[id] !== undefined);
+  return {
+    ...request,
+    weights: isPlain ? await newWeights(membership) : weights,
+    remove: [...remove, ...removed.map(deviceName)],
+  };
+}
+
+function redirect({ change }: RingCallsParts, target: Ring, plannedBytes: number): Promise<void> {
+  return change.redirect(async () => {
+    // The running wave may wait for one of the dead devices.
+    await change.abandonWave(new AbortController().signal);
+    return { target, plannedBytes };
+  });
 }
 
 /** Refuses a ring that is too small for stored blobs. Returns the policies that it disables. */
@@ -117,7 +164,7 @@ async function addDevice(
   const { ip = '127.0.0.1', port = 6200 } = like ?? {};
   const unusedZone = Math.max(...ring.devices.map((one) => one?.zone ?? 0)) + 1;
   const { zone = unusedZone, region = like?.region ?? 1 } = request;
-  const added = { id, region, zone, ip, port, device, weight: 0, meta: '' };
+  const added = { id, region, zone, ip, port, device };
   await membership.change(
     (map) => ({ ...map, ring: withDevices(map.ring, [newDevice(added)]) }),
     new AbortController().signal,
@@ -126,9 +173,10 @@ async function addDevice(
 }
 
 export function newDevice(
-  device: Omit<RingDevice, 'replicationIp' | 'replicationPort'>,
+  device: Pick<RingDevice, 'id' | 'region' | 'zone' | 'ip' | 'port' | 'device'>,
 ): RingDevice {
-  return { ...device, replicationIp: device.ip, replicationPort: device.port };
+  const { ip: replicationIp, port: replicationPort } = device;
+  return { ...device, weight: 0, meta: newMark, replicationIp, replicationPort };
 }
 
 /** The same ring, with devices that hold nothing yet. */

@@ -21,12 +21,13 @@ import {
   type Undo,
 } from '#common';
 import type { Replicator } from '#replicator';
-import { countWaves, decodeRingFile, encodeRingFile, nextWave, Ring } from '#ring';
+import { countWaves, decodeRingFile, encodeRingFile, nextWave, Ring, removedMark } from '#ring';
 import type { RingProgress } from '../call-types.ts';
-import type { ClusterMap } from '../cluster-map.ts';
+import type { ClusterMap, ClusterNode } from '../cluster-map.ts';
 import type { ChangeFile, RingChangeStore } from '../folder/change-file.ts';
 import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
+import { removedDevices } from '../removed-devices.ts';
 
 export interface RingChangeParts {
   readonly store: RingChangeStore;
@@ -51,6 +52,8 @@ const ringIn = (text: string) => decodeRingFile(Buffer.from(text, 'base64'));
 export class RingChange {
   private readonly parts: RingChangeParts;
   private closing = new AbortController();
+  /** Ends the running step. */
+  private stepping = new AbortController();
   private running: Promise<void> = Promise.resolve();
   private readonly turns = new KeyedLocks();
   /** The epoch of the last wave that all API nodes were seen to have adopted. */
@@ -81,7 +84,13 @@ export class RingChange {
 
   async stop(): Promise<void> {
     this.closing.abort();
+    this.interrupt();
     await this.running;
+  }
+
+  /** Ends the running step, which is then repeated. */
+  interrupt(): void {
+    this.stepping.abort();
   }
 
   /** The target of the running or paused change, unless it is being undone. */
@@ -89,9 +98,17 @@ export class RingChange {
     return this.change?.state === 'running' ? ringIn(this.change.target) : undefined;
   }
 
-  /** Begins a change, in place of one that is running. No wave begins or ends during `plan`. */
-  redirect(plan: () => Promise<PlannedChange>): Promise<void> {
-    return this.turns.within('step', async () => this.record(await plan()));
+  /**
+   * Begins a change, in place of one that is running. No wave begins or ends during `plan`. If that
+   * returns nothing, the running change ends at the ring that it has reached.
+   */
+  redirect(plan: () => Promise<PlannedChange | undefined>): Promise<void> {
+    return this.turns.within('step', async () => {
+      const planned = await plan();
+      if (planned !== undefined) this.record(planned);
+      else if (this.change !== undefined && this.isRunning)
+        this.save({ ...this.change, state: 'undone', paused: false, endedAt: this.now() });
+    });
   }
 
   /** Returns to the ring before the wave. Its owners have taken part in every write. */
@@ -197,12 +214,14 @@ export class RingChange {
     const { signal } = this.closing;
     const { clock } = this.parts.membership;
     while (!signal.aborted && !this.parts.membership.isFollower) {
+      const stepping = new AbortController();
+      this.stepping = stepping;
       try {
-        await this.turns.within('step', () => this.step(signal));
+        await this.turns.within('step', () => this.step(stepping.signal));
         this.lastError = undefined;
         reportSuccess(this.parts.log, { name: 'ring change' });
       } catch (error) {
-        if (signal.aborted) return;
+        if (stepping.signal.aborted) continue;
         this.lastError = messageOf(error);
         reportFailure(this.parts.log, { name: 'ring change' }, error);
         this.parts.log.warn({ err: error }, 'ring change step failed; retrying');
@@ -225,6 +244,8 @@ export class RingChange {
     if (change === undefined || change.paused) return;
     if (change.state !== 'running' && change.state !== 'undoing') return;
     const goal = ringIn(change.state === 'running' ? change.target : change.from);
+    // A wave towards a removed device would never end. The change is about to be redirected.
+    if (removedDevices(membership.map).some((id) => goal.devices[id] !== undefined)) return;
     const { partitionsMax = this.parts.partitionsMax } = change;
     const wave = nextWave(ring, goal, { partitionsMax });
     if (wave === undefined) {
@@ -264,7 +285,7 @@ export class RingChange {
     // The version increases, also after an undo.
     const version = (membership.map.ring.version ?? 0) + 1;
     const ring = new Ring({ ...goal, version });
-    await membership.change((map) => withRing(map, ring), signal);
+    await membership.change((map) => withRing(withoutLostNodes(map, ring), ring), signal);
     const state = change.state === 'running' ? 'done' : 'undone';
     this.save({ ...change, state, endedAt: this.now() });
   }
@@ -293,6 +314,15 @@ export class RingChange {
 
 function withRing({ next: _next, ...map }: ClusterMap, ring: Ring): ClusterMap {
   return { ...map, ring };
+}
+
+/** A storage node whose devices were all given up leaves the map with them. */
+function withoutLostNodes(map: ClusterMap, { devices: staying }: Ring): ClusterMap {
+  const isLost = ({ name, devices }: ClusterNode) =>
+    !map.members?.some((member) => member.name === name) &&
+    devices.some((id) => map.ring.devices[id]?.meta === removedMark) &&
+    devices.every((id) => staying[id] === undefined);
+  return { ...map, nodes: map.nodes.filter((node) => !isLost(node)) };
 }
 
 /** Adds the devices that only `other` has, with no weight. */

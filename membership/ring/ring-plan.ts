@@ -6,6 +6,7 @@ import {
   countWaves,
   type MovePlan,
   measureRing,
+  newMark,
   planMoves,
   type Ring,
   type RingDevice,
@@ -41,7 +42,11 @@ export function targetOf(ring: Ring, request: RingChangeRequest, majorityOn?: st
     }
   const devices: RingDevice[] = present
     .filter(({ device }) => !request.remove.includes(device))
-    .map((device) => ({ ...device, weight: request.weights[device.device] ?? device.weight }));
+    .map((device) => {
+      const weight = request.weights[device.device];
+      if (weight === undefined) return device;
+      return { ...device, weight, meta: device.meta === newMark ? '' : device.meta };
+    });
   const replicas = request.replicas ?? ring.replicaCount;
   const filled = devices.filter(({ weight }) => weight > 0).length;
   if (filled < replicas) {

@@ -62,7 +62,12 @@ export interface RingDeviceStatus {
   /** The corrupt records that were repaired since the device opened. */
   readonly healed: number;
   /** The progress of a replaced device's refill, in partitions. */
-  readonly refilled?: { readonly done: number; readonly partitions: number };
+  readonly refilled?: {
+    readonly done: number;
+    readonly partitions: number;
+    /** It has an earlier state of its data, as after the restore of a snapshot. */
+    readonly rolledBack?: true;
+  };
   /** Damage that the device has detected. */
   readonly notice?: string;
   readonly error?: string;
@@ -75,6 +80,8 @@ export interface RingDeviceStatus {
   /** Stopped by `pileus disk stop`. */
   readonly stopped?: true;
   readonly opening?: true;
+  /** Given up with its data. `CloudStatus.devices` omits such a device. */
+  readonly removed?: true;
   /** Control characters in its texts are escaped. */
   readonly disk?: DiskStatus;
   /** The last reported `disk` of a device that no longer responds. */
@@ -162,6 +169,8 @@ export interface CloudStatus {
   readonly devices: readonly RingDeviceStatus[];
   /** Replaced devices whose refill cannot finish until `pileus disk accept-loss`. */
   readonly lostDevices: readonly string[];
+  /** Devices whose refill has too few replicas to copy from, `lostDevices` among them. */
+  readonly blockedRefills?: readonly string[];
   /** The jobs of all reachable machines. */
   readonly jobs: readonly NodeJob[];
   readonly copies: RepairSummary;

@@ -1,6 +1,7 @@
 /** The problems that `status` lists about single devices, each with its remedy. Pure. */
 import { printable } from '#common';
 import type { Drive } from '#wire';
+import { advice } from '../advice.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
 import type { ClusterMachineStatus } from './machine-types.ts';
 
@@ -11,10 +12,16 @@ export interface DeviceProblem {
 }
 
 export interface DeviceProblemContext {
-  readonly machines: readonly Pick<ClusterMachineStatus, 'name' | 'kind' | 'state'>[];
+  readonly machines: readonly Pick<
+    ClusterMachineStatus,
+    'name' | 'kind' | 'state' | 'brokenLinks'
+  >[];
   readonly replicas: number;
-  /** Devices whose refill waits for `pileus disk accept-loss`. */
-  readonly lostDevices: readonly string[];
+  /** Devices whose refill has too few replicas to copy from. */
+  readonly blockedRefills: readonly string[];
+  /** The remedy while a loss must be accepted or undone, which replaces every other. */
+  readonly recovery: string | undefined;
+  readonly isRepairEnabled: boolean;
   /** Devices for which requests no longer wait. */
   readonly suspended: ReadonlySet<string>;
 }
@@ -23,7 +30,6 @@ interface Setting extends DeviceProblemContext {
   /** The phrase that names the machine for a command; empty on a single machine. */
   readonly there: string;
   readonly replace: string;
-  readonly isAnyDown: boolean;
 }
 
 /** A machine that is down is one problem, not one for each of its devices. */
@@ -33,23 +39,21 @@ export function deviceProblems(
 ): DeviceProblem[] {
   const machines = new Map(around.machines.map((machine) => [machine.name, machine]));
   const isCluster = new Set(devices.map(({ node }) => node)).size > 1;
-  const isAnyDown = devices.some(({ state }) => state === 'failed');
   return devices.flatMap((device) => {
     const { name, node } = device;
     const machine = machines.get(node);
     if (machine?.state === 'down') return [];
+    if (device.offline === true && machine?.brokenLinks !== undefined) return [];
     const there = isCluster ? ` on ${node}` : '';
     const replace =
       machine?.kind === 'storage'
         ? `stop ${node}, mount an empty disk on its devices/${name}, and start it`
-        : `mount an empty disk and run \`pileus disk replace ${name} MOUNT_POINT\`${there}`;
+        : advice('replace-disk', { device: name, there });
     const title = `${isCluster ? `on ${node}, ` : ''}device ${name}`;
-    return problemsOf(device, { ...around, there, replace, isAnyDown }).map(
-      ({ text, isTolerated }) => ({
-        text: printable(`${title} ${text}`),
-        isTolerated,
-      }),
-    );
+    return problemsOf(device, { ...around, there, replace }).map(({ text, isTolerated }) => ({
+      text: printable(`${title} ${text}`),
+      isTolerated,
+    }));
   });
 }
 
@@ -103,20 +107,24 @@ function stateProblems(device: RingDeviceStatus, setting: Setting): DeviceProble
   // The device's own remedy does not take the cluster into account.
   const why = reported === undefined ? '' : `: ${reported.replace(/\.( Remedy: .*)?$/s, '')}`;
   const restart = restartOf(device, setting);
+  const otherwise = setting.recovery === undefined ? setting.replace : advice('recover', {});
   switch (condition) {
     case 'offline':
       return [severe('does not respond', 'check the load and the kernel log of that machine')];
     case 'stopped':
-      return [tolerated(`was stopped${location}`, `${restart}, or ${setting.replace}`)];
+      return [tolerated(`was stopped${location}`, `${restart}, or ${otherwise}`)];
     case 'opening':
     case 'rebuilding-index':
       return [tolerated(`is not in service yet${why}`, 'wait, and keep the other devices running')];
     case 'slow':
     case 'hung':
     case 'failing':
-      return [diskProblem(device, setting), ...(state === 'full' ? [fullProblem] : [])];
+      return [
+        diskProblem(device, setting),
+        ...(state === 'full' ? [fullProblem(device, setting)] : []),
+      ];
     case 'full':
-      return [fullProblem];
+      return [fullProblem(device, setting)];
     case 'read-only':
     case 'failed':
     case 'closed':
@@ -124,8 +132,8 @@ function stateProblems(device: RingDeviceStatus, setting: Setting): DeviceProble
         severe(
           `is ${state}${why}${location}`,
           device.outdated === true
-            ? `leave it unchanged until all other devices are healthy, then empty its folder and run \`pileus disk replace ${name}\`${there}`
-            : `read the kernel log with \`dmesg\`${there}. If the disk works, mount it again and ${restart}. Otherwise ${setting.replace}`,
+            ? advice('replace-outdated-disk', { device: name, there })
+            : `read the kernel log with \`dmesg\`${there}. If the disk works, mount it again and ${restart}. Otherwise ${otherwise}`,
         ),
       ];
     default:
@@ -145,34 +153,33 @@ function diskProblem(device: RingDeviceStatus, setting: Setting): DeviceProblem 
 
 function refillProblem(
   name: string,
-  { done, partitions }: NonNullable<RingDeviceStatus['refilled']>,
-  { lostDevices, isAnyDown }: Setting,
+  { done, partitions, rolledBack }: NonNullable<RingDeviceStatus['refilled']>,
+  { blockedRefills, recovery, isRepairEnabled }: Setting,
 ): DeviceProblem {
-  const what = 'was replaced by an empty disk and is being refilled';
-  if (lostDevices.includes(name))
-    return severe(
-      `${what}, but too few replicas are left to finish`,
-      `see what may be lost with \`${acceptLossCommand(lostDevices)}\``,
-    );
+  const what =
+    rolledBack === true
+      ? 'went back to an earlier state, as after the restore of a snapshot, and is being refilled'
+      : 'was replaced by an empty disk and is being refilled';
+  if (recovery !== undefined && blockedRefills.includes(name))
+    return severe(`${what}, but too few replicas are left to finish`, recovery);
+  if (!isRepairEnabled)
+    return severe(`${what}, but repair is off`, 'set replicator.enabled and restart the cloud');
   // A pass that has ended with the device still refilling is repeated.
   const percent = Math.min(99, Math.floor((100 * done) / partitions));
-  const remedy = isAnyDown
-    ? 'bring back or replace the devices that are down, which the refill may need'
-    : 'wait, and keep the other devices running';
-  return severe(`${what}: ${percent} %`, remedy);
+  return severe(`${what}: ${percent} %`, 'wait, and keep the other devices running');
 }
-
-export const acceptLossCommand = (devices: readonly string[]): string =>
-  `pileus disk accept-loss ${devices.join(' ')}`;
 
 /** The only replica must be copied before its disk is removed. */
 const replacement = ({ name }: RingDeviceStatus, { replicas, replace }: Setting): string =>
-  replicas > 1 ? replace : `add a disk and run \`pileus ring apply --drain ${name} --wait\``;
+  replicas > 1 ? replace : advice('drain-disk', { device: name });
 
-const restartOf = ({ name, node }: RingDeviceStatus, { machines, there }: Setting): string =>
-  machines.some((one) => one.name === node && one.kind === 'storage')
-    ? `restart ${node}`
-    : `run \`pileus disk start ${name}\`${there}`;
+const isOnStorageNode = ({ node }: RingDeviceStatus, { machines }: Setting): boolean =>
+  machines.some((one) => one.name === node && one.kind === 'storage');
+
+const restartOf = (device: RingDeviceStatus, setting: Setting): string =>
+  isOnStorageNode(device, setting)
+    ? `restart ${device.node}`
+    : advice('start-disk', { device: device.name, there: setting.there });
 
 const failsSmart = ({ smart }: Drive): boolean => smart?.passed === false;
 
@@ -184,4 +191,9 @@ function tolerated(what: string, remedy: string): DeviceProblem {
   return { ...severe(what, remedy), isTolerated: true };
 }
 
-const fullProblem = severe('is full', 'delete data, or add a disk: docs/operator/disks.md');
+function fullProblem(device: RingDeviceStatus, setting: Setting): DeviceProblem {
+  const add = isOnStorageNode(device, setting)
+    ? 'add a storage node: docs/operator/separate-roles.md'
+    : advice('add-disk', { there: setting.there });
+  return severe('is full', `delete data, or ${add}`);
+}

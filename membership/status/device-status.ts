@@ -1,9 +1,10 @@
 /** Collects the status of each device. No device can delay it beyond a deadline. */
 import { type Clock, isFailure, messageOf, printable, unlessLate } from '#common';
 import type { Replicator } from '#replicator';
-import type { RingDevice } from '#ring';
+import { type RingDevice, removedMark } from '#ring';
 import type { DeviceService, DeviceStatus, DiskStatus } from '#wire';
 import { type Membership, nodeName } from '../membership.ts';
+import { isRemovedNode } from '../removed-devices.ts';
 import type { DeviceCondition, RingDeviceStatus } from './cloud-status.ts';
 import type { NodeJob } from './peer-work.ts';
 
@@ -42,12 +43,18 @@ export async function deviceStatuses(
   const known = lastDisks.get(membership) ?? new Map<number, DiskStatus>();
   lastDisks.set(membership, known);
   const repair = replicator.status();
-  const lineOf = async ({ id, device: name, region, zone, weight }: RingDevice) => {
+  const lineOf = async ({ id, device: name, region, zone, weight, meta }: RingDevice) => {
     const observed = await examine(id, membership, repair);
     if (observed.disk !== undefined) known.set(id, observed.disk);
     const lastDisk = observed.disk === undefined ? known.get(id) : undefined;
     const location = { name, node: nodeName(membership, id), region, zone, weight };
-    const line = { ...location, ...observed, condition: conditionOf(observed) };
+    const isRemoved = meta === removedMark || isRemovedNode(membership.nodeOf(id));
+    const line: RingDeviceStatus = {
+      ...location,
+      ...observed,
+      ...(isRemoved && { removed: true }),
+      condition: conditionOf(observed),
+    };
     return [id, lastDisk === undefined ? line : { ...line, lastDisk }] as const;
   };
   const devices = membership.view.devices.filter((device) => device !== undefined);
@@ -127,6 +134,27 @@ export function withRebuilds(
       ? { ...device, condition: 'rebuilding-index' }
       : device,
   );
+}
+
+/** Repair repeats its pass over a blocked refill, which must not look like progress. */
+export function withBlockedRefills(
+  { devices, jobs }: { devices: readonly RingDeviceStatus[]; jobs: readonly NodeJob[] },
+  blocked: readonly string[],
+): { devices: RingDeviceStatus[]; jobs: NodeJob[] } {
+  const subjects = new Set(blocked.map((name) => `device ${name}`));
+  const pausedBecause = 'too few replicas are left to copy from';
+  return {
+    devices: devices.map((device) =>
+      device.refilled !== undefined && blocked.includes(device.name)
+        ? { ...device, refilled: { ...device.refilled, done: 0 } }
+        : device,
+    ),
+    jobs: jobs.map((job) =>
+      job.name === 'refill' && subjects.has(job.subject ?? '')
+        ? { ...job, state: 'paused', pausedBecause, done: 0, expectedEndAt: undefined }
+        : job,
+    ),
+  };
 }
 
 /** Firmware chooses serial numbers, and the operator chooses the path. */

@@ -2,11 +2,11 @@
 import type { Code } from '#cluster';
 import { Failure } from '#common';
 import type { RingView } from '#ring';
+import { advice } from '../advice.ts';
 import type { LossReport } from '../call-types.ts';
 import { noSuchDevice } from '../membership.ts';
-import { weightedDevices } from '../ring/code-width.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
-import { acceptLossCommand } from './device-problems.ts';
+import { damageOf, isAway, judgeLoss, namesOf, recoveryRemedy, withAway } from './loss-verdict.ts';
 import { exposureOf } from './ring-exposure.ts';
 
 export interface RingState {
@@ -17,7 +17,7 @@ export interface RingState {
 
 /** Devices that were replaced together with so many others that acknowledged writes may be gone. */
 export function findLostDevices(state: RingState): string[] {
-  return namesOf(state, lostIds(state));
+  return namesOf(lostIds(state));
 }
 
 export function getDevice(
@@ -41,14 +41,13 @@ export function planLoss(
     if (!lost.has(id)) throw refusal(whyNotLost(device));
   }
   checkAcceptable(state, names);
-  const exposure = exposureOf(state.view);
-  const empty = idsOf(state, ({ refilled }) => refilled !== undefined);
+  const verdict = judgeLoss(state.view, damageOf(state.devices, codes));
   return {
-    devices: namesOf(state, lost),
-    partitions: state.view.partitionCount,
-    partitionsAtRisk: exposure.withMajorityOn(lost),
-    partitionsLost: exposure.withAllOn(lost),
-    erasureCodes: codesAtRisk(state, empty, codes),
+    devices: namesOf(lost),
+    partitions: verdict.partitions,
+    partitionsAtRisk: verdict.atRisk,
+    partitionsLost: verdict.withoutReplica,
+    erasureCodes: verdict.erasureCodes,
   };
 }
 
@@ -58,22 +57,30 @@ export function checkAcceptable(state: RingState, accepted: readonly string[]): 
   const unnamed = lost.filter((name) => !accepted.includes(name));
   if (unnamed.length > 0)
     throw refusal(
-      `The data of ${unnamed.join(', ')} is lost too. Name all lost devices: \`${acceptLossCommand(lost)}\``,
+      `The data of ${unnamed.join(', ')} is lost too. Name all lost devices: ${advice('accept-disk-loss', { devices: lost.join(' ') })}`,
     );
   const ids = new Set(accepted.map((name) => getDevice(state, name)[0]));
-  const away = [...exposureOf(state.view).sharingWith(ids)].filter((id) =>
-    isAway(state.devices.get(id)),
-  );
+  const away = namesOf(awayBeside(state, ids));
   if (away.length > 0)
     throw refusal(
-      `Not in service, and possibly holding the last replica of some data: ${namesOf(state, away).join(', ')}. Bring each back as \`pileus status\` advises, or replace it if it is lost for good`,
+      `Not in service, and possibly holding the last replica of some data: ${away.join(', ')}. Remedy: ${recoveryRemedy(away)}`,
     );
 }
+
+/** Whether `pileus disk accept-loss` would end every blocked refill. */
+export function isAcceptable(state: RingState): boolean {
+  const lost = lostIds(state);
+  return lost.size > 0 && awayBeside(state, lost).length === 0;
+}
+
+const awayBeside = (state: RingState, ids: ReadonlySet<number>): number[] =>
+  [...exposureOf(state.view).sharingWith(ids)].filter((id) => isAway(state.devices.get(id)));
 
 /** Fails if partitions that have a quorum would lose it without this device. */
 export function checkMayStopDevice(state: RingState, name: string): void {
   const [id] = getDevice(state, name);
-  const unusable = idsOf(state, (one) => isAway(one) || one.refilled !== undefined);
+  const { away, refilling } = damageOf(state.devices, []);
+  const unusable = new Set([...away, ...refilling]);
   const exposure = exposureOf(state.view);
   const stopped =
     exposure.withoutQuorum(new Set([...unusable, id])) - exposure.withoutQuorum(unusable);
@@ -87,11 +94,12 @@ export function checkMayReplace(state: RingState, name: string, codes: readonly 
   const [id, device] = getDevice(state, name);
   // The device's disk has already been replaced.
   if (device.refilled !== undefined) return;
-  const others = idsOf(state, (one) => isAway(one) || one.refilled !== undefined);
+  const damage = damageOf(state.devices, codes);
+  const others = new Set([...damage.away, ...damage.refilling]);
   const exposure = exposureOf(state.view);
   const missing = new Set([...others, id]);
   const atRisk = exposure.withMajorityOn(missing, id);
-  const [code] = codesAtRisk(state, missing, codes);
+  const [code] = judgeLoss(state.view, withAway(damage, [id])).erasureCodes;
   if (atRisk === 0 && code === undefined) return;
   const sharing = exposure.sharingWith(new Set([id]));
   const needed = [...others].filter(
@@ -99,8 +107,8 @@ export function checkMayReplace(state: RingState, name: string, codes: readonly 
   );
   const remedy =
     needed.length === 0
-      ? `Copy its data to other devices with \`pileus ring apply --drain ${name} --wait\``
-      : `Bring back ${namesOf(state, needed).join(', ')} first, or wait for the refill`;
+      ? `First ${advice('drain-disk', { device: name })}`
+      : `Bring back ${namesOf(needed).join(', ')} first, or wait for the refill`;
   const what =
     atRisk > 0
       ? `the last replica of data in ${atRisk} partitions`
@@ -109,34 +117,18 @@ export function checkMayReplace(state: RingState, name: string, codes: readonly 
   throw new Failure('busy', 'device-needed', message);
 }
 
-/** Fragments are placed separately, so all devices count. In a small ring each has several. */
-function codesAtRisk({ view }: RingState, missing: ReadonlySet<number>, codes: readonly Code[]) {
-  const devices = weightedDevices(view);
-  const atRisk = codes.filter(({ k, m }) => missing.size * Math.ceil((k + m) / devices) > m);
-  return [...new Set(atRisk.map(({ k, m }) => `${k}+${m}`))];
-}
-
 function whyNotLost(device: RingDeviceStatus): string {
   const { name, refilled } = device;
   if (isAway(device))
-    return `${name} is not in service, but its data may still come back. If its disk is lost for good, replace it first: \`pileus disk replace ${name} MOUNT_POINT\``;
+    return `${name} is not in service, but its data may still come back. If its disk is lost for good, ${advice('replace-disk', { device: name, there: '' })}`;
   return refilled === undefined
     ? `${name} has its data, so there is no loss to accept`
     : `${name} can be refilled from the other replicas, so there is no loss to accept. Follow the refill with \`pileus status\``;
 }
 
-function lostIds(state: RingState): ReadonlySet<number> {
-  const refilling = idsOf(state, ({ refilled }) => refilled !== undefined);
-  return refilling.size < 2 ? new Set() : exposureOf(state.view).inMajorities(refilling);
+/** A device that is merely away may still return, so it does not count here. */
+function lostIds({ view, devices }: RingState): ReadonlySet<number> {
+  return judgeLoss(view, { ...damageOf(devices, []), away: new Set() }).blockedRefills;
 }
 
 const refusal = (message: string) => new Failure('conflict', 'loss-not-certain', message);
-
-const isAway = (device: RingDeviceStatus | undefined): boolean =>
-  device === undefined || device.state === 'failed' || device.state === 'closed';
-
-const idsOf = ({ devices }: RingState, matches: (device: RingDeviceStatus) => boolean) =>
-  new Set([...devices].flatMap(([id, device]) => (matches(device) ? id : [])));
-
-const namesOf = ({ devices }: RingState, ids: Iterable<number>): string[] =>
-  [...ids].sort((one, other) => one - other).flatMap((id) => devices.get(id)?.name ?? []);

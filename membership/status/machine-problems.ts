@@ -1,40 +1,76 @@
 /** The problems that `status` lists about whole machines, and whether one may be stopped. */
 import { Failure } from '#common';
-import type { CloudStatus } from './cloud-status.ts';
-import { acceptLossCommand } from './device-problems.ts';
+import { advice } from '../advice.ts';
+import type { RingProgress } from '../call-types.ts';
+import type { CloudStatus, RingDeviceStatus } from './cloud-status.ts';
 import type { MachinesSummary } from './machine-status.ts';
 import type { ClusterMachineStatus } from './machine-types.ts';
 
+export interface MachineProblemContext {
+  readonly devices: readonly RingDeviceStatus[];
+  /** The remedy while a loss must be accepted or undone, which replaces every other. */
+  readonly recovery: string | undefined;
+  /** Codes of which objects may have too few fragments in service. */
+  readonly erasureCodes: readonly string[];
+}
+
 export function machineProblems(
   { machines, redundancy }: MachinesSummary,
-  lostDevices: readonly string[] = [],
+  { devices, recovery, erasureCodes }: MachineProblemContext,
 ): string[] {
   const { partitions, unavailable, repair } = redundancy;
-  const percent = Math.floor((100 * (repair?.done ?? 0)) / partitions);
+  // A pass that has ended with a device still behind is repeated.
+  const percent = Math.min(99, Math.floor((100 * (repair?.done ?? 0)) / partitions));
   const problems = machines.flatMap((machine) => {
     // The compute service reports its own hosts.
     if (machine.kind === 'compute' || machine.state === 'up' || machines.length === 1) return [];
-    if (machine.state === 'down') return downProblem(machine);
+    if (machine.state === 'down') return downProblem(machine, recovery === undefined);
+    // A refill, a full device and a loss have lines of their own, which say what blocks repair.
+    const isBehind = ({ node, condition }: RingDeviceStatus) =>
+      node === machine.name && condition === 'catching-up';
+    if (recovery !== undefined || !devices.some(isBehind)) return [];
     return `machine ${machine.name} is catching up on writes that it may have missed: ${percent} %. Remedy: wait before stopping another machine`;
   });
-  const remedy =
-    lostDevices.length > 0
-      ? `continue with the surviving data: ${acceptLossCommand(lostDevices)}`
-      : 'bring back the machines and devices that are down';
   if (unavailable > 0)
     problems.push(
-      `${unavailable} of ${partitions} partitions have no quorum, so requests for them fail. Remedy: ${remedy}`,
+      `${unavailable} of ${partitions} partitions have no quorum, so requests for them fail. Remedy: ${recovery ?? 'wait for the refill'}`,
+    );
+  else if (recovery !== undefined && erasureCodes.length > 0)
+    problems.push(
+      `objects with the erasure code ${erasureCodes.join(' or ')} may have too few fragments in service. Remedy: ${recovery}`,
     );
   return problems;
 }
 
-function downProblem({ name, since, kind, devices, maintenance }: ClusterMachineStatus): string {
+function downProblem(
+  { name: machine, since, kind, devices, maintenance }: ClusterMachineStatus,
+  isRemovable: boolean,
+): string {
   if (maintenance !== undefined)
-    return `machine ${name} is down for maintenance. Remedy: start it when the work is done, and run: pileus maintenance end ${name}`;
-  const start = kind === 'member' ? 'pileus up' : 'pileus run storage';
-  const removal = devices.map((device) => `--remove ${device}`).join(' ');
-  const remove = kind === 'member' ? `pileus node remove ${name}` : `pileus ring apply ${removal}`;
-  return `machine ${name} is down${since === null ? '' : ` since ${since}`}. Remedy: check its power and network, and that \`${start}\` runs there. If it is lost for good, add a replacement and run: ${remove}`;
+    return `machine ${machine} is down for maintenance. Remedy: start it, and ${advice('end-maintenance', { machine })}`;
+  const removals = devices.map((device) => `--remove ${device}`).join(' ');
+  const ofMember = isRemovable
+    ? advice('member-down', { machine })
+    : advice('start-member', { machine });
+  const ofNode = isRemovable
+    ? advice('storage-node-down', { machine, removals })
+    : 'check its power and network, and that its storage process runs';
+  return `machine ${machine} is down${since === null ? '' : ` since ${since}`}. Remedy: ${kind === 'member' ? ofMember : ofNode}`;
+}
+
+/** The replicas of removed devices, until a ring change has rebuilt them. */
+export function removalProblems(
+  { removed, partitions }: { readonly removed: readonly string[]; readonly partitions: number },
+  { state, hasMembers }: Pick<RingProgress, 'state'> & { readonly hasMembers: boolean },
+): string[] {
+  if (partitions === 0) return [];
+  const what = `${partitions} partitions lack the replicas of the removed devices ${removed.join(', ')}`;
+  if (state === 'running') return [`${what}. Remedy: wait for the ring change that rebuilds them`];
+  if (state === 'paused') return [`${what}. Remedy: ${advice('resume-ring-change', {})}`];
+  const remedy = hasMembers
+    ? `add a machine: ${advice('add-member', {})}`
+    : advice('add-disk', { there: '' });
+  return [`${what}, which wait for a replacement. Remedy: ${remedy}`];
 }
 
 /** Machines on which the ring depends although there are enough others. */

@@ -94,7 +94,7 @@ test('a machine that is down is one problem, and is healthy again only after rep
   for (let blob = 0; blob < 10; blob++) await cluster.blobs.put([Buffer.from('missed')]);
   expect(await status()).toMatchObject({
     degraded: true,
-    problems: [expect.stringMatching(/^machine m2 is down since .* --remove d5 --remove d6$/)],
+    problems: [expect.stringMatching(/^machine m2 is down since .* --remove d5 --remove d6 /)],
     redundancy: { partitions: 16, degraded: 16, unavailable: 0 },
   });
   await expect(mayStop('m0')).rejects.toThrow(

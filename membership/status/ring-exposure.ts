@@ -78,10 +78,17 @@ class RingExposure {
     return this.count(devices, ({ owners }) => among(owners, devices) === owners.length);
   }
 
-  /** Those of `devices` that form a majority of some partition together. */
-  inMajorities(devices: Devices): Devices {
-    const isShared = (group: ReplicaGroup) => group.owners.length > 1 && isMajority(group, devices);
-    return new Set([...devices].filter((id) => this.groupsOf.get(id)?.some(isShared)));
+  /**
+   * Those of `refilling` that cannot be refilled, because the `damaged` owners of one of their
+   * partitions could have acknowledged a write alone. An only replica has nothing to wait for.
+   */
+  withoutSources(refilling: Devices, damaged: Devices): Devices {
+    return this.owning(refilling, (one) => one.owners.length > 1 && isMajority(one, damaged));
+  }
+
+  /** Those of `devices` that own a partition whose owners are all `damaged`. */
+  ownersOfAllOn(devices: Devices, damaged: Devices): Devices {
+    return this.owning(devices, ({ owners }) => among(owners, damaged) === owners.length);
   }
 
   /** The owners of the partitions of `devices`, themselves included. */
@@ -145,6 +152,10 @@ class RingExposure {
     const distinct = [...new Map(all.map((owners) => [owners.join(), owners])).values()];
     this.stripes.set(width, distinct);
     return distinct;
+  }
+
+  private owning(devices: Devices, matches: (group: ReplicaGroup) => boolean): Devices {
+    return new Set([...devices].filter((id) => this.groupsOf.get(id)?.some(matches)));
   }
 
   private touching(devices: Iterable<number>): ReadonlySet<ReplicaGroup> {

@@ -1,6 +1,7 @@
 /** The consequences for stored data of losing a device, a machine, a zone or a region. Pure. */
 import type { Code } from '#cluster';
 import { machineOf, type RingView, redundantDomainsMin } from '#ring';
+import { advice } from '../advice.ts';
 import type { Consequence } from './machine-types.ts';
 import { type CodeEffect, exposureOf } from './ring-exposure.ts';
 
@@ -85,8 +86,9 @@ function remedyFor({ view, replicas }: StorageState, { of }: Loss): Partial<Effe
   });
   if (new Set(domains).size < redundantDomainsMin)
     return { remedy: `store data in three ${of}s: docs/operator/machines.md` };
-  if (replicas < redundantDomainsMin) return { remedy: 'pileus ring apply --replicas 3 --wait' };
-  return { remedy: 'disperse the replicas: pileus ring apply --wait', needsRebalance: true };
+  if (replicas < redundantDomainsMin)
+    return { remedy: advice('set-replicas', { replicas: redundantDomainsMin }) };
+  return { remedy: `to disperse the replicas, ${advice('rebalance', {})}`, needsRebalance: true };
 }
 
 function ofCode({ k, m }: Code, effect: CodeEffect, { of }: Loss): Effect {

@@ -4,10 +4,14 @@ import type { Cluster, Code } from '#cluster';
 import { checksumImplementations, isFailure, messageOf, unlessLate } from '#common';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
+import { advice } from '../advice.ts';
 import type { RingProgress } from '../call-types.ts';
+import type { ClusterMap, ClusterNode } from '../cluster-map.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';
 import type { Membership } from '../membership.ts';
+import { isRemovedNode } from '../removed-devices.ts';
 import { weightedDevices, widthProblems } from '../ring/code-width.ts';
+import { isNewDevice } from '../ring/new-weights.ts';
 import { version } from '../version.ts';
 import { capacityOf } from './capacity.ts';
 import type {
@@ -22,19 +26,30 @@ import {
   localWaitMs,
   remoteWaitMs,
   repairsOf,
+  withBlockedRefills,
   withRebuilds,
 } from './device-status.ts';
 import { workProblem } from './failing-work.ts';
-import { findLostDevices } from './lost-devices.ts';
-import { machineProblems, placementProblems } from './machine-problems.ts';
+import {
+  damageOf,
+  judgeLoss,
+  type LossVerdict,
+  namesOf,
+  namesOfAway,
+  recoveryRemedy,
+} from './loss-verdict.ts';
+import { findLostDevices, isAcceptable, type RingState } from './lost-devices.ts';
+import { machineProblems, placementProblems, removalProblems } from './machine-problems.ts';
 import { type MachinesSummary, machineStatus } from './machine-status.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
+import { exposureOf } from './ring-exposure.ts';
 import { downServices, outageText } from './service-problems.ts';
 import type { ControlStatus } from './status-parts.ts';
 
 export interface StatusParts {
   readonly membership: Pick<Membership, 'clock' | 'map' | 'view' | 'devices' | 'nodeOf' | 'member'>;
   readonly host: string;
+  readonly isRepairEnabled: boolean;
   ring(): RingProgress;
   readonly cluster: Cluster;
   readonly endpoints: PublishedEndpoints;
@@ -70,25 +85,35 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       movingContainers(parts),
       parts.jobs(),
     ]);
-    const jobs = [...ownJobs, ...control.jobs].map((job) => ({
+    const allJobs = [...ownJobs, ...control.jobs].map((job) => ({
       ...job,
       node: job.node || (membership.member ?? 'controller'),
     }));
-    const devices = withRebuilds([...lines.values()], jobs);
+    const { map, view } = membership;
+    const stored = parts.replicator.status().fragments.codes;
+    const verdict = judgeLoss(view, damageOf(lines, stored));
+    const blockedRefills = namesOf(verdict.blockedRefills);
+    const present = [...lines.values()].filter(({ removed }) => removed !== true);
+    const { devices, jobs } = withBlockedRefills(
+      { devices: withRebuilds(present, allJobs), jobs: allJobs },
+      blockedRefills,
+    );
+    const nodes = map.nodes.filter((node) => !isRemovedWhole(node, lines));
     const machineReport = machineStatus({
-      membership,
+      membership: { map: { ...map, nodes }, view, devices: membership.devices },
       self,
       devices: lines,
       reports: control.machines,
       codes: codesInUse(parts),
-      repaired: parts.replicator.status().done,
+      repaired: blockedRefills.length > 0 ? 0 : parts.replicator.status().done,
     });
     const reported = control.machines.flatMap(({ sharedFileSystems = [] }) => sharedFileSystems);
     const shared = reported.length > 0 ? reported : await parts.sharedFileSystems();
     const healed = devices.reduce((sum, device) => sum + device.healed, 0);
     const copies = { ...copiesOf(parts), healed };
-    const lostDevices = findLostDevices({ view: membership.view, devices: lines });
-    const storage = storageProblems(parts, devices, { ...machineReport, lostDevices });
+    const state = { view, devices: lines };
+    const lostDevices = findLostDevices(state);
+    const storage = storageProblems(parts, devices, { ...machineReport, state, verdict });
     if (typeof containers === 'string')
       storage.push({
         text: `container shards cannot be read: ${containers}. Remedy: correct the problems of the devices`,
@@ -106,7 +131,6 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
         `${hopeless} records have no intact replica. Remedy: bring back any missing device, or restore the data from a backup`,
       );
     problems.push(...control.faults);
-    const stored = parts.replicator.status().fragments.codes;
     const narrow = widthProblems({ stored, policies }, weightedDevices(membership.view));
     const failingWork = allFailing
       .toSorted((one, other) => rankOf(one) - rankOf(other))
@@ -133,7 +157,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       replicas: membership.map.ring.replicaCount,
       repaired,
       mended: repaired,
-      notes: [...control.notes, ...parts.notes()],
+      notes: [...control.notes, ...parts.notes(), ...newDeviceNotes(parts)],
       uptimeSeconds: Math.round((clock.monotonicMs() - startedMs) / 100) / 10,
       pid: parts.supervisor?.pid ?? process.pid,
       processes: [ownLine(control, parts.supervisor), ...control.processes],
@@ -142,6 +166,7 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       capacity: capacityOf(membership.map.ring, lines, shared),
       devices,
       lostDevices,
+      blockedRefills,
       jobs,
       copies,
       ring: parts.ring(),
@@ -184,18 +209,57 @@ async function movingContainers({
 function storageProblems(
   parts: StatusParts,
   devices: readonly RingDeviceStatus[],
-  machineReport: MachinesSummary & Pick<CloudStatus, 'lostDevices'>,
+  machineReport: MachinesSummary & { readonly state: RingState; readonly verdict: LossVerdict },
 ): DeviceProblem[] {
   const suspended = parts.cluster
     .health()
     .devices.flatMap(({ device, state }) => (state === 'aside' ? nameOf(parts, device) : []));
-  const replicas = parts.membership.map.ring.replicaCount;
+  const { map } = parts.membership;
+  const { state, verdict } = machineReport;
+  const recovery = verdict.needsRecovery ? recoveryOf(map, state) : undefined;
+  const removed = [...state.devices].flatMap(([id, one]) => (one.removed === true ? id : []));
+  const partitions = exposureOf(state.view).withReplicaOn(new Set(removed));
+  const removal = removalProblems(
+    { removed: namesOf(removed), partitions },
+    { state: parts.ring().state, hasMembers: map.members !== undefined },
+  );
+  const { erasureCodes } = verdict;
   return [
-    ...machineProblems(machineReport, machineReport.lostDevices).map((text) => ({
+    ...machineProblems(machineReport, { devices, recovery, erasureCodes }).map((text) => ({
       text,
       isTolerated: false,
     })),
-    ...deviceProblems(devices, { ...machineReport, replicas, suspended: new Set(suspended) }),
+    ...removal.map((text) => ({ text, isTolerated: true })),
+    ...deviceProblems(devices, {
+      machines: machineReport.machines,
+      replicas: map.ring.replicaCount,
+      suspended: new Set(suspended),
+      blockedRefills: namesOf(verdict.blockedRefills),
+      isRepairEnabled: parts.isRepairEnabled,
+      recovery,
+    }),
+  ];
+}
+
+/** If all lost disks have been replaced, their refill needs no change of the ring. */
+function recoveryOf(map: ClusterMap, state: RingState): string {
+  const damage = damageOf(state.devices, []);
+  return damage.away.size === 0 && isAcceptable(state)
+    ? advice('accept-disk-loss', { devices: findLostDevices(state).join(' ') })
+    : recoveryRemedy(namesOfAway(map, damage));
+}
+
+/** A member stays listed by its own report, even if it has lost all its devices. */
+function isRemovedWhole(node: ClusterNode, lines: RingState['devices']): boolean {
+  const known = node.devices.flatMap((id) => lines.get(id) ?? []);
+  return isRemovedNode(node) || (known.length > 0 && known.every(({ removed }) => removed));
+}
+
+function newDeviceNotes({ membership, ring }: StatusParts): string[] {
+  const names = membership.map.ring.devices.filter(isNewDevice).map(({ device }) => device);
+  if (names.length === 0 || ring().state === 'running') return [];
+  return [
+    `No data is stored on ${names.join(', ')} yet. To change that, ${advice('rebalance', {})}`,
   ];
 }
 

@@ -8,6 +8,7 @@ import {
   ownersOf,
 } from '#cluster';
 import { type Clock, Failure } from '#common';
+import { removedMark } from '#ring';
 import type { DeviceService } from '#wire';
 import { DeviceClient } from './device-client.ts';
 
@@ -19,7 +20,7 @@ export interface ReplicatorRing {
   readonly before?: ReplicatorRing;
   readonly after?: ReplicatorRing;
   /** The devices that determine fragment placement. */
-  readonly devices?: readonly (FragmentDevice | undefined)[];
+  readonly devices?: readonly ((FragmentDevice & { readonly meta?: string }) | undefined)[];
 }
 
 export interface LayoutParts {
@@ -165,6 +166,11 @@ export class Layout {
 
   primariesOfHash(hash: number): readonly number[] {
     return this.primariesOf(this.partitionOfHash(hash));
+  }
+
+  /** The operator has given it up, so its data will not return. */
+  isRemoved(device: number): boolean {
+    return this.ring.devices?.[device]?.meta === removedMark;
   }
 
   /** Whether the partition is moving to this device. */

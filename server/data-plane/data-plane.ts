@@ -4,6 +4,7 @@
  */
 import type { HistoryRecorder } from '#cloud/dashboard/history/history-recorder';
 import type { Metrics, Undo } from '#common';
+import { checkMayRemove } from '#membership/disks/loss-recovery';
 import { ringCalls } from '#membership/ring/ring-calls';
 import { type ListenersTls, openPublicTls } from '#membership/tls/public-tls';
 import { suspectS3Documents } from '#proxy';
@@ -97,7 +98,13 @@ function storageCalls(
     ...importCalls(parts.imports),
     ...keyCalls(objects),
     ...roundCalls(replicator, settings.replicator),
-    ...ringCalls({ ...parts, openDevice, partitionsMax, bytesPerSecond }),
+    ...ringCalls({
+      ...parts,
+      openDevice,
+      partitionsMax,
+      bytesPerSecond,
+      checkMayRemove: (ids) => checkMayRemove(parts, ids),
+    }),
   };
 }
 

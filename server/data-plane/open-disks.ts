@@ -2,6 +2,7 @@
 import { systemClock, type Undo } from '#common';
 import { diskCalls } from '#membership/disks/disk-calls';
 import { registerDiskMetrics, registerJobMetrics } from '#membership/disks/disk-metrics';
+import { soleRecovery } from '#membership/disks/loss-recovery';
 import { deviceStatuses, withRebuilds } from '#membership/status/device-status';
 import type { NodeJob } from '#membership/status/peer-work';
 import { codesInUse } from '#membership/status/watch-status';
@@ -15,7 +16,8 @@ import type { Storage } from './storage.ts';
 type DisksParts = DataPlaneParts & Storage;
 
 export interface Disks {
-  readonly calls: Handlers<'disk-'>;
+  /** A member's failover role replaces `failover-recover`. */
+  readonly calls: Handlers<'disk-' | 'failover-recover'>;
   /** The jobs of this process and of the connected nodes. */
   jobs(): Promise<NodeJob[]>;
 }
@@ -39,7 +41,7 @@ export function openDisks(parts: DisksParts, context: ServerContext, opened: Und
   };
   registerDiskMetrics(meteredDevices, metrics);
   registerJobMetrics(jobs, metrics, systemClock);
-  const calls: Disks['calls'] = diskCalls({
+  const calls: Handlers<'disk-'> = diskCalls({
     ...parts,
     log,
     clock: systemClock,
@@ -51,5 +53,9 @@ export function openDisks(parts: DisksParts, context: ServerContext, opened: Und
         ? dispatch(calls, name, args)
         : control.call(name, { ...args }, () => {}),
   });
-  return { calls, jobs };
+  const recover = soleRecovery({ ...parts, closing: closing.signal });
+  return {
+    calls: { ...calls, 'failover-recover': ({ acceptLoss }) => recover(acceptLoss === true) },
+    jobs,
+  };
 }

@@ -48,6 +48,7 @@ export async function openStatus(
   const watched = watchStatus({
     ...parts,
     host: baseAddress.host,
+    isRepairEnabled: context.settings.replicator.enabled,
     failingWork,
     jobs: parts.disks.jobs,
     endpoints: publishedEndpoints(parts.endpoints, parts.only),

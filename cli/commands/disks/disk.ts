@@ -36,14 +36,17 @@ export function diskCommand(): Command {
     .option('--force', 'even if partitions lose their quorum')
     .action(async (device: string, options: Options) => {
       const stopped = await call(folderOf(options), 'disk-stop', { device, force: options.force });
-      const text = `Stopped ${device}. Continue with \`${commandName} disk replace ${device}\` or \`${commandName} disk start ${device}\`.`;
+      const done =
+        stopped.changed === false ? `${device} was stopped already` : `Stopped ${device}`;
+      const text = `${done}. Continue with \`${commandName} disk replace ${device}\` or \`${commandName} disk start ${device}\`.`;
       print(options.json === true ? stopped : text);
     });
   const start = cloudCommand('start', 'open a stopped or failed device again, on the same disk')
     .argument('<device>', deviceArgument)
     .action(async (device: string, options: Options) => {
       const started = await call(folderOf(options), 'disk-start', { device });
-      print(options.json === true ? started : `${device} is open.`);
+      const already = started.changed === false ? ' It was already, so nothing was changed.' : '';
+      print(options.json === true ? started : `${device} is open.${already}`);
     });
   const commands = [list, replaceCommand(), stop, start, acceptLossCommand()];
   return groupCommand('disk', 'inspect and replace disks while the cloud runs', commands);
@@ -79,7 +82,7 @@ function replaceCommand(): Command {
 /** The refill continues if this is interrupted. */
 async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void> {
   await waitFor(pollMs, async (line) => {
-    const { devices, lostDevices } = await call(folder, 'status');
+    const { devices, lostDevices, blockedRefills = [] } = await call(folder, 'status');
     const device = devices.find((one) => one.name === name);
     if (device === undefined || lostDevices.includes(name) || hasFailed(device)) {
       const message = `The refill of ${name} cannot finish. See \`${commandName} status\``;
@@ -87,7 +90,8 @@ async function waitUntilRefilled(folder: DataFolder, name: string): Promise<void
     }
     if (device.refilled === undefined && device.state !== 'failed') return true;
     const { done = 0, partitions: total = 0 } = device.refilled ?? {};
-    line.show({ what: `Refilling ${name}:`, done, total, unit: 'steps' });
+    const blocked = blockedRefills.includes(name) ? ', which waits for devices that are down' : '';
+    line.show({ what: `Refilling ${name}${blocked}:`, done, total, unit: 'steps' });
     return false;
   });
 }

@@ -1,6 +1,8 @@
 /** `pileus failover …` and `pileus recover`: which member runs the control plane. */
 import { Command } from 'commander';
 import type { FailoverStatus, RecoverReport } from '#failover/call-table';
+import { advice } from '#membership/advice';
+import type { Repeatable } from '#membership/call-types';
 import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { renderTable } from '../table.ts';
@@ -25,11 +27,7 @@ export function failoverCommand(): Command {
     .option('--to <member>', 'the new controller (default: any member that is ready)')
     .action(async (options: Options) => {
       const after = await call(folderOf(options), 'failover-switchover', { to: options.to });
-      print(
-        options.json === true
-          ? after
-          : `${after.controller} is the controller (term ${after.term}).`,
-      );
+      print(options.json === true ? after : renderController(after));
     });
   const install = new Command('install')
     .description(
@@ -52,11 +50,11 @@ export function failoverCommand(): Command {
 export function recoverCommand(): Command {
   return cloudCommand(
     'recover',
-    'make this member the controller after the controller has failed (after a restore, see `recovery`)',
+    'take over from a failed controller, or continue after a loss of machines and disks (after a restore, see `recovery`)',
   )
     .option(
       '--accept-loss',
-      'without a quorum: remove all unreachable members for good, and continue with the data that is left',
+      'remove the machines and devices that are down for good, and continue with the data that is left',
     )
     .action(async (options: Options) => {
       const report = await call(folderOf(options), 'failover-recover', {
@@ -97,16 +95,38 @@ function renderStatus({
   ].join('\n');
 }
 
-function renderRecovery({ controller, term, removedMembers, losses }: RecoverReport): string {
+function renderController({
+  controller,
+  term,
+  changed,
+}: Pick<FailoverStatus, 'controller' | 'term'> & Repeatable): string {
+  const already = changed === false ? ' It was already, so nothing was changed.' : '';
+  return `${controller} is the controller (term ${term}).${already}`;
+}
+
+function renderRecovery(report: RecoverReport): string {
+  const { term, removedMembers, removedDevices = [], losses, changed } = report;
+  // A cloud without members has no terms.
+  const hasMembers = term > 0;
+  if (changed === false)
+    return hasMembers
+      ? renderController(report)
+      : 'There is nothing to recover, so nothing was changed.';
+  const removed = [...removedMembers, ...removedDevices];
+  const replacement =
+    removedMembers.length > 0
+      ? `To add a machine, ${advice('add-member', {})}.`
+      : `To add a disk, ${advice('add-disk', { there: '' })}.`;
   return [
-    `${controller} is the controller (term ${term}).`,
+    hasMembers ? renderController(report) : 'Every partition has a quorum again.',
     ...(losses.length === 0
       ? ['No acknowledged change was lost.']
       : ['Lost:', ...losses.map((line) => `  ${line}`)]),
-    ...(removedMembers.length === 0
+    ...(removed.length === 0
       ? []
       : [
-          `Removed ${removedMembers.join(', ')}. Erase their data before they start again, and add machines with pileus invite.`,
+          `Removed ${removed.join(', ')}. Erase their data before you use them again.`,
+          replacement,
         ]),
   ].join('\n');
 }

@@ -1,7 +1,9 @@
 /** The `pileus ring` commands that plan, apply and control changes of a running cluster. */
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import type { RingPlan } from '#membership/call-types';
+import { Failure } from '#common/failure';
+import { advice } from '#membership/advice';
+import type { Repeatable, RingPlan, RingProgress } from '#membership/call-types';
 import { call } from '#server/operator/client';
 import { waitFor } from '../../wait.ts';
 import {
@@ -35,15 +37,20 @@ export function ringChangeCommands(): Command[] {
   ).action(async (options: ChangeOptions) =>
     show(options, await call(folderOf(options), 'ring-plan', requestOf(options))),
   );
-  const apply = withChangeOptions(new Command('apply'), 'change the ring and rebalance online')
+  const apply = withChangeOptions(
+    new Command('apply'),
+    'change the ring and rebalance online; without options, start using added devices',
+  )
     .option('--wait', 'wait until the change has finished')
     .action(async (options: ChangeOptions) => {
-      show(options, await call(folderOf(options), 'ring-apply', requestOf(options)));
+      const plan = await call(folderOf(options), 'ring-apply', requestOf(options));
+      if (options.json !== true && plan.replicas_moved === 0) print('No replica has to move.');
+      else show(options, plan);
       if (options.wait === true) await untilDone(options);
     });
   const addDevice = new Command('add-device')
     .description(
-      'add a device on this machine with weight 0; `ring apply --weight dN=100` starts using it',
+      'add an empty device on this machine; `ring apply` then gives it a weight by its size',
     )
     .argument('[folder]', 'mount point of the disk (default: devices/dN in the data folder)')
     .option(
@@ -76,15 +83,24 @@ export function ringChangeCommands(): Command[] {
 
 function controlCommand(name: 'status' | 'pause' | 'resume' | 'undo', about: string): Command {
   return cloudCommand(name, about).action(async (options: OutputOptions) => {
-    const now = await call(folderOf(options), `ring-${name}`);
+    const now: RingProgress & Repeatable = await call(folderOf(options), `ring-${name}`);
     print(options.json === true ? now : renderRingProgress(now));
+    if (options.json !== true && now.changed === false)
+      print(
+        `It was ${name === 'pause' ? 'paused already' : 'not paused'}, so nothing was changed.`,
+      );
   });
 }
 
 function withChangeOptions(command: Command, about: string): Command {
   return command
     .description(about)
-    .option('--weight <device=n>', "a device's relative weight (repeatable)", takeWeight, {})
+    .option(
+      '--weight <device=n>',
+      "a device's weight, relative to those that `ring plan` shows (repeatable)",
+      takeWeight,
+      {},
+    )
     .option('--drain <device>', 'a device to drain (repeatable)', repeated, [])
     .option(
       '--remove <device>',
@@ -122,6 +138,12 @@ async function untilDone(options: ChangeOptions): Promise<void> {
     return status.state !== 'running' && status;
   });
   print(options.json === true ? final : renderRingProgress(final));
+  if (final.state === 'done') return;
+  const message =
+    final.state === 'paused'
+      ? `The ring change was paused before it had finished. Remedy: ${advice('resume-ring-change', {})}`
+      : 'The ring change was undone before it had finished. See pileus status';
+  throw new Failure('conflict', 'ring-change-stopped', message);
 }
 
 function takeWeight(

@@ -15,6 +15,7 @@ import { isConnected } from '../../members/liveness/verdict.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
 import { hasQuorum } from '../../members/voters.ts';
 import { findOutOfService } from '../../record/planned-work.ts';
+import { removedDevices } from '../../removed-devices.ts';
 import type { RingDeviceStatus } from '../../status/cloud-status.ts';
 import {
   type DeviceSpace,
@@ -86,10 +87,13 @@ export class AutomaticDrain {
     const devices = await ring.devices();
     const living = await this.spaceOf(devices);
     const [goal, { state }] = [ring.goal(), ring.progress()];
+    const removed = removedDevices(membership.map);
     const isHeld = state === 'paused' || state === 'undoing';
     return planDrain({
       saved,
-      machines: membership.map.nodes.map((node) => this.observe(node, devices, goal)),
+      machines: membership.map.nodes
+        .filter((node) => !node.devices.every((id) => removed.includes(id)))
+        .map((node) => this.observe(node, devices, goal)),
       outOfService: findOutOfService(shared),
       ring: isHeld ? 'held' : state === 'running' ? 'changing' : 'idle',
       afterMs: context.settings.cloud.drainAfterMs,

@@ -80,8 +80,6 @@ async function addToRing(
     ip,
     port,
     device: deviceName(id),
-    weight: 0,
-    meta: '',
   });
   await membership.change(
     (map) => ({ ...map, ring: withDevices(map.ring, [added]) }),

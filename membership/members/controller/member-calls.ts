@@ -1,17 +1,24 @@
 /** The calls behind `node list` and `node remove`, extended to members. */
 
 import { Failure } from '#common';
+import { advice } from '../../advice.ts';
 import type { MembershipHandlers, MembershipResult, NodeListEntry } from '../../call-table.ts';
+import { surveyDamage } from '../../disks/loss-recovery.ts';
 import { deviceName } from '../../folder/device-name.ts';
 import { addressOf } from '../../ports.ts';
 import { type MemberEntry, withMember, withoutMembers } from '../../record/cluster-record.ts';
 import { findMaintenance } from '../../record/planned-work.ts';
-import { findUnhealthy } from '../../ring/unhealthy-devices.ts';
+import {
+  findRemovalRisk,
+  namesOfAway,
+  recoveryRemedy,
+  withoutMachines,
+} from '../../status/loss-verdict.ts';
 import { version } from '../../version.ts';
+import { stateIn } from '../liveness/verdict.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { RingParts } from '../member-parts.ts';
 import type { Reconciler } from './reconciler.ts';
-import { findRemovalRisk } from './removal-risk.ts';
 import { findSpaceShortage } from './space-shortage.ts';
 
 export interface MemberCallsParts {
@@ -53,7 +60,8 @@ function lineOf(
 ): NodeListEntry {
   const { name, state, devices } = member;
   const peer = mesh.others.get(name);
-  const last = peer === undefined ? { version, epoch: membership.map.epoch } : peer.last;
+  const last =
+    peer === undefined ? { version, epoch: membership.map.epoch } : mesh.lastHeartbeat(name);
   const sinceMs = (peer?.sinceUs ?? startedUs) / 1000;
   return {
     name,
@@ -78,9 +86,18 @@ async function removeMember(
 ): Promise<MembershipResult<'node-remove'>> {
   const { name, id, state } = member;
   const refuse = (why: string) => new Failure('conflict', 'node-needed', `Member ${name} ${why}`);
-  if (name === core.mesh.self.name)
-    throw refuse('is the controller. Run `pileus failover switchover` first');
-  const isDrained = state !== 'joining' && core.mesh.isReachable(name);
+  if (name === core.mesh.self.name) {
+    const other = core.mesh.list().find((one) => one.name !== name)?.name;
+    if (other === undefined) throw refuse('is the only member');
+    throw refuse(
+      `is the controller. Remedy: ${advice('remove-controller', { machine: name, other })}`,
+    );
+  }
+  const isDrained = state !== 'joining' && stateIn(core.mesh.verdict(), name) !== 'down';
+  if (isDrained && !core.mesh.isReachable(name))
+    throw refuse(
+      'is running, but the controller cannot reach it to drain it. Repair the links that `pileus status` names, or power it off first',
+    );
   const rest = withoutMembers(core.record.value, [name]);
   const target = state === 'joining' ? undefined : reconciler.plan(rest);
   const shortage = isDrained
@@ -95,18 +112,16 @@ async function removeMember(
   const isLowered = replicas < ring.replicaCount;
   if (isDrained && isLowered)
     throw refuse(
-      `leaves devices for only ${replicas} replicas. Add a device, or accept that with \`pileus ring apply --replicas ${replicas} --wait\``,
+      `leaves devices for only ${replicas} replicas. Add a device, or to accept that, ${advice('set-replicas', { replicas })}`,
     );
   if (!isDrained && state !== 'joining') {
-    const { refilling, fragments } = data.replicator.status();
-    const risk = findRemovalRisk(ring, {
-      lost: new Set(rest.removed.flatMap(({ devices }) => devices.map((device) => device.id))),
-      unusable: [...refilling, ...(await findUnhealthy(core.membership.devices)).keys()],
-      codes: fragments.codes,
-    });
+    const { membership } = core;
+    const surveyed = await surveyDamage({ membership, replicator: data.replicator, policies: [] });
+    const damage = withoutMachines(surveyed, membership.map, [name]);
+    const risk = findRemovalRisk(membership.view, damage);
     if (risk !== undefined)
       throw refuse(
-        `is down, and ${risk} without it. Bring back the machines and disks that \`pileus status\` lists; if several members are lost for good, run \`pileus recover --accept-loss\``,
+        `is down, and ${risk} without it. Remedy: ${recoveryRemedy(namesOfAway(membership.map, damage))}`,
       );
   }
   if (state !== 'joining') await reconciler.checkRemoval(member);

@@ -70,7 +70,8 @@ export class MemberLeadership implements Leadership {
     const { record, mesh } = core;
     return this.turns.within(async () => {
       if (core.closing.signal.aborted || core.entry === undefined) throw notTheController();
-      if (this.work !== undefined && this.current().term === term && lost.length === 0) return;
+      const isForced = lost.length > 0 || rewriteMap !== undefined;
+      if (this.work !== undefined && this.current().term === term && !isForced) return;
       if (term < this.highestTerm()) {
         const message = `Term ${term} is stale: the cluster is at term ${this.highestTerm()}. Retry with a higher one`;
         throw new Failure('conflict', 'stale-term', message);
@@ -82,7 +83,7 @@ export class MemberLeadership implements Leadership {
       await core.scanFiles();
       const force = (known: ClusterRecord) =>
         withLost(known, { self: mesh.self.name, lost, rewriteMap });
-      const position = await record.lead(term, lost.length === 0 ? undefined : force);
+      const position = await record.lead(term, isForced ? force : undefined);
       await this.start(position, prepare);
     });
   }
@@ -204,8 +205,8 @@ function withLost(
       : encodeMap(rewriteMap(decodeMap(record.map, 'ring/record')));
   const rest = withoutMembers(record, lost);
   // Of two survivors, the controller gets the vote.
-  const members = rest.members.toSorted(
-    (a, b) => Number(b.name === self) - Number(a.name === self),
+  const members = rest.members.toSorted((a, b) =>
+    lost.length === 0 ? 0 : Number(b.name === self) - Number(a.name === self),
   );
   return { ...rest, members, map: { ...map, epoch: map.epoch + lostEpochsMax } };
 }

@@ -9,7 +9,7 @@
  */
 
 import { Gate } from '#common';
-import { planMoves, type Ring, waveSizeOf } from '#ring';
+import { machineOf, planMoves, type Ring, redundantDomainsMin, waveSizeOf } from '#ring';
 import type { ClusterMap, ClusterNode } from '../../cluster-map.ts';
 import { addressOf } from '../../ports.ts';
 import {
@@ -20,6 +20,7 @@ import {
   withoutMembers,
 } from '../../record/cluster-record.ts';
 import { formRing } from '../../record/form-ring.ts';
+import { removedDevices, removedNodeName } from '../../removed-devices.ts';
 import { widthProblems } from '../../ring/code-width.ts';
 import { withNodeAddresses } from '../../ring/node-addresses.ts';
 import type { MemberCore } from '../member-core.ts';
@@ -33,6 +34,8 @@ const waveBytes = 256 * 1024 * 1024;
 /** The number of partitions that are measured to estimate the size of a change. */
 const sampledMax = 64;
 const spaceCheckMs = 60_000;
+/** How long a large rebuild that would crowd the remaining machines waits for a new one. */
+const replacementWaitMs = 1_800_000;
 
 const idsOf = (members: readonly MemberEntry[]) =>
   members.flatMap(({ devices }) => devices.map(({ id }) => id));
@@ -46,6 +49,8 @@ export class Reconciler {
   isBlocked = false;
   readonly removalChecks: ((member: Member) => Promise<void>)[] = [];
   private fullUntilMs = 0;
+  private replacementDueMs: number | undefined;
+  private isUnbalanced = false;
   private readonly core: MemberCore;
   private readonly data: RingParts;
 
@@ -80,7 +85,8 @@ export class Reconciler {
   }
 
   /** The ring for this record; undefined if its members have too few devices. */
-  plan({ members, removed }: ClusterRecord): Ring | undefined {
+  plan(record: ClusterRecord): Ring | undefined {
+    const { members } = record;
     const { ring, next } = this.core.membership.map;
     const stored = this.data.replicator.status().fragments.codes;
     const policies = this.data.objects.codingPolicies;
@@ -89,7 +95,7 @@ export class Reconciler {
       ring: next ?? ring,
       goal: withNodeAddresses(this.data.change.target() ?? ring, this.core.membership.map.nodes),
       members: members.filter(({ state }) => state === 'active'),
-      leaving: new Set(idsOf([...removed, ...members.filter(({ state }) => state === 'leaving')])),
+      leaving: new Set(this.leavingOf(record)),
       portOf: (member) => addressOf(member, 'storage').port,
     });
   }
@@ -114,6 +120,16 @@ export class Reconciler {
       });
       await this.core.commit();
     });
+  }
+
+  /** Plans the ring again although no device comes or goes, as after a forced recovery. */
+  rebalance(): void {
+    this.isUnbalanced = true;
+  }
+
+  private leavingOf({ members, removed }: ClusterRecord): number[] {
+    const leaving = members.filter(({ state }) => state === 'leaving');
+    return [...idsOf([...removed, ...leaving]), ...removedDevices(this.core.membership.map)];
   }
 
   private async recordAddresses(): Promise<void> {
@@ -153,10 +169,7 @@ export class Reconciler {
     });
     const nodes = [
       ...active.map((member) => nodeOf(member, member.name)),
-      // The node is renamed, because the member's replacement may take its name.
-      ...draining.map((one) =>
-        nodeOf(one, `${one.name.slice(0, 50)}-removed-${one.id.slice(0, 4)}`),
-      ),
+      ...draining.map((one) => nodeOf(one, removedNodeName(one))),
       ...map.nodes.filter(isStorageNode),
     ];
     const members = active.map((member) => ({ name: member.name, ...addressOf(member, 'hosts') }));
@@ -168,16 +181,23 @@ export class Reconciler {
   private async updateRing(signal: AbortSignal): Promise<void> {
     const { core, data } = this;
     const { members, removed } = core.record.value;
-    const running = data.change.target();
-    // The change is being undone.
-    if (running === undefined && data.change.isRunning) return;
     const { ring } = core.membership.map;
+    const dead = [...idsOf(removed), ...removedDevices(core.membership.map)];
+    const running = data.change.target();
+    // The change is being undone, which cannot end if it leads back to a dead device.
+    const isUndoing = running === undefined && data.change.isRunning;
+    if (isUndoing && !hasAny(ring, dead) && !this.isUnbalanced) return;
     const goal = running ?? ring;
-    const leaving = idsOf([...removed, ...members.filter(({ state }) => state === 'leaving')]);
     const unplaced = members.filter(({ state, isPlaced }) => state === 'active' && !isPlaced);
-    const isNeeded = hasAny(goal, leaving) || (unplaced.length > 0 && core.mesh.list().length > 1);
+    const isNeeded =
+      this.isUnbalanced ||
+      hasAny(goal, this.leavingOf(core.record.value)) ||
+      (unplaced.length > 0 && core.mesh.list().length > 1);
+    if (!hasAny(goal, dead)) this.replacementDueMs = undefined;
     const nowMs = core.membership.clock.monotonicMs();
-    if (isNeeded && unplaced.length === 0 && nowMs < this.fullUntilMs) return;
+    const isIdle = unplaced.length === 0 && !data.change.isRunning;
+    if (isNeeded && isIdle && nowMs < Math.max(this.fullUntilMs, this.replacementDueMs ?? 0))
+      return;
     const target = isNeeded ? this.plan(core.record.value) : undefined;
     const shortage =
       target && unplaced.length === 0
@@ -185,17 +205,44 @@ export class Reconciler {
         : undefined;
     this.fullUntilMs = shortage === undefined ? 0 : nowMs + spaceCheckMs;
     this.isBlocked = isNeeded && (target === undefined || shortage !== undefined);
-    if (!isNeeded || this.isBlocked) return;
+    if (this.isBlocked && data.change.isRunning && hasAny(goal, dead))
+      return this.cancelChange(signal);
+    if (target === undefined || this.isBlocked) return;
+    if (isIdle && hasAny(goal, dead) && this.replacementDueMs === undefined) {
+      const isWasteful = await this.isWasteful(target, signal);
+      this.replacementDueMs = nowMs + (isWasteful ? replacementWaitMs : 0);
+      if (isWasteful) return;
+    }
+    this.isUnbalanced = false;
     await data.change.redirect(async () => {
       // A wave cannot end while one of its owners is dead.
       const { next } = core.membership.map;
-      if (idsOf(removed).some((id) => (next?.devices[id]?.weight ?? 0) > 0))
+      if (dead.some((id) => (next?.devices[id]?.weight ?? 0) > 0))
         await data.change.abandonWave(signal);
       return this.measured(this.plan(core.record.value) ?? goal, signal);
     });
     await core.commit((record) =>
       unplaced.reduce((all, { id }) => withMember(all, id, { isPlaced: true }), record),
     );
+  }
+
+  /** Too few machines remain to spread the replicas, so the next join would move them again. */
+  private async isWasteful(target: Ring, signal: AbortSignal): Promise<boolean> {
+    const used = target.devices.flatMap((one) => (one !== undefined && one.weight > 0 ? one : []));
+    if (new Set(used.map(machineOf)).size >= redundantDomainsMin) return false;
+    return (await this.measured(target, signal)).plannedBytes > waveBytes;
+  }
+
+  /** It would wait for dead devices for ever, and keep the operator from adding a disk. */
+  private async cancelChange(signal: AbortSignal): Promise<void> {
+    const { core, data } = this;
+    await data.change.redirect(async () => {
+      if (core.membership.map.next !== undefined) await data.change.abandonWave(signal);
+      return undefined;
+    });
+    for (const member of activeMembers(core.record.value))
+      if (member.isPlaced && !hasAny(core.membership.map.ring, idsOf([member])))
+        await core.commit((record) => withMember(record, member.id, { isPlaced: false }));
   }
 
   private async measured(target: Ring, signal: AbortSignal) {

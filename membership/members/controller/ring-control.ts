@@ -3,14 +3,20 @@ import type { Code } from '#cluster';
 import type { CodingPolicy } from '#objects';
 import type { Ring } from '#ring';
 import type { RingProgress } from '../../call-types.ts';
+import { confirmDamage, surveyDamage, trustLastResorts } from '../../disks/loss-recovery.ts';
 import type { RingDeviceStatus } from '../../status/cloud-status.ts';
 import { deviceStatuses } from '../../status/device-status.ts';
+import type { Damage } from '../../status/loss-verdict.ts';
 import { codesInUse } from '../../status/watch-status.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { RingParts } from '../member-parts.ts';
 import type { Reconciler } from './reconciler.ts';
 
-export interface RingControl extends Pick<Reconciler, 'retarget'> {
+export interface RingControl extends Pick<Reconciler, 'retarget' | 'rebalance'> {
+  /** The devices that are away or refilling. `confirmed` takes seconds, and omits busy ones. */
+  damage(how?: 'confirmed'): Promise<Damage>;
+  /** See `trustLastResorts`. */
+  trustLastResorts(damage: Damage): Promise<Damage>;
   /** The target of the running change, or else the ring. */
   goal(): Ring;
   progress(): RingProgress;
@@ -25,11 +31,15 @@ export function ringControl(
   { change, replicator, policies }: RingParts & { readonly policies: readonly CodingPolicy[] },
   reconciler: Reconciler,
 ): RingControl {
+  const parts = { membership, replicator, policies };
   return {
+    damage: (how) => (how === 'confirmed' ? confirmDamage(parts) : surveyDamage(parts)),
+    trustLastResorts: (damage) => trustLastResorts(parts, damage),
+    rebalance: () => reconciler.rebalance(),
     goal: () => change.target() ?? membership.map.ring,
     progress: () => change.progress(),
-    devices: () => deviceStatuses({ membership, replicator }),
-    codes: () => codesInUse({ membership, replicator, policies }),
+    devices: () => deviceStatuses(parts),
+    codes: () => codesInUse(parts),
     retarget: (...call) => reconciler.retarget(...call),
   };
 }

@@ -100,7 +100,7 @@ export class Rebuild implements PassStrategy {
     signal.throwIfAborted();
     this.passes.noteAnswers(pass, scan, surveyed.answered);
     const partitions = [...stripeGroupsIn(this.parts.layout, surveyed)];
-    const away = [...pass.away];
+    const away = [...pass.away].filter((device) => !this.parts.layout.isRemoved(device));
     const jobs = partitions.flatMap(([partition, groups]) =>
       this.jobOf(pass, { partition, groups, away }),
     );

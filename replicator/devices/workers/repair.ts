@@ -254,12 +254,15 @@ export class Repair implements PassStrategy {
   /** A refill cannot end if too few other primaries of a partition took part. */
   private judgeRefills(pass: Pass, partitions: readonly number[]): void {
     if (pass.refilling.size === 0) return;
+    const { layout } = this.parts;
     const isAccepted = (device: number) =>
       this.accepted.generation === pass.generation &&
       this.accepted.devices.has(device) &&
       pass.reachable.has(device);
     for (const partition of partitions) {
-      const owners = this.parts.layout.primariesOf(partition);
+      const primaries = layout.primariesOf(partition);
+      // A device to which the partition is moving may still be empty, so it proves nothing.
+      const owners = primaries.filter((device) => !layout.isNewcomer(device, partition));
       // The only replica is lost, so waiting cannot recover any data.
       if (owners.length === 1) continue;
       const others = owners.filter(
@@ -269,9 +272,9 @@ export class Repair implements PassStrategy {
       const enough =
         others.length >= owners.length - majority + 1 ||
         owners.every((device) => others.includes(device) || isAccepted(device));
-      for (const device of owners)
+      for (const device of primaries)
         for (const other of others) this.refills.get(device)?.partners.add(other);
-      for (const device of owners)
+      for (const device of primaries)
         if (pass.refilling.has(device) && !(enough && pass.reachable.has(device)))
           pass.behind.add(device);
     }

@@ -128,9 +128,11 @@ function firstRecord(ids: readonly number[]): ClusterRecord {
     isPlaced: false,
   };
   const { host: ip, port } = addressOf(self, 'storage');
-  const devices = ids.map((id) =>
-    newDevice({ id, region: 1, zone: 1, ip, port, device: deviceName(id), weight: 100, meta: '' }),
-  );
+  const devices = ids.map((id) => ({
+    ...newDevice({ id, region: 1, zone: 1, ip, port, device: deviceName(id) }),
+    weight: 100,
+    meta: '',
+  }));
   const ring = buildClusterRing({
     partPower: 4,
     replicas: 3,

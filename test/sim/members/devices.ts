@@ -39,7 +39,7 @@ export class Copies {
           moves: { settled: 0, partitions },
           movesWaitFor: [],
           movedBytes: 0,
-          refilling: [],
+          catchingUp: [],
           fragments: { settled: true, codes: [] },
         };
         return status as ReplicatorStatus;
@@ -69,7 +69,7 @@ type SimReplicator = Pick<Replicator, 'status' | 'measure' | 'holds' | 'follow' 
 /** The fields that membership reads. */
 type ModelledStatus = Pick<
   ReplicatorStatus,
-  'moves' | 'movesWaitFor' | 'movedBytes' | 'refilling'
+  'moves' | 'movesWaitFor' | 'movedBytes' | 'catchingUp'
 > & {
   readonly fragments: Pick<ReplicatorStatus['fragments'], 'settled' | 'codes'>;
 };
