@@ -134,10 +134,10 @@ export class Reconciler {
 
   private async recordAddresses(): Promise<void> {
     const { core } = this;
-    const { members } = core.record.value;
-    for (const [at, member] of core.addresses.locate(members).entries())
-      if (member !== members[at] && core.mesh.isReachable(member.name))
-        await core.commit((record) => withMember(record, member.id, member));
+    const isReachable = (name: string) => core.mesh.isReachable(name);
+    const moves = core.addresses.findMoves(core.record.value.members, isReachable);
+    if (moves.length === 0) return;
+    await core.commit((record) => moves.reduce((all, one) => withMember(all, one.id, one), record));
   }
 
   private async activate(): Promise<void> {
