@@ -16,6 +16,8 @@ export const adviceTemplates = {
     'start them. If they have new addresses on another network, run `pileus node find ADDRESS` with the address of one',
   'end-maintenance': 'when the work is done, run `pileus maintenance end {machine}`',
   'add-member': 'run `pileus invite`, and the command that it prints on the new machine',
+  'convert-nodes':
+    'make the storage nodes members: run `pileus invite`, and the command that it prints on each, with --data and the folder of its node.yaml',
   'remove-controller':
     'run `pileus failover switchover`, then `pileus node remove {machine}` on {other}',
   'move-controller': 'To move it here, run `pileus failover switchover --to {machine}`',

@@ -166,6 +166,8 @@ export class MemberStatus {
       notes.push(
         `${active[1]?.name} is a spare: the cluster continues without it, but not without ${active[0]?.name}. Add a third machine with \`pileus invite\``,
       );
+    if (active.length === 2 && core.membership.map.nodes.some(({ fingerprint }) => fingerprint))
+      notes.push(`For failover without another machine, ${advice('convert-nodes', {})}`);
     if (isRingBlocked()) notes.push(tooFewDevices);
     const verdict = core.mesh.verdict();
     const machines = core.mesh.list().map(({ name, host }) => ({

@@ -1,5 +1,7 @@
 /** Computes the machines, regions and redundancy of `status` from devices and roles. Pure. */
 import type { Code } from '#cluster';
+import { advice } from '../advice.ts';
+import type { ClusterMap } from '../cluster-map.ts';
 import type { Membership } from '../membership.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
 import type {
@@ -32,7 +34,7 @@ export interface MachinesSummary {
 }
 
 /** A cloud without members has one machine that runs its APIs. */
-const soleController: MachineReport = {
+const soleController = ({ nodes }: ClusterMap): MachineReport => ({
   name: 'controller',
   kind: 'member',
   controller: true,
@@ -41,10 +43,13 @@ const soleController: MachineReport = {
       subject: 'control plane',
       severity: 'data-loss',
       text: 'its APIs would stop, and the keys would have to be restored from a backup',
-      remedy: 'add members with pileus invite, or run pileus backup regularly',
+      // The nodes of `prepare` have no fingerprint, and their cloud cannot have members.
+      remedy: nodes.some(({ fingerprint }) => fingerprint !== undefined)
+        ? `${advice('convert-nodes', {})}. Until then, run pileus backup regularly`
+        : 'add members with pileus invite, or run pileus backup regularly',
     },
   ],
-};
+});
 
 export function storageStateOf(
   input: Pick<MachineStatusInput, 'membership' | 'devices' | 'codes'>,
@@ -61,7 +66,7 @@ export function machineStatus(input: MachineStatusInput): MachinesSummary {
   const { map } = input.membership;
   const storage = storageStateOf(input);
   const hasMembers = input.reports.some(({ kind }) => kind === 'member');
-  const reports = hasMembers ? input.reports : [soleController, ...input.reports];
+  const reports = hasMembers ? input.reports : [soleController(map), ...input.reports];
   const namesOf = (kind: MachineReport['kind']) =>
     reports.flatMap((report) => (report.kind === kind ? report.name : []));
   const names = new Set([
@@ -89,7 +94,9 @@ function machineLine(
   const devices = [...ids].flatMap((id) => input.devices.get(id) ?? []);
   const [contact] = [...ids].map((id) => membership.devices.get(id)?.contact);
   const state = stateOf(devices, reported);
-  const isLocal = contact === undefined && (ids.size > 0 || reports.includes(soleController));
+  const isLocal =
+    contact === undefined &&
+    (ids.size > 0 || (reported.controller === true && membership.map.members === undefined));
   const isConfirmed = contact?.isResponsive === (state !== 'down');
   const sinceUs = isLocal ? self.sinceUs : isConfirmed ? contact?.sinceUs : undefined;
   const node = membership.map.nodes.find((one) => one.name === name);
