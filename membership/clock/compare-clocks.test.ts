@@ -28,6 +28,12 @@ test.each<[string, Shown[], number | undefined, boolean]>([
   ['two jump together', [steady(), jumped(900), jumped(900)], 0, false],
   ['two boot with the same wrong date', [booted(900), booted(900), steady()], 0, false],
   ['all jump together', [jumped(900), jumped(900), jumped(900)], 0, false],
+  [
+    'one reboots after a bad NTP server has moved all',
+    [{ ...fresh(900), isSynchronized: true }, jumped(900), jumped(900)],
+    0,
+    false,
+  ],
   ['all were off for a weekend', [booted(0), booted(0), booted(900)], 0, true],
   ['no two agree', [steady(), steady(30), steady(60)], undefined, false],
   [

@@ -46,11 +46,13 @@ export function compareClocks(comparison: Comparison): ClockVerdict | undefined 
     const hasQuorum = comparison.isQuorum(namesOf(showing(timeUs)));
     return { timeUs, isConfirmed, confirmations, hasQuorum };
   };
-  if (walls?.members.some(({ history }) => history === 'steady'))
-    return verdict(walls.timeUs, true);
+  const exact = all.filter(({ exactUs }) => exactUs !== null);
+  // NTP vouches for a clock after a reboot, unless it contradicts members that kept running.
+  const isWitness = ({ history, isSynchronized }: MemberClock) =>
+    history === 'steady' && (!isSynchronized || exact.length === 0);
+  if (walls?.members.some(isWitness)) return verdict(walls.timeUs, true);
   if (!hasWaited) return undefined;
 
-  const exact = all.filter(({ exactUs }) => exactUs !== null);
   const newest = Math.max(...exact.map((one) => one.confirmations));
   const current = exact.filter((one) => one.confirmations === newest);
   const lines = findAgreement(current, ({ exactUs }) => exactUs ?? 0, toleranceUs);
@@ -63,7 +65,9 @@ export function compareClocks(comparison: Comparison): ClockVerdict | undefined 
     // Machines that were paused together have lost time, and NTP has given it back.
     const usesSystemClock =
       walls?.members.length === all.length && all.every((one) => one.isSynchronized);
-    return { ...verdict(timeUs, isSupported && walls === undefined), usesSystemClock };
+    const isOutvoted = walls?.members.every((one) => !right.includes(one)) === true;
+    if (isOutvoted) return { ...verdict(timeUs, false), usesSystemClock };
+    return verdict(timeUs, isSupported);
   }
 
   const afterGap = walls?.members.filter(({ history }) => history === 'gap') ?? [];

@@ -16,7 +16,7 @@ export const memberBugs: readonly Bug[] = [
     only: 'members',
     file: 'membership/clock/compare-clocks.ts',
     name: 'clocks that jumped together confirm each other',
-    from: "walls?.members.some(({ history }) => history === 'steady')",
+    from: 'walls?.members.some(isWitness)',
     to: 'walls !== undefined',
   },
   {
