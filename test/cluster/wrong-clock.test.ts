@@ -7,7 +7,7 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
-import { FakeClock } from '../support/fake-clock.ts';
+import { FakeClock } from '../../cli/test-cluster/fake-clock.ts';
 import { cloudStatus, startStorage } from '../support/light-clouds.ts';
 import { followAdvice } from '../support/printed-advice.ts';
 
@@ -25,19 +25,19 @@ test('an object outlasts a clock that is ahead, until the operator confirms it',
   await cloud.down();
 
   const clock = new FakeClock(join(cloud.data, '..', 'clock'));
-  clock.setDays(8);
-  await cloud.pileus(['up'], { env: clock.env });
+  clock.set(8 * 86_400);
+  await cloud.pileus(['up'], { env: clock.environment() });
   const { problems, degraded } = await cloudStatus(cloud);
   expect([degraded, problems]).toEqual([true, [expect.stringContaining('8 days ahead')]]);
   expect((await fetch(cloud.info.endpoints.health)).status).toBe(200);
   const metrics = await (await fetch(cloud.info.endpoints.metrics)).text();
   expect(metrics).toContain('pileus_clock_confirmed 0');
 
-  clock.setDays(0);
+  clock.set(0);
   await until(isConfirmed);
   expect(await swift('HEAD', 'kept/week')).toBe(200);
 
-  clock.setDays(8);
+  clock.set(8 * 86_400);
   await until(async () => !(await isConfirmed()));
   await followAdvice('confirm-clock', problems.join(), (args) => cloud.pileus(args));
   expect((await cloudStatus(cloud)).healthy).toBe(true);

@@ -8,8 +8,8 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { dataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
+import { FakeClock } from '../../../cli/test-cluster/fake-clock.ts';
 import { openSwiftSession, type SwiftSession, scratchFolder } from '../../support/cloud.ts';
-import { FakeClock } from '../../support/fake-clock.ts';
 import { lightCloud } from '../../support/light-clouds.ts';
 import { shellOf } from '../../support/machines/machine-shell.ts';
 import { TestMachines } from '../../support/machines/test-machines.ts';
@@ -23,7 +23,8 @@ type Member = (typeof all)[number];
 const clockOf = (name: string) => new FakeClock(join(scratch, name));
 const clocks = { 1: clockOf('m1'), 2: clockOf('m2'), 3: clockOf('m3') };
 const m = (at: Member) => machines.get(`m${at}`);
-const pileus = (at: Member, args: readonly string[]) => m(at).pileus(args, { env: clocks[at].env });
+const pileus = (at: Member, args: readonly string[]) =>
+  m(at).pileus(args, { env: clocks[at].environment() });
 const health = async (at: Member) =>
   (await fetch(`http://${m(at).address}:8089/health/serving`)).status;
 const problem = (at: Member, text: string) =>
@@ -39,7 +40,7 @@ async function swift(at: Member, method: string, path: string, headers = {}): Pr
 }
 
 async function correctClocks(): Promise<void> {
-  for (const at of all) clocks[at].setDays(0);
+  for (const at of all) clocks[at].set(0);
   await until(async () => (await m(1).status()).healthy);
   for (const at of all) await until(async () => (await health(at)) === 200);
   expect(await swift(1, 'HEAD', 'kept/week')).toBe(200);
@@ -68,7 +69,7 @@ test.each([
   const certificate = () => fs.readFileSync(join(m(3).data, 'secrets', 'member.pem'), 'utf8');
   const before = certificate();
   await m(3).powerOff();
-  clocks[3].setDays(days);
+  clocks[3].set(days * 86_400);
   await m(3).powerOn();
   await pileus(3, ['up']);
   for (const at of all) await problem(at, `the clock of m3 is ${text}`);
@@ -80,7 +81,7 @@ test.each([
 });
 
 test('clocks that jump together confirm nothing until the operator does', async () => {
-  for (const at of all) clocks[at].setDays(8);
+  for (const at of all) clocks[at].set(8 * 86_400);
   for (const at of all) await problem(2, `m${at} is 8 days ahead of the last confirmed time`);
   for (const at of all) await until(async () => (await health(at)) === 200);
   expect(await swift(2, 'HEAD', 'kept/week')).toBe(200);

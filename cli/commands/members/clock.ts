@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import type { ClockReport } from '#membership/call-types';
 import { renderOffset } from '#membership/clock/clock-problems';
 import { call } from '#server/operator/client';
-import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from './options.ts';
-import { renderTable } from './table.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
+import { renderTable } from '../table.ts';
 
 function render(report: ClockReport): string {
   const { confirmed, systemTime, synchronized, earliest, latest, members, problems } = report;
