@@ -1,4 +1,5 @@
 /** Expiry, lifecycle and object lock on a machine whose clock is days ahead or behind. */
+
 import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger } from '#common';
 import { dayUs, JumpingClock } from '#common/testing/jumping-clock';
@@ -8,6 +9,7 @@ import { defaultLock } from './s3/config/object-lock.ts';
 import { lifecycleWork } from './s3/lifecycle/worker.ts';
 import { silentNotifier } from './s3/notify/notifier.ts';
 import { s3Settings } from './s3/settings.ts';
+import { deletedField, queueAccountForReaping, Reaper } from './swift/accounts/account-reaper.ts';
 import { readNote } from './swift/notes.ts';
 import { Expirer, queueExpiry } from './swift/objects/expirer.ts';
 
@@ -82,6 +84,16 @@ test('an expiry in an hour that the expirer has left is still carried out', asyn
   await putExpiring(clock.nowUs() / 1e6 + 60);
   clock.jumpUs = 0;
   expect(await countAfterRound()).toBe(0);
+});
+
+test('the reaper keeps what was written after a deletion that is dated in the future', async () => {
+  const { clock, objects, ref } = await open();
+  const system = { [deletedField]: String(clock.nowUs() + 8 * dayUs) };
+  await queueAccountForReaping({ objects }, await objects.accounts.update('a', () => ({ system })));
+  await objects.objects.put({ ...ref, body });
+  await new Reaper({ objects, clock, log: silentLogger }).step(signal);
+  expect((await objects.objects.head(ref)).size).toBe(1);
+  expect((await objects.accounts.get('a')).system).toEqual({});
 });
 
 const actions = [

@@ -28,7 +28,7 @@ const claimLifeUs = 60_000_000;
 const bucketName = /^[A-Za-z0-9][A-Za-z0-9._-]{1,253}[A-Za-z0-9]$/;
 
 function isSettled(row: StoredRow | undefined, clock: Clock): boolean {
-  if (row === undefined || !clock.isConfirmed()) return false;
+  if (row === undefined) return false;
   return !isRecent(clock, new JsonRow('b', row.meta).number('atUs'), claimLifeUs);
 }
 

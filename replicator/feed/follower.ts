@@ -98,7 +98,7 @@ export class Follower {
 
   private async read(): Promise<boolean> {
     const { jobs, context } = this;
-    const startedUs = context.clock.earliestUs();
+    const startedUs = context.clock.latestUs();
     const jobsOf = ({ partition }: RowRef) => jobs.of(containerAt(partition));
     const pass = await this.options.reader.read(
       (row) => row.table === containerTable || jobsOf(row).length > 0,

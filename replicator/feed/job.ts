@@ -94,7 +94,7 @@ export class Job {
   /** Starts the tasks that are due. Does nothing until the feed has an epoch. */
   tick(epoch: string, feedThroughUs: number): void {
     if (epoch === '') return;
-    const startedUs = this.context.clock.nowUs();
+    const startedUs = this.context.clock.latestUs();
     const { scan, destination, failures, backlog } = this;
     const auditUs = (destination.auditMs ?? Number.POSITIVE_INFINITY) * 1000;
     const isAudit = scan?.epoch === epoch;
@@ -220,7 +220,7 @@ export class Job {
   }
 
   private async sendRow(row: StoredRow): Promise<void> {
-    const startedUs = this.context.clock.nowUs();
+    const startedUs = this.context.clock.latestUs();
     this.fromBacklog += 1;
     await this.send(row.sort, () => this.backlog.remove(row, startedUs));
     this.fromBacklog -= 1;

@@ -100,7 +100,7 @@ export class LagBoard {
   }
 
   noteHeartbeat(id: string, receivedUntilUs: number): void {
-    this.heartbeats.set(id, { atUs: this.parts.clock.nowUs(), receivedUntilUs });
+    this.heartbeats.set(id, { atUs: this.parts.clock.latestUs(), receivedUntilUs });
   }
 
   /** Renews the lease, or takes one that is unchanged for `takeoverMs`. Uses no wall clock. */
@@ -153,7 +153,7 @@ export class LagBoard {
       .flatMap((source) => resourcesOf(source, name, known.syncedUntilUs))
       .sort((one, other) => one.syncedUntilUs - other.syncedUntilUs);
     const bounds = [
-      this.parts.isReachable(name) ? this.parts.clock.nowUs() : known.heardAtUs,
+      this.parts.isReachable(name) ? this.parts.clock.latestUs() : known.heardAtUs,
       // A result does not cover resources or peers that were added after its poll began.
       ...this.sources.map(({ last }) =>
         last?.peerIds.includes(id) ? last.atUs : known.syncedUntilUs,
@@ -170,7 +170,7 @@ export class LagBoard {
   }
 
   private async pollSource(source: Source): Promise<void> {
-    const atUs = this.parts.clock.nowUs();
+    const atUs = this.parts.clock.latestUs();
     const peerIds = this.parts.peers().map(({ id }) => id);
     try {
       source.last = { lags: await source.poll(), atUs, peerIds };

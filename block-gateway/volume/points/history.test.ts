@@ -55,3 +55,11 @@ test.each([true, false])('history expires after a correction (noticed: %s)', asy
   expect(await run(30)).toBe((clock.nowUs() - dayUs) / 1000);
   expect(firstSegment()).toBeGreaterThan(4);
 });
+
+test('history expires, though later, while the time stays unconfirmed', async () => {
+  const { clock, run, firstSegment } = open();
+  await run(3);
+  clock.jumpUs = 2 * dayUs;
+  await run(24 * 7);
+  expect(firstSegment()).toBeGreaterThan(24 * 3);
+});

@@ -101,7 +101,7 @@ function some<K extends string, T>(name: K, list: readonly T[]): { [k in K]?: re
  * within `spacingUs`, or if its time may be a wrong date, which no request would select.
  */
 export function basesOf(
-  { history: before = [], abandoned = [] }: VolumeHead,
+  { history: before = [], abandoned = [], retentionS = 0 }: VolumeHead,
   entry: HistoryEntry,
   { spacingUs, passedUs }: { readonly spacingUs: number; readonly passedUs: number },
 ): HistoryEntry[] {
@@ -109,8 +109,11 @@ export function basesOf(
   // After a revert the base does not continue the earlier runs, even if their numbers meet.
   if (last === undefined || abandoned.length > 0 || !continues(last, entry))
     return [...before, entry];
-  if (Math.abs(entry.atUs - last.atUs) >= spacingUs && entry.atUs <= passedUs + farAheadUs)
-    return [...before, entry];
+  // The time may stay unconfirmed for months, and an entry expires only as a whole.
+  const isLastCurrent =
+    last.atUs <= passedUs + farAheadUs && last.atUs > passedUs - retentionS * 1e6;
+  const isDoubtful = entry.atUs > passedUs + farAheadUs && isLastCurrent;
+  if (Math.abs(entry.atUs - last.atUs) >= spacingUs && !isDoubtful) return [...before, entry];
   return [...before.slice(0, -1), { ...last, tail: joinRuns([...last.tail, ...entry.tail]) }];
 }
 

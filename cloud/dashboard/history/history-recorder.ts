@@ -78,8 +78,8 @@ export class HistoryRecorder {
 
   async sample(): Promise<void> {
     const { clock } = this.parts;
-    const [atMs, endS] = [clock.monotonicMs(), Math.floor(clock.nowUs() / 1e6)];
-    const isConfirmed = clock.isConfirmed();
+    const [atMs, endS] = [clock.monotonicMs(), Math.floor(clock.latestUs() / 1e6)];
+    const passedS = Math.floor(clock.earliestUs() / 1e6);
     const [own, others] = await Promise.all([
       this.parts.reading(),
       this.askPeers((peer) => peer.reading()),
@@ -89,13 +89,13 @@ export class HistoryRecorder {
       if (atMs - last.atMs > silenceMsMax) this.previous.delete(run);
     const seconds = Math.round(atMs - (this.sampledMs ?? atMs)) / 1_000;
     this.sampledMs = atMs;
-    // A sample with a wrong date would expire all others.
-    if (seconds === 0 || !isConfirmed) return;
+    if (seconds === 0) return;
     if (atMs >= this.dueMs.usage) {
       this.usedBytes = await this.parts.usedBytes();
       this.postpone('usage');
     }
-    this.history = withSample(this.history, { endS, seconds, counts, usedBytes: this.usedBytes });
+    const sample = { endS, seconds, counts, usedBytes: this.usedBytes };
+    this.history = withSample(this.history, sample, passedS);
     if (atMs >= this.dueMs.merge && others.length > 0) await this.merge(endS - spans.minutes.stepS);
     if (atMs >= this.dueMs.save) await this.save();
   }

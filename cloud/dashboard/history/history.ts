@@ -47,11 +47,14 @@ const slotOf = ({ endS }: Sample, span: Span): number => Math.floor(endS / spans
 export const addCounts = (one: readonly number[], other: readonly number[]): number[] =>
   one.map((count, at) => count + (other[at] ?? 0));
 
-/** Drops expired samples, and those from the future after the clock was set back. */
-export function withSample(history: History, sample: Sample): History {
+/**
+ * Drops expired samples, and those from the future after the clock was set back. The span before
+ * `passedS` stays too, since the sample's date may be wrong.
+ */
+export function withSample(history: History, sample: Sample, passedS = sample.endS): History {
   return bySpan((span) => {
-    const retained = history[span].filter(
-      ({ endS }) => endS <= sample.endS && endS > sample.endS - spans[span].lengthS,
+    const retained = history[span].filter(({ endS }) =>
+      [sample.endS, passedS].some((toS) => endS <= toS && endS > toS - spans[span].lengthS),
     );
     const last = retained.at(-1);
     if (last === undefined || slotOf(last, span) !== slotOf(sample, span))

@@ -1,4 +1,5 @@
 /** Tracks, in memory, the health of targets and proxies and which changes have taken effect. */
+import { isRecent } from '#common';
 import type { DispatcherParts } from '../functions/dispatcher.ts';
 import type { FunctionStatus, NetworkFunction } from '../functions/interface.ts';
 import { type ProxyState, readProxyState } from '../host/functions/haproxy/messages.ts';
@@ -109,7 +110,7 @@ export class VipWatch {
     if (failure !== undefined) return { ...seen, phase: 'error', reason: failure };
     if (applied && applied.revision >= vip.revision)
       return { ...seen, phase: 'active', reason: undefined };
-    if (core.clock.earliestUs() - Math.max(vip.updatedAtUs, this.startedUs) < pendingMaxUs)
+    if ([vip.updatedAtUs, this.startedUs].some((atUs) => isRecent(core.clock, atUs, pendingMaxUs)))
       return { ...seen, phase: 'pending', reason: status?.reason };
     const reason = `The last change is not in effect (${status?.reason ?? 'waiting for OVN'}): ask an operator to check \`pileus network status\``;
     return { ...seen, phase: 'error', reason };

@@ -41,8 +41,7 @@ export function scheduleWork(core: StackCore): BackgroundWork {
   return {
     name: 'scaling-schedules',
     step: async (signal) => {
-      if (!core.clock.isConfirmed() || (await core.operations.restore.holdsDeletions()))
-        return 'idle';
+      if (await core.operations.restore.holdsDeletions()) return 'idle';
       const due: Due[] = [];
       for (const { id, stack_id: stackId, updated_at_us } of await policies(core)) {
         const stamp = String(updated_at_us);
@@ -53,7 +52,7 @@ export function scheduleWork(core: StackCore): BackgroundWork {
           one = { stamp, schedule: await scheduleIn(core, id), doneMs };
           known.set(id, one);
         }
-        const nowMs = core.clock.earliestUs() / 1_000;
+        const nowMs = core.nowUs() / 1_000;
         if (isInFuture(core.clock, one.doneMs * 1_000)) {
           one = { ...one, doneMs: nowMs };
           known.set(id, one);
@@ -85,7 +84,7 @@ const policies = (core: StackCore) =>
 
 /** A group's data changes without any other column changing, so every row is decrypted. */
 async function removeAllDrained(core: StackCore): Promise<void> {
-  const nowMs = core.clock.earliestUs() / 1_000;
+  const nowMs = core.nowUs() / 1_000;
   for (const row of await settled(core, autoScalingGroup.name).selectAll().execute()) {
     const { names, untilMs } = drainingIn(openResource(core.sealer, row).state.data);
     if (names.length === 0 || untilMs > nowMs) continue;

@@ -9,6 +9,7 @@ import {
   type BackgroundWork,
   inParallel,
   isFailure,
+  isInFuture,
   messageOf,
   type RunningWorker,
   type StepOutcome,
@@ -34,7 +35,7 @@ const pageMax = 1_000;
 const inFlightMax = 128;
 
 export async function queueAccountForReaping(
-  { objects }: SwiftServices,
+  { objects }: Pick<SwiftServices, 'objects'>,
   account: Account,
 ): Promise<void> {
   const note = { key: account.name, value: account.system[deletedField] ?? '' };
@@ -49,12 +50,14 @@ export function startAccountReaper(services: SwiftServices): RunningWorker | und
   return startWorker(new Reaper(services), { clock, log, ...pace });
 }
 
-class Reaper implements BackgroundWork {
+type ReaperParts = Pick<SwiftServices, 'objects' | 'clock' | 'log'>;
+
+export class Reaper implements BackgroundWork {
   readonly name = 'account reaper';
   lastError: unknown;
-  private readonly services: SwiftServices;
+  private readonly services: ReaperParts;
 
-  constructor(services: SwiftServices) {
+  constructor(services: ReaperParts) {
     this.services = services;
   }
 
@@ -84,6 +87,7 @@ class Reaper implements BackgroundWork {
     const mark = (await accounts.get(account)).system[deletedField];
     if (mark === undefined) return;
     const deletedUs = Number(mark);
+    if (isInFuture(this.services.clock, deletedUs)) return await this.cancel(account, mark);
     for (let marker: string | undefined = ''; marker !== undefined; ) {
       const page = await accounts.listContainers(account, { limit: pageMax, marker });
       for (const { name } of page.entries) {
@@ -96,6 +100,22 @@ class Reaper implements BackgroundWork {
       marker = page.more ? page.entries.at(-1)?.name : undefined;
     }
     await accounts.remove(account, ({ system }) => system[deletedField] === mark);
+  }
+
+  /** A mark from a clock that was ahead does not tell which writes came after the deletion. */
+  private async cancel(account: string, mark: string): Promise<void> {
+    await this.services.objects.accounts.update(
+      account,
+      ({ system }) => {
+        const { [deletedField]: present, ...rest } = system;
+        return { system: present === mark ? rest : system };
+      },
+      { frees: true },
+    );
+    this.services.log.warn(
+      { account },
+      'a Swift account was deleted while the clock was ahead, and is kept; delete it again',
+    );
   }
 
   /** False when the container holds something that was written after the deletion. */
@@ -128,6 +148,7 @@ class Reaper implements BackgroundWork {
       await inParallel([...byName.values()], inFlightMax, async (versions) => {
         for (const entry of versions) {
           signal.throwIfAborted();
+          if (isInFuture(clock, deletedUs)) throw new Error('the clock was set back');
           await remove(entry);
         }
       });

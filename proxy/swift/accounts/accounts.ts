@@ -174,13 +174,7 @@ export const deleteAccount: Operation<SwiftRequest> = async (request, services) 
   const before = await accounts.get(name);
   if (before.createdUs === undefined && (await accounts.countContainers(name)) === 0)
     throw refusal('not-found');
-  // The reaper deletes whatever is written before the time of the mark.
-  if (!services.clock.isConfirmed())
-    throw refusal(
-      'unavailable',
-      "The server's time is not confirmed. Ask an operator to check pileus status",
-    );
-  const mark = { [deletedField]: String(services.clock.nowUs()) };
+  const mark = { [deletedField]: String(services.clock.latestUs()) };
   const marked = await accounts.update(name, ({ system }) => ({ system: { ...mark, ...system } }), {
     frees: true,
   });

@@ -99,7 +99,7 @@ async function keepAtHome(site: BucketSite, container: Container): Promise<void>
   if (!isClosing && copies.length > 1) return;
   const { clock } = site.context;
   const abandonedUs = abandonedPolls * site.pollMs * 1000;
-  if (!clock.isConfirmed() || isRecent(clock, container.modifiedUs, abandonedUs))
+  if (isRecent(clock, container.modifiedUs, abandonedUs))
     throw deferredFailure('The bucket is being changed');
   if (isBeingCreated(getRegions(container))) await finishCreation(site, container);
   else if (isClosing) await reviseRegions(site, container, () => ({ isClosing: false }));
@@ -140,7 +140,7 @@ async function drain({ site, shipper, signal }: Upkeep, container: Container): P
   const regions = getRegions(container);
   const to = homeOf(regions);
   await waitForStaleWriters(site, container);
-  const sinceUs = clock.nowUs();
+  const sinceUs = clock.latestUs();
   const polling = { clock, signal, everyMs: site.pollMs, limitMs: catchUpPolls * site.pollMs };
   const hasCaughtUp = async () =>
     throughUsOf(await site.replication.progress(), container, to) > sinceUs;

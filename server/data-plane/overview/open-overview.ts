@@ -77,7 +77,7 @@ export async function openOverview(
     recorder,
     calls: {
       history: async ({ span }) =>
-        reportOf(recorder.history, span, Math.floor(clock.nowUs() / 1e6)),
+        reportOf(recorder.history, span, Math.floor(clock.latestUs() / 1e6)),
       'forecast-loss': async (loss) =>
         (await import('#membership/status/forecasts')).forecastLoss(parts, loss),
       'forecast-join': async ({ deviceBytes }) => {
