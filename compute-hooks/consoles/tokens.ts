@@ -19,7 +19,10 @@ export async function createConsoleToken(
   const token = randomUuid(core.random);
   const now = core.clock.latestUs();
   await core.change(async (transaction) => {
-    await transaction.deleteFrom('compute_console').where('until_us', '<=', now).execute();
+    await transaction
+      .deleteFrom('compute_console')
+      .where('until_us', '<=', core.clock.earliestUs())
+      .execute();
     await insertRows(transaction, 'compute_console', {
       id: hashOf(token),
       server_id: serverId,

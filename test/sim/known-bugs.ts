@@ -1,5 +1,6 @@
 /** The past and plausible bugs that `planted-bugs.ts` applies to a copy of the sources. */
 
+import { clockBugs } from './clocks/known-bugs.ts';
 import { failoverBugs } from './failover/known-bugs.ts';
 import { gatewayBugs } from './gateways/known-bugs.ts';
 import { leaseBugs } from './leases/known-bugs.ts';
@@ -42,6 +43,7 @@ export const bugs: readonly Bug[] = [
   ...leaseBugs,
   ...memberBugs,
   ...workerBugs,
+  ...clockBugs,
   {
     name: 'skipped sync of the log',
     file: 'storage-node/log/tail-writer.ts',

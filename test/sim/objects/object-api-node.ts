@@ -86,18 +86,15 @@ export class ObjectApiNode {
     });
   }
 
-  private serviceClock(): Clock {
+  serviceClock(): Clock {
     const { clock } = this.front;
     const corrected = 1 - this.profile.serviceSkewMs / this.profile.versionSkewMs;
+    const lessSkewed = (us: number) => us - Math.round(clock.skew.us * corrected);
     return {
-      nowUs: () => clock.nowUs() - Math.round(clock.skew.us * corrected),
-      earliestUs() {
-        return this.nowUs();
-      },
-      latestUs() {
-        return this.nowUs();
-      },
-      isConfirmed: () => true,
+      nowUs: () => lessSkewed(clock.nowUs()),
+      earliestUs: () => lessSkewed(clock.earliestUs()),
+      latestUs: () => lessSkewed(clock.latestUs()),
+      isConfirmed: () => clock.isConfirmed(),
       monotonicMs: () => clock.monotonicMs(),
       after: (delayMs, run) => clock.after(delayMs, run),
       sleep: (delayMs, signal) => clock.sleep(delayMs, signal),

@@ -3,6 +3,8 @@
 import { isFailure, type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import type { ObjectService } from '#objects';
+import { ClockJumps } from '../clocks/clock-jumps.ts';
+import { ExpiringObjects, expiringContainer } from '../clocks/expiring-objects.ts';
 import { drive } from '../simulation/drive.ts';
 import { Faults } from '../simulation/faults.ts';
 import { type Machine, machinesOf } from '../simulation/machine.ts';
@@ -70,6 +72,8 @@ class ObjectSimulation {
   private readonly others: readonly (Borrowers | ShortLivedContainers)[];
   private readonly deletions: LifecycleDeletions;
   private readonly faults: Faults;
+  private readonly jumps: ClockJumps;
+  private readonly expiring: ExpiringObjects;
   private readonly checks: ObjectChecks;
   private readonly moments: Random;
   private readonly modes: ModeChangesParts;
@@ -151,6 +155,10 @@ class ObjectSimulation {
     const [front] = fronts;
     if (front === undefined) throw new Error('there is no front');
     this.checks = new ObjectChecks({ time, front, contents, report });
+    const hosts = fronts.map((one) => one.front);
+    this.jumps = new ClockJumps({ time, random: random(), hosts, note, without: options.without });
+    const skewMs = this.profile.serviceSkewMs;
+    this.expiring = new ExpiringObjects({ time, random: random(), fronts, skewMs, report });
   }
 
   async run(): Promise<SimulationReport> {
@@ -164,7 +172,8 @@ class ObjectSimulation {
         this.open(this.profile.serviceSkewMs > smallSkewMs ? timeless : plan),
       );
     }
-    await drive(time, network, this.open({ name: borrowersContainer, mode: 'off', names: [] }));
+    for (const name of [borrowersContainer, expiringContainer])
+      await drive(time, network, this.open({ name, mode: 'off', names: [] }));
     for (const client of clients) this.inBackground(client.run());
     const endMs = this.options.days * dayMs;
     while (time.monotonicMs() < endMs && this.trace.violations.length === 0)
@@ -231,6 +240,8 @@ class ObjectSimulation {
       ...boxes.map((box) => this.changeNowAndThen(box)),
       this.turnOn(),
       this.reshard(),
+      this.jumps.run(chaosMs, 2 * minuteMs),
+      this.expiring.run(chaosMs),
     ];
     changes.push(...this.others.map((other) => other.run(chaosMs)));
     this.inBackground(this.stalls(chaosMs));
@@ -325,6 +336,7 @@ class ObjectSimulation {
       await checks.look(box, this.namesOf(box));
     for (const other of this.others)
       await checks.by('others', (service) => other.checkAll(service));
+    await checks.by('expiry', (service) => this.expiring.checkFreed(service));
     for (const client of clients) client.isPaused = false;
   }
 

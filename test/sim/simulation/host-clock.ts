@@ -1,20 +1,35 @@
 /** A simulated process's clock. Its timers wait during a pause, and stop at its death. */
+
 import type { Clock, Timer, VirtualClock } from '#common';
+import { CheckedTime, trustingTimeline } from '#common/time/timeline';
 
 /** A delay below floating-point resolution would never advance the time. */
 const shortestMs = 0.001;
 
+export interface ClockError {
+  /** An offset that the process does not notice. */
+  us: number;
+  /** A further offset, which it notices as a single machine does (`clock-jumps.ts`). */
+  jumpUs?: number;
+}
+
 export class HostClock implements Clock {
   /** The wall clock's offset. Changing it makes the clock jump. */
-  readonly skew: { us: number };
+  readonly skew: ClockError;
   isAlive = true;
   private readonly time: VirtualClock;
+  private readonly checked: CheckedTime;
   /** The callbacks that became due during a pause. */
   private waiting: (() => void)[] | undefined;
 
-  constructor(time: VirtualClock, skew: { us: number }) {
+  constructor(time: VirtualClock, skew: ClockError) {
     this.time = time;
     this.skew = skew;
+    this.checked = new CheckedTime({
+      wallUs: () => time.nowUs() + skew.us + (skew.jumpUs ?? 0),
+      monotonicUs: () => time.nowUs() + skew.us,
+    });
+    this.checked.timeline = { ...trustingTimeline, toleranceUs: 10_000_000 };
   }
 
   /** Runs a callback in the process: now, after its pause, or never if it is dead. */
@@ -37,19 +52,19 @@ export class HostClock implements Clock {
   }
 
   nowUs(): number {
-    return this.time.nowUs() + this.skew.us;
+    return this.checked.nowUs();
   }
 
   earliestUs(): number {
-    return this.nowUs();
+    return this.checked.earliestUs();
   }
 
   latestUs(): number {
-    return this.nowUs();
+    return this.checked.latestUs();
   }
 
   isConfirmed(): boolean {
-    return true;
+    return this.checked.isConfirmed();
   }
 
   monotonicMs(): number {

@@ -5,6 +5,8 @@ import { type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
 import { buildRing, parseRingSpec, Ring } from '#ring';
 import { partitionInSlice } from '#wire';
+import { ClockJumps } from '../clocks/clock-jumps.ts';
+import { TombstoneAges } from '../clocks/tombstone-ages.ts';
 import { ApiNode } from './api-node.ts';
 import { Checks } from './checks.ts';
 import { Client } from './clients.ts';
@@ -100,6 +102,8 @@ class Simulation {
   private readonly faults: Faults;
   private readonly rings: RingChanges;
   private readonly checks: Checks;
+  private readonly jumps: ClockJumps;
+  private readonly ages: TombstoneAges;
 
   constructor(options: SimulationOptions, checkWrite?: typeof checkMachineLoss) {
     this.options = options;
@@ -182,6 +186,10 @@ class Simulation {
     };
     this.checks = new Checks(Object.assign(now, { time, bodies, front: one, paces }));
     network.onRow = (meta) => this.checks.noteRow(meta);
+    const fronts = [one, other];
+    const hosts = [...fronts, ...machines.values()];
+    this.jumps = new ClockJumps({ time, random: random(), hosts, note, without: options.without });
+    this.ages = new TombstoneAges({ ...paces, time, fronts, machines, report });
   }
 
   private inspect(register: Register): void {
@@ -207,6 +215,9 @@ class Simulation {
     for (const machine of machines.values()) await drive(this.time, network, machine.start());
     for (const client of clients) client.run().catch((error: unknown) => network.fail(error));
     const endMs = this.options.days * dayMs;
+    // Also in calm periods, where garbage collection makes most of its progress.
+    for (const work of [this.jumps.run(endMs, 20 * minuteMs), this.ages.run()])
+      work.catch((error: unknown) => network.fail(error));
     while (this.time.monotonicMs() < endMs && this.trace.violations.length === 0)
       await drive(this.time, network, this.episode());
     return {

@@ -1,6 +1,6 @@
 /** Random operations on the volume service, each with its effect on the model. */
 import type { BackupRecord } from '#block-gateway';
-import { randomUuid } from '#common';
+import { isFailure, randomUuid } from '#common';
 import { SlowBackups } from './backups.ts';
 import { Content, type Moment } from './content.ts';
 import type { Controllers } from './controllers.ts';
@@ -167,7 +167,7 @@ export class Operations {
     if (volume.points.size >= pointsMax) await this.deleteSnapshot(volume);
     const id = `s${++this.numbers}`;
     const at = this.instantOf(volume);
-    const isPast = volume.retentionS > 0 && random.below(3) > 0;
+    const isPast = volume.retentionS > 0 && random.below(3) > 0 && this.isDated(volume, at);
     const past = isPast ? volume.pointAt(at, this.parts.instantMs + 2) : undefined;
     const when = past && { atMs: Math.round(at + time.nowUs() / 1000 - time.monotonicMs()) };
     const begun = moments.next();
@@ -181,11 +181,20 @@ export class Operations {
     const known = past && { ...past, ...(volume.isSameSince(begun) ? {} : lost(volume)) };
     const point = { id, ...(known ?? now) };
     if ('refused' in outcome) {
-      if (!past) this.unexpected(what, outcome.refused);
+      const isExpired = isFailure(outcome.refused) && outcome.refused.code === 'not-in-retention';
+      if (!past || isExpired) this.unexpected(what, outcome.refused);
       return undefined;
     }
     volume.points.set(id, point);
     return point;
+  }
+
+  /** Writes under a clock that is ahead have no true date (docs/operator/data-safety.md). */
+  private isDated({ madeAt }: VolumeModel, at: Moment): boolean {
+    const { clockAhead, instantMs } = this.parts;
+    return clockAhead().every(
+      ({ fromMs, untilMs }) => fromMs > at + instantMs + 2 || untilMs < madeAt - retainedMs,
+    );
   }
 
   /** Half of the instants fall between two close writes to one sector, mostly in one segment. */

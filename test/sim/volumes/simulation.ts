@@ -2,6 +2,7 @@
 
 import { type Random, seededRandom, VirtualClock } from '#common';
 import type { ClusterMap } from '#membership/cluster-map';
+import { ClockJumps } from '../clocks/clock-jumps.ts';
 import { driveUntilViolation } from '../simulation/drive.ts';
 import { type Machine, machinesOf } from '../simulation/machine.ts';
 import { Network } from '../simulation/network.ts';
@@ -34,6 +35,7 @@ class VolumeSimulation {
   private readonly gateways: Gateway[];
   private readonly tenants: Tenants;
   private readonly faults: VolumeFaults;
+  private readonly jumps: ClockJumps;
 
   constructor(options: SimulationOptions) {
     this.options = options;
@@ -71,6 +73,7 @@ class VolumeSimulation {
       machines: this.machines,
       seeds: random,
       instantMs: settings.instantMs,
+      clockAhead: () => this.jumps.ahead,
     });
     const { tenants } = this;
     this.faults = new VolumeFaults({
@@ -80,6 +83,8 @@ class VolumeSimulation {
       machines: this.machines,
       tenants,
     });
+    const hosts = gateways.map(({ front }) => front);
+    this.jumps = new ClockJumps({ ...shared, random: random(), hosts });
   }
 
   async run(): Promise<SimulationReport> {
@@ -104,7 +109,9 @@ class VolumeSimulation {
     const left = (mostMs: number) => Math.min(mostMs, Math.max(0, endMs - time.monotonicMs()));
     this.trace.note('chaos');
     tenants.begin({ thinkMs: 1000, operationMs: 800 });
-    await faults.inject(left(chaosMs));
+    // A clock that is ahead blurs the later restore points, so it is left out of half the seeds.
+    const signs = this.options.seed % 2 === 0 ? [-1] : [1, -1];
+    await Promise.all([faults.inject(left(chaosMs)), this.jumps.run(left(chaosMs), 30_000, signs)]);
     await faults.heal();
     this.trace.note('check');
     await tenants.settle();

@@ -1,5 +1,7 @@
 /** The workload: attaches guests, runs operations, and verifies all data after recovery. */
+
 import type { Random, VirtualClock } from '#common';
+import type { ClockJumps } from '../clocks/clock-jumps.ts';
 import type { Machine } from '../simulation/machine.ts';
 import type { Moments } from './content.ts';
 import { Controllers } from './controllers.ts';
@@ -25,6 +27,7 @@ export interface TenantParts {
   readonly without: readonly string[];
   /** The resolution of point-in-time recovery. */
   readonly instantMs: number;
+  readonly clockAhead: () => ClockJumps['ahead'];
 }
 
 export interface WorkloadRate {

@@ -1,0 +1,32 @@
+/** Data is destroyed by `earliestUs`, never by `nowUs` (docs/operator/data-safety.md). */
+import { expect, test } from 'vitest';
+import { sources } from './sources.ts';
+
+const product = sources().filter(
+  ({ path, isTest }) => !isTest && !/(^|\/)(test|testing|bench|tools)\//.test(path),
+);
+const storage =
+  /^(objects|cluster|block-gateway\/volumes?|replicator\/devices\/reclaim|proxy\/s3\/lifecycle|proxy\/swift\/(accounts|objects))\//;
+
+/** Files whose use of the unchecked time destroys nothing. */
+const harmless = {
+  'block-gateway/volumes/attachments.ts': 'shows when an attachment was made',
+  'block-gateway/volumes/backups/backup.ts': 'shows when a backup was made',
+  'cluster/threads/owned-tables.ts': 'repeats a check after a jump',
+  'objects/blobs/body-writer.ts': 'fails an upload after a suspend',
+  'objects/encryption/key-store.ts': 'shows when a key was made',
+  'replicator/devices/reclaim/pass.ts': 'makes a unique epoch',
+};
+
+test('code that stores and deletes data uses earliestUs or latestUs', () => {
+  const users = product.filter(({ path, text }) => storage.test(path) && text.includes('.nowUs()'));
+  expect(users.map(({ path }) => path).sort()).toEqual(Object.keys(harmless));
+});
+
+test('no SQL statement deletes by nowUs or latestUs', () => {
+  const deletesByTime = /\.deleteFrom\([^;]*'<=?',[^;]*\b(now|nowUs|latestUs)\b/;
+  expect(".deleteFrom('a').where('until_us', '<', core.nowUs())").toMatch(deletesByTime);
+  expect(product.filter(({ text }) => deletesByTime.test(text)).map(({ path }) => path)).toEqual(
+    [],
+  );
+});
