@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Clock, durationBuckets, silentLogger, systemDisk } from '#common';
+import { durationBuckets, silentLogger, systemDisk, VirtualClock } from '#common';
 import { counterNames } from './counters.ts';
 import { emptyHistory, type History, mergeHistories, type Sample, withSample } from './history.ts';
 import { HistoryRecorder } from './history-recorder.ts';
@@ -11,8 +11,9 @@ const sampleAt = (endS: number): Sample => ({
   usedBytes: 7 * endS,
   counts: [10],
 });
+const add = (history: History, sample: Sample) => withSample(history, sample);
 const historyOf = (times: readonly number[]): History =>
-  times.map(sampleAt).reduce(withSample, emptyHistory);
+  times.map(sampleAt).reduce(add, emptyHistory);
 
 test('coarse spans sum the fine samples, and old ones expire', () => {
   const history = historyOf(Array.from({ length: 120 }, (_, at) => 5 * at));
@@ -45,7 +46,7 @@ test('percentiles are interpolated within their bucket', () => {
     { ...sampleAt(5), counts },
     { ...sampleAt(10), counts: [0] },
   ];
-  const { series } = reportOf(samples.reduce(withSample, emptyHistory), 'minutes', 10);
+  const { series } = reportOf(samples.reduce(add, emptyHistory), 'minutes', 10);
   expect([series.latency_p50_seconds, series.latency_p99_seconds]).toEqual([
     [0.0075, null],
     [0.00995, null],
@@ -58,7 +59,10 @@ test('members are summed, also when one is late or restarts', async () => {
     path: '',
     disk: systemDisk,
     log: silentLogger,
-    clock: { monotonicMs: () => nowMs, nowUs: () => nowMs * 1_000 } as Clock,
+    clock: Object.assign(new VirtualClock(), {
+      monotonicMs: () => nowMs,
+      nowUs: () => nowMs * 1_000,
+    }),
     reading: async () => ({ run: 'own', counts: [nowMs / 5_000] }),
     usedBytes: async () => 0,
   });
@@ -79,4 +83,9 @@ test('members are summed, also when one is late or restarts', async () => {
     nowMs += 5_000;
   }
   expect(recorder.history.minutes.flatMap(({ counts }) => counts)).toEqual([11, 1, 21, 1, 11]);
+});
+
+test('a sample whose date is not confirmed expires no others', () => {
+  const ahead = withSample(historyOf([5, 10]), sampleAt(1e6), 15);
+  expect(add(ahead, sampleAt(20)).minutes.map(({ endS }) => endS)).toEqual([5, 10, 20]);
 });
