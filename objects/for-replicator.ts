@@ -6,7 +6,7 @@
  * check quotas. The calls in the other direction are the hooks in `replication/DESIGN.md`.
  */
 export { borrowedField } from './blobs/blob-shares.ts';
-export { stopwatch, uploadTimedOut } from './blobs/body-writer.ts';
+export { uploadDeadline } from './blobs/body-writer.ts';
 export { codeForLength } from './blobs/coding-policies.ts';
 export { readBlobs } from './blobs/stored-object.ts';
 export { containerMissing, leaseWaitMs } from './containers/change-container.ts';

@@ -4,7 +4,7 @@
  * failure changes nothing.
  */
 import { codeOfId } from '#cluster';
-import { stopwatch, uploadTimedOut } from './blobs/body-writer.ts';
+import { uploadDeadline } from './blobs/body-writer.ts';
 import { codeForLength } from './blobs/coding-policies.ts';
 import type { ObjectContext } from './context.ts';
 import { discardBlobs } from './discard-replaced.ts';
@@ -79,14 +79,13 @@ export async function rewriteBlobs<T>(
   code: Code,
   use: (written: readonly BodyBlob[]) => Promise<T>,
 ): Promise<T> {
-  const tookMs = stopwatch(context.clock);
+  const checkDeadline = uploadDeadline(context.clock, context.settings);
   const written: BodyBlob[] = [];
   let release = () => {};
   let isUsed = false;
   try {
     for (const blob of blobs) written.push(await rewriteOne(context, blob, code));
-    // Garbage collection may already treat the blobs of a slower copy as unreferenced.
-    if (tookMs() > context.settings.bodyDurationMsMax) throw uploadTimedOut(context.settings);
+    checkDeadline();
     release = context.garbage.hold(written);
     isUsed = true;
     return await use(written);

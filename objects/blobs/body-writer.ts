@@ -78,7 +78,7 @@ export async function storeBody(
 ): Promise<StoredBody> {
   if ((request.length ?? 0) > settings.objectBytesMax) throw tooLarge(settings);
   const writer = new BodyWriter({ blobs, spareBodyMemory }, settings, request);
-  const tookMs = stopwatch(clock);
+  const checkDeadline = uploadDeadline(clock, settings);
   try {
     await writer.read(request.body);
     const stored = await writer.finish();
@@ -86,8 +86,7 @@ export async function storeBody(
     const blobBytes = stored.blobs.reduce((sum, blob) => sum + blob.length, 0);
     assert(blobBytes + stored.inline.length === stored.size, 'a body is stored in full');
     checkBody(request, stored);
-    // Garbage collection may already treat the blobs of a slower upload as unreferenced.
-    if (tookMs() > settings.bodyDurationMsMax) throw uploadTimedOut(settings);
+    checkDeadline();
     return stored;
   } catch (error) {
     discard(await writer.abandon());
@@ -112,17 +111,26 @@ function checkBody(request: BodyRequest, stored: StoredBody): void {
 
 /** Uses both clocks: monotonic time stops during a suspend, and wall time can be set back. */
 export function stopwatch(clock: Clock): () => number {
-  const [fromMs, fromUs] = [clock.monotonicMs(), clock.nowUs()];
-  return () => Math.max(clock.monotonicMs() - fromMs, (clock.nowUs() - fromUs) / 1000);
+  const [fromMs, fromUs] = [clock.monotonicMs(), clock.latestUs()];
+  return () => Math.max(clock.monotonicMs() - fromMs, (clock.latestUs() - fromUs) / 1000);
 }
 
-export function uploadTimedOut({
-  bodyDurationMsMax,
-}: Pick<BodySettings, 'bodyDurationMsMax'>): Error {
-  const facts = { bodyDurationMsMax };
-  return objectFailure('body-timeout', 'The upload timed out. Send the object in smaller parts', {
-    facts,
-  });
+/** Returns a check that fails once garbage collection may treat new blobs as unreferenced. */
+export function uploadDeadline(
+  clock: Clock,
+  { bodyDurationMsMax }: Pick<BodySettings, 'bodyDurationMsMax'>,
+): () => void {
+  const [tookMs, fromMs] = [stopwatch(clock), clock.monotonicMs()];
+  return () => {
+    if (tookMs() <= bodyDurationMsMax) return;
+    const facts = { bodyDurationMsMax };
+    if (clock.monotonicMs() - fromMs > bodyDurationMsMax) {
+      const message = 'The upload timed out. Send the object in smaller parts';
+      throw objectFailure('body-timeout', message, { facts });
+    }
+    const message = "The server's clock jumped during the upload. Retry the request";
+    throw objectFailure('version-contended', message, { facts });
+  };
 }
 
 function tooLarge(settings: BodySettings): Error {

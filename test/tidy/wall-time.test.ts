@@ -13,7 +13,6 @@ const harmless = {
   'block-gateway/volumes/attachments.ts': 'shows when an attachment was made',
   'block-gateway/volumes/backups/backup.ts': 'shows when a backup was made',
   'cluster/threads/owned-tables.ts': 'repeats a check after a jump',
-  'objects/blobs/body-writer.ts': 'fails an upload after a suspend',
   'objects/encryption/key-store.ts': 'shows when a key was made',
   'replicator/devices/reclaim/pass.ts': 'makes a unique epoch',
 };

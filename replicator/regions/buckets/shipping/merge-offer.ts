@@ -36,10 +36,9 @@ import {
   reviseVersion,
   type Stamp,
   stampOf,
-  stopwatch,
   swapRow,
   toVersionRow,
-  uploadTimedOut,
+  uploadDeadline,
   type VersionRow,
   withCurrentContainer,
 } from '#objects/for-replicator';
@@ -70,11 +69,10 @@ export const isLocalField = (name: string): boolean =>
 
 export function mergeOffer(context: ObjectContext, merging: MergeRequest): Promise<OfferVerdict> {
   const { container, offer } = merging;
-  const tookMs = stopwatch(context.clock);
+  const checkDeadline = uploadDeadline(context.clock, context.settings);
   let { bytes } = merging;
   const bytesOf = async (info: ObjectInfo) => {
-    // Garbage collection may already treat the blobs of a slower transfer as unreferenced.
-    if (tookMs() > context.settings.bodyDurationMsMax) throw uploadTimedOut(context.settings);
+    checkDeadline();
     bytes ??= await receiveBytes(context, container, { ...offer, info });
     return bytes;
   };
