@@ -13,7 +13,8 @@ const unknownWritesPerGeneration = 10;
 const sharedEveryMs = 500;
 /** The clients of all members together send a request this often. */
 const membersEveryMs = 400;
-const hedgeMs = 1_000;
+const sharedHedgeMs = 500;
+const memberHedgeMs = 1_000;
 /** In a row, in one message to each replica, and streamed. */
 const bodyBytes = { small: 1_000, large: 100_000, huge: 2_500_000 };
 
@@ -60,7 +61,7 @@ export class BucketClients {
     for (const route of workload.routes)
       workload.startClient({
         everyMs: route === shared ? sharedEveryMs : membersEveryMs * members.length,
-        hedgeMs,
+        hedgeMs: route === shared ? sharedHedgeMs : memberHedgeMs,
         label: { service: 's3', via: route.via, bucket },
         nextOperation: () => this.nextOperation(route),
       });

@@ -26,6 +26,7 @@ import {
 } from './identity/open-identity.ts';
 import { Listeners } from './listeners.ts';
 import { Connectivity } from './liveness/connectivity.ts';
+import { Reach } from './liveness/reach.ts';
 import { brokenLinksOf, isConnected } from './liveness/verdict.ts';
 import type { CheckSettings } from './member-parts.ts';
 import { type MemberStore, openMemberStore, removedText } from './member-store.ts';
@@ -136,6 +137,9 @@ export class MemberCore {
       whyNotServing: () => this.whyNotServing(),
       decided: (verdict) => mesh.reroute(verdict),
     });
+    const verdict = () => mesh.verdict();
+    const reach = new Reach({ clock, reports: this.reports, peers: mesh.others, verdict });
+    this.healthChecks.push(() => reach.findProblem());
     mesh.follow(() => connectivity.decide());
     this.changes.add(() => connectivity.decide());
     mesh.offer<RecordCalls<ClusterRecord>>('record', record.calls);

@@ -40,6 +40,8 @@ export interface PeerParts {
 }
 
 const heartbeatMs = 500;
+/** A longer gap between two answers interrupts a steady connection. */
+export const quietMsMax = 3 * heartbeatMs;
 
 export class Peer {
   readonly member: Member;
@@ -47,6 +49,9 @@ export class Peer {
   last: Heartbeat | undefined;
   /** When it became reachable or unreachable. */
   sinceUs: number;
+  /** When it last answered a heartbeat, and since when it has done so without a gap. */
+  answeredMs = Number.NEGATIVE_INFINITY;
+  steadyMs = 0;
   private readonly parts: PeerParts;
   private readonly sockets = new Set<Duplex>();
   private root: PeerRoot | undefined;
@@ -84,6 +89,9 @@ export class Peer {
     const sentMs = this.parts.clock.monotonicMs();
     const answer = await root?.heartbeat().catch(() => undefined);
     if (answer === undefined || root !== this.root) return;
+    const nowMs = this.parts.clock.monotonicMs();
+    if (nowMs - this.answeredMs > quietMsMax) this.steadyMs = nowMs;
+    this.answeredMs = nowMs;
     this.note(answer.isMember ? answer : undefined);
     this.parts.onHeartbeat(answer, sentMs);
   }

@@ -12,6 +12,7 @@ import {
   mountDisk,
   unmountDisk,
 } from '../../../cli/test-cluster/disks.ts';
+import { dropPackets } from '../../../cli/test-cluster/packet-faults.ts';
 import {
   type MachinePlan,
   SimulatedMachine,
@@ -140,19 +141,15 @@ export class TestMachine extends SimulatedMachine {
 
   /** Drops its IP packets, or those of some peers. ARP passes, as with a bad firewall rule. */
   async cut(direction: Cut = 'both', peers: readonly TestMachine[] = []): Promise<void> {
-    const only = (field: string) =>
-      peers.length === 0 ? '' : `ip ${field} { ${peers.map((peer) => peer.address).join(', ')} }`;
-    const inbound = direction === 'outbound' ? '' : `iifname eth0 ${only('saddr')} drop;`;
-    const outbound = direction === 'inbound' ? '' : `oifname eth0 ${only('daddr')} drop;`;
-    const input = `table inet cut {
-      chain in { type filter hook prerouting priority -400; ${inbound} }
-      chain out { type filter hook postrouting priority 400; ${outbound} }
-    }`;
-    await this.sh('nft -f -', { input });
+    const them = peers.length === 0 ? 'all' : peers.map(({ address }) => address);
+    await dropPackets(this, {
+      from: direction === 'outbound' ? [] : them,
+      to: direction === 'inbound' ? [] : them,
+    });
   }
 
-  async heal(): Promise<void> {
-    await this.sh('nft add table inet cut; nft delete table inet cut');
+  heal(): Promise<void> {
+    return dropPackets(this, {});
   }
 
   /** Resident and proportional memory, and processor time, of each process. */
