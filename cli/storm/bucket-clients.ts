@@ -9,7 +9,7 @@ import type { Attempt, Workload } from './workload.ts';
 
 const keysInUse = 3;
 const requestsPerGeneration = 90;
-const unknownWritesPerGeneration = 10;
+const unknownWritesPerGeneration = 30;
 const sharedEveryMs = 500;
 /** The clients of all members together send a request this often. */
 const membersEveryMs = 400;
@@ -82,9 +82,7 @@ export class BucketClients {
     const { workload } = this;
     const { random } = workload.parts;
     const key = () => workload.pick(this.keys);
-    const isFull =
-      ++this.requests > requestsPerGeneration || this.unknownWrites > unknownWritesPerGeneration;
-    if (isFull) this.retire();
+    if (++this.requests > requestsPerGeneration) this.retire();
     const percent = random.below(100);
     if (percent < 25) return () => this.put(route, key(), bodyBytes.small);
     if (percent < 33) {
@@ -138,7 +136,7 @@ export class BucketClients {
   }
 
   private errorOf({ summary }: Reply, outcome: string | undefined): string | undefined {
-    if (outcome === 'unknown') this.unknownWrites += 1;
+    if (outcome === 'unknown' && ++this.unknownWrites > unknownWritesPerGeneration) this.retire();
     return outcome === undefined || outcome === 'unknown' ? summary : undefined;
   }
 

@@ -1,5 +1,5 @@
 /** What the members say about the cluster: who has which role, and whether it has recovered. */
-import { isFailure, messageOf, pollUntil, systemClock, unlessLate } from '#common';
+import { messageOf, pollUntil, systemClock, unlessLate } from '#common';
 import { type DataFolder, dataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { call } from '#server/operator/client';
@@ -8,6 +8,9 @@ import type { MemberCluster } from '../test-cluster/member-cluster.ts';
 const statusMsMax = 15_000;
 
 export class ClusterWatch {
+  /** A lower bound, since each controller counts from zero. */
+  tombstonesPurged = 0;
+  private lastPurged: number | undefined;
   private readonly cluster: MemberCluster;
 
   constructor(cluster: MemberCluster) {
@@ -18,11 +21,17 @@ export class ClusterWatch {
     return dataFolder(this.cluster.get(name).data);
   }
 
-  /** For a cluster that has recovered. */
-  async findMember(role: 'controller' | 'address'): Promise<string | undefined> {
-    if (role === 'address') return (await call(this.folderOf(), 'address-show')).heldBy[0];
-    const { machines } = await call(this.folderOf(), 'status');
-    return machines.find(({ controller }) => controller)?.name;
+  /** A role is undefined while it moves. */
+  async findRoles(): Promise<Record<'controller' | 'address', string | undefined>> {
+    const [status, address] = await Promise.allSettled([
+      unlessLate(systemClock, statusMsMax, call(this.folderOf(), 'status')),
+      unlessLate(systemClock, statusMsMax, call(this.folderOf(), 'address-show')),
+    ]);
+    const machines = status.status === 'fulfilled' ? status.value?.machines : [];
+    return {
+      controller: machines?.find(({ controller }) => controller)?.name,
+      address: address.status === 'fulfilled' ? address.value?.heldBy[0] : undefined,
+    };
   }
 
   /** Resolves to nothing once every replica is in place, and otherwise to what is missing. */
@@ -65,10 +74,16 @@ export class ClusterWatch {
       );
       if (status === undefined) return [`${member} does not answer status`];
       const missing = findMissing(status);
+      if (missing.length === 0) this.countPurged(status.copies.reclaim.forgottenRows);
       return missing.length === 0 ? [] : [...missing, ...status.problems];
     } catch (error) {
-      if (isFailure(error)) return [`${member}: ${messageOf(error)}`];
-      throw error;
+      return [`${member}: ${messageOf(error)}`];
     }
+  }
+
+  private countPurged(count: number): void {
+    const before = this.lastPurged ?? count;
+    this.tombstonesPurged += Math.max(0, count - before);
+    this.lastPurged = count;
   }
 }

@@ -88,10 +88,7 @@ export class Rounds {
 
   private async resolve({ target, faults: planned }: PlannedRound, secondsLeft: number) {
     const { names } = this.parts.faults.cluster;
-    const roles = {
-      controller: await this.parts.watch.findMember('controller'),
-      address: await this.parts.watch.findMember('address'),
-    };
+    const roles = await this.parts.watch.findRoles();
     const first = typeof target === 'number' ? target : names.indexOf(roles[target] ?? 'm1');
     const nameAt = (slot: number) => names[(first + slot) % names.length] ?? '';
     const secondsMax = Math.max(faultSecondsMin, Math.round(secondsLeft));

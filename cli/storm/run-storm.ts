@@ -110,7 +110,7 @@ async function runClients(
     await workload.stop();
     for (const disk of disks) disk.disconnect();
   }
-  plan.report('Reading everything back');
+  plan.report(`At least ${watch.tombstonesPurged} tombstones were purged. Reading everything back`);
   await Promise.all(clients.map((client) => client.readBack()));
 }
 

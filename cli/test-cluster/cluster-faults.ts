@@ -124,8 +124,8 @@ export class ClusterFaults {
     const draft = `${target}.new`;
     await fs.promises.rm(draft, { recursive: true, force: true });
     fs.mkdirSync(draft, { recursive: true, mode: 0o700 });
-    machine.signal('SIGSTOP');
     try {
+      await machine.pause();
       await copy(this.cluster.disksOf(name), draft);
     } finally {
       if (!wasPaused) machine.signal('SIGCONT');

@@ -61,6 +61,18 @@ export class SimulatedMachine {
     return this.processes().some((pid) => statFieldsOf(pid)[0] === 'T');
   }
 
+  /** Resolves when every thread has left the system call that it was in. */
+  async pause(): Promise<void> {
+    this.signal('SIGSTOP');
+    const isStopped = (pid: number) =>
+      (unlessProcessExited(() => fs.readdirSync(`/proc/${pid}/task`)) ?? []).every(
+        (thread) => !['R', 'S', 'D'].includes(statFieldsOf(pid, Number(thread))[0] ?? ''),
+      );
+    // A parent that waits in vfork never stops.
+    const polling = { clock: systemClock, everyMs: 20, limitMs: 5_000 };
+    await pollUntil(polling, () => this.processes().every(isStopped));
+  }
+
   offFailure(): Failure {
     const message = `The machine ${this.name} is off. Start it with pileus cluster start`;
     return new Failure('closed', 'start-failed', message);
