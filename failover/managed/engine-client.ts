@@ -125,6 +125,12 @@ export class EngineClient {
     });
   }
 
+  /** Makes Patroni read its configuration file again. */
+  async reload(member: Member): Promise<true> {
+    await this.send(`${urlOf(member, 'patroni')}/reload`, { body: {}, alsoAccept: 202 });
+    return true;
+  }
+
   async reinitialize(standby: Member): Promise<void> {
     await this.send(`${urlOf(standby, 'patroni')}/reinitialize`, { body: { force: true } });
   }

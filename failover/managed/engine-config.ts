@@ -92,7 +92,11 @@ const bootstrap = {
  */
 export function patroniConfig(
   { self, address, files, isFounder }: EngineConfigInput,
-  { bin, etcd }: { readonly bin: string; readonly etcd: string },
+  {
+    bin,
+    etcd,
+    isUnfit,
+  }: { readonly bin: string; readonly etcd: string; readonly isUnfit: boolean },
 ): object {
   const { ca, cert, key } = tlsFiles(files);
   const bound = { ...self, host: address };
@@ -112,7 +116,7 @@ export function patroniConfig(
     ctl: { cacert: ca, certfile: cert, keyfile: key },
     etcd3: { hosts: [etcd], use_proxies: true, protocol: 'https', cacert: ca, cert, key },
     watchdog: { mode: 'off' },
-    tags: { nofailover: etcd !== endpointOf(self, 'etcd') },
+    tags: { nofailover: isUnfit || etcd !== endpointOf(self, 'etcd') },
     ...(isFounder && { bootstrap }),
     postgresql: {
       listen: endpointOf(bound, 'postgres'),

@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import { assert, ifReachable, ifThere } from '#common';
 import { ChildDaemon } from '#common/system/child-daemon';
 import { signalPid, startTimeOf } from '#common/system/processes';
+import { findLeader, stateIn } from '#membership/members/liveness/verdict';
 import { issueCertificate } from '#wire';
 import type { FailoverMember } from '../election/failover-member.ts';
 import { waitFor } from '../election/wait-for.ts';
@@ -32,6 +33,8 @@ import type { FailoverPrograms } from './programs.ts';
 
 /** Every member holds the CA's key, so a short lifetime would protect nothing. */
 export const certificateValidDays = 36_500;
+/** Without a controller for this long, no fit standby can be promoted. */
+const lastResortMs = 60_000;
 const probeEveryMs = 30_000;
 const missedProbesMax = 3;
 
@@ -55,6 +58,9 @@ export class DatabaseEngines {
   private mayStartPatroni = false;
   private readonly missedProbes = { etcd: 0, patroni: 0 };
   private probedMs: number;
+  private ledMs: number;
+  /** Whether the running Patroni was told that this member must not be promoted. */
+  private isTaggedUnfit = false;
 
   constructor(member: FailoverMember) {
     this.member = member;
@@ -69,6 +75,7 @@ export class DatabaseEngines {
         log: context.log,
       });
     this.probedMs = context.clock.monotonicMs();
+    this.ledMs = this.probedMs;
     this.files = new EngineFolder(folder, peers.self.portBase);
     this.etcd = daemon('etcd', 3_000);
     this.patroni = daemon('patroni', 10_000);
@@ -201,16 +208,19 @@ export class DatabaseEngines {
       (await ifReachable(releaseOwnUrl(this.client, { self, voter }))) === true;
     if (!this.mayStartPatroni) return;
     const etcd = endpointOf(voter, 'etcd');
+    const isUnfit = this.isBarred();
+    const writeConfig = () => {
+      const content = patroniConfig(config, { bin: programs.postgres.bin, etcd, isUnfit });
+      files.write('patroni.yml', JSON.stringify(content, null, 2));
+    };
     await this.patroni.ensure(etcd, async () => {
       if (!files.hasDatabase) await files.retire('db', 'data');
       // After a reboot, the PID in a stale lock file may belong to another process.
       if (this.findPostmaster() === undefined)
         for (const name of fs.readdirSync(files.path('db')))
           if (name.endsWith('.lock')) fs.rmSync(files.path('db', name), { force: true });
-      files.write(
-        'patroni.yml',
-        JSON.stringify(patroniConfig(config, { bin: programs.postgres.bin, etcd }), null, 2),
-      );
+      writeConfig();
+      this.isTaggedUnfit = isUnfit;
       // Patroni resolves its own address at startup, which takes 10 s if DNS does not respond.
       const env = {
         RES_OPTIONS: 'timeout:1 attempts:1',
@@ -219,6 +229,17 @@ export class DatabaseEngines {
       };
       return { command: files.wrap([...programs.patroni, files.inner('patroni.yml')]), env };
     });
+    if (isUnfit === this.isTaggedUnfit) return;
+    writeConfig();
+    if (await ifReachable(this.client.reload(self))) this.isTaggedUnfit = isUnfit;
+  }
+
+  /** An unfit member is promoted only as a last resort: it may have the newest commits. */
+  private isBarred(): boolean {
+    const { peers, context } = this.member;
+    const [verdict, nowMs] = [peers.verdict(), context.clock.monotonicMs()];
+    if (findLeader(verdict) !== undefined) this.ledMs = nowMs;
+    return stateIn(verdict, peers.self.name) === 'unfit' && nowMs - this.ledMs < lastResortMs;
   }
 
   /** Probes only with a quorum, because without one a freshly started daemon does not respond. */

@@ -1,6 +1,7 @@
 /** On the controller: adapts the replicas, etcd and the commit quorum to the member list. */
 import { isDeepStrictEqual } from 'node:util';
 import { Failure, ifReachable, isFailure } from '#common';
+import { areLinked } from '#membership/members/liveness/verdict';
 import type { Member } from '#membership/members/member-interfaces';
 import type { FailoverMember } from '../election/failover-member.ts';
 import {
@@ -36,7 +37,10 @@ export interface ReplicaCalls {
   ): Promise<{ hasEtcdData: boolean } | undefined>;
 }
 
-export type EngineCalls = Omit<EngineClient, 'node' | 'switchover' | 'etcdKeys' | 'replaceEtcdKey'>;
+export type EngineCalls = Omit<
+  EngineClient,
+  'node' | 'switchover' | 'reload' | 'etcdKeys' | 'replaceEtcdKey'
+>;
 type MemberParts = Pick<FailoverMember, 'context' | 'peers' | 'shared'>;
 
 const replaceAfterMs = 600_000;
@@ -97,7 +101,7 @@ export class PlanReconciler {
       const role = desired.length < 3 ? 'spare' : 'standby';
       const listed = this.observed?.cluster.members.find((one) => one.name === name);
       const lag = typeof listed?.lag === 'number' && { lagBytes: listed.lag };
-      if (!peers.isReachable(name)) return { name, role, state: 'unreachable' };
+      if (!this.isLinked(name)) return { name, role, state: 'unreachable' };
       if (!streamingTo(node).includes(name))
         return {
           name,
@@ -116,7 +120,7 @@ export class PlanReconciler {
     if (pending.length === 0 && desired.length >= 3 && !isStrict)
       pending.push({ text: 'synchronous commits are not enforced yet' });
     for (const member of peers.list())
-      if (peers.isReachable(member.name) && hasOutdatedUrl(plan, member))
+      if (this.isLinked(member.name) && hasOutdatedUrl(plan, member))
         pending.push({ text: `etcd does not have the new address of ${member.name} yet` });
     if (this.problem !== undefined)
       pending.push({ text: `the database cluster is waiting for ${this.problem}` });
@@ -135,6 +139,12 @@ export class PlanReconciler {
     return this.member.context.clock.monotonicMs();
   }
 
+  /** The daemons connect directly, so a member that only a detour reaches is of no use to them. */
+  private isLinked(name: string): boolean {
+    const { peers } = this.member;
+    return areLinked(peers.verdict(), peers.self.name, name);
+  }
+
   private membersOf(ids: readonly string[]): Member[] {
     return this.member.peers.list().filter(({ id }) => ids.includes(id));
   }
@@ -144,9 +154,9 @@ export class PlanReconciler {
     const nowMs = this.nowMs();
     const choices = peers.list().map(({ id, name, zone }) => {
       const isReplica = plan.replicas.includes(id);
-      const reachedMs = peers.isReachable(name) ? nowMs : (this.reachedMs.get(id) ?? nowMs);
+      const reachedMs = this.isLinked(name) ? nowMs : (this.reachedMs.get(id) ?? nowMs);
       this.reachedMs.set(id, reachedMs);
-      const isGone = isReplica ? nowMs - reachedMs > replaceAfterMs : !peers.isReachable(name);
+      const isGone = isReplica ? nowMs - reachedMs > replaceAfterMs : !this.isLinked(name);
       return { id, zone, isReplica, isGone, isPrimary: id === peers.self.id };
     });
     return planReplicas(choices).sort();
@@ -185,7 +195,7 @@ export class PlanReconciler {
       etcd: listed.map(({ id: _id, hasStarted: _hasStarted, ...planned }) => planned),
     };
     if (!isDeepStrictEqual(next, plan)) await shared.set(planKey, next, 'as-controller');
-    const reachable = peers.list().filter(({ name }) => peers.isReachable(name));
+    const reachable = peers.list().filter(({ name }) => this.isLinked(name));
     const move = planEtcdMove(listed, reachable);
     if (move !== undefined) {
       await client.moveEtcdMember(at, move.entry.id, move.url);
@@ -196,7 +206,7 @@ export class PlanReconciler {
       voters.map(async (member) => {
         const etcdMember = findEtcdMember(listed, member);
         const calls = peers.of<ReplicaCalls>(member.name, replicaService);
-        const report = peers.isReachable(member.name)
+        const report = this.isLinked(member.name)
           ? await ifReachable(calls.report({ generation: plan.generation }, etcdMember?.name ?? ''))
           : undefined;
         const hasLostData = etcdMember?.hasStarted === true && report?.hasEtcdData === false;
@@ -221,7 +231,7 @@ export class PlanReconciler {
     const { peers } = this.member;
     const others = peers
       .list()
-      .filter(({ name }) => name !== peers.self.name && peers.isReachable(name));
+      .filter(({ name }) => name !== peers.self.name && this.isLinked(name));
     for (const at of [peers.self, ...others].filter((member) => isVoter(plan, member))) {
       // etcd serves the list from local state, so first check that it is up to date.
       const listed = await ifReachable(
@@ -243,7 +253,7 @@ export class PlanReconciler {
     if (
       other === undefined ||
       listed.length < 3 ||
-      !voters.every(({ name }) => peers.isReachable(name))
+      !voters.every(({ name }) => this.isLinked(name))
     )
       return;
     const own = findEtcdMember(listed, peers.self)?.id;
@@ -264,10 +274,7 @@ export class PlanReconciler {
       const isConnected =
         name === peers.self.name || node.replication?.some((one) => one.application_name === name);
       const isStuck =
-        !isConnected &&
-        peers.isReachable(name) &&
-        state !== undefined &&
-        state !== 'creating replica';
+        !isConnected && this.isLinked(name) && state !== undefined && state !== 'creating replica';
       if (!isStuck || !this.stuckSinceMs.has(name)) this.stuckSinceMs.set(name, nowMs);
       if (nowMs - (this.stuckSinceMs.get(name) ?? nowMs) < stuckAfterMs) continue;
       // Only one standby is copied at a time.
