@@ -64,5 +64,6 @@ export function endFaults(cluster: SimCluster): void {
 
 function healNetwork({ network }: SimCluster): void {
   network.cuts.clear();
+  network.isLossless = false;
   network.delayOdds = Number.POSITIVE_INFINITY;
 }

@@ -23,6 +23,8 @@ export class MemberNetwork {
   readonly cuts = new Set<string>();
   /** One packet in so many is delayed by up to three seconds. */
   delayOdds = Number.POSITIVE_INFINITY;
+  /** A cut link delivers everything when it heals, also on connections that were closed. */
+  isLossless = false;
   readonly scene: SimulationRun;
   readonly link = new SimLink(this);
   private readonly servers = new Map<string, { host: NetworkHost; mesh: Mesh }>();
@@ -115,7 +117,7 @@ class Socket extends Duplex {
     const { network, host, other, accept } = this;
     if (other === undefined) return;
     if (network.isCut(host.name, other.host.name)) {
-      if (attempt < attemptsMax || (!this.destroyed && host.clock.isAlive))
+      if (network.isLossless || attempt < attemptsMax || (!this.destroyed && host.clock.isAlive))
         network.scene.clock.after(retransmitMs, () => this.deliver(attempt + 1));
       return;
     }

@@ -1,7 +1,7 @@
 /** What operators, elections and control planes ask of the members. Any request may fail. */
 import { unlessLate } from '#common';
 import type { JoinRequest } from '#membership/members/joining/join-request';
-import { decodeRecord } from '#membership/record/cluster-record';
+import { activeMembers, decodeRecord } from '#membership/record/cluster-record';
 import { version } from '#membership/version';
 import { markerOf } from './checks.ts';
 import { deviceBytes, machineNumber, type SimCluster } from './cluster.ts';
@@ -57,9 +57,10 @@ export class Operator {
     const active = members.flatMap(
       ({ name, state }) => (state === 'active' && processes.get(name)) || [],
     );
-    // A controller cannot complete its own removal, so it needs a switchover.
+    // From three members on, a controller emerges by itself, and one that leaves hands over.
     if (controller === undefined || !active.includes(controller)) {
-      if (active.length > 0 && scene.random.below(10) === 0) this.claim(scene.pick(active), 1);
+      const isManual = active.length > 0 && activeMembers(checks.record).length < 3;
+      if (isManual && scene.random.below(10) === 0) this.claim(scene.pick(active), 1);
     } else if (active.length < 3 || members.some(({ name }) => !disks.has(name))) {
       if (members.every(({ name, state }) => state !== 'joining' || !disks.has(name)))
         this.join(controller);

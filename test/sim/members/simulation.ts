@@ -1,7 +1,9 @@
 import { SimulationRun } from '../failover/scene.ts';
 import type { SimulationOptions, SimulationReport } from '../simulation/simulation.ts';
 import { SimCluster } from './cluster.ts';
+import { FailoverRoles } from './failover-roles.ts';
 import { endFaults, injectFault } from './faults.ts';
+import { LastingFaults } from './lasting-faults.ts';
 import { Operator } from './operator.ts';
 
 const faultsMsMax = 120_000;
@@ -19,6 +21,7 @@ export async function simulateMembers(options: SimulationOptions): Promise<Simul
 async function runEpisodes(cluster: SimCluster, faultsMs: number): Promise<void> {
   const { scene } = cluster;
   const operator = new Operator(cluster);
+  const roles = new FailoverRoles(cluster);
   while (!scene.isOver) {
     const [faultOdds, claimOdds] = [scene.pick([6, 12]), scene.pick([30, 100, 400])];
     for (let elapsedMs = 0; elapsedMs < faultsMs; elapsedMs += roundMs) {
@@ -29,10 +32,12 @@ async function runEpisodes(cluster: SimCluster, faultsMs: number): Promise<void>
     }
     await converge(cluster, operator);
     await cluster.clocks.checkOneWrongClock();
+    await new LastingFaults(cluster, roles).run();
+    await converge(cluster, operator);
   }
 }
 
-async function converge(cluster: SimCluster, operator: Operator): Promise<void> {
+export async function converge(cluster: SimCluster, operator: Operator): Promise<void> {
   const { scene, checks } = cluster;
   const endMs = scene.clock.monotonicMs() + convergeMsMax;
   scene.note('the faults end');
