@@ -1,5 +1,6 @@
 /** Bugs that the simulation of members must find. */
 import type { Bug } from '../known-bugs.ts';
+import { livenessBugs } from './liveness-bugs.ts';
 
 const record = { only: 'member-record', file: 'membership/record/replicated-record.ts' } as const;
 const identity = {
@@ -12,6 +13,7 @@ const leadership = { only: 'members', file: `${controller}/member-leadership.ts`
 const reconciler = { only: 'members', file: `${controller}/reconciler.ts` } as const;
 
 export const memberBugs: readonly Bug[] = [
+  ...livenessBugs,
   {
     only: 'members',
     file: 'membership/clock/compare-clocks.ts',
