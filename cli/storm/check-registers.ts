@@ -68,9 +68,13 @@ function checkKey(key: string, steps: readonly Step[]): Violation | undefined {
 
 function stepsOf(requests: readonly Request[], header: Header): Step[] {
   const firstReadMs = new Map<string | null, number>();
-  for (const { type, value, endMs } of requests)
-    if (type === 'read' && value !== null)
-      firstReadMs.set(value, Math.min(endMs, firstReadMs.get(value) ?? Infinity));
+  const noteSeen = (value: string | null | undefined, atMs: number) =>
+    typeof value === 'string' &&
+    firstReadMs.set(value, Math.min(atMs, firstReadMs.get(value) ?? Infinity));
+  for (const request of requests)
+    if (request.type === 'read') noteSeen(request.value, request.endMs);
+    else if (request.outcome === 'ok') noteSeen(request.expects, request.endMs);
+  const expected = new Set(requests.map((one) => one.type === 'write' && one.expects));
   const hasFailedCondition = requests.some(
     (one) => one.type === 'write' && one.outcome === 'condition-failed',
   );
@@ -84,8 +88,9 @@ function stepsOf(requests: readonly Request[], header: Header): Step[] {
     const readMs = firstReadMs.get(value);
     if (readMs !== undefined)
       return [{ ...step, endMs: Math.max(startMs, readMs), apply: applyOf(request) }];
-    if (value !== null && !hasFailedCondition) return [];
-    const anonymous = { ...request, value: value === null ? null : unseen };
+    const isAnonymous = value !== null && !expected.has(value);
+    if (isAnonymous && !hasFailedCondition) return [];
+    const anonymous = { ...request, value: isAnonymous ? unseen : value };
     const name = `${anonymous.value} ${request.expects}`;
     const apply = shared.get(name) ?? applyOf(anonymous);
     shared.set(name, apply);

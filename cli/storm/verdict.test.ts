@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { seededRandom } from '#common';
 import {
   type Header,
   type HistoryRecord,
@@ -76,6 +77,33 @@ describe('registers', () => {
     expect(kindsOf(write(1, 'unread', unknown), create(2, 'b', 'condition-failed'))).toEqual([]);
     expect(kindsOf(write(1, 'a'), write(2, 'b', { expects: 'a' }), read(3, 'b'))).toEqual([]);
     expect(kindsOf(write(1, 'a'), create(2, 'b', 'unknown'), read(3, 'b'))).toHaveLength(1);
+  });
+
+  test('histories of a correct register pass, also with many open and overlapping writes', () => {
+    const random = seededRandom(Number(process.env.PILEUS_TEST_SEED ?? 1));
+    for (let run = 0; run < 30; run++) {
+      let state: string | null = null;
+      // Request `n` takes effect at second `n`, if at all.
+      const records = Array.from({ length: 60 }, (_, n): HistoryRecord => {
+        const around = at(n - random.unit() * 4, 0);
+        const span = { startMs: around.startMs, endMs: 1000 * (n + random.unit() * 4) };
+        if (random.below(3) === 0) return { type: 'read', via: 'm1', found: { k: state }, ...span };
+        const value = random.below(5) === 0 ? null : `v${n}`;
+        const expects = value === null ? undefined : [null, state, undefined][random.below(3)];
+        const condition = expects === undefined ? {} : { expects };
+        const isMet = expects === undefined || expects === state;
+        const isUnknown = random.below(4) === 0;
+        if (isMet && !(isUnknown && random.below(2) === 0)) state = value;
+        const early = at(n - random.unit() * 30, 0);
+        if (isUnknown) return write(0, value, { ...condition, ...early, outcome: 'unknown' });
+        return write(0, value, {
+          ...condition,
+          ...span,
+          outcome: isMet ? 'ok' : 'condition-failed',
+        });
+      });
+      expect(verdictOn(...records).violations).toEqual([]);
+    }
   });
 
   test('a long history is checked in segments, which hide no violation', () => {
