@@ -1,7 +1,7 @@
 /** `pileus cluster …`: a trial cluster of simulated machines on this machine. */
 import { Command, Option } from 'commander';
 import type { UpOptions } from '../test-cluster/cluster-actions.ts';
-import { faultCommands } from './cluster-faults.ts';
+import { faultCommands } from '../test-cluster/fault-commands.ts';
 import { groupCommand, integerArgument, jsonOption } from './options.ts';
 
 const load = () => import('../test-cluster/cluster-actions.ts');

@@ -1,8 +1,8 @@
 /**
  * Checks that each key of a history is a linearizable register. No two writes have the same value.
  *
- * 1. A write with an unknown outcome may take effect at any later time, or never. If a read found
- *    its value, it did so before that read ended. If none did, it matters only to a failed condition.
+ * 1. A write with an unknown outcome may take effect at any later time, or never. If a request saw
+ *    its value, it did so before that request ended. Otherwise it matters only to conditions.
  * 2. A read that overlaps nothing, and follows no open write, fixes the state. The history is cut
  *    there, so that the search does not grow with the length of the storm.
  */

@@ -1,5 +1,5 @@
 /** Runs the planned rounds: injects their faults, heals them, and records the outages. */
-import { Failure, isFailure, systemClock } from '#common';
+import { Failure, isFailure, retry, systemClock } from '#common';
 import type { ClusterFaults } from '../test-cluster/cluster-faults.ts';
 import { clients, type LinkFault } from '../test-cluster/link-faults.ts';
 import type { ClusterWatch } from './cluster-watch.ts';
@@ -120,7 +120,7 @@ export class Rounds {
         return whileDown(async () => {
           await faults.kill(member);
           await this.wait(seconds);
-          await faults.start(member);
+          await this.boot(member);
         });
       case 'pause':
         return whileDown(async () => {
@@ -141,14 +141,14 @@ export class Rounds {
           await whileDown(async () => {
             await faults.kill(member);
             await faults.setClock(member, offsetSecondsOf(fault));
-            await faults.start(member);
+            await this.boot(member);
           });
           await this.correctClock(fault);
         });
       case 'rollback':
         return whileDown(async () => {
           await faults.restore(member);
-          await faults.start(member);
+          await this.boot(member);
           const missing = await watch.untilRefilled(member, refillMsMax);
           if (missing.length > 0) throw new Failure('busy', 'start-failed', missing.join('; '));
         });
@@ -158,6 +158,13 @@ export class Rounds {
         return this.during(outage, () => this.breakLink(link, seconds));
       }
     }
+  }
+
+  /** `up` gives up after two minutes, but a start may have to wait for the round's other fault. */
+  private boot(member: string): Promise<void> {
+    const limits = { clock: systemClock, firstMs: 1_000, maxMs: 1_000, attemptsMax: 3 };
+    const isRetryable = (error: unknown) => isFailure(error, 'busy');
+    return retry({ ...limits, isRetryable }, () => this.parts.faults.start(member));
   }
 
   private async correctClock({ member, seconds }: Fault): Promise<void> {

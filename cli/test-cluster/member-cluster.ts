@@ -8,6 +8,7 @@ import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, systemRandom } from '#common';
 import { writePrivate } from '#membership/folder/data-folder';
+import { exitCodes } from '../exit-codes.ts';
 import { FakeClock } from './fake-clock.ts';
 import { addressAt, bridgeOf, claimNetwork, removeNamespaces } from './namespaces.ts';
 import { makeRegions, regionBridge, removeRegions } from './region-links.ts';
@@ -177,6 +178,6 @@ export class MemberCluster {
         ? ', for the reason above. pileus cluster down removes the machines'
         : `: ${stderr.trim().split('\n').at(-1)}`;
     const message = `pileus ${args[0]} failed on ${machine.name}${reason}`;
-    throw new Failure('closed', 'start-failed', message);
+    throw new Failure(status === exitCodes.busy ? 'busy' : 'closed', 'start-failed', message);
   }
 }

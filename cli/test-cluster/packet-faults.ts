@@ -1,5 +1,5 @@
 /**
- * Drops and delays the IP packets of one simulated machine. ARP passes, as with a bad firewall rule.
+ * Drops and delays the IP packets of one simulated machine. ARP passes, as with a bad firewall.
  * Each function replaces what it set before, and the machine loses both when it is powered off.
  */
 import { Failure, pollUntil, systemClock } from '#common';

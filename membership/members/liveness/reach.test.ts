@@ -7,7 +7,7 @@ import { decideVerdict } from './verdict.ts';
 
 const names = [...'abcde'];
 
-/** Five members whose heartbeats are out of phase. A cut is one member, or the two ends of a link. */
+/** Five members whose heartbeats are out of phase. A cut is one member, or both ends of a link. */
 function cluster(unfit = '') {
   const clock = new VirtualClock();
   const verdict = decideVerdict({

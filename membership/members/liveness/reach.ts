@@ -2,7 +2,7 @@
  * Fails the health check of a member that reaches fewer replicas than another.
  *
  * A member with links to a majority can still lack the quorum of a partition: with three replicas,
- * a broken link and a member that is down are enough. Requests to devices take no detour, so clients
+ * a broken link and a member that is down are enough. Device requests take no detour, so clients
  * and the controller must move to a member that does not have the broken link. The verdict would
  * show that link only after `cloud.memberTimeoutMs`, which is too late for clients.
  */

@@ -1,10 +1,10 @@
 /** The commands of `pileus cluster` that inject faults into a simulated cluster of members. */
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseDuration } from '#common/amounts';
+import { integerArgument, jsonOption } from '../commands/options.ts';
 import { type FaultKind, faultKinds } from '../storm/fault-kinds.ts';
 import type { StormOptions } from '../storm/storm-actions.ts';
-import type { FaultAction } from '../test-cluster/fault-actions.ts';
-import { integerArgument, jsonOption } from './options.ts';
+import type { FaultAction } from './fault-actions.ts';
 
 const loadStorm = () => import('../storm/storm-actions.ts');
 
@@ -60,7 +60,7 @@ export function faultCommands(): Command[] {
 function faultCommand(action: FaultAction, about: string): Command {
   const command = new Command(action).description(about).argument('<folder>');
   return command.addOption(jsonOption()).action(async () => {
-    const { runFaultAction } = await import('../test-cluster/fault-actions.ts');
+    const { runFaultAction } = await import('./fault-actions.ts');
     await runFaultAction(action, command.args, command.opts());
   });
 }
