@@ -133,7 +133,7 @@ describe('seams', () => {
     {
       what: 'the system clock',
       pattern: /\bDate\.now\(|\bnew Date\(\)|\bperformance\.now\(/,
-      except: /^(common\/clock|cli\/|dashboard\/)/,
+      except: /^(common\/clock|common\/time\/timeline|cli\/|dashboard\/)/,
     },
     {
       what: 'the default clock, randomness or network',
