@@ -110,7 +110,7 @@ export class VirtualIp {
     this.onInterface.announce();
   }
 
-  /** Members of release 0.3 elect a holder by VRRP, so they keep the address until the last goes. */
+  /** Members of release 0.3 elect a holder by VRRP, and keep the address until the last goes. */
   private isEligible(): boolean {
     const { peers, shared, isServing } = this.member;
     const [verdict, nowMs] = [peers.verdict(), this.clock.monotonicMs()];

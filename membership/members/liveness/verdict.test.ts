@@ -3,7 +3,7 @@ import { linkProblems } from './link-report.ts';
 import { rankSuccessors } from './successors.ts';
 import { decideVerdict, findIntermediary, type MemberReport } from './verdict.ts';
 
-/** A member is a letter, and a capital one is down. `cuts` are pairs: the first misses the second. */
+/** A member is a letter, and a capital one is down. The cut `ab` means that a misses b. */
 function verdictOf(names: string, cuts = '', changes: Record<string, object> = {}) {
   const voters = [...names.toLowerCase()];
   const reportOf = (name: string): MemberReport => ({

@@ -5,10 +5,11 @@ const lease = { only: 'members', file: 'failover/address/address-lease.ts' } as 
 
 export const livenessBugs: readonly Bug[] = [
   {
-    ...lease,
-    name: 'the virtual IP: a vote is not a promise',
-    from: 'return (isFree || promise.to === member) && this.choice() === member;',
-    to: 'return this.choice() === member;',
+    only: 'members',
+    file: 'failover/address/virtual-ip.ts',
+    name: 'the virtual IP: a release leaves the address to expire',
+    from: 'this.onInterface?.remove();',
+    to: '',
   },
   {
     ...lease,
