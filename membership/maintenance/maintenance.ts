@@ -3,6 +3,7 @@
  * controller continues it.
  */
 import { Failure } from '#common';
+import { advice } from '../advice.ts';
 import type { MembershipArguments, MembershipResult } from '../call-table.ts';
 import type { MaintenanceStatus } from '../call-types.ts';
 import type { MemberContext } from '../members/member-interfaces.ts';
@@ -81,7 +82,7 @@ export class Maintenance {
     const maintenance = this.lineOf(entry);
     const note =
       entry.state === 'active'
-        ? `Machine ${name} is in maintenance since ${since}${reason === null ? '' : ` (${reason})`}. End it with \`pileus maintenance end ${name}\``
+        ? `Machine ${name} is in maintenance since ${since}${reason === null ? '' : ` (${reason})`}. Remedy: ${advice('end-maintenance', { machine: name })}`
         : [`Machine ${name} is entering maintenance`, ...maintenance.pending].join('; ');
     return { machines: [{ name, maintenance }], notes: [note] };
   }

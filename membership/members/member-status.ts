@@ -164,7 +164,7 @@ export class MemberStatus {
     });
     if (active.length === 2)
       notes.push(
-        `${active[1]?.name} is a spare: the cluster continues without it, but not without ${active[0]?.name}. Add a third machine with \`pileus invite\``,
+        `${active[1]?.name} is a spare: the cluster continues without it, but not without ${active[0]?.name}. To add a third machine, ${advice('add-member', {})}`,
       );
     if (active.length === 2 && core.membership.map.nodes.some(({ fingerprint }) => fingerprint))
       notes.push(`For failover without another machine, ${advice('convert-nodes', {})}`);

@@ -107,14 +107,14 @@ async function planned(parts: RingCallsParts, request: RingChangeRequest) {
   return { plan, target };
 }
 
-/** Every change drops the removed devices. One without options also takes in the new ones. */
+/** Every change drops the removed devices. One that names no device also takes in the new ones. */
 async function completed(
   membership: Membership,
   goal: Ring,
   request: RingChangeRequest,
 ): Promise<RingChangeRequest> {
-  const { weights, remove, replicas } = request;
-  const isPlain = Object.keys(weights).length + remove.length === 0 && replicas === undefined;
+  const { weights, remove } = request;
+  const isPlain = Object.keys(weights).length + remove.length === 0;
   const removed = removedDevices(membership.map).filter((id) => goal.devices[id] !== undefined);
   return {
     ...request,

@@ -39,7 +39,7 @@ export function ringChangeCommands(): Command[] {
   );
   const apply = withChangeOptions(
     new Command('apply'),
-    'change the ring and rebalance online; without options, start using added devices',
+    'change the ring and rebalance online; unless devices are named, start using the added ones',
   )
     .option('--wait', 'wait until the change has finished')
     .action(async (options: ChangeOptions) => {
