@@ -38,7 +38,10 @@ import type { MeshTransport } from './mesh/transport.ts';
 export interface CoreParts {
   readonly clock: Clock;
   readonly log: Logger;
-  readonly settings: Pick<MembershipSettings['cloud'], 'memberTimeoutMs' | 'waveMovesMax'>;
+  readonly settings: Pick<
+    MembershipSettings['cloud'],
+    'memberTimeoutMs' | 'waveMovesMax' | 'drainAfterMs'
+  >;
   readonly membership: Membership;
   readonly store: MemberStore;
   readonly transport: MeshTransport;

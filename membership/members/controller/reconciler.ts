@@ -34,8 +34,6 @@ const waveBytes = 256 * 1024 * 1024;
 /** The number of partitions that are measured to estimate the size of a change. */
 const sampledMax = 64;
 const spaceCheckMs = 60_000;
-/** How long a large rebuild that would crowd the remaining machines waits for a new one. */
-const replacementWaitMs = 1_800_000;
 
 const idsOf = (members: readonly MemberEntry[]) =>
   members.flatMap(({ devices }) => devices.map(({ id }) => id));
@@ -49,6 +47,7 @@ export class Reconciler {
   isBlocked = false;
   readonly removalChecks: ((member: Member) => Promise<void>)[] = [];
   private fullUntilMs = 0;
+  /** Until then, a wasteful rebuild waits for a new machine. */
   private replacementDueMs: number | undefined;
   private isUnbalanced = false;
   private readonly core: MemberCore;
@@ -210,8 +209,8 @@ export class Reconciler {
     if (target === undefined || this.isBlocked) return;
     if (isIdle && hasAny(goal, dead) && this.replacementDueMs === undefined) {
       const isWasteful = await this.isWasteful(target, signal);
-      this.replacementDueMs = nowMs + (isWasteful ? replacementWaitMs : 0);
-      if (isWasteful) return;
+      this.replacementDueMs = nowMs + (isWasteful ? core.settings.drainAfterMs : 0);
+      if (nowMs < this.replacementDueMs) return;
     }
     this.isUnbalanced = false;
     await data.change.redirect(async () => {

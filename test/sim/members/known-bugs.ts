@@ -43,8 +43,8 @@ export const memberBugs: readonly Bug[] = [
   {
     ...reconciler,
     name: 'the replicas of a dead member are not rebuilt after its removal',
-    from: 'leaving: new Set(idsOf([...removed, ',
-    to: 'leaving: new Set(idsOf([',
+    from: 'leaving: new Set(this.leavingOf(record)),',
+    to: "leaving: new Set(idsOf(members.filter(({ state }) => state === 'leaving'))),",
   },
   {
     ...reconciler,

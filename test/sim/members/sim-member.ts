@@ -17,7 +17,7 @@ import type { SimCluster } from './cluster.ts';
 import { nodeClient } from './devices.ts';
 import type { MemberDisk } from './member-disk.ts';
 
-const settings = { memberTimeoutMs: 3_000, waveMovesMax: 4 };
+const settings = { memberTimeoutMs: 3_000, drainAfterMs: 20_000, waveMovesMax: 4 };
 
 export class SimMember {
   readonly name: string;
