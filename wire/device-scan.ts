@@ -109,6 +109,8 @@ export const purgedRowsMax = 1000;
 
 /** The purge fence, whose epoch is the timestamp of the newest purged tombstone. */
 export const purgeFenceScope = 'rows-forgotten';
+/** Only stores a number: a purge fence that every device has stored. It sorts right after that. */
+export const confirmedPurgeFenceScope = 'rows-forgotten-everywhere';
 
 export type Quarantined =
   | { readonly row: RowKey; readonly blob?: never }

@@ -4,7 +4,7 @@
  *
  * All methods throw `Failure`s of these kinds and codes:
  *
- * - `busy`: device-full, device-read-only, device-refilling, too-many-waiting
+ * - `busy`: device-full, device-read-only, device-refilling, device-held, too-many-waiting
  * - `corrupt`: row-corrupt, blob-corrupt
  * - `closed`: device-closed
  * - `unreachable`: disk-error, deadline-passed and the connection's errors
@@ -185,6 +185,8 @@ export interface DeviceStatus {
   readonly healed?: number;
   /** The device has lost data. It accepts writes, but fails reads and prepares as `busy`. */
   readonly refilling?: boolean;
+  /** With `refilling`: it went back to an earlier state, and still has the data of that state. */
+  readonly rolledBack?: boolean;
   /** A message for the operator, such as damage that the device has detected and repaired. */
   readonly notice?: string;
   /** Absent for in-memory devices, and from nodes of older releases. */

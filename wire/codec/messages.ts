@@ -345,6 +345,7 @@ export function writeStatus(to: Encoder, field: number, status: DeviceStatus): v
   if (status.notice !== undefined) to.string(10, status.notice);
   to.uint(11, status.healed ?? 0);
   if (status.disk !== undefined) writeDisk(to, 12, status.disk);
+  to.bool(13, status.rolledBack === true);
   to.end(start);
 }
 
@@ -362,6 +363,7 @@ export function readStatus(from: Decoder): DeviceStatus {
   let state: DeviceState | undefined;
   const numbers = [0, 0, 0, 0, 0, 0, 0];
   let refilling = false;
+  let rolledBack = false;
   let notice: string | undefined;
   let healed = 0;
   let disk: DeviceStatus['disk'];
@@ -373,6 +375,7 @@ export function readStatus(from: Decoder): DeviceStatus {
     else if (field === 10) notice = from.string();
     else if (field === 11) healed = from.uint();
     else if (field === 12) disk = readDisk(from.message());
+    else if (field === 13) rolledBack = from.bool();
     else if (field - 2 < numbers.length) numbers[field - 2] = from.uint();
     else from.skip();
   }
@@ -383,6 +386,7 @@ export function readStatus(from: Decoder): DeviceStatus {
   return {
     ...status,
     ...(refilling ? { refilling } : {}),
+    ...(rolledBack ? { rolledBack } : {}),
     ...(notice === undefined ? {} : { notice }),
     ...(healed === 0 ? {} : { healed }),
     ...(disk === undefined ? {} : { disk }),

@@ -22,7 +22,8 @@ import { merged, type Page, paged } from './merge.ts';
 
 export interface RowDifference {
   readonly key: RowKey;
-  /** The devices with the newest version. */
+  /** The newest version, and the devices that have it. */
+  readonly version: Version;
   readonly holders: readonly DeviceClient[];
   /** The primaries that are missing the newest version. */
   readonly behind: readonly DeviceClient[];
@@ -220,6 +221,7 @@ function judge(
   if (behind.length + handoffRows.length === 0) return undefined;
   const difference = {
     key: { ...name, sort },
+    version,
     holders: all.filter((_, at) => has(at)),
     behind,
     handoffRows,

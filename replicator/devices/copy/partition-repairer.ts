@@ -18,6 +18,7 @@ import type { Throttle } from '../machines/throttle.ts';
 import type { RepairCounters } from '../repair-counters.ts';
 import { blobReplicaState, copyBlob } from './blob-copy.ts';
 import { slotsOf } from './copy-slots.ts';
+import { PurgedRows } from './purged-rows.ts';
 import { type CopyOutcome, copyRow, type RenewRow } from './row-copy.ts';
 import { TaskResultBuilder } from './task-result-builder.ts';
 import { inWindow, type TaskWindow } from './window.ts';
@@ -61,7 +62,7 @@ export class PartitionRepairer {
     try {
       if (task.rows || strange)
         await inWindow(slots, (window) =>
-          this.repairRows(rowDifferences(sides, hashes), { window, findings, signal }),
+          this.repairRows(rowDifferences(sides, hashes), sides, { window, findings, signal }),
         );
       if (task.blobs || strange)
         await inWindow(slots, (window) =>
@@ -82,6 +83,7 @@ export class PartitionRepairer {
 
   private async repairRows(
     differences: AsyncIterable<RowDifference>,
+    sides: RowReplicas,
     { window, findings, signal }: Run,
   ): Promise<void> {
     const wait = (bytes: number) => this.parts.throttle.wait(bytes, signal);
@@ -89,9 +91,13 @@ export class PartitionRepairer {
     const leaveRenewal = async () => {
       findings.needsCoordinator = true;
     };
-    for await (const { key, holders, behind, handoffRows, sent } of differences) {
+    const purged = new PurgedRows(this.parts.layout, sides, findings);
+    for await (const difference of differences) {
+      const { key, holders, behind, handoffRows, sent } = difference;
       signal.throwIfAborted();
+      const isSuspect = await purged.isSuspect(difference);
       await window.run(async () => {
+        if (isSuspect && (await purged.settle(difference, signal))) return;
         const targets = behind.filter(({ device }) => !findings.isGivenUp(device));
         if (targets.length > 0) {
           const outcome = await copyRow(key, holders, targets, {

@@ -121,7 +121,7 @@ async function readFirst(
       if (isFailure(error, 'corrupt')) corrupt = error;
       // A version that only a refilling device has was never acknowledged. It is found after the
       // refill.
-      else if (!isFailure(error, 'busy')) failed = error;
+      else if (!isFailure(error) || error.code !== 'device-refilling') failed = error;
     }
   }
   if (failed !== undefined) return { outcome: 'failed', error: failed };

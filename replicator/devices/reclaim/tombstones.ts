@@ -10,6 +10,7 @@
  */
 import { type Clock, compareUtf8, isFailure, type Logger } from '#common';
 import {
+  confirmedPurgeFenceScope,
   epochOf,
   inEpoch,
   type PartitionName,
@@ -114,6 +115,9 @@ export class Tombstones {
     const fence = { scope: purgeFenceScope, epoch: Math.max(...times) };
     const { peers } = this.parts.layout;
     await Promise.all(peers.map((peer) => peer.call((service) => service.raiseFence(fence))));
+    // From here on, a device with a lower fence has gone back (`../copy/purged-rows.ts`).
+    const confirmed = { ...fence, scope: confirmedPurgeFenceScope };
+    await Promise.all(peers.map((peer) => peer.call((service) => service.raiseFence(confirmed))));
   }
 
   /**

@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import { confirmedPurgeFenceScope, purgeFenceScope } from '#wire';
+import { ReplicatorFixture } from '../testing/world.ts';
+
+const key = { table: 'object', partition: 'papers', sort: 'deleted', hash: 0 };
+const fenceUs = 2_000;
+const empty = Buffer.alloc(0);
+
+/** Device 0 went back, and alone has a row. The others have purged tombstones since. */
+async function afterRollback({ isRefilling = true, timeUs = 1_000, isConfirmed = true } = {}) {
+  const world = new ReplicatorFixture({ devices: 3, power: 0 });
+  if (isRefilling) world.replace(0);
+  const row = { version: { timeUs, coordinator: 1 }, meta: empty, body: empty, bytes: 1 };
+  await world.memory(0).acceptRow({ ...row, key, deleted: false, copied: true });
+  for (const device of [1, 2])
+    for (const scope of [purgeFenceScope, ...(isConfirmed ? [confirmedPurgeFenceScope] : [])])
+      await world.memory(device).raiseFence({ scope, epoch: fenceUs });
+  const repair = async () => {
+    const replicator = world.replicator();
+    for (let pass = 0; pass < 2; pass++) await replicator.runOnce();
+    const request = { what: 'versions', of: key, limit: 10 } as const;
+    const replies = await Promise.all(world.memories.map((device) => device.survey(request)));
+    const { refilling = false } = await world.memory(0).status();
+    return { copies: replies.map(({ versions }) => versions.length), refilling };
+  };
+  return { world, repair };
+}
+
+test.each([true, false])('a purged row does not return (refilling: %s)', async (isRefilling) => {
+  const { repair } = await afterRollback({ isRefilling });
+  expect(await repair()).toEqual({ copies: [0, 0, 0], refilling: false });
+});
+
+test('a row is kept until enough intact primaries are shown to lack it', async () => {
+  const { world, repair } = await afterRollback();
+  world.away.add(2);
+  expect(await repair()).toEqual({ copies: [1, 0, 0], refilling: true });
+  world.replace(2);
+  world.away.clear();
+  expect(await repair()).toEqual({ copies: [1, 0, 0], refilling: true });
+});
+
+test('a row that is newer than the purge fence is copied', async () => {
+  const { repair } = await afterRollback({ timeUs: fenceUs + 1 });
+  expect(await repair()).toEqual({ copies: [1, 1, 1], refilling: false });
+});
+
+test('a fence that reached only some devices casts no doubt on the others', async () => {
+  const { repair } = await afterRollback({ isRefilling: false, isConfirmed: false });
+  expect((await repair()).copies).toEqual([1, 1, 1]);
+});

@@ -1,0 +1,112 @@
+/**
+ * Keeps a device that went back from spreading rows whose tombstones were purged meanwhile.
+ *
+ * 1. A version is suspect if it is no newer than the purge fence, and each of its holders is being
+ *    refilled, or lacks a fence that all devices had stored.
+ * 2. With n primaries and a write quorum of m, an acknowledged version is on at least one of any
+ *    n − m + 1 intact primaries. If that many lack it, its holders forget it.
+ * 3. Otherwise it may be the last copy. It is neither copied nor forgotten.
+ */
+import { isFailure } from '#common';
+import { compareVersions, confirmedPurgeFenceScope, purgeFenceScope, type Row } from '#wire';
+import type { RowDifference, RowReplicas } from '../compare/row-differences.ts';
+import type { DeviceClient } from '../device-client.ts';
+import type { Layout } from '../layout.ts';
+import type { TaskResultBuilder } from './task-result-builder.ts';
+
+interface Standing {
+  readonly isRefilling: boolean;
+  readonly fenceUs: number;
+  /** A purge fence that every device of the ring has stored. */
+  readonly everywhereUs: number;
+}
+
+/** For one task. The devices are asked for their fences at its first difference. */
+export class PurgedRows {
+  private readonly layout: Layout;
+  private readonly sides: RowReplicas;
+  private readonly findings: TaskResultBuilder;
+  private standings: Promise<Map<DeviceClient, Standing>> | undefined;
+
+  constructor(layout: Layout, sides: RowReplicas, findings: TaskResultBuilder) {
+    this.layout = layout;
+    this.sides = sides;
+    this.findings = findings;
+  }
+
+  async isSuspect({ holders, version: { timeUs } }: RowDifference): Promise<boolean> {
+    this.standings ??= fetchStandings([...this.sides.owners, ...this.sides.strangers]);
+    const standings = await this.standings;
+    let [fenceUs, everywhereUs] = [0, 0];
+    for (const one of standings.values()) {
+      fenceUs = Math.max(fenceUs, one.fenceUs);
+      everywhereUs = Math.max(everywhereUs, one.everywhereUs);
+    }
+    return holders.every((holder) => {
+      const own = standings.get(holder);
+      if (own?.isRefilling === true) return timeUs <= fenceUs;
+      return timeUs <= everywhereUs && (own?.fenceUs ?? 0) < everywhereUs;
+    });
+  }
+
+  /** False if the version must be copied after all. */
+  async settle(difference: RowDifference, signal: AbortSignal): Promise<boolean> {
+    const { layout, findings } = this;
+    const { key, version, holders } = difference;
+    const partition = layout.partitionOfHash(key.hash);
+    const primaries = layout
+      .primariesOf(partition)
+      .filter((device) => !layout.isNewcomer(device, partition));
+    const others = primaries.filter((device) => holders.every((one) => one.device !== device));
+    const answers = await Promise.all(
+      others.map((device) =>
+        readVersion(
+          this.sides.owners.find((owner) => owner.device === device),
+          difference,
+        ),
+      ),
+    );
+    if (answers.includes('has')) return false;
+    const lacking = answers.filter((answer) => answer === 'none' || answer === 'older');
+    const isUnacknowledged = lacking.length >= primaries.length - Math.floor(primaries.length / 2);
+    if (isUnacknowledged)
+      for (const holder of holders)
+        await layout.commit(signal, () =>
+          holder.survey({ what: 'forget', rows: [{ key, version }] }),
+        );
+    // The next pass copies the older version, or asks again. The holders' refill waits for it.
+    if (answers.includes(isUnacknowledged ? 'older' : 'unknown'))
+      for (const { device } of holders) findings.behind.add(device);
+    return true;
+  }
+}
+
+async function fetchStandings(peers: readonly DeviceClient[]) {
+  const fetch = async (peer: DeviceClient): Promise<[DeviceClient, Standing]> => {
+    const [{ refilling }, { fences }] = await Promise.all([
+      peer.call((service) => service.status()),
+      peer.survey({ what: 'fences', after: purgeFenceScope.slice(0, -1), limit: 2 }),
+    ]);
+    const epochOf = (name: string) => fences.find(({ scope }) => scope === name)?.epoch ?? 0;
+    const [fenceUs, everywhereUs] = [epochOf(purgeFenceScope), epochOf(confirmedPurgeFenceScope)];
+    return [peer, { isRefilling: refilling === true, fenceUs, everywhereUs }];
+  };
+  return new Map(await Promise.all(peers.map(fetch)));
+}
+
+/** Only an intact primary answers a read, so its answer is proof. */
+async function readVersion(
+  peer: DeviceClient | undefined,
+  { key, version }: RowDifference,
+): Promise<'has' | 'older' | 'none' | 'refilling' | 'unknown'> {
+  if (peer === undefined) return 'unknown';
+  let row: Row | undefined;
+  try {
+    row = await peer.call((service) => service.readRow(key, { body: false }));
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    return error.code === 'device-refilling' ? 'refilling' : 'unknown';
+  }
+  if (row === undefined) return 'none';
+  return compareVersions(row.version, version) < 0 ? 'older' : 'has';
+}
