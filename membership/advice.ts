@@ -21,6 +21,8 @@ export const adviceTemplates = {
   'remove-controller':
     'run `pileus failover switchover`, then `pileus node remove {machine}` on {other}',
   'move-controller': 'To move it here, run `pileus failover switchover --to {machine}`',
+  'trust-member':
+    'start {missing}. If that is impossible, run `pileus node trust {machine}`, and accept that writes since a snapshot of it may be lost',
 
   // Disks. `there` is " on MACHINE" in a cluster, and otherwise empty.
   'start-disk': 'run `pileus disk start {device}`{there}',

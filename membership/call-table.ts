@@ -78,6 +78,7 @@ export const membershipCallTable = {
     name: string;
   }>(),
   'node-may-stop': takes(machine).returns<object>(),
+  'member-trust': takes(machine).returns<{ name: string }>(),
   'clock-show': takes({}).returns<ClockReport>(),
   'clock-confirm': takes({}).returns<ClockReport & { changed: boolean }>(),
 

@@ -16,6 +16,7 @@ export const abilities: readonly string[] = [
   'container-epochs',
   'volume-journal',
   'repair',
+  'witness',
 ];
 
 /** Releases 0.1 to 0.3, and builds before 0.4.0, all report this version. */

@@ -125,6 +125,14 @@ const cloudSettings = declareSettings({
     about:
       'While a member misses another, it announces its address by multicast on its own link, so that members find each other after a change of addresses.',
   },
+  witnessWaitMs: {
+    type: 'integer',
+    default: 300_000,
+    min: 0,
+    max: 86_400_000,
+    about:
+      'How long a member that has started waits for absent members that alone could tell whether it was restored from a snapshot.',
+  },
   drainAfterMs: {
     type: 'integer',
     default: 1_800_000,

@@ -49,6 +49,11 @@ export function refilling(): Failure {
   return new Failure('busy', 'device-refilling', 'The device is being refilled. Retry later');
 }
 
+export function held(): Failure {
+  const message = 'No other machine has confirmed yet that the device is current. Retry later';
+  return new Failure('busy', 'device-held', message);
+}
+
 export function refusalOf(state: Exclude<DeviceState, 'ok'>): Failure {
   switch (state) {
     case 'full':

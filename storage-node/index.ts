@@ -11,6 +11,7 @@ export { storageNodeSettings } from './settings.ts';
 export { awaitDevices } from './slices/await-devices.ts';
 export { openSlices, type WholeDevice } from './slices/open-slices.ts';
 export { OpeningDevice } from './slices/opening-device.ts';
+export { type TrackedDevice, trackDevice } from './slices/tracked-device.ts';
 export { type DeviceStores, type StoreOpenSpec, WorkerStores } from './slices/worker-stores.ts';
 export type { DeviceStore } from './store/device-store.ts';
 export { openDevice } from './store/open-device.ts';

@@ -86,12 +86,22 @@ export function nodeCommand(): Command {
       const { name } = await call(folderOf(options), 'member-find', { host, portBase });
       print(options.json === true ? { name, host } : `Found member ${name} at ${host}.`);
     });
+  const trust = cloudCommand(
+    'trust',
+    'let a member vote and serve without the members that could tell whether it was restored from a snapshot',
+  )
+    .argument('<name>')
+    .action(async (name: string, options: OutputOptions) => {
+      const trusted = await call(folderOf(options), 'member-trust', { name });
+      print(options.json === true ? trusted : `${name} has its vote again.`);
+    });
   return groupCommand('node', 'manage members and storage nodes', [
     add,
     list,
     find,
     remove,
     mayStop,
+    trust,
   ]);
 }
 

@@ -2,6 +2,7 @@
 import type { StateSettings } from '#cloud/state/settings';
 import type { ProcessContext } from '#common';
 import type { Leadership, MemberContext } from '#membership/members/member-interfaces';
+import type { RollbackGuard } from '#membership/witness/rollback-guard';
 
 interface FailoverSettings {
   readonly state: StateSettings;
@@ -22,6 +23,7 @@ export interface FailoverMember
   readonly shared: Pick<MemberContext['shared'], 'get' | 'set' | 'follow'>;
   readonly membership: Pick<MemberContext['membership'], 'map'>;
   readonly cluster: Pick<MemberContext['cluster'], 'tables'>;
+  readonly guard: Pick<RollbackGuard, 'wait' | 'hasLostVotes' | 'facts'>;
   /** The program behind `managed/copier.ts`. It is in `server/`, which has every schema. */
   readonly copierProgram: URL;
 }

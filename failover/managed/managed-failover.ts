@@ -28,6 +28,7 @@ import { createFromReplica, createFromSqlite, databaseLogins } from './new-gener
 import { isVoter, type ManagedDatabasePlan } from './plan.ts';
 import { PlanReconciler, type ReplicaCalls, replicaService } from './plan-reconciler.ts';
 import type { PlanStore } from './plan-store.ts';
+import { keepEngineData, retireRolledBackData } from './rolled-back-data.ts';
 
 const promotionMsMax = 30_000;
 const confirmEveryMs = 2_500;
@@ -148,6 +149,7 @@ export class ManagedFailover implements FailoverMode {
       this.node = this.runningPlan() && (await ifReachable(engines.client.node(member.peers.self)));
       await this.refuseIfBehind(plan);
       const replayed = this.node?.xlog?.replayed_timestamp;
+      keepEngineData(member);
       await createFromReplica(this, plan);
       await lead(await this.takeTerm(member.leadership.highestTerm() + lostTermsMax), () =>
         plans.publish(),
@@ -247,7 +249,7 @@ export class ManagedFailover implements FailoverMode {
         : plans.hasRestoredFile;
     try {
       if (mustCreate) await createFromSqlite(this, signal);
-      else if (plan !== undefined && isMember)
+      else if (plan && isMember && (await retireRolledBackData(this.member, engines, plan)))
         await engines.apply(plan, plans.isUnpublished, signal);
       else await engines.stop();
       this.failure = undefined;

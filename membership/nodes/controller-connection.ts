@@ -8,6 +8,7 @@ import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
 import { ProgramIdentity } from '../program-identity.ts';
 import { workCalls } from '../status/peer-work.ts';
 import { abilities, releaseMismatch, releaseOf, versionFor } from '../version.ts';
+import type { NodeWitness } from './node-witness.ts';
 import { OutageLog } from './outage.ts';
 
 export interface ControllerConnectionParts {
@@ -27,6 +28,8 @@ export interface ControllerConnectionParts {
   readonly calls?: Readonly<Record<string, CallHandler>>;
   /** Resolves with the epoch in force here, which may be newer than the map's. */
   adopt(map: ClusterMap): Promise<number>;
+  /** On a storage node. */
+  readonly witness?: NodeWitness;
   /** Called after each failed attempt to reach the controller. */
   onUnreachable?(): void;
   /** The controller's release cannot run beside this one, so this node must stop serving. */
@@ -50,14 +53,17 @@ async function link(parts: ControllerConnectionParts, signal: AbortSignal): Prom
   let mismatch: Failure | undefined;
   const calls = {
     hello: async (args: unknown) => {
-      const theirs = releaseOf(Value.Parse(ProgramIdentity, args));
+      const controller = Value.Parse(ProgramIdentity, args);
+      const theirs = releaseOf(controller);
       mismatch = releaseMismatch('The controller', theirs);
       outage.over();
+      if (mismatch === undefined) parts.witness?.greeted(controller.abilities ?? []);
       // The controller refuses this answer in turn, shows that in `node list`, and disconnects.
       return { name, role, version: versionFor(theirs), abilities, address: parts.address };
     },
     ...workCalls(parts.work),
     ...parts.calls,
+    ...(parts.witness && { witness: parts.witness.call }),
     jobs: () => parts.jobs(),
     map: async (args: unknown) => {
       const { map: document } = args as { readonly map?: unknown };
@@ -76,10 +82,12 @@ async function link(parts: ControllerConnectionParts, signal: AbortSignal): Prom
       const end = () => serving.close();
       signal.addEventListener('abort', end, { once: true });
       await serving.ended;
+      parts.witness?.disconnected();
       signal.removeEventListener('abort', end);
     } catch (error) {
       outage.failed(error);
       parts.onUnreachable?.();
+      parts.witness?.unreachable(controllers.length);
     }
     if (mismatch !== undefined) {
       log.error(mismatch.message);

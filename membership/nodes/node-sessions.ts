@@ -2,7 +2,7 @@
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
-import { Failure, type Logger, messageOf } from '#common';
+import { Failure, isFailure, type Logger, messageOf } from '#common';
 import { lastingFingerprint, RpcClient } from '#wire';
 import { NodeClocks } from '../clock/node-clocks.ts';
 import { type ClusterMap, encodeMap, MapFile } from '../cluster-map.ts';
@@ -12,6 +12,8 @@ import { ProgramIdentity } from '../program-identity.ts';
 import { withNodeAddresses } from '../ring/node-addresses.ts';
 import { PeerWork } from '../status/peer-work.ts';
 import { abilities, releaseMismatch, releaseOf, version } from '../version.ts';
+import type { RollbackGuard } from '../witness/rollback-guard.ts';
+import { witnessAbility, witnessNode } from './node-witness.ts';
 
 const Hello = Type.Object({
   name: Type.String({ minLength: 1, maxLength: 63 }),
@@ -44,6 +46,7 @@ export class NodeSessions implements MapPublisher {
   readonly clocks: NodeClocks;
   private readonly membership: Membership;
   private readonly log: Logger;
+  private readonly guard: RollbackGuard | undefined;
   private readonly links = new Map<string, NodeSession>();
   /** Why each node of an incompatible release was refused. */
   private readonly refused = new Map<string, string>();
@@ -53,7 +56,9 @@ export class NodeSessions implements MapPublisher {
   private readonly reported = new Map<string, readonly string[]>();
   private closing = new AbortController();
 
-  constructor(membership: Membership, log: Logger) {
+  /** `guard` witnesses the positions of the storage nodes' devices. */
+  constructor(membership: Membership, log: Logger, guard?: RollbackGuard) {
+    this.guard = guard;
     this.membership = membership;
     this.log = log;
     this.work = new PeerWork(membership.clock, log);
@@ -90,6 +95,10 @@ export class NodeSessions implements MapPublisher {
       this.log.warn({ node: name }, 'a node is unreachable');
     });
     void this.work.follow(name, client);
+    if (this.guard && link.role === 'storage' && link.abilities.includes(witnessAbility))
+      witnessNode(name, client, this.guard).catch((err: unknown) => {
+        if (!isFailure(err, 'unreachable')) this.log.warn({ err, node: name }, messageOf(err));
+      });
     void this.clocks.follow(name, client);
     await this.sendMap(name, link, this.membership.map);
     await this.followAddress(hello);

@@ -59,6 +59,15 @@ export interface RecordParts<Value> {
   changed(): void;
 }
 
+/** A member whose stored state may have gone back must not vote from it. */
+export interface Voter {
+  hasVote(): boolean;
+  /** Restores the vote on the operator's word. */
+  trust(): Promise<void>;
+  /** State that a vote rests on was stored. */
+  wrote(): void;
+}
+
 export const isNewer = (one: Position, other: Position): boolean =>
   one.term > other.term || (one.term === other.term && one.serial > other.serial);
 
@@ -76,6 +85,7 @@ const isTransition = ({ voters, formerVoters }: Entry<unknown>) =>
 export class ReplicatedRecord<Value> {
   /** Invariant: it changes only after the new state is durable. */
   state: RecordState<Value>;
+  voter: Voter | undefined;
   private readonly parts: RecordParts<Value>;
   private readonly turns = new Gate({ name: 'cluster record', inFlightMax: 1, waitingMax: 1_000 });
   private readonly saves = new Gate({ name: 'record file', inFlightMax: 1, waitingMax: 10_000 });
@@ -94,12 +104,19 @@ export class ReplicatedRecord<Value> {
     return this.led !== undefined && isSame(this.led, this.state.promised);
   }
 
+  get hasVote(): boolean {
+    return this.voter?.hasVote() ?? true;
+  }
+
   readonly calls: RecordCalls<Value> = {
     promise: async (ballot) => {
+      // Term 0 only reads the state.
+      if (ballot.term > 0) this.checkVote();
       await this.raisePromise(ballot);
       return this.state;
     },
     accept: async (entry) => {
+      this.checkVote();
       await this.raisePromise(entry);
       if (isTransition(entry) && entry.controller !== this.parts.self)
         await this.parts.catchUp(entry.controller);
@@ -125,6 +142,20 @@ export class ReplicatedRecord<Value> {
       }),
   };
 
+  /** After a rollback: takes over whatever this member may have promised or accepted. */
+  async restore(others: readonly RecordState<Value>[]): Promise<void> {
+    for (const { promised, accepted, committed } of others) {
+      await this.calls.learn(committed);
+      await this.raisePromise(promised);
+      await this.betweenSaves(async () => {
+        if (isNewer(accepted, this.state.accepted)) await this.store({ accepted });
+      });
+    }
+    // It may have used serials of its own term that none of them has seen.
+    const { term, controller } = this.state.promised;
+    if (controller === this.parts.self) await this.raisePromise({ term: term + 1, controller });
+  }
+
   /** Runs `work` while the disk holds exactly `state`. */
   betweenSaves<T>(work: () => Promise<T>): Promise<T> {
     return this.saves.within(work);
@@ -138,6 +169,8 @@ export class ReplicatedRecord<Value> {
     return this.turns.within(async () => {
       const ballot = { term, controller: this.parts.self };
       this.led = undefined;
+      if (force !== undefined) await this.voter?.trust();
+      this.checkVote();
       await this.raisePromise(ballot);
       this.checkPromised(ballot);
       const states = await this.callOthers(this.state.accepted, (peer) => peer.promise(ballot));
@@ -241,6 +274,12 @@ export class ReplicatedRecord<Value> {
     });
   }
 
+  private checkVote(): void {
+    if (this.hasVote) return;
+    const message = `Member ${this.parts.self} has no vote until the others have vouched for its state. See \`pileus status\``;
+    throw new Failure('unreachable', 'no-member-quorum', message);
+  }
+
   private checkPromised(ballot: Ballot): void {
     const { promised } = this.state;
     if (isSame(ballot, promised)) return;
@@ -252,6 +291,7 @@ export class ReplicatedRecord<Value> {
     const state = { ...this.state, ...change };
     await this.parts.save(state);
     this.state = state;
+    this.voter?.wrote();
   }
 }
 

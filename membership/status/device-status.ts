@@ -83,7 +83,11 @@ async function examine(
       blobs,
       quarantined,
       healed,
-      ...(status.refilling === true ? { refilled: { done, partitions } } : {}),
+      ...(status.refilling === true
+        ? {
+            refilled: { done, partitions, ...(status.rolledBack === true && { rolledBack: true }) },
+          }
+        : {}),
       ...(state === 'ok' && catchingUp.includes(id) ? { catchingUp: true } : {}),
       ...(notice === undefined ? {} : { notice }),
       ...(status.disk === undefined ? {} : { disk: printableDisk(status.disk) }),

@@ -23,11 +23,13 @@ import type { OwnDevice } from '#membership/disks/own-devices';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { deviceName } from '#membership/folder/device-name';
 import { disksInUse } from '#membership/map-copies';
+import type { RollbackGuard } from '#membership/witness/rollback-guard';
 import {
   awaitDevices,
   type DeviceStores,
   OpeningDevice,
   openSlices,
+  trackDevice,
   type WholeDevice,
   type WorkerStores,
 } from '#storage-node';
@@ -40,6 +42,8 @@ export interface DeviceContext {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
+  /** Holds each device until it is vouched for. */
+  readonly guard?: RollbackGuard;
   readonly workers?: { readonly stores: WorkerStores } | undefined;
 }
 
@@ -132,6 +136,8 @@ async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeD
     newMark: randomHex(context.random, 16),
     ...(mark === undefined || mark === '' ? {} : { mark }),
   };
+  const { guard } = context;
+  if (guard !== undefined) await stores.hold(true);
   const first = await openStore(folder, { ...location, ...stores.watch }, context);
   try {
     await marks.record(name, first.identity.mark);
@@ -140,7 +146,24 @@ async function openOne(attempt: Attempt, context: DeviceContext): Promise<WholeD
     await first.close();
     throw error;
   }
-  return await openSlices(first, { device, folder: path, stores, hasPeers, log, disk: systemDisk });
+  const slices = { device, folder: path, stores, hasPeers, log, disk: systemDisk };
+  const whole = await openSlices(first, slices);
+  if (guard === undefined) return whole;
+  try {
+    const { identity } = whole;
+    const detach = await guard.attach(
+      name,
+      identity.mark,
+      await trackDevice({ ...slices, identity }),
+    );
+    const close = async () => {
+      await Promise.all([detach(), whole.close()]);
+    };
+    return { ...whole, close };
+  } catch (error) {
+    await whole.close();
+    throw error;
+  }
 }
 
 /** A retry must not write into the mount point of a removed disk. */

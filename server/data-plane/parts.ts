@@ -6,6 +6,7 @@ import type { MemberSlot } from '#membership/members/member-slot';
 import type { Membership } from '#membership/membership';
 import type { BaseAddress } from '#membership/ports';
 import type { PublicTls } from '#membership/tls/public-tls';
+import type { RollbackGuard } from '#membership/witness/rollback-guard';
 import type { DeviceService, TlsIdentity } from '#wire';
 import type { ControlPlane } from '../interfaces/plane-interfaces.ts';
 import type { Supervisor } from '../process/supervisor.ts';
@@ -15,6 +16,7 @@ export interface DataPlaneParts {
   readonly baseAddress: BaseAddress;
   readonly only: ServiceSet;
   readonly membership: Membership;
+  readonly guard: RollbackGuard;
   /** Its calls wait for the control plane, or fail `busy`, while that is starting. */
   readonly control: ControlPlane;
   /** Opens one more device of this process. An API node has none. */

@@ -6,6 +6,7 @@ import { watchFileSystems } from '#membership/status/shared-file-systems';
 import { joinStatus } from '#membership/status/status-parts';
 import { watchStatus } from '#membership/status/watch-status';
 import type { ListenersTls } from '#membership/tls/public-tls';
+import { guardStatus } from '#membership/witness/guard-status';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { ServerContext } from '../process/context.ts';
 import { processFailingWork } from '../workers/worker-threads.ts';
@@ -39,6 +40,11 @@ export async function openStatus(
     ...links.work.failing(),
     ...(await control.failingWork()),
   ];
+  // Members add theirs to each other's status.
+  const rollbacks = () =>
+    membership.isMember
+      ? {}
+      : guardStatus(parts.guard, { machine: undefined, nowUs: context.clock.nowUs() });
   meterWork(failingWork, context.metrics, context.clock);
   const { time } = context;
   const name = () => membership.member ?? context.name;
@@ -61,6 +67,7 @@ export async function openStatus(
     control: async () =>
       joinStatus([
         await control.status(),
+        rollbacks(),
         ...clocks(),
         tls?.report() ?? {},
         regions.status() ?? {},

@@ -62,7 +62,7 @@ export async function openStorage(
     replicator,
     change,
     isPaused,
-    links: new NodeSessions(membership, log),
+    links: new NodeSessions(membership, log, parts.guard),
     deviceIds: new DeviceIds(folder),
     policies: parseCodingPolicies(settings.proxy.erasurePolicies),
   };

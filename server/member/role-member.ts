@@ -6,7 +6,7 @@ import type { ServerContext } from '../process/context.ts';
 
 export interface RoleMember
   extends MemberContext,
-    Pick<FailoverMember, 'copierProgram'>,
+    Pick<FailoverMember, 'copierProgram' | 'guard'>,
     Pick<OpenedDataPlane, 'objects' | 'gateway' | 'recorder'> {
   readonly context: ServerContext;
 }

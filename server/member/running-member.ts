@@ -29,6 +29,7 @@ import type { MemberHooks } from '#membership/members/member-slot';
 import { MemberStatus } from '#membership/members/member-status';
 import { openMemberStorage, type ServeDevices } from '#membership/members/member-storage';
 import { openMemberStore } from '#membership/members/member-store';
+import { MemberWitnesses } from '#membership/members/member-witnesses';
 import { MemberClocks } from '#membership/members/mesh/member-clocks';
 import { ensureMemberCertificate, TlsTransport } from '#membership/members/mesh/member-tls';
 import { MemberAddress } from '#membership/members/shared-address';
@@ -60,6 +61,11 @@ export interface MemberParts {
   readonly local: LocalControlPlane;
 }
 
+interface Connections {
+  readonly transport: TlsTransport;
+  readonly witnesses: MemberWitnesses;
+}
+
 const dayMs = 86_400_000;
 
 /** `below` must close after the data plane, whose volumes write checkpoints as it closes. */
@@ -82,11 +88,12 @@ export async function openMember(parts: MemberParts, below: Undo): Promise<Runni
   });
   below.add(() => core.mesh.close());
   if (context.time) context.time.cluster = new MemberClocks(core, context.time.keeper);
+  const witnesses = new MemberWitnesses(core, dataPlane.guard, context.random);
   shareRepair(core, dataPlane.replicator);
   const serve: ServeDevices = (served) =>
     serveFromWorkers({ ...served, tls: certificate.tls }, context, below);
   await openMemberStorage(core, dataPlane.links, serve);
-  return new RunningMember(parts, core, transport);
+  return new RunningMember(parts, core, { transport, witnesses });
 }
 
 export class RunningMember {
@@ -98,6 +105,7 @@ export class RunningMember {
   private readonly parts: MemberParts;
   private readonly core: MemberCore;
   private readonly transport: TlsTransport;
+  private readonly witnesses: MemberWitnesses;
   private readonly role: ControllerRole;
   private readonly router: CallRouter<ControlCalls>;
   private readonly address: MemberAddress;
@@ -111,7 +119,7 @@ export class RunningMember {
   private hasRoles = false;
 
   /** Each part uses only those before it. */
-  constructor(parts: MemberParts, core: MemberCore, transport: TlsTransport) {
+  constructor(parts: MemberParts, core: MemberCore, { transport, witnesses }: Connections) {
     const { context, dataPlane } = parts;
     const { process, control: local } = parts.local;
     const { data, folder, only, supervisor, listenersTls } = dataPlane;
@@ -119,6 +127,7 @@ export class RunningMember {
     this.parts = parts;
     this.core = core;
     this.transport = transport;
+    this.witnesses = witnesses;
     const { memberDiscovery } = context.settings.cloud;
     const beacon = memberDiscovery ? new LinkBeacon(core.mesh.self, core.log) : undefined;
     this.exchange = new AddressExchange(core, transport, beacon);
@@ -152,6 +161,7 @@ export class RunningMember {
       isRingBlocked: () => reconciler.isBlocked,
     });
     this.status.roles.push(async () => context.time?.cluster?.problems() ?? {});
+    this.status.roles.push(async () => witnesses.status());
     this.router = new CallRouter<ControlCalls>({ ...common, dataCalls: data.calls, dispatch });
     this.data = controllerData(data, { core, router: this.router, access: this.access });
     this.control = {
@@ -198,6 +208,7 @@ export class RunningMember {
     const { core, parts } = this;
     await core.waitUntil(() => core.isServing() && core.controller !== undefined, 3_000);
     await core.waitUntil(() => core.isServing() || !core.hasQuorum(), 10_000);
+    this.witnesses.checkOriginal();
     const isStarting = () => core.record.isLeading && parts.local.process.failedStarts === 0;
     await core.waitUntil(
       () => !isStarting() || parts.local.process.find('listening') !== undefined,
@@ -252,6 +263,7 @@ export class RunningMember {
       'member-find': async ({ host, portBase }) => ({
         name: await this.exchange.find(host, portBase),
       }),
+      'member-trust': ({ name }) => this.witnesses.trustMember(name),
       'join-progress': async () => ({ name: core.mesh.self.name, pending: await pending() }),
     });
   }
@@ -291,6 +303,7 @@ export class RunningMember {
       objects,
       gateway,
       recorder,
+      guard: dataPlane.guard,
       leadership,
       shared,
       address,

@@ -35,6 +35,7 @@ import type { BaseAddress } from '#membership/ports';
 import { ensureMap } from '#membership/ring/first-map';
 import { readFirstStart } from '../control-plane/first-start.ts';
 import { openDevices } from '../data-plane/devices.ts';
+import { openGuard } from '../data-plane/open-guard.ts';
 import { localControlPlane } from '../planes/local-control-plane.ts';
 import { firstProcessName, type ServerContext } from '../process/context.ts';
 import { watchDataFolder } from '../process/folder-watch.ts';
@@ -116,7 +117,8 @@ export async function openCloud(
     const machine = { folder, devices: own.length, shrinksCaches: only === 'storage' };
     const context = await startWorkers(main, machine, opened);
     onStep(`opening ${own.length} storage devices`);
-    const devices = await openDevices(folder, own, context);
+    const guard = await openGuard({ folder, expectsWitnesses: isMember }, context, opened);
+    const devices = await openDevices(folder, own, { ...context, guard });
     opened.add(() => closeDevices(devices, systemClock));
     const nodeTls = await openControllerCertificate(folder, context, opened);
     const membership = new Membership({
@@ -134,7 +136,7 @@ export async function openCloud(
     opened.add(() => membership.close());
     followCluster(context, membership);
     const openDevice = async (id: number) => {
-      const [device] = (await openDevices(folder, [id], context)).values();
+      const [device] = (await openDevices(folder, [id], { ...context, guard })).values();
       if (device === undefined) throw noSuchDevice(deviceName(id));
       devices.set(id, device);
       return device;
@@ -146,6 +148,7 @@ export async function openCloud(
       baseAddress,
       only,
       membership,
+      guard,
       openDevice,
       salt,
       soleCoordinator: !isMember,

@@ -8,6 +8,7 @@ import {
   createLogger,
   createMetrics,
   type Failure,
+  pollUntil,
   systemClock,
   systemNet,
   systemRandom,
@@ -27,6 +28,7 @@ import { stayConnected } from '#membership/nodes/controller-connection';
 import { connectNodes } from '#membership/nodes/node-connections';
 import { NodeRepair } from '#membership/nodes/node-repair';
 import { fitsSocket, localSocketAt, nodeSocketName } from '#membership/nodes/node-socket';
+import { NodeWitness } from '#membership/nodes/node-witness';
 import { addressOf, portOf } from '#membership/ports';
 import {
   openNodeCertificate,
@@ -35,6 +37,7 @@ import {
 } from '#membership/tls/node-certificate';
 import { decodeRingFile } from '#ring';
 import { type CallHandler, type DeviceServer, serveDevices, type TlsIdentity } from '#wire';
+import { openGuard } from '../data-plane/open-guard.ts';
 import type { ServerContext } from '../process/context.ts';
 import { watchDataFolder } from '../process/folder-watch.ts';
 import { serveFromWorkers } from '../workers/device-workers.ts';
@@ -46,6 +49,9 @@ import { notifySystemdReady } from './start-steps.ts';
 import { openStorageNode } from './storage-node.ts';
 
 type Print = (line: string) => void;
+
+/** How long a storage node waits for the controller before it reports that it is ready. */
+const vouchMsMax = 3_000;
 
 /** An API node with a copy of the first node's certificate follows the address in it. */
 function controllerOf(config: NodeConfig): ClusterPort | undefined {
@@ -127,7 +133,9 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
     const machine = { folder, devices: Math.max(1, config.devices.length) };
     const context = await startWorkers(await contextOf(config, opened), machine, opened);
     watchDataFolder({ folder }, context, opened);
-    const node = await openStorageNode(folder, config, context);
+    const expectsWitnesses = config.controller !== undefined;
+    const guard = await openGuard({ folder, expectsWitnesses }, context, opened);
+    const node = await openStorageNode(folder, config, { ...context, guard });
     opened.add(() => closeDevices(node.devices, context.clock));
     const { devices, epochs } = node;
     const { settings, log } = context;
@@ -172,6 +180,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
       {
         name,
         role: 'storage',
+        witness: new NodeWitness(guard, settings.cloud.witnessWaitMs),
         address,
         controllers,
         tls,
@@ -183,6 +192,8 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
       },
       opened,
     );
+    const polling = { clock: context.clock, everyMs: 20, limitMs: vouchMsMax };
+    await pollUntil(polling, () => guard.isOpen);
   });
 }
 
@@ -241,6 +252,7 @@ export function runApiNode(config: NodeConfig, print: Print): Promise<void> {
         nodeTls: tls,
         baseAddress,
         membership,
+        guard: await openGuard({ folder, expectsWitnesses: false }, context, opened),
         salt,
         soleCoordinator: false,
         controlPlane,

@@ -6,7 +6,7 @@ import type { DataFolder } from '#membership/folder/data-folder';
 import { scrubFiles } from '#membership/folder/file-copies';
 import { copyMap, restoreNewerMap } from '#membership/map-copies';
 import type { RingEpochs } from '#wire';
-import { openDevices } from '../data-plane/devices.ts';
+import { type DeviceContext, openDevices } from '../data-plane/devices.ts';
 import type { ServerContext } from '../process/context.ts';
 import type { NodeConfig } from './node-config.ts';
 
@@ -21,7 +21,7 @@ export interface OpenedStorageNode {
 export async function openStorageNode(
   folder: DataFolder,
   config: NodeConfig,
-  context: ServerContext,
+  context: ServerContext & Pick<DeviceContext, 'guard'>,
 ): Promise<OpenedStorageNode> {
   scrubFiles(folder);
   await restoreNewerMap(folder, config.clusterId, context.log);

@@ -52,6 +52,7 @@ export function watchedStore(store: DeviceStore, parts: WatchedStoreParts): Devi
     raiseFence: (fence) => guarded(() => store.raiseFence(fence)),
     survey: (request) => guarded(() => store.survey(request)),
     compactNow: () => guarded(() => store.compactNow()),
+    markRolledBack: (isFirst) => guarded(() => store.markRolledBack(isFirst)),
     status: () => status.get(),
     close: () => {
       closing ??= close(store, parts).finally(() => requests.end());

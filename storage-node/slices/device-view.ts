@@ -1,42 +1,63 @@
-/** A worker's proxy for a device, which rejects requests while the device is not open. */
+/** A worker's proxy for a device, which rejects requests while it is held or not open. */
 import type { Failure } from '#common';
 import type { DeviceService } from '#wire';
+import { held } from '../failures.ts';
 
 export class DeviceView {
   /** Always the same object. */
   readonly service: DeviceService;
+  /** Called once, at the next write. */
+  onWrite: (() => void) | undefined;
   private open: DeviceService | undefined;
+  /** `open`, unless it is held. */
+  private served: DeviceService | undefined;
+  private isHeld = false;
   private refusal: Failure;
 
   /** `explain` rejects with the reason for the refusal, in more detail. */
   constructor(refusal: Failure, explain: () => Promise<never>) {
     this.refusal = refusal;
-    const refuse = () => Promise.reject(this.refusal);
+    const refuse = () => Promise.reject(this.open === undefined ? this.refusal : held());
     this.service = {
-      readRow: (key, want) => this.open?.readRow(key, want) ?? refuse(),
-      acceptRow: (write) => this.open?.acceptRow(write) ?? refuse(),
-      prepareRow: (key, ballot) => this.open?.prepareRow(key, ballot) ?? refuse(),
-      scanRows: (request) => this.open?.scanRows(request) ?? refuse(),
+      readRow: (key, want) => this.served?.readRow(key, want) ?? refuse(),
+      acceptRow: (write) => this.toWrite()?.acceptRow(write) ?? refuse(),
+      prepareRow: (key, ballot) => this.toWrite()?.prepareRow(key, ballot) ?? refuse(),
+      scanRows: (request) => this.served?.scanRows(request) ?? refuse(),
       aggregate: (table, partition, hash, fence) =>
-        this.open?.aggregate(table, partition, hash, fence) ?? refuse(),
-      putBlob: (key, chunks, options) => this.open?.putBlob(key, chunks, options) ?? refuse(),
-      openBlob: (key, options) => this.open?.openBlob(key, options) ?? refuse(),
-      readBlob: (key, offset, length) => this.open?.readBlob(key, offset, length) ?? refuse(),
-      statBlob: (key) => this.open?.statBlob(key) ?? refuse(),
-      deleteBlob: (key) => this.open?.deleteBlob(key) ?? refuse(),
-      listBlobs: (request) => this.open?.listBlobs(request) ?? refuse(),
-      raiseFence: (fence) => this.open?.raiseFence(fence) ?? refuse(),
-      survey: (request) => this.open?.survey(request) ?? refuse(),
+        this.served?.aggregate(table, partition, hash, fence) ?? refuse(),
+      putBlob: (key, chunks, options) => this.toWrite()?.putBlob(key, chunks, options) ?? refuse(),
+      openBlob: (key, options) => this.toWrite()?.openBlob(key, options) ?? refuse(),
+      readBlob: (key, offset, length) => this.served?.readBlob(key, offset, length) ?? refuse(),
+      statBlob: (key) => this.served?.statBlob(key) ?? refuse(),
+      deleteBlob: (key) => this.served?.deleteBlob(key) ?? refuse(),
+      listBlobs: (request) => this.served?.listBlobs(request) ?? refuse(),
+      raiseFence: (fence) => this.toWrite()?.raiseFence(fence) ?? refuse(),
+      survey: (request) => this.served?.survey(request) ?? refuse(),
       status: () => this.open?.status() ?? explain(),
     };
   }
 
   serve(device: DeviceService): void {
     this.open = device;
+    this.hold(this.isHeld);
+  }
+
+  /** A device that is held reports its status, and nothing else. */
+  hold(isHeld: boolean): void {
+    this.isHeld = isHeld;
+    this.served = isHeld ? undefined : this.open;
   }
 
   refuse(refusal: Failure): void {
     this.open = undefined;
+    this.served = undefined;
     this.refusal = refusal;
+  }
+
+  private toWrite(): DeviceService | undefined {
+    const { onWrite } = this;
+    this.onWrite = undefined;
+    onWrite?.();
+    return this.served;
   }
 }

@@ -36,6 +36,12 @@ export interface DeviceStores {
   share(map: SliceMap, record: (slice: number) => Promise<void>): Promise<void>;
   /** Sets the failure that the views return until then. */
   refuse(reason: Failure): Promise<void>;
+  /** While it is held, the views reject everything but `status`. Calls must not overlap. */
+  hold(isHeld: boolean): Promise<void>;
+  /** `listener` is called at the next write, at most once for each worker. */
+  onNextWrite(listener: () => void): Promise<void>;
+  /** Durably starts a refill of every store. */
+  markRolledBack(): Promise<void>;
   /** Summed over the stores; undefined unless one is replaying its log. */
   progress(): Promise<ReplayProgress | undefined>;
   /** Closes the views permanently and stops log replays. The stores must still be closed. */
@@ -57,6 +63,7 @@ interface Announced {
 interface Offered {
   readonly explain: () => Promise<never>;
   record?: (slice: number) => Promise<void>;
+  onWrite?: () => void;
 }
 
 const handleOf = (generation: number, store: number): number => generation * slicesMax + store;
@@ -92,6 +99,26 @@ export class WorkerStores {
       (this.offered.get(generation)?.explain ?? closed)(),
     );
     this.offerViews(threads);
+    this.offerTracking(threads);
+  }
+
+  private offerTracking(threads: ThreadCalls): void {
+    threads.offer('hold device', (generation: number, isHeld: boolean) =>
+      this.announced.get(generation)?.view.hold(isHeld),
+    );
+    threads.offer('watch device', (generation: number) => {
+      this.partOf(generation).view.onWrite = () => {
+        // The call fails only while the process ends, when no position advances any more.
+        void Promise.allSettled([threads.call(0, 'device written', [generation])]);
+      };
+    });
+    threads.offer('device written', (generation: number) =>
+      this.offered.get(generation)?.onWrite?.(),
+    );
+    threads.offer('mark rolled back', (generation: number, store: number) => {
+      const entry = this.opened.get(handleOf(generation, store));
+      return entry?.store.markRolledBack(store === 0) ?? closed();
+    });
   }
 
   private offerViews(threads: ThreadCalls): void {
@@ -130,6 +157,7 @@ export class WorkerStores {
     const { threads } = this;
     const generation = ++this.lastGeneration;
     const offered: Offered = { explain };
+    const numbers = new Set([0]);
     this.offered.set(generation, offered);
     const broadcast = async (name: string, ...values: unknown[]) => {
       await threads.callAll(name, [generation, ...values]);
@@ -142,6 +170,7 @@ export class WorkerStores {
       adopt: (store) => void this.opened.set(handleOf(generation, 0), { service: store, store }),
       open: async (spec) => {
         await threads.call(spec.store % threads.count, 'open store', [generation, spec]);
+        numbers.add(spec.store);
         return this.store(generation, spec.store);
       },
       close: (store) => threads.call(store % threads.count, 'close store', [generation, store]),
@@ -150,6 +179,15 @@ export class WorkerStores {
         return broadcast('share device', map);
       },
       refuse: ({ code, message }) => broadcast('refuse device', code, message),
+      hold: (isHeld) => broadcast('hold device', isHeld),
+      onNextWrite: (listener) => {
+        offered.onWrite = listener;
+        return broadcast('watch device');
+      },
+      markRolledBack: async () => {
+        for (const store of numbers)
+          await threads.call(store % threads.count, 'mark rolled back', [generation, store]);
+      },
       progress: async () =>
         sumOf((await threads.callAll<ReplayProgress[]>('replays of device', [generation])).flat()),
       retire: () => broadcast('retire device'),

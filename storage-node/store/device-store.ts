@@ -63,6 +63,8 @@ export interface DeviceStore extends DeviceService {
   readonly identity: DeviceIdentity;
   /** Compacts until no file qualifies, without the pacing of the background worker. */
   compactNow(): Promise<void>;
+  /** Durably starts a refill. Only the first store's marker stands for the device. */
+  markRolledBack(isFirst: boolean): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -397,7 +399,7 @@ export class DiskDevice implements DeviceStore {
 
   /** The status without a fresh poll of the free space. */
   statusNow(): DeviceStatus {
-    const { space, log, ledger, slots } = this.parts;
+    const { space, log, ledger, slots, refill } = this.parts;
     const logBytes = log.sizeBytes;
     const blobBytes = ledger.counters.blobFileBytes + slots.freeBytes;
     const { rows, blobs, quarantined } = ledger.counters;
@@ -411,7 +413,8 @@ export class DiskDevice implements DeviceStore {
       blobs,
       quarantined,
       ...(ledger.healed > 0 ? { healed: ledger.healed } : {}),
-      ...(this.parts.refill.active ? { refilling: true } : {}),
+      ...(refill.active ? { refilling: true } : {}),
+      ...(refill.active && refill.isRolledBack ? { rolledBack: true } : {}),
     };
   }
 
@@ -439,6 +442,14 @@ export class DiskDevice implements DeviceStore {
       signal: stop.signal,
       restRatio: () => this.upkeepRestRatio(),
     });
+  }
+
+  async markRolledBack(isFirst: boolean): Promise<void> {
+    const { refill, feed } = this.parts;
+    this.checkReadable();
+    await (isFirst ? refill.beginAfterRollback() : refill.inherit());
+    // Its readers' cursors are ahead of it. A new feed shows them a gap.
+    await feed.stop();
   }
 
   async compactNow(): Promise<void> {

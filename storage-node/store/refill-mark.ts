@@ -5,6 +5,8 @@ import { refilling } from '../failures.ts';
 
 const fileName = 'refilling';
 const text = 'This device has lost data. It serves no reads until it is refilled.\n';
+const rolledBackText =
+  'This device went back to an earlier state. It serves no reads until it is refilled.\n';
 const inheritedText = 'This store is refilled with its device.\n';
 /** Longer than any write's timeout, and far shorter than the retention of tombstones. */
 const lateUs = 3_600_000_000;
@@ -14,6 +16,8 @@ export class RefillMark {
   private readonly folder: string;
   private readonly path: string;
   active: boolean;
+  /** While active: the device still has the data of an earlier state. */
+  isRolledBack = false;
 
   private constructor(disk: Disk, folder: string, active: boolean) {
     this.disk = disk;
@@ -29,12 +33,20 @@ export class RefillMark {
     if (isNew && replaced) {
       await replaceWhole(disk, path, Buffer.from(text));
     }
-    return new RefillMark(disk, folder, await disk.exists(path));
+    const mark = new RefillMark(disk, folder, await disk.exists(path));
+    if (mark.active) mark.isRolledBack = (await readText(disk, path)) === rolledBackText;
+    return mark;
   }
 
   async begin(): Promise<void> {
     await replaceWhole(this.disk, this.path, Buffer.from(text));
     this.active = true;
+  }
+
+  async beginAfterRollback(): Promise<void> {
+    await replaceWhole(this.disk, this.path, Buffer.from(rolledBackText));
+    this.active = true;
+    this.isRolledBack = true;
   }
 
   async inherit(): Promise<void> {
@@ -49,7 +61,7 @@ export class RefillMark {
 
   /** The purge fence is lost too, so a late write could resurrect a purged row through repair. */
   checkWrite({ copied, version }: RowWrite, clock: Clock): void {
-    if (this.active && copied !== true && version.timeUs < clock.nowUs() - lateUs)
+    if (this.active && copied !== true && version.timeUs < clock.latestUs() - lateUs)
       throw refilling();
   }
 
@@ -62,6 +74,9 @@ export class RefillMark {
   }
 }
 
+const readText = async (disk: Disk, path: string): Promise<string> =>
+  (await readWhole(disk, path, 64 * 1024)).toString();
+
 /** Deleting the device's marker accepts the loss, also for markers that its stores inherited. */
 export async function dropInheritedMark(
   disk: Disk,
@@ -69,6 +84,6 @@ export async function dropInheritedMark(
 ): Promise<void> {
   const path = joinPath(folders.store, fileName);
   if (!(await disk.exists(path)) || (await disk.exists(joinPath(folders.device, fileName)))) return;
-  if ((await readWhole(disk, path, 64 * 1024)).toString() !== inheritedText) return;
+  if ((await readText(disk, path)) !== inheritedText) return;
   await (await RefillMark.open(disk, folders.store, false)).end();
 }

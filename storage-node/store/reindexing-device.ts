@@ -160,6 +160,8 @@ export class ReindexingDevice implements DeviceStore {
     this.forward((device) => device.survey(request));
   readonly compactNow: DeviceStore['compactNow'] = () =>
     this.forward((device) => device.compactNow());
+  readonly markRolledBack: DeviceStore['markRolledBack'] = (isFirst) =>
+    this.forward((device) => device.markRolledBack(isFirst));
 
   async status(): Promise<DeviceStatus> {
     if (this.loss !== undefined) throw this.loss;

@@ -108,6 +108,9 @@ database-log:
 database-plan:
   test: failover/golden/golden.test.ts
   1: failover/golden/database-plan-1.json
+positions:
+  test: membership/witness/rollback-guard.test.ts
+  1: membership/witness/golden/positions-1
 host-lease:
   test: compute-hooks/availability/golden/golden.test.ts
   1: compute-hooks/availability/golden/host-lease-1.bin

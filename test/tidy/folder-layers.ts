@@ -6,7 +6,7 @@ export const folderLayers: Readonly<Record<string, readonly (readonly string[])[
     ['hosts', 'maintenance'],
     ['members'],
     ['nodes', 'disks'],
-    ['record'],
+    ['record', 'witness'],
     ['status'],
     ['ring', 'tls', 'clock'],
     ['.'],

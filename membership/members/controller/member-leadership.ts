@@ -138,7 +138,8 @@ export class MemberLeadership implements Leadership {
     const isOwn = [promised, committed].every((one) => one.controller === core.mesh.self.name);
     const isIdle = this.work === undefined && this.turns.inUse === 0 && !this.hasResigned;
     const isElected = this.election?.isAutomatic() === true;
-    if (isOwn && isIdle && core.entry !== undefined && !isElected && core.hasQuorum())
+    const mayVote = core.entry !== undefined && core.record.hasVote;
+    if (isOwn && isIdle && mayVote && !isElected && core.hasQuorum())
       await this.lead(promised.term);
   }
 

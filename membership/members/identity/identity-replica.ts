@@ -50,6 +50,8 @@ export interface ReplicaParts {
   /** The newest entry of the record that this member has accepted. */
   entry(): Electorate;
   promisedTerm(): number;
+  /** False while this member's copy may have gone back. True by default. */
+  hasVote?(): boolean;
   /** Calls `receive` on the other members, and returns the results of the successful calls. */
   send(version: CopyVersion): Promise<Map<string, HeartbeatAges>>;
 }
@@ -96,7 +98,7 @@ export class IdentityReplica {
   /** Answers a member's heartbeat, which may renew its lease. */
   answer(member: string | undefined): CopyVersion {
     if (member !== undefined) this.answeredMs.set(member, this.parts.clock.monotonicMs());
-    return this.parts.store.version;
+    return this.votingVersion();
   }
 
   async onHeartbeat(
@@ -205,12 +207,18 @@ export class IdentityReplica {
     );
   }
 
+  /** A member without a vote appears to have no copy. */
+  private votingVersion(): CopyVersion {
+    const { store, hasVote } = this.parts;
+    return hasVote?.() === false ? { term: 0, serial: 0, count: 0 } : store.version;
+  }
+
   private isConfirmedSince(sinceMs: number): boolean {
-    const { self, store } = this.parts;
+    const { self } = this.parts;
     // A member that has lost its copy does not count itself.
     const confirms = (name: string) =>
       name === self
-        ? store.version.term > 0
+        ? this.votingVersion().term > 0
         : (this.confirmedMs.get(name) ?? Number.NEGATIVE_INFINITY) >= sinceMs;
     const own = this.parts.entry();
     const { newestHeard = own } = this;

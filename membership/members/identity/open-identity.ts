@@ -73,6 +73,7 @@ export function openIdentity({
     setVersion: async (version: CopyVersion): Promise<void> => {
       await storage.saveVersion(version);
       store.version = version;
+      record.voter?.wrote();
     },
   };
   const replica: IdentityReplica = new IdentityReplica({
@@ -83,6 +84,7 @@ export function openIdentity({
     others: () => [...mesh.others.keys()],
     entry: () => record.state.accepted,
     promisedTerm: () => record.state.promised.term,
+    hasVote: () => record.hasVote,
     send: (version) =>
       mesh.gather('identity', (peer: IdentityCalls) =>
         withTransferDeadline(clock, peer.receive(self, version)),

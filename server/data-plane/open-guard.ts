@@ -1,0 +1,31 @@
+/** Opens this machine's guard against rollbacks, before its devices. */
+import type { Undo } from '#common';
+import { loadMap } from '#membership/cluster-map';
+import type { DataFolder } from '#membership/folder/data-folder';
+import { openGuardStore } from '#membership/witness/guard-store';
+import { RollbackGuard } from '#membership/witness/rollback-guard';
+import type { ServerContext } from '../process/context.ts';
+import { isReplicated } from '../workers/create-stores.ts';
+
+export async function openGuard(
+  { folder, expectsWitnesses }: { readonly folder: DataFolder; readonly expectsWitnesses: boolean },
+  { clock, random, log, settings }: ServerContext,
+  opened: Undo,
+): Promise<RollbackGuard> {
+  const guard = new RollbackGuard({
+    clock,
+    random,
+    log,
+    expectsWitnesses,
+    store: await openGuardStore(folder),
+    waitMs: settings.cloud.witnessWaitMs,
+    refillableMax: () => {
+      const map = loadMap(folder);
+      if (!isReplicated(map)) return 0;
+      if (map === undefined || map.nodes.length > 0) return Number.POSITIVE_INFINITY;
+      return Math.floor((map.ring.replicaCount - 1) / 2);
+    },
+  });
+  opened.add(() => guard.close());
+  return guard;
+}
