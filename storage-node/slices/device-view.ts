@@ -32,7 +32,9 @@ export class DeviceView {
       deleteBlob: (key) => this.served?.deleteBlob(key) ?? refuse(),
       listBlobs: (request) => this.served?.listBlobs(request) ?? refuse(),
       raiseFence: (fence) => this.toWrite()?.raiseFence(fence) ?? refuse(),
-      survey: (request) => this.served?.survey(request) ?? refuse(),
+      // Only the operator can end the refill of a held device, by accepting a loss.
+      survey: (request) =>
+        (request.what === 'refilled' ? this.open : this.served)?.survey(request) ?? refuse(),
       status: () => this.open?.status() ?? explain(),
     };
   }
@@ -42,7 +44,7 @@ export class DeviceView {
     this.hold(this.isHeld);
   }
 
-  /** A device that is held reports its status, and nothing else. */
+  /** A device that is held reports its status, and serves no data. */
   hold(isHeld: boolean): void {
     this.isHeld = isHeld;
     this.served = isHeld ? undefined : this.open;

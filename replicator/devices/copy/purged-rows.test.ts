@@ -40,6 +40,12 @@ test('a row is kept until enough intact primaries are shown to lack it', async (
   expect(await repair()).toEqual({ copies: [1, 0, 0], refilling: true });
 });
 
+test('a device that was trusted as the last resort refills the others', async () => {
+  const { world, repair } = await afterRollback({ isRefilling: false });
+  world.replace(2);
+  expect((await repair()).copies).toEqual([1, 1, 1]);
+});
+
 test('a row that is newer than the purge fence is copied', async () => {
   const { repair } = await afterRollback({ timeUs: fenceUs + 1 });
   expect(await repair()).toEqual({ copies: [1, 1, 1], refilling: false });

@@ -5,7 +5,8 @@
  *    refilled, or lacks a fence that all devices had stored.
  * 2. With n primaries and a write quorum of m, an acknowledged version is on at least one of any
  *    n − m + 1 intact primaries. If that many lack it, its holders forget it.
- * 3. Otherwise it may be the last copy. It is neither copied nor forgotten.
+ * 3. Otherwise it may be the last copy, and is kept. It is copied only from a device that serves,
+ *    and only when no unreachable primary could decide.
  */
 import { isFailure } from '#common';
 import { compareVersions, confirmedPurgeFenceScope, purgeFenceScope, type Row } from '#wire';
@@ -67,16 +68,25 @@ export class PurgedRows {
       ),
     );
     if (answers.includes('has')) return false;
-    const lacking = answers.filter((answer) => answer === 'none' || answer === 'older');
-    const isUnacknowledged = lacking.length >= primaries.length - Math.floor(primaries.length / 2);
-    if (isUnacknowledged)
-      for (const holder of holders)
-        await layout.commit(signal, () =>
-          holder.survey({ what: 'forget', rows: [{ key, version }] }),
-        );
-    // The next pass copies the older version, or asks again. The holders' refill waits for it.
-    if (answers.includes(isUnacknowledged ? 'older' : 'unknown'))
-      for (const { device } of holders) findings.behind.add(device);
+    const lacking = answers.filter((answer) => answer === 'none' || answer === 'older').length;
+    const standings = await this.standings;
+    const isServing = holders.some((holder) => standings?.get(holder)?.isRefilling !== true);
+    // After `pileus recover`, a serving device may be the last resort beside one empty primary.
+    const needed = Math.max(Math.ceil(primaries.length / 2), isServing ? 2 : 1);
+    const keepBehind = (peers: readonly DeviceClient[]) => {
+      for (const { device } of peers) findings.behind.add(device);
+    };
+    if (lacking < needed) {
+      const isOpen = answers.includes('unknown');
+      if (isOpen) keepBehind([...holders, ...difference.behind]);
+      return isOpen || !isServing;
+    }
+    for (const holder of holders)
+      await layout.commit(signal, () =>
+        holder.survey({ what: 'forget', rows: [{ key, version }] }),
+      );
+    // The next pass copies the older version.
+    if (answers.includes('older')) keepBehind(holders);
     return true;
   }
 }
