@@ -6,7 +6,7 @@ import type { IndexStorage } from '../index/index-store.ts';
 import { openSlices, type WholeDevice } from '../slices/open-slices.ts';
 import { findSliceMap, firstSliceOnly } from '../slices/slice-map.ts';
 import { slicedDevice } from '../slices/sliced-device.ts';
-import { WorkerStores } from '../slices/worker-stores.ts';
+import { type DeviceStores, WorkerStores } from '../slices/worker-stores.ts';
 import type { DeviceStore } from '../store/device-store.ts';
 import { type OpenDeviceOptions, openDevice } from '../store/open-device.ts';
 
@@ -25,6 +25,8 @@ export interface WorkersDevice {
   /** Reads the stores without messages between threads, for consistent checks. */
   readonly direct: DeviceService;
   readonly close: WholeDevice['close'];
+  readonly identity: WholeDevice['identity'];
+  readonly controls: DeviceStores;
 }
 
 export async function openWithWorkers(options: WorkersOptions): Promise<WorkersDevice> {
@@ -41,14 +43,15 @@ export async function openWithWorkers(options: WorkersOptions): Promise<WorkersD
     Promise.reject(refusalOf('failed')),
   );
   const parts = { device: 0, folder, disk, log, hasPeers, stores: announced };
-  const { close } = await openSlices(await open(0, {}), parts);
+  const { close, identity } = await openSlices(await open(0, {}), parts);
   const direct = slicedDevice({
     map: (await findSliceMap(disk, folder)) ?? firstSliceOnly,
     workers: threads.length,
     store: (number) => present(stores.get(number)),
     record: () => Promise.reject(new Error('the direct view is for reads')),
   });
-  return { views: workers.map(({ devices }) => present(devices.get(0))), stores, direct, close };
+  const views = workers.map(({ devices }) => present(devices.get(0)));
+  return { views, stores, direct, close, identity, controls: announced };
 }
 
 /** Routes each call to the worker that `choose` returns. */

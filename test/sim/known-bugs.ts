@@ -7,6 +7,7 @@ import { leaseBugs } from './leases/known-bugs.ts';
 import { memberBugs } from './members/known-bugs.ts';
 import { regionLinkBugs } from './regions/link/known-bugs.ts';
 import { regionBugs } from './regions/region-bugs.ts';
+import { rollbackBugs } from './rollbacks/known-bugs.ts';
 import { workerBugs } from './worker-bugs.ts';
 
 interface Edit {
@@ -23,6 +24,7 @@ export interface Bug extends Edit {
     | 'region-link'
     | 'failover'
     | 'quorums'
+    | 'rollbacks'
     | 'leases'
     | 'members'
     | 'member-record'
@@ -36,6 +38,7 @@ export interface Bug extends Edit {
 }
 
 export const bugs: readonly Bug[] = [
+  ...rollbackBugs,
   ...regionBugs,
   ...regionLinkBugs,
   ...failoverBugs,

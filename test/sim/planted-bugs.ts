@@ -10,7 +10,7 @@ const help = `node test/sim/planted-bugs.ts [--at-once 1] [--processor-minutes 2
 
 Prints which seed found each planted bug, by which check, after how much processor time; exits 1 when one was not found within its budget.
 
-  name                 part of a bug's name, or cluster, quorums, failover, members, leases, gateways, objects or volumes; every bug when left out
+  name                 part of a bug's name, or cluster, quorums, rollbacks, failover, members, leases, gateways, objects or volumes; every bug when left out
   --at-once            how many bugs are looked for side by side
   --processor-minutes  the budget of each bug: ten minutes of two cores by default. It is the searching process's own time on processors,
                        so other work on the machine makes the search longer and takes nothing from it.`;
@@ -23,6 +23,7 @@ const days = {
   cluster: '1',
   failover: '0.05',
   quorums: '0.2',
+  rollbacks: '1',
   leases: '0.1',
   members: '0.0013',
   'member-record': '0.02',

@@ -14,7 +14,7 @@ import { simulateObjects } from './objects/simulation.ts';
 import { type RebuildOptions, simulateRebuilds } from './rebuilds/simulation.ts';
 import { simulateRegionLink } from './regions/link/simulation.ts';
 import { simulateRegions } from './regions/simulation.ts';
-import { simulate, simulateMachineLoss } from './simulation/simulation.ts';
+import { simulate, simulateMachineLoss, simulateRollbacks } from './simulation/simulation.ts';
 import { Verdicts } from './simulation/verdicts.ts';
 import { simulateVolumes } from './volumes/simulation.ts';
 
@@ -25,6 +25,7 @@ const worlds = {
   cluster: simulate,
   failover: simulateFailover,
   quorums: simulateMachineLoss,
+  rollbacks: simulateRollbacks,
   leases: simulateLeases,
   members: simulateMembers,
   'member-record': simulateMemberRecord,

@@ -35,6 +35,7 @@ export class SimCluster {
   /** Both by machine name. Only processes that are alive are listed. */
   readonly disks = new Map<string, MemberDisk>();
   readonly processes = new Map<string, SimMember>();
+  rollbacks = 0;
   /** An unexpected error, which ends the run. */
   private failure: unknown;
   private deviceCount = 0;

@@ -7,6 +7,7 @@ import type { CopyVersion } from '#membership/members/identity/identity-replica'
 import type { MemberStore } from '#membership/members/member-store';
 import { type ClusterRecord, withAddress } from '#membership/record/cluster-record';
 import type { RecordState } from '#membership/record/replicated-record';
+import { firstGuardState } from '#membership/witness/guard-store';
 
 /** Most writes are quick. Calls arrive while one is running. */
 const writeMsMax = 200;
@@ -21,6 +22,7 @@ export class MemberDisk {
   /** The copy of identity is reduced to the number of revocations in it. */
   revocations = 0;
   isRemoved = false;
+  positions = firstGuardState;
   /** As given to `up --host`. */
   host: string | undefined;
   private readonly files: Map<string, string>;
@@ -40,6 +42,17 @@ export class MemberDisk {
   async write(clock: Clock, change: () => unknown): Promise<void> {
     await clock.sleep(writeMsMax * this.random.unit() ** 8);
     change();
+  }
+
+  /** The result restores it, while no process runs. */
+  snapshot(): () => void {
+    const { files, ...state } = this;
+    const contents = [...files];
+    return () => {
+      Object.assign(this, state);
+      files.clear();
+      for (const [path, content] of contents) files.set(path, content);
+    };
   }
 
   readJson<T>(path: string): T | undefined {

@@ -49,6 +49,18 @@ export class Operator {
     }
   }
 
+  /** One round of requests that leave the members as they are. */
+  write(): void {
+    const { scene, processes } = this.cluster;
+    for (const member of processes.values()) {
+      if (member.controlPlaneTerm !== undefined) {
+        this.revoke(member);
+        this.writeMarker(member);
+      } else if (member.core.controller === undefined && scene.random.below(6) === 0)
+        this.claim(member, 1);
+    }
+  }
+
   /** After the faults: only what the cluster needs from outside to converge. */
   assist(): void {
     const { scene, processes, checks, disks } = this.cluster;

@@ -16,6 +16,7 @@ import type { KeptClock } from './clocks.ts';
 import type { SimCluster } from './cluster.ts';
 import { nodeClient } from './devices.ts';
 import type { MemberDisk } from './member-disk.ts';
+import { openWitnesses } from './rollbacks.ts';
 
 const settings = { memberTimeoutMs: 3_000, drainAfterMs: 20_000, waveMovesMax: 4 };
 
@@ -69,6 +70,7 @@ export class SimMember {
     const beacon = cluster.network.link.beaconOf(host, core.mesh.self);
     this.exchange = new AddressExchange(core, transport, beacon);
     this.clocks = new MemberClocks(core, clock.keeper);
+    openWitnesses(this, cluster);
     this.data = this.ringParts(membership);
     this.role = new ControllerRole({
       core,

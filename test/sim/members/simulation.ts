@@ -5,6 +5,7 @@ import { FailoverRoles } from './failover-roles.ts';
 import { endFaults, injectFault } from './faults.ts';
 import { LastingFaults } from './lasting-faults.ts';
 import { Operator } from './operator.ts';
+import { rollBackMember } from './rollbacks.ts';
 
 const faultsMsMax = 120_000;
 const convergeMsMax = 180_000;
@@ -30,6 +31,9 @@ async function runEpisodes(cluster: SimCluster, faultsMs: number): Promise<void>
       if (scene.random.below(clockFaultOdds) === 0) cluster.clocks.injectFault();
       operator.act(claimOdds);
     }
+    await converge(cluster, operator);
+    if (scene.violations.size > 0) return;
+    await rollBackMember(cluster, operator);
     await converge(cluster, operator);
     await cluster.clocks.checkOneWrongClock();
     await new LastingFaults(cluster, roles).run();

@@ -9,7 +9,7 @@ import {
   type VirtualClock,
 } from '#common';
 import type { Ring } from '#ring';
-import { ReadCache, storageNodeSettings } from '#storage-node';
+import { ReadCache, storageNodeSettings, type trackDevice } from '#storage-node';
 import type { DeviceService } from '#wire';
 import { MemoryIndex } from '../../../storage-node/index/memory-index.ts';
 import { loseFolder } from '../../../storage-node/testing/lose-folder.ts';
@@ -41,6 +41,8 @@ const settings = {
   upkeepIdleMs: 300_000,
 };
 
+export type OpenedDisk = Parameters<typeof trackDevice>[0] & { readonly mark: string };
+
 export class Machine implements Callee {
   readonly name: string;
   readonly zone: number;
@@ -50,6 +52,9 @@ export class Machine implements Callee {
   disk: SlowDisk;
   /** The network's entry point. A call arrives at a random worker. */
   device: DeviceService | undefined;
+  /** `opened` runs before the device serves. */
+  watcher: { opened(disk: OpenedDisk): Promise<void>; closed(): Promise<void> } | undefined;
+  private replacements = 0;
   private opened: WorkersDevice | undefined;
   /** The open or close in progress. */
   private changing: Promise<void> | undefined;
@@ -122,6 +127,10 @@ export class Machine implements Callee {
           return index;
         },
       });
+      if (this.watcher !== undefined && clock.isAlive) {
+        const { identity, controls: stores } = opened;
+        await this.watcher.opened({ disk, folder, identity, stores, mark: `${this.replacements}` });
+      }
       if (!clock.isAlive) return;
       this.opened = opened;
       this.device = viaAnyWorker(() => anyOf(opened.views, random));
@@ -132,6 +141,7 @@ export class Machine implements Callee {
 
   powerOff(): void {
     this.clock.isAlive = false;
+    void this.watcher?.closed();
     this.died.resolve();
     this.died = Promise.withResolvers<void>();
     const { capacityBytes } = this.disk.inner.faults;
@@ -166,7 +176,8 @@ export class Machine implements Callee {
     const { opened } = this;
     this.opened = undefined;
     this.device = undefined;
-    if (opened !== undefined) await this.change(opened.close());
+    if (opened !== undefined)
+      await this.change(this.watcher?.closed().then(opened.close) ?? opened.close());
     await this.start();
   }
 
@@ -183,9 +194,23 @@ export class Machine implements Callee {
   /** The machine must be off. */
   replaceDisk(): void {
     this.losses += 1;
+    this.replacements += 1;
     this.disk = new SlowDisk(this.clock, new MemoryDisk(), this.random);
     this.indexes.clear();
     this.isReplaced = true;
+  }
+
+  /** The result restores the disk of a machine that is off, unless it was replaced meanwhile. */
+  snapshot(): () => boolean {
+    const { replacements } = this;
+    const copy = this.disk.inner.survivors();
+    return () => {
+      if (replacements !== this.replacements) return false;
+      this.losses += 1;
+      this.disk = new SlowDisk(this.clock, copy, this.random);
+      this.indexes.clear();
+      return true;
+    };
   }
 
   /** Deletes a store other than the first, and returns its path. The machine must be off. */

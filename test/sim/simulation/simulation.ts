@@ -7,6 +7,7 @@ import { buildRing, parseRingSpec, Ring } from '#ring';
 import { partitionInSlice } from '#wire';
 import { ClockJumps } from '../clocks/clock-jumps.ts';
 import { TombstoneAges } from '../clocks/tombstone-ages.ts';
+import { Rollbacks } from '../rollbacks/rollbacks.ts';
 import { ApiNode } from './api-node.ts';
 import { Checks } from './checks.ts';
 import { Client } from './clients.ts';
@@ -88,6 +89,11 @@ export async function simulateMachineLoss(options: SimulationOptions): Promise<S
   ).run();
 }
 
+/** See `../rollbacks/`. */
+export async function simulateRollbacks(options: SimulationOptions): Promise<SimulationReport> {
+  return await new Simulation(options).withRollbacks().run();
+}
+
 class Simulation {
   private readonly options: SimulationOptions;
   private readonly time = new VirtualClock();
@@ -104,6 +110,7 @@ class Simulation {
   private readonly checks: Checks;
   private readonly jumps: ClockJumps;
   private readonly ages: TombstoneAges;
+  private rollbacks: Rollbacks | undefined;
 
   constructor(options: SimulationOptions, checkWrite?: typeof checkMachineLoss) {
     this.options = options;
@@ -192,6 +199,19 @@ class Simulation {
     this.ages = new TombstoneAges({ ...paces, time, fronts, machines, report });
   }
 
+  withRollbacks(): this {
+    const { time, trace, faults } = this;
+    this.rollbacks = new Rollbacks({
+      time,
+      random: seededRandom(this.moments.below(2 ** 32)),
+      machines: [...this.machines.values()],
+      note: trace.note,
+      report: trace.report,
+      mayLoseData: (machine) => faults.mayLoseData(machine),
+    });
+    return this;
+  }
+
   private inspect(register: Register): void {
     for (const reader of this.readers)
       reader.look(register).catch((error: unknown) => this.network.fail(error));
@@ -233,6 +253,7 @@ class Simulation {
   private async episode(): Promise<void> {
     const { time, faults, clients } = this;
     const { chaosMs, calmMs, thinkMs } = this.tempo;
+    const snapshot = this.rollbacks?.snapshot();
     this.trace.note('chaos');
     for (const client of clients) Object.assign(client, { thinkMs, share: 1 });
     this.changeRing(chaosMs);
@@ -243,6 +264,13 @@ class Simulation {
     // A ring change rejects old messages, so skip it sometimes to let them arrive very late.
     if (this.moments.below(2) === 0) this.changeRing(60 * minuteMs);
     await time.sleep(calmMs);
+    await this.settled();
+    if (this.rollbacks === undefined || snapshot === undefined) return;
+    this.rollbacks.checkNoFalseAlarm();
+    await this.rollbacks.restoreOld(snapshot);
+    await this.settled();
+    for (const client of clients) Object.assign(client, { thinkMs: 15_000, share: 1 });
+    await this.rollbacks.forgetVotes();
     await this.settled();
   }
 

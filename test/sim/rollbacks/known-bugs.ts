@@ -1,0 +1,35 @@
+/** Bugs in the handling of rollbacks that the simulations must find. */
+import type { Bug } from '../known-bugs.ts';
+
+const guard = 'membership/witness/rollback-guard.ts';
+const awaited = {
+  file: 'membership/witness/awaited-witnesses.ts',
+  from: '? [] : company;',
+  to: '? [] : [];',
+};
+
+export const rollbackBugs: readonly Bug[] = [
+  {
+    name: 'a device that went back keeps its purged rows through the refill',
+    only: 'rollbacks',
+    file: 'replicator/devices/copy/purged-rows.ts',
+    from: 'return holders.every((holder) => {',
+    to: 'return holders.length === 0 && holders.every((holder) => {',
+  },
+  {
+    name: 'a device that went back votes without a refill',
+    only: 'rollbacks',
+    file: guard,
+    from: "return isRefillable ? 'refilled' : 'kept';",
+    to: "return 'kept';",
+  },
+  { ...awaited, name: 'a witness that was away vouches for a device', only: 'rollbacks' },
+  { ...awaited, name: 'a witness that was away vouches for a member', only: 'members' },
+  {
+    name: 'a member that went back votes on the cluster record at once',
+    only: 'members',
+    file: guard,
+    from: 'return this.folder.isOpen && !this.state.hasLostVotes;',
+    to: 'return this.folder.isOpen;',
+  },
+];
