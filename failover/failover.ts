@@ -130,7 +130,9 @@ export class Failover {
       return `no controller can be chosen without a quorum: repair the network to ${unlinked.join(', ')}`;
     if (!hasQuorum(this.member.peers))
       return `no controller can be chosen without a quorum: start the other members. If they are lost for good, ${advice('recover', {})}`;
-    return mode.takeOver === undefined || mode.status().automatic
+    const { peers } = this.member;
+    const isDown = stateIn(peers.verdict(), this.controllerName) === 'down';
+    return mode.takeOver === undefined || peers.list().length >= 3 || !isDown
       ? 'the members are electing a controller'
       : `the controller ${this.controllerName} is not running: start it, or run pileus recover on another member`;
   }
