@@ -174,9 +174,11 @@ export class Operations {
     const end = volume.beginPoint();
     const what = `snapshot ${id} of volume ${volume.number}${past ? ` at ${at}` : ''}`;
     const where = { id: volume.id, home: volume.home, stays: true };
-    const outcome = await controllers.operate(what, where, (volumes) =>
-      volumes.snapshot(volume.id, { id, ...when }),
-    );
+    const outcome = await controllers.operate(what, where, async (volumes) => {
+      if (this.parts.clockAhead().length > 0)
+        this.checkOldest(volume, (await volumes.get(volume.id)).oldestMs);
+      return await volumes.snapshot(volume.id, { id, ...when });
+    });
     const now = end();
     const known = past && { ...past, ...(volume.isSameSince(begun) ? {} : lost(volume)) };
     const point = { id, ...(known ?? now) };
@@ -187,6 +189,13 @@ export class Operations {
     }
     volume.points.set(id, point);
     return point;
+  }
+
+  /** The restore points from before a jump must outlast it. */
+  private checkOldest(volume: VolumeModel, oldestMs = 0): void {
+    const { time, report } = this.parts;
+    if (this.isDated(volume, volume.madeAt) && oldestMs > time.nowUs() / 1000 + retainedMs)
+      report(`volume ${volume.number} has lost its restore points`);
   }
 
   /** Writes under a clock that is ahead have no true date (docs/operator/data-safety.md). */
