@@ -96,9 +96,20 @@ export class LastingFaults {
     );
   }
 
+  /** A member that lacks two others is unfit if another has more links (`liveness/reach.ts`). */
+  private isFit(member: SimMember): boolean {
+    if (this.unfit.has(member)) return false;
+    const missedBy = (one: SimMember) => this.members.filter((other) => !this.isLinked(one, other));
+    const missed = missedBy(member);
+    if (new Set([...missed, ...this.unfit]).size < 2) return true;
+    return this.connected().every(
+      (other) => this.unfit.has(other) || missedBy(other).length >= missed.length,
+    );
+  }
+
   private findNoHolder(): string | undefined {
     const holders = this.roles.holders();
-    const fit = this.connected().filter((member) => !this.unfit.has(member));
+    const fit = this.connected().filter((member) => this.isFit(member));
     return fit.some(({ name }) => holders.includes(name))
       ? undefined
       : 'no fit member holds the address';
@@ -111,7 +122,7 @@ export class LastingFaults {
       const verdict = core.mesh.verdict();
       for (const member of this.members) {
         const state = stateIn(verdict, member.name);
-        const expected = this.unfit.has(member) ? ['unfit'] : ['fit'];
+        const expected = this.isFit(member) ? ['fit'] : ['unfit'];
         if (!(connected.includes(member) ? expected : ['down', 'cut-off']).includes(state))
           return `${judge} takes ${member.name} to be ${state}`;
       }
