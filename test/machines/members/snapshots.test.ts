@@ -87,9 +87,10 @@ test('a controller that is restored after tombstones were purged revives nothing
   for (const path of paths('deleted-')) await s3(m(2), { method: 'PUT', path, body });
   const restore = await snapshot(m(1));
   for (const path of paths('deleted-')) await s3(m(2), { method: 'DELETE', path });
+  // `status` fails while the cluster recovers from the snapshot's pause.
   await until(
-    async () => Number(/(\d+) tombstones purged/.exec(await m(1).pileus(['status']))?.[1]),
-    (purged) => purged >= 10,
+    () => m(2).run([m(2).program, 'status', '--data', m(2).data]),
+    ({ stdout }) => Number(/(\d+) tombstones purged/.exec(stdout)?.[1]) >= 10,
   );
   await m(1).powerOff();
   await restore();
