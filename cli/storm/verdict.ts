@@ -127,7 +127,7 @@ function longPauses(
   secondsMax: Partial<PauseSeconds>,
 ): Violation[] {
   const rounds = recordsOf(history, 'round');
-  const roundOf = ({ startMs }: Pause) => rounds.findLast((one) => one.startMs <= startMs + 1000);
+  const roundOf = (pause: Pause) => rounds.find((round) => overlap(pause, round));
   const long = pauses
     .filter((pause) => lengthOf(pause) > 1000 * (secondsMax[pause.kind] ?? Infinity))
     .sort((one, other) => lengthOf(other) - lengthOf(one));

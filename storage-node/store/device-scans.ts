@@ -34,6 +34,8 @@ import type { Scrub } from './scrub.ts';
 export interface DeviceScanParts {
   readonly index: IndexStore;
   readonly scans: Gate;
+  /** Entered before `scans`, so that a listing waits for one page, not for all of repair. */
+  readonly surveys: Gate;
   readonly contents: RowContents;
   readonly scrub: Scrub;
   readonly feed: DeviceFeed;
@@ -227,8 +229,8 @@ export class DeviceScans {
     const { until, limit = pageEntries } = range;
     let { from, afterFrom = false } = range;
     for (;;) {
-      const page = await this.parts.scans.within(() =>
-        this.parts.index.scan({ from, afterFrom, until, limit }),
+      const page = await this.parts.surveys.within(() =>
+        this.parts.scans.within(() => this.parts.index.scan({ from, afterFrom, until, limit })),
       );
       const last = page.entries.at(-1);
       if (last === undefined || !take(page.entries) || page.entries.length < limit) return;

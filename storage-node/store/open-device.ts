@@ -341,6 +341,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const deviceScans = new DeviceScans({
     index,
     scans,
+    surveys: new Gate({ name: 'surveys', inFlightMax: scansMax, waitingMax }),
     contents,
     feed,
     scrub,
