@@ -135,8 +135,7 @@ async function start(parts: DiskCallsParts, own: Own): Promise<MembershipResult<
     throw new Failure('missing', 'no-such-device', message);
   }
   await close(parts, own);
-  await devices.open(id);
-  await parts.callController('disk-changed', {});
+  await devices.open(id).finally(() => parts.callController('disk-changed', {}));
   return { device: name, changed: true };
 }
 

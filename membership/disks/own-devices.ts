@@ -41,7 +41,15 @@ export class OwnDevices {
 
   /** An empty folder is treated as a new disk. */
   async open(id: number): Promise<void> {
-    this.parts.membership.addLocal(id, await this.parts.open(id));
+    const { membership } = this.parts;
+    try {
+      membership.addLocal(id, await this.parts.open(id));
+    } catch (cause) {
+      // Otherwise `status` would call it stopped, and advise the command that has just failed.
+      const failed = new Failure('unreachable', 'disk-error', messageOf(cause), { cause });
+      membership.addLocal(id, absentDevice(failed));
+      throw cause;
+    }
     this.closing.delete(id);
   }
 }

@@ -174,4 +174,4 @@ export function repairsOf({ name, state, notice }: RingDeviceStatus): string[] {
 }
 
 const isOutdated = (error: unknown): boolean =>
-  isFailure(error) && isFailure(error.cause) && error.cause.code === 'older-disk';
+  isFailure(error) && (error.code === 'older-disk' || isOutdated(error.cause));
