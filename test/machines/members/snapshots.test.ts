@@ -2,11 +2,12 @@
 // @needs root namespaces procps nftables
 
 import * as fs from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { until } from '#common/testing/until';
-import { type CloudInfo, runOk } from '../../support/cloud.ts';
+import type { CloudInfo } from '../../support/cloud.ts';
 import { shellOf } from '../../support/machines/machine-shell.ts';
+import { snapshot } from '../../support/machines/machine-snapshot.ts';
 import type { TestMachine } from '../../support/machines/test-machine.ts';
 import { TestMachines } from '../../support/machines/test-machines.ts';
 import { followAdvice } from '../../support/printed-advice.ts';
@@ -30,26 +31,6 @@ const problem = (machine: TestMachine, text: string) =>
 function s3(machine: TestMachine, request: S3Call) {
   const client = new S3Client(`http://${machine.address}:8081`, info.s3);
   return client.send(request).finally(() => client.close());
-}
-
-const foldersOf = ({ data, disks }: TestMachine) => [
-  dirname(data),
-  ...disks.map(({ mountPoint }) => mountPoint),
-];
-
-/** The result copies the snapshot to a machine that is off. */
-async function snapshot(machine: TestMachine): Promise<(to?: TestMachine) => Promise<void>> {
-  const copy = fs.mkdtempSync(join(machines.folder, 'snapshot-'));
-  machine.freeze();
-  for (const [at, folder] of foldersOf(machine).entries())
-    await runOk('cp', ['-a', folder, join(copy, `${at}`)]);
-  machine.thaw();
-  return async (to = machine) => {
-    for (const [at, folder] of foldersOf(to).entries()) {
-      fs.rmSync(folder, { recursive: true });
-      await runOk('cp', ['-a', join(copy, `${at}`), folder]);
-    }
-  };
 }
 
 beforeAll(async () => {
