@@ -26,6 +26,8 @@ export interface WorkloadParts {
 }
 
 const retryMs = 250;
+/** From then on a client hedges half as often, so that it does not keep a slow cluster slow. */
+const backOffAfterMs = 5_000;
 /** Shorter waits would only fill the history. */
 const recordedWaitMsMin = 100;
 const errorsMax = 12;
@@ -137,7 +139,8 @@ export class Workload {
       // An attempt that lost the race may still take effect, so the history must get its record.
       this.track(running);
       const ended = Promise.race([running, success.promise]);
-      const hasEnded = await (hedgeMs === Infinity ? ended : unlessLate(clock, hedgeMs, ended));
+      const limitMs = history.nowMs() - startMs < backOffAfterMs ? hedgeMs : 2 * hedgeMs;
+      const hasEnded = await (limitMs === Infinity ? ended : unlessLate(clock, limitMs, ended));
       if (hasEnded && endMs === undefined) await clock.sleep(retryMs);
     }
     endMs ??= history.nowMs();
