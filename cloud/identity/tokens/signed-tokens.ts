@@ -1,6 +1,6 @@
 /** Validates signed tokens: the signature (cached), expiry, revocations and the context. */
 import { LRUCache } from 'lru-cache';
-import { type Clock, toleratedSkewUs } from '#common';
+import { type Clock, isInFuture } from '#common';
 import type { Context, Resolver } from '../rules/context.ts';
 import type { FederatedClaims, TokenClaims } from './claims.ts';
 import type { Revocations } from './revocations.ts';
@@ -42,7 +42,9 @@ export class SignedTokens {
     const endUs = claims.expiresAtUs + graceS * 1e6;
     if (endUs <= clock.latestUs() || revocations.covers(claims)) return undefined;
     // Issued while the clock was ahead, it would outlive its lifetime and escape later cutoffs.
-    if (claims.issuedAtUs > revocations.issueTimeUs(claims.userId, clock) + toleratedSkewUs)
+    // A cutoff in the future gets no tolerance, because the next one is only slightly later.
+    const { issuedAtUs, userId } = claims;
+    if (isInFuture(clock, issuedAtUs) && issuedAtUs > revocations.issueTimeUs(userId, clock))
       return undefined;
     const context = await contexts.resolve(claims);
     return context === undefined ? undefined : infoOf(claims, context);

@@ -59,6 +59,17 @@ test('a cutoff in the future refuses no new token, and a later one still revokes
   expect(await isValid(await user.logIn('third'))).toBe(true);
 });
 
+test('a token from just after a cutoff in the future does not escape the next one', async () => {
+  const user = await createUser('late');
+  jumpUs = 8 * dayUs;
+  await user.setPassword('second');
+  jumpUs += 60_000_000;
+  const token = await user.logIn('second');
+  jumpUs = 0;
+  await user.setPassword('third');
+  expect(await isValid(token)).toBe(false);
+});
+
 test('a token and a lockout from a clock that was ahead end with its correction', async () => {
   const user = await createUser('locked');
   jumpUs = 8 * dayUs;
