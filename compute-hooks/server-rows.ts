@@ -61,7 +61,7 @@ export async function changeServers(
     .returningAll()
     .execute();
   // Uses the row's own timestamp, if the change sets one.
-  const atUs = set.deleted_at_us ?? set.launched_at_us ?? set.updated_at_us ?? clock.nowUs();
+  const atUs = set.deleted_at_us ?? set.launched_at_us ?? set.updated_at_us ?? clock.latestUs();
   for (const row of rows) {
     await follow(transaction, row, atUs);
     if (set.metadata_json !== undefined)

@@ -46,5 +46,5 @@ export async function addUsage(
   uses: readonly CountedUse[],
 ): Promise<void> {
   if (uses.length === 0) return;
-  await state.transaction((tx) => countUsage(tx, uses, clock.nowUs()));
+  await state.transaction((tx) => countUsage(tx, uses, clock.latestUs()));
 }

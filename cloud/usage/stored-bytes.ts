@@ -99,7 +99,7 @@ async function recordedProjects({
   state,
   clock,
 }: Pick<StoredBytesParts, 'state' | 'clock'>): Promise<ReadonlySet<string>> {
-  const fromUs = clock.nowUs();
+  const fromUs = clock.latestUs();
   const query = { kind, fromUs, toUs: Number.MAX_SAFE_INTEGER, limit: pageSpans } as const;
   const projects = new Set<string>();
   for (let after: UsageSpan | undefined; ; ) {
@@ -120,7 +120,7 @@ async function writeProject(
   const resource = { kind, id: projectId, projectId } as const;
   await state.transaction((tx) =>
     containers === 0
-      ? endUsage(tx, resource, clock.nowUs())
-      : setUsage(tx, resource, { containers, objects, bytes }, clock.nowUs()),
+      ? endUsage(tx, resource, clock.latestUs())
+      : setUsage(tx, resource, { containers, objects, bytes }, clock.latestUs()),
   );
 }

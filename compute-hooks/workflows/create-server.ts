@@ -66,7 +66,7 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
               change(core, tablesOf<ComputeTables>(transaction), server.id, operation, {
                 made: 1,
                 power: 'running',
-                launched_at_us: core.clock.nowUs(),
+                launched_at_us: core.clock.latestUs(),
               }),
           };
         },

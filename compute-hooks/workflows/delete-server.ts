@@ -65,7 +65,7 @@ export function deleteServerWorkflow(core: ComputeCore): Workflow {
         await release(tx, serverId);
         await core.quotas.release(tx, serverId);
       }
-      const deleted = { deleted_at_us: core.clock.nowUs(), group_id: null };
+      const deleted = { deleted_at_us: core.clock.latestUs(), group_id: null };
       await finish(core, tx, serverId, operation, operation.state === 'succeeded' ? deleted : {});
     },
   });

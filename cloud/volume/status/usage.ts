@@ -22,7 +22,7 @@ export async function recordVolumeUsage(
   kind: VolumeUsageKind,
   id: string,
 ): Promise<void> {
-  const atUs = core.clock.nowUs();
+  const atUs = core.clock.latestUs();
   const [row] = await usedRows(transaction, kind, { id });
   if (row === undefined) return await endUsage(transaction, { kind, id }, atUs);
   await setUsage(transaction, { kind, ...row }, row.facts, atUs);

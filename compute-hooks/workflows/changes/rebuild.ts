@@ -24,7 +24,7 @@ async function finishRebuild(core: ComputeCore, step: ChangeStep) {
   const row = { ...(input.row as object), power };
   await step.write(row);
   if (power === 'running') await startGuest(core, { ...server, ...row }, signal);
-  return { row: { mode: 'normal' as const, power, launched_at_us: core.clock.nowUs() } };
+  return { row: { mode: 'normal' as const, power, launched_at_us: core.clock.latestUs() } };
 }
 
 /** The server's and root disk's previous values, kept in `before_json` during a rebuild. */

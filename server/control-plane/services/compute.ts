@@ -20,7 +20,7 @@ export const open: OpenService<'compute'> = async (parts) => {
   const volumes = services.get('volume');
   const { networks } = services.get('network');
   const { localHosts, memberHosts: hosts, members: registry } = services.get('host-registry');
-  await beginUsage(core.state, 'server', systemClock.nowUs(), currentServerUsage);
+  await beginUsage(core.state, 'server', systemClock.latestUs(), currentServerUsage);
   const compute = await openCompute(
     {
       ...core,

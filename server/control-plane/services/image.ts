@@ -11,7 +11,7 @@ export const open: OpenService<'image'> = async (parts) => {
   const { core, data, folder, context, opened } = parts;
   const { objects, gateway, endpoints } = data;
   const stores = { folder, objects, gateway, endpoints };
-  await beginUsage(core.state, 'image', systemClock.nowUs(), currentImageUsage);
+  await beginUsage(core.state, 'image', systemClock.latestUs(), currentImageUsage);
   const images = await openImages({ ...core, ...stores }, context, opened);
   return {
     provides: images,

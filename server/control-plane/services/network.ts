@@ -12,7 +12,7 @@ export const open: OpenService<'network'> = async (parts) => {
   const { core, folder, baseAddress, context, opened } = parts;
   const { settings, log } = context;
   const { members, memberHosts } = parts.services.get('host-registry');
-  await beginUsage(core.state, 'floating-ip', systemClock.nowUs(), currentFloatingUsage);
+  await beginUsage(core.state, 'floating-ip', systemClock.latestUs(), currentFloatingUsage);
   const networks = await openNetworks(
     { ...core, folder, baseAddress, members, memberHosts, masterKeys: parts.data.objects.keys },
     context,

@@ -18,7 +18,7 @@ export const open: OpenService<'volume'> = async (parts) => {
   const { core, data, folder, services, context } = parts;
   const { objects, gateway, endpoints } = data;
   for (const kind of ['volume', 'snapshot', 'backup'] as const)
-    await beginUsage(core.state, kind, systemClock.nowUs(), currentVolumeUsage(kind));
+    await beginUsage(core.state, kind, systemClock.latestUs(), currentVolumeUsage(kind));
   const blockStorage = await openBlockStorage(
     {
       ...core,
