@@ -56,9 +56,10 @@ export function startTimes(
   nowUs: number,
 ): Fields {
   const retained = new Set(enabledRules(container).map(({ scope }) => scope));
-  const times = rules.map(
-    (rule) => `${rule.scope}=${retained.has(rule.scope) ? startTimeUs(container, rule) : nowUs}`,
-  );
+  // A start in the future was stored by a clock that was ahead, and would hold the rule until then.
+  const startOf = (rule: ReplicationRule) =>
+    retained.has(rule.scope) ? Math.min(startTimeUs(container, rule), nowUs) : nowUs;
+  const times = rules.map((rule) => `${rule.scope}=${startOf(rule)}`);
   return { [sinceField]: times.join('&') };
 }
 
