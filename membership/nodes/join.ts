@@ -6,7 +6,12 @@
  *  3. It receives a name, device IDs and a certificate, and writes them with a settings file.
  */
 import * as fs from 'node:fs';
-import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
+import {
+  type ConnectionOptions,
+  connect as connectTls,
+  type PeerCertificate,
+  type TLSSocket,
+} from 'node:tls';
 import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { stringify } from 'yaml';
@@ -106,8 +111,23 @@ export async function connectTrusted(
       'The controller at this address did not issue this token. Check the address, or create a new token';
     throw new Failure('denied', 'wrong-controller', message);
   }
+  checkClock([chain, chain.issuerCertificate], machineClock.nowUs() / 1000);
   const pem = `-----BEGIN CERTIFICATE-----\n${issuer.toString('base64')}\n-----END CERTIFICATE-----\n`;
   return connected(tlsTo(controller, pem), protocol);
+}
+
+/** TLS would refuse these certificates too, but without saying which time it went by. */
+export function checkClock(
+  chain: readonly Pick<PeerCertificate, 'valid_from' | 'valid_to'>[],
+  nowMs: number,
+): void {
+  const fromMs = Math.max(...chain.map((one) => Date.parse(one.valid_from)));
+  const toMs = Math.min(...chain.map((one) => Date.parse(one.valid_to)));
+  if (nowMs < fromMs || nowMs > toMs) {
+    const [now, from, to] = [nowMs, fromMs, toMs].map((ms) => new Date(ms).toISOString());
+    const message = `This machine's clock shows ${now}, but the cluster's certificate is valid from ${from} to ${to}. Correct the clock and join again. If it is right, run \`pileus status\` in the cluster`;
+    throw new Failure('conflict', 'clocks-disagree', message);
+  }
 }
 
 const connectMsMax = 15_000;
@@ -131,7 +151,7 @@ function connected(options: ConnectionOptions, protocol: string): Promise<TLSSoc
         new Failure(
           'unreachable',
           'no-controller',
-          `The controller is unreachable (${messageOf(error)}). Check that it is running, that its port is open, and that this machine's clock is right`,
+          `The controller is unreachable (${messageOf(error)}). Check that it is running and that its port is open`,
           {
             cause: error,
           },
