@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Failure } from '#common';
 import { dataFolder } from '#membership/folder/data-folder';
 import type { FailoverMember } from './election/failover-member.ts';
 import type { FailoverMode, FailoverStatus, PendingItem } from './election/failover-mode.ts';
@@ -23,6 +24,8 @@ function cluster(kind: 'automatic' | 'manual', names = ['a', 'b', 'c']) {
   };
   const elect = (name: string, term = state.term + 1) =>
     void Object.assign(state, { name, term, servesFromMs: clock.monotonicMs() + state.startMs });
+
+  const sqlite = { takeOver: async (name: string) => elect(name), hasFailedOver: false };
 
   function open(name: string): Failover {
     const isLeading = () => state.name === name;
@@ -54,7 +57,10 @@ function cluster(kind: 'automatic' | 'manual', names = ['a', 'b', 'c']) {
       problems: () => [],
       handOver: async (to) => elect(to),
       force: (lead) => lead(1_000, async () => {}).then(() => ['recent commits']),
-      ...(kind === 'manual' && { takeOver: async () => elect(name) }),
+      ...(kind === 'manual' && {
+        takeOver: () => sqlite.takeOver(name),
+        hasFailedOver: () => sqlite.hasFailedOver,
+      }),
     };
     const [peers, folder] = [members.peersOf(name), dataFolder('/unused')];
     return new Failover(
@@ -64,7 +70,7 @@ function cluster(kind: 'automatic' | 'manual', names = ['a', 'b', 'c']) {
   }
 
   const [a, b, c] = [open('a'), open('b'), open('c')];
-  return { members, clock, down, disks, membership, state, pending, elect, a, b, c };
+  return { members, clock, down, disks, membership, state, pending, elect, sqlite, a, b, c };
 }
 
 test('a switchover from any member returns when the new controller serves', async () => {
@@ -114,6 +120,24 @@ test('recover takes over from a stopped SQLite controller without loss', async (
     changed: true,
   });
 });
+
+test.each(['before', 'during', 'after'] as const)(
+  'recover succeeds when an automatic takeover wins %s its own',
+  async (when) => {
+    const { members, clock, down, elect, sqlite, state, b } = cluster('manual');
+    down.add('a');
+    sqlite.hasFailedOver = true;
+    sqlite.takeOver = async (name) => {
+      elect(when === 'during' ? 'c' : name);
+      if (when === 'during') throw new Failure('conflict', 'stale-term', 'Term 2 is stale');
+      clock.after(1_000, () => elect('c'));
+    };
+    if (when === 'before') state.name = 'c';
+    const report = await members.settle(b.recover(false));
+    expect(report).toMatchObject({ controller: 'b', losses: [], changed: true });
+    expect(state.name).toBe('b');
+  },
+);
 
 test('recover leaves the takeover to an automatic election, even with --accept-loss', async () => {
   const { members, clock, down, elect, state, b } = cluster('automatic');

@@ -70,6 +70,9 @@ const takeoverMsMax = 120_000;
 
 const refusal = (code: string, message: string) => new Failure('conflict', code, message);
 
+const isOutbid = (error: unknown) =>
+  isFailure(error) && ['stale-term', 'not-the-controller'].includes(error.code);
+
 export class Failover {
   private readonly member: MemberParts;
   private readonly modes: Pick<ModeSelector, 'mode' | 'pending'>;
@@ -307,7 +310,7 @@ export class Failover {
     // The members were faster than the operator, or than a script for an earlier release.
     if (before.serving && mode.hasFailedOver?.() === true) {
       await this.switchover(name);
-      return noLoss;
+      return { ...noLoss, changed: true };
     }
     if (before.serving) {
       if (acceptLoss) refuseNeedlessLoss(missing);
@@ -323,7 +326,12 @@ export class Failover {
         'failover-is-automatic',
         "The members have a quorum and elect a controller by themselves within a minute. If they do not, see pileus status, or add --accept-loss to continue with this member's copy of the database",
       );
-    await mode.takeOver();
+    await mode.takeOver().catch((error: unknown) => {
+      if (!isOutbid(error)) throw error;
+    });
+    // An automatic takeover may run at the same time, and the higher term wins.
+    await this.waitUntilServing();
+    await this.switchover(name);
     const fragments = `erasure-coded objects with too many fragments on ${missing.join(', ')}, unless those return`;
     return { ...noLoss, losses: needsRecovery ? [fragments] : [], changed: true };
   }
@@ -411,12 +419,13 @@ export class Failover {
     return { ...noLoss, losses, changed: true };
   }
 
-  private async waitUntilServing(member: string): Promise<FailoverStatus> {
+  /** Without `member`, any controller will do. */
+  private async waitUntilServing(member?: string): Promise<FailoverStatus> {
     await waitFor({ clock: this.member.context.clock, limitMs: takeoverMsMax }, async () => {
       const { controller, serving } = await this.status();
-      return controller === member && serving
+      return serving && controller === (member ?? controller)
         ? undefined
-        : `the control plane has not started on ${member}`;
+        : `the control plane has not started on ${member ?? controller ?? 'any member'}`;
     });
     return this.status();
   }
