@@ -31,8 +31,8 @@ type Statement = Static<typeof Statement>;
 const protocol = 'addresses-1';
 const roundMs = 1_000;
 const searchBackoff = { firstMs: roundMs, maxMs: 15_000 };
-/** Anyone on the link can send hints, and each costs a connection. */
-const hintsPerRoundMax = 64;
+/** Anyone on the link can send beacons, and each costs a connection: per round, and at a time. */
+const beaconsMax = 64;
 
 export class AddressExchange {
   private readonly core: MemberCore;
@@ -43,6 +43,7 @@ export class AddressExchange {
   private readonly triedHints = new Set<string>();
   /** The IDs of the members whose old address is being probed. */
   private readonly probing = new Set<string>();
+  private openHints = 0;
   private search = { missing: '', attempts: 0, nextMs: 0 };
 
   constructor(core: MemberCore, transport: MeshTransport, beacon?: Beacon) {
@@ -114,7 +115,10 @@ export class AddressExchange {
     const reachable = this.peers().filter(({ name }) => this.isLinked(name));
     const informant = reachable[attempt % reachable.length];
     if (informant !== undefined) this.inBackground(this.visit(informant));
-    await this.beacon?.announce((id, address) => this.hint(id, address));
+    await this.beacon?.announce((id, address) => {
+      // The hints of members are not limited, so a flood of beacons cannot displace them.
+      if (Math.max(this.triedHints.size, this.openHints) < beaconsMax) this.hint(id, address);
+    });
   }
 
   private hint(id: string, address: BaseAddress): void {
@@ -122,9 +126,11 @@ export class AddressExchange {
     if (member === undefined || isSameBaseAddress(member, address)) return;
     if (this.isLinked(member.name)) return;
     const key = `${id} ${joinAddress(address)}`;
-    if (this.triedHints.has(key) || this.triedHints.size >= hintsPerRoundMax) return;
+    if (this.triedHints.has(key)) return;
     this.triedHints.add(key);
-    this.inBackground(this.visit({ ...member, host: address.host, portBase: address.portBase }));
+    this.openHints++;
+    const visit = this.visit({ ...member, host: address.host, portBase: address.portBase });
+    this.inBackground(visit.finally(() => this.openHints--));
   }
 
   /** Returns whether the member answers at the address that `member` has. */
