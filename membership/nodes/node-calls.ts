@@ -7,11 +7,12 @@ import { Failure, type Random } from '#common';
 import { issueCertificate, RpcClient } from '#wire';
 import { advice } from '../advice.ts';
 import type { MembershipHandlers, NodeListEntry } from '../call-table.ts';
-import type { ClusterNode } from '../cluster-map.ts';
+import type { ClusterMap, ClusterNode } from '../cluster-map.ts';
 import type { DeviceIds } from '../device-ids.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
+import { isLoopback } from '../ports.ts';
 import { isRemovedNode } from '../removed-devices.ts';
 import { newDevice, ringChangeRunning, withDevices } from '../ring/ring-calls.ts';
 import type { RingChange } from '../ring/ring-change.ts';
@@ -115,6 +116,15 @@ function lineOf(
   };
 }
 
+/** The ring could give both a replica. Machines on the loopback interface are simulated. */
+export function whyHostIsTaken(map: Pick<ClusterMap, 'members'>, host: string): string | undefined {
+  const member = isLoopback(host) ? undefined : map.members?.find((one) => one.host === host);
+  return (
+    member &&
+    `Member ${member.name} runs at ${host}, and a storage node beside it would count as another machine. Use the token on another machine, or ${advice('add-disk', { there: ` on ${member.name}` })}`
+  );
+}
+
 /** The machine serves `joining` and `welcome`. Its token is consumed before it gets anything. */
 export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<void> {
   const { folder, random, clusterId, membership, change } = parts;
@@ -139,6 +149,8 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
   if (membership.isFollower)
     return refuse('The controller has moved. Create another token with pileus node add');
   if (change.isRunning) return refuse('A ring change is in progress. Join after it has finished');
+  const taken = whyHostIsTaken(membership.map, host);
+  if (taken !== undefined) return refuse(taken);
   const tokens = new JoinTokens(folder, { clock: membership.clock, random });
   const invited = tokens.use(joining.secret);
   if (invited === undefined)

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { Failure } from '#common';
 import { buildRing, parseRingSpec } from '#ring';
 import type { DeviceService } from '#wire';
+import { whyHostIsTaken } from '../../nodes/node-calls.ts';
 import { placeOfNode, refuseHostOfNode } from './admit-node.ts';
 
 const devices = [0, 1, 2].map((id) => {
@@ -41,6 +42,14 @@ test("the folder of another cluster's node, or of an earlier namesake, is refuse
 
 test('a running node is not stopped while a device of another machine is down', async () => {
   await expect(place({ isRunning: true })).rejects.toThrow('d3 cannot stand in');
+});
+
+test('a new storage node may not share the host of a member, except on the loopback', () => {
+  const members = ['10.0.0.1', '127.0.0.1'].map((host) => ({ name: 'first', host, port: 8087 }));
+  expect(whyHostIsTaken({ members }, '10.0.0.1')).toContain('Member first runs at 10.0.0.1');
+  expect(whyHostIsTaken({ members }, '10.0.0.3')).toBeUndefined();
+  expect(whyHostIsTaken({ members }, '127.0.0.1')).toBeUndefined();
+  expect(whyHostIsTaken({}, '10.0.0.1')).toBeUndefined();
 });
 
 test('a new member may not share the host of a storage node', () => {
