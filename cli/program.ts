@@ -17,6 +17,7 @@ import { imageCommand } from './commands/image.ts';
 import { auditCommand, eventsCommand } from './commands/journal.ts';
 import { keyCommand } from './commands/key.ts';
 import { addressCommand } from './commands/members/address.ts';
+import { caCommand } from './commands/members/ca.ts';
 import { clockCommand } from './commands/members/clock.ts';
 import { failoverCommand, recoverCommand } from './commands/members/failover.ts';
 import { inviteCommand, joinCommand } from './commands/members/join.ts';
@@ -62,6 +63,7 @@ export function program(): Command {
     ringCommand(),
     clusterCommand(),
     nodeCommand(),
+    caCommand(),
     inviteCommand(),
     joinCommand(),
     addressCommand(),

@@ -33,6 +33,14 @@ export const adviceTemplates = {
   'add-disk':
     'mount an empty disk, and run `pileus ring add-device MOUNT_POINT`{there}, then `pileus ring apply --wait`',
 
+  // The CA
+  'rotate-ca':
+    "it still holds the key of the cluster's CA. Unless its disks were erased, disconnect it and run `pileus ca rotate`",
+  'resume-ca-rotation':
+    'give ca.pem from the data folder, which has both CAs, to all clients that trust the old one, then run `pileus ca rotate`',
+  'rotate-ca-without': 'start what is down, or go on with `pileus ca rotate {options}`',
+  'catch-up-ca': 'before it starts again, run `pileus ca issue {machine} FOLDER`',
+
   // Clocks
   'confirm-clock': 'if `pileus clock` shows the right system time, run `pileus clock confirm`',
 

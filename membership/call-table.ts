@@ -14,6 +14,7 @@ import {
 } from '#wire/operator/call-table';
 import type { Progress } from '#wire/operator/protocol';
 import {
+  type CaReport,
   type ClockReport,
   type LossReport,
   type MaintenanceStatus,
@@ -79,6 +80,12 @@ export const membershipCallTable = {
   }>(),
   'node-may-stop': takes(machine).returns<object>(),
   'member-trust': takes(machine).returns<{ name: string }>(),
+  'ca-show': takes({}).returns<CaReport>(),
+  'ca-rotate': takes({
+    holdBefore: optional(Type.Enum(['issue', 'drop'])),
+    without: optional(Type.Array(name, { maxItems: 1_000 })),
+  }).returns<CaReport>(),
+  'ca-issue': takes(machine).returns<{ files: Record<string, string> }>(),
   'clock-show': takes({}).returns<ClockReport>(),
   'clock-confirm': takes({}).returns<ClockReport & { changed: boolean }>(),
 
@@ -121,6 +128,9 @@ export const controllerCalls: ReadonlySet<string> = new Set<keyof Table>([
   'node-remove',
   'node-may-stop',
   'member-invite',
+  'ca-show',
+  'ca-rotate',
+  'ca-issue',
 ]);
 
 export interface NodeListEntry {

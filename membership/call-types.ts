@@ -144,3 +144,17 @@ export interface UpgradeReport {
   readonly release: Release | null;
   readonly text: string;
 }
+
+export interface CaReport {
+  /** The SHA-256 of the certificate of the CA that signs. */
+  readonly fingerprint: string;
+  /** How many rotations were started. */
+  readonly rotations: number;
+  /** Null unless a rotation runs. */
+  readonly phase: 'trust' | 'issue' | 'drop' | null;
+  /** The phase is complete, and the next one waits for the operator. */
+  readonly held: boolean;
+  readonly waitingFor: readonly { readonly name: string; readonly reason: string }[];
+  /** The machines that the last rotation did not wait for. */
+  readonly without: readonly string[];
+}

@@ -17,6 +17,7 @@ export const abilities: readonly string[] = [
   'volume-journal',
   'repair',
   'witness',
+  'ca-rotation',
 ];
 
 /** Releases 0.1 to 0.3, and builds before 0.4.0, all report this version. */

@@ -20,6 +20,8 @@ export interface IssueParts extends Omit<CaParts, 'cluster'> {
   readonly name: string;
   /** Host names and IP addresses of a public listener, in addition to `nodeServerName`. */
   readonly hosts?: readonly string[];
+  /** The `lastingFingerprint` of the certificate that this one replaces. */
+  readonly fingerprint?: string;
 }
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
@@ -74,12 +76,14 @@ export async function issueCertificate(parts: IssueParts): Promise<CertificateAn
         x509.ExtendedKeyUsage.serverAuth,
         x509.ExtendedKeyUsage.clientAuth,
       ]),
-      new x509.SubjectAlternativeNameExtension(
-        [nodeServerName, ...(parts.hosts ?? [])].map((host) => ({
-          type: isAddress(host) ? 'ip' : 'dns',
-          value: host,
-        })),
-      ),
+      new x509.SubjectAlternativeNameExtension([
+        ...[nodeServerName, ...(parts.hosts ?? [])].map(
+          (value) => ({ type: isAddress(value) ? 'ip' : 'dns', value }) as const,
+        ),
+        ...(parts.fingerprint === undefined
+          ? []
+          : [{ type: 'url', value: firstCertificate + parts.fingerprint } as const]),
+      ]),
       await x509.AuthorityKeyIdentifierExtension.create(ca.publicKey),
     ],
   });
@@ -87,6 +91,24 @@ export async function issueCertificate(parts: IssueParts): Promise<CertificateAn
 }
 
 const firstCertificate = 'urn:pileus:first-certificate:';
+
+/** Issues the same names and lasting fingerprint for a new key, possibly from another CA. */
+export async function replaceCertificate(
+  certificate: string,
+  parts: Omit<IssueParts, 'name' | 'hosts'>,
+): Promise<CertificateAndKey> {
+  const x509 = await loadX509();
+  const old = new x509.X509Certificate(certificate);
+  const names = old.getExtension(x509.SubjectAlternativeNameExtension)?.names.toJSON() ?? [];
+  return await issueCertificate({
+    ...parts,
+    name: old.subjectName.getField('CN')[0] ?? '',
+    hosts: names.flatMap(({ type, value }) =>
+      type === 'url' || value === nodeServerName ? [] : value,
+    ),
+    fingerprint: lastingFingerprint(certificate),
+  });
+}
 
 /** Issues the same subject and key for a new validity period. Also works for the CA. */
 export async function renewCertificate(

@@ -6,7 +6,13 @@ export { connectNode, type LocalNodeSocket, type NodeClient } from './client/nod
 export * from './device-scan.ts';
 export * from './device-service.ts';
 export type * from './disk-status.ts';
-export { connectWithinCluster, isTrustedPeer } from './peer-certificate.ts';
+export { AcceptedConnections, updateIdentity } from './identity-changes.ts';
+export {
+  certificatesIn,
+  connectWithinCluster,
+  isRevoked,
+  isTrustedPeer,
+} from './peer-certificate.ts';
 export { type DeviceServer, type ServeParts, serveDevices } from './server/serve-devices.ts';
 export type { RingEpochs } from './server/session.ts';
 export * from './settings.ts';

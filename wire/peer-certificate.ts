@@ -7,7 +7,8 @@ import { X509Certificate } from 'node:crypto';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import type { Clock } from '#common';
 import { machineClocks } from '#common/time/timeline';
-import { nodeServerName } from './tls.ts';
+import { lastingFingerprint } from './certificates.ts';
+import { nodeServerName, type TlsIdentity } from './tls.ts';
 
 export interface Trust {
   /** The certificates of the cluster CA, PEM. It signs all others directly. */
@@ -20,20 +21,30 @@ const dateErrors = ['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID'];
 const dateErrorUsMax = 60_000_000;
 const pemBlocks = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
+export const certificatesIn = (bundle: string): X509Certificate[] =>
+  (bundle.match(pemBlocks) ?? []).map((pem) => new X509Certificate(pem));
+
+export function isRevoked(socket: TLSSocket, { revoked = [] }: TlsIdentity): boolean {
+  if (revoked.length === 0) return false;
+  const raw = socket.getPeerCertificate()?.raw;
+  return raw !== undefined && revoked.includes(lastingFingerprint(raw));
+}
+
 /** Replaces `socket.authorized`. A client also passes the name that the server must have. */
 export function isTrustedPeer(socket: TLSSocket, trust: Trust, serverName?: string): boolean {
-  if (socket.authorized) return true;
-  if (!dateErrors.includes(String(socket.authorizationError))) return false;
-  // OpenSSL reports only its last error, so nothing else can be taken as checked.
+  if (!socket.authorized && !dateErrors.includes(String(socket.authorizationError))) return false;
   const { raw } = socket.getPeerCertificate();
   if (raw === undefined) return false;
   const peer = new X509Certificate(raw);
+  const issuers = certificatesIn(trust.authority).filter(
+    (ca) => ca.ca && peer.checkIssued(ca) && peer.verify(ca.publicKey),
+  );
+  // The handshake may have begun before a CA was dropped.
+  if (socket.authorized) return issuers.length > 0;
+  // OpenSSL reports only its last error, so nothing else can be taken as checked.
   if (peer.ca || !isInDate(peer, trust.clock)) return false;
   if (serverName !== undefined && peer.checkHost(serverName) === undefined) return false;
-  return (trust.authority.match(pemBlocks) ?? []).some((pem) => {
-    const ca = new X509Certificate(pem);
-    return ca.ca && isInDate(ca, trust.clock) && peer.checkIssued(ca) && peer.verify(ca.publicKey);
-  });
+  return issuers.some((ca) => isInDate(ca, trust.clock));
 }
 
 /** `tls.connect` to a server of the cluster. The socket of an untrusted one is destroyed. */

@@ -4,12 +4,14 @@ import { Failure } from '#common';
 import { type Grpc, grpc } from './grpc/library.ts';
 
 export interface TlsIdentity {
-  /** The CA's certificate, PEM. */
+  /** The CA's certificate, PEM. Two of them while the CA is being replaced. */
   readonly authority: string;
   /** This node's certificate, PEM. */
   readonly certificate: string;
   /** Its private key, PEM (PKCS #8). */
   readonly key: string;
+  /** The lasting fingerprints of the certificates that listeners refuse. */
+  readonly revoked?: readonly string[];
 }
 
 /** For Unix sockets: no encryption, and mutual proof of the cluster secret. Not for gRPC. */

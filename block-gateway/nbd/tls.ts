@@ -55,11 +55,11 @@ export function createNbdTls(options: NbdTlsOptions): NbdTls {
       ...(pskOf === undefined ? {} : { maxVersion: 'TLSv1.2' }),
       dhparam: 'auto',
     });
-  let cached = { context: create(), of: certificates?.certificate };
+  const inUse = () => `${certificates?.certificate}${certificates?.authority}`;
+  let cached = { context: create(), of: inUse() };
   return {
     get context() {
-      if (cached.of !== certificates?.certificate)
-        cached = { context: create(), of: certificates?.certificate };
+      if (cached.of !== inUse()) cached = { context: create(), of: inUse() };
       return cached.context;
     },
     certified: certificates !== undefined,

@@ -1,7 +1,9 @@
 /** `pileus node …`: members and storage nodes. */
+
 import { Command } from 'commander';
 import { isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
+import { advice } from '#membership/advice';
 import type { NodeListEntry } from '#membership/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { portBaseMax } from '#membership/ports';
@@ -55,11 +57,14 @@ export function nodeCommand(): Command {
     .argument('<name>')
     .addOption(dataOption())
     .action(async (name: string, options: DataOptions) => {
+      const nodes = await call(folderOf(options), 'node-list');
+      const wasMember = nodes.some((node) => node.name === name && node.member !== undefined);
       const { draining, replicas } = await call(folderOf(options), 'node-remove', { name });
       if (draining === true) await waitUntilRemoved(folderOf(options), name);
       print(`Removed ${name}.`);
       if (replicas !== undefined)
         print(`The remaining devices hold only ${replicas} replicas until another machine joins.`);
+      if (wasMember) print(`${name} is no longer a member, but ${advice('rotate-ca', {})}.`);
     });
   const mayStop = new Command('may-stop')
     .description(

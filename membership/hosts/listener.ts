@@ -14,7 +14,13 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import { type Address, type Clock, type Logger, messageOf, type Net } from '#common';
-import { isTrustedPeer, lastingFingerprint, type TlsIdentity } from '#wire';
+import {
+  AcceptedConnections,
+  isRevoked,
+  isTrustedPeer,
+  lastingFingerprint,
+  type TlsIdentity,
+} from '#wire';
 import { alpn, type HostSessions, memberServerName } from '../cluster-port.ts';
 import type { MemberSlot } from '../members/member-slot.ts';
 
@@ -45,10 +51,12 @@ export class HostsListener {
   private readonly parts: ListenerParts;
   /** Every connection, with the name of its host once that is known. */
   private readonly sockets = new Map<Socket, string>();
+  private readonly accepted: AcceptedConnections;
   private listening: Promise<Server> | undefined;
 
   constructor(parts: ListenerParts) {
     this.parts = parts;
+    this.accepted = new AcceptedConnections(parts.tls);
   }
 
   /** May be repeated; after a failure it tries again. */
@@ -129,11 +137,14 @@ export class HostsListener {
     if (socket.alpnProtocol === alpn.memberJoin && members !== undefined)
       return await members.admit(socket);
     const member = socket.alpnProtocol === alpn.member ? members?.hooks() : undefined;
-    if (member !== undefined) return member.take(socket);
-    if (!isTrustedPeer(socket, { authority: tls.authority, clock })) {
+    // The mesh answers a removed member's heartbeats, by which it learns of its removal.
+    const isRefused = member === undefined && isRevoked(socket, tls);
+    if (isRefused || !isTrustedPeer(socket, { authority: tls.authority, clock })) {
       socket.destroy();
       return;
     }
+    this.accepted.add(socket);
+    if (member !== undefined) return member.take(socket);
     if (socket.alpnProtocol === alpn.node) return await nodes.welcome(socket);
     const certificate = socket.getPeerCertificate();
     const { raw } = certificate;

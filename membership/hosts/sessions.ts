@@ -212,6 +212,13 @@ export class HostSessions {
     this.joined.get(name)?.leave();
   }
 
+  async call(name: string, call: string, args: unknown): Promise<unknown> {
+    const session = this.joined.get(name);
+    if (session !== undefined) return session.client.call(call, args);
+    const message = `Compute host ${name} is not connected. Check it with \`pileus status\``;
+    throw new Failure('unreachable', 'node-unreachable', message);
+  }
+
   sinceUs(name: string): number | undefined {
     return this.joined.get(name)?.sinceUs;
   }

@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { Failure, type Logger } from '#common';
 import type { ClusterRecord } from '../record/cluster-record.ts';
+import { decodeRotation, rotationFile } from '../tls/rotation-file.ts';
 import { sharedDocuments, sharedKeys } from './shared-paths.ts';
 
 type Files = ClusterRecord['files'];
@@ -14,7 +15,8 @@ export interface FileEdit {
 }
 
 /** Only the controller writes these. */
-const controllerFiles = /^ring\/(change\.json|joining\.json|invitations\.json|next-device)$/;
+const controllerFiles =
+  /^(ring\/(change\.json|joining\.json|invitations\.json|next-device)|secrets\/ca-rotation\.json)$/;
 const documentBytesMax = 1024 * 1024;
 const filesMax = 10_000;
 
@@ -73,7 +75,7 @@ export class FileReplica {
       if (edit.before === edit.after) continue;
       // Corruption is not an edit.
       if (this.local.repair(path)) continue;
-      if (!isAllowed(edit, isController)) {
+      if (!isAllowed(edit, isController) && !(isController && isNewCa(edit, files))) {
         this.setAside(path, edit.after);
         this.local.write(path, edit.before);
         continue;
@@ -106,6 +108,17 @@ function isAllowed({ path, before, after }: FileEdit, isController: boolean): bo
   if (matches(sharedKeys, path)) return before === undefined;
   if (path === 'secrets/authority.pem' && before !== undefined) return isRenewal(before, after);
   return after !== undefined || !path.startsWith('secrets/');
+}
+
+/** The last step of a rotation stores the CA that the record already names. */
+function isNewCa({ path, after }: FileEdit, files: Files): boolean {
+  const stored = files[`secrets/${rotationFile}`];
+  if (stored === undefined || after === undefined) return false;
+  const text = (content: string) => Buffer.from(content, 'base64').toString();
+  const { phase, authorities } = decodeRotation(text(stored), 'The rotation in ring/record');
+  const [ca] = phase === 'drop' ? authorities : [];
+  if (path === 'secrets/authority.key') return text(after) === ca?.key;
+  return path === 'secrets/authority.pem' && text(after) === ca?.certificate;
 }
 
 function isRenewal(before: string, after = ''): boolean {

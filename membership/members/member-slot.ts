@@ -1,6 +1,7 @@
 /** The data plane's interface to a member. A cloud of one machine loads no member code. */
 import type { SecureContext, TLSSocket } from 'node:tls';
 import type { CloudStatus } from '../status/cloud-status.ts';
+import type { RotatedMachine } from '../tls/ca-rotation.ts';
 
 /** The lease under which a member may answer from its copy of identity. */
 export interface IdentityLease {
@@ -17,6 +18,7 @@ export interface MemberHooks {
   runsClusterWork(): boolean;
   sharedAddress(): string | undefined;
   shareFiles(): Promise<void>;
+  rotatedMembers(): readonly RotatedMachine[];
   secureContext(): SecureContext;
   take(socket: TLSSocket): void;
 }

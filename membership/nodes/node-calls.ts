@@ -18,7 +18,7 @@ import { newDevice, ringChangeRunning, withDevices } from '../ring/ring-calls.ts
 import type { RingChange } from '../ring/ring-change.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';
 import { checkMayStop } from '../status/machine-problems.ts';
-import { ensureCa, fingerprintOf } from '../tls/certificates.ts';
+import { ensureCa, fingerprintOf, trustedCas } from '../tls/certificates.ts';
 import { acceptsVersion, version } from '../version.ts';
 import { JoinTokens } from './join-tokens.ts';
 import type { NodeSessions } from './node-sessions.ts';
@@ -168,7 +168,7 @@ export async function admit(socket: TLSSocket, parts: NodeCallsParts): Promise<v
     clusterId,
     name,
     devices,
-    authority: authority.certificate,
+    authority: trustedCas(folder) ?? authority.certificate,
     certificate: issued.certificate,
     key: issued.key,
   });

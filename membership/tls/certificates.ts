@@ -2,17 +2,29 @@
  * The cluster CA and the certificates in `secrets` that this machine signs for itself. They are
  * made when first needed, and renewed with the same key.
  */
-import { createHash, X509Certificate } from 'node:crypto';
+import { createHash, createPrivateKey, X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
-import { type Clock, type Logger, type ProcessContext, repeat, type Undo } from '#common';
+import { join } from 'node:path';
+import {
+  type Clock,
+  Gate,
+  ifThere,
+  type Logger,
+  type ProcessContext,
+  repeat,
+  type Undo,
+} from '#common';
 import {
   type CertificateAndKey,
   createCa,
   issueCertificate,
   renewCertificate,
+  replaceCertificate,
   type TlsIdentity,
+  updateIdentity,
 } from '#wire';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
+import { findRotation } from './rotation-file.ts';
 
 export interface OwnCertificate {
   /** The base name of its `.pem` and `.key` files. */
@@ -48,10 +60,33 @@ export function ensureNbdCertificate(
   return ensureCertificate(folder, { file: 'nbd', name: 'nbd', hosts }, context);
 }
 
+/** In `secrets`: the lasting fingerprints of removed members' certificates, one on each line. */
+export const revokedFile = 'revoked-certificates';
+
+export const readRevoked = (secrets: string): string[] =>
+  ifThere(() => fs.readFileSync(join(secrets, revokedFile), 'utf8'))?.match(/\S+/g) ?? [];
+
+export const isIssuedBy = (certificate: string, ca: CertificateAndKey): boolean =>
+  new X509Certificate(certificate).verify(new X509Certificate(ca.certificate).publicKey);
+
+/** False after a crash between the two files of a new key. */
+export const isPair = ({ certificate, key }: CertificateAndKey): boolean =>
+  new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key));
+
+/** The certificate of the CA, or of both during a rotation. Undefined before the first start. */
+export function trustedCas(folder: DataFolder): string | undefined {
+  const rotating = findRotation(folder)?.authorities ?? [];
+  if (rotating.length === 0) return findPair(folder, 'authority')?.certificate;
+  return rotating.map(({ certificate }) => certificate).join('\n');
+}
+
+/** The CA that signs. */
 export async function ensureCa(
   folder: DataFolder,
   { clock, random, clusterId: cluster }: SigningContext,
 ): Promise<CertificateAndKey> {
+  const [rotating] = findRotation(folder)?.authorities ?? [];
+  if (rotating !== undefined) return rotating;
   const common = { clock, random };
   const known = findPair(folder, 'authority');
   if (known === undefined)
@@ -71,11 +106,24 @@ export async function ensureCertificate(
   let pair =
     findPair(folder, file) ??
     writePair(folder, file, await issueCertificate({ ...signer, ...subject }));
+  if (!isIssuedBy(pair.certificate, authority) || !isPair(pair))
+    pair = writePair(folder, file, await replaceCertificate(pair.certificate, signer));
   if (isRenewalDue(pair.certificate, clock)) {
     const certificate = await renewCertificate(pair.certificate, signer);
     pair = writePair(folder, file, { ...pair, certificate });
   }
-  return { ...pair, authority: authority.certificate };
+  const revoked = readRevoked(folder.path('secrets'));
+  return { ...pair, authority: trustedCas(folder) ?? authority.certificate, revoked };
+}
+
+/** The identities that this thread keeps renewed, and how each is loaded again. */
+const loaded = new Map<TlsIdentity, () => Promise<void>>();
+
+export const loadedCertificates = (): TlsIdentity[] => [...loaded.keys()];
+
+/** Loads this thread's identities again, without waiting for their hourly check. */
+export async function reloadCertificates(): Promise<void> {
+  await Promise.all([...loaded.values()].map((reload) => reload()));
 }
 
 /** Updates `tls` in place, now and every hour. Each new connection reads it. */
@@ -88,7 +136,10 @@ export function keepRenewed(
   }: { renew(): Promise<TlsIdentity>; readonly log: Logger; readonly clock: Clock },
   opened: Undo,
 ): TlsIdentity {
-  const run = async () => Object.assign(tls, await renew());
+  const turns = new Gate({ name: 'certificate renewal', inFlightMax: 1, waitingMax: 1_000 });
+  const run = () => turns.within(async () => updateIdentity(tls, await renew()));
+  loaded.set(tls, run);
+  opened.add(async () => void loaded.delete(tls));
   repeat({ clock, log, name: 'certificate renewal', everyMs: checkEveryMs, run }, opened);
   return tls;
 }

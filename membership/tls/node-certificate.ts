@@ -17,13 +17,14 @@ import {
 } from '#common';
 import {
   type CertificateAndKey,
+  certificatesIn,
   connectWithinCluster,
   renewCertificate,
   type TlsIdentity,
 } from '#wire';
 import { alpn, type ClusterPort, tlsTo } from '../cluster-port.ts';
 import { writePrivate } from '../folder/data-folder.ts';
-import { isCaRenewalDue, isRenewalDue, keepRenewed } from './certificates.ts';
+import { isCaRenewalDue, isPair, isRenewalDue, keepRenewed, readRevoked } from './certificates.ts';
 
 export interface NodeCertificateParts {
   readonly clock: Clock;
@@ -51,11 +52,11 @@ export function readNodeCertificate({
   name,
 }: Pick<NodeCertificateParts, 'secrets' | 'name'>): TlsIdentity {
   const read = (file: string) => readRequired(join(secrets, file)).toString('utf8');
-  return {
-    authority: read('authority.pem'),
-    certificate: read(`${name}.pem`),
-    key: read(`${name}.key`),
-  };
+  const authority = read('authority.pem');
+  const pair = { certificate: read(`${name}.pem`), key: read(`${name}.key`) };
+  const isTorn = fs.existsSync(join(secrets, `${name}.next.pem`)) && !isPair(pair);
+  const certificate = isTorn ? read(`${name}.next.pem`) : pair.certificate;
+  return { ...pair, certificate, authority, revoked: readRevoked(secrets) };
 }
 
 /** Renews `tls` in place. */
@@ -66,8 +67,11 @@ export function openNodeCertificate(
 ): TlsIdentity {
   const { secrets, name, log, clock } = parts;
   const renew = async () => {
-    if (!isRenewalDue(tls.certificate, clock)) return tls;
-    const { certificate, authority } = JSON.parse(await renewalFor(tls, parts));
+    const stored = readNodeCertificate(parts);
+    // During a rotation of the CA, the controller sends the certificates.
+    const isRotating = certificatesIn(stored.authority).length > 1;
+    if (isRotating || !isRenewalDue(stored.certificate, clock)) return stored;
+    const { certificate, authority } = JSON.parse(await renewalFor(stored, parts));
     if (authority !== tls.authority) writePrivate(join(secrets, 'authority.pem'), authority);
     writePrivate(join(secrets, `${name}.pem`), certificate);
     log.info({ until: new X509Certificate(certificate).validTo }, 'renewed the certificate');

@@ -25,7 +25,7 @@ import { type CertificateAndKey, issueCertificate } from '#wire';
 import type { MembershipContext } from '../context.ts';
 import { type DataFolder, writeIfChanged } from '../folder/data-folder.ts';
 import type { BaseAddress } from '../ports.ts';
-import { ensureCa, findPair, writePair } from './certificates.ts';
+import { ensureCa, findPair, isPair as isMatching, trustedCas, writePair } from './certificates.ts';
 
 export interface PublicTls extends CertificateAndKey {
   /** The CA that clients must trust, if it is the cluster's own. */
@@ -197,6 +197,7 @@ async function publicTls(
   fs.mkdirSync(folder.path('secrets'), { recursive: true, mode: 0o700 });
   const parts = { clock: context.clock, random: context.random };
   const authority = await ensureCa(folder, context);
+  if (fs.existsSync(folder.path('ca.pem'))) writeClientCa(folder);
   const names = [
     baseAddress.host,
     sharedAddress?.() ?? baseAddress.host,
@@ -247,12 +248,18 @@ export function clientCa(
   authority: string | undefined,
 ): { ca?: string } {
   const path = folder.path('ca.pem');
-  if (authority !== undefined) writeIfChanged(path, authority);
+  if (authority !== undefined) writeIfChanged(path, trustedCas(folder) ?? authority);
   if (api.publicCaFile !== '') return { ca: resolve(folder.root, api.publicCaFile) };
   // A proxy that sets HTTP headers terminates TLS, with a certificate of its own.
   const isTerminated =
     api.publicUrl !== '' && api.trustedProxies !== '' && api.proxyHeader !== 'proxy-protocol';
   return authority === undefined || isTerminated ? {} : { ca: path };
+}
+
+/** Brings `ca.pem` up to date after a renewal, or a phase of a rotation. */
+export function writeClientCa(folder: DataFolder): void {
+  const trusted = trustedCas(folder);
+  if (trusted !== undefined) writeIfChanged(folder.path('ca.pem'), trusted);
 }
 
 function serves(
@@ -267,6 +274,7 @@ function serves(
   return (
     leftMs > renewDays * dayMs &&
     names.every(covers) &&
+    isMatching(pair) &&
     certificate.checkIssued(new X509Certificate(authority.certificate))
   );
 }

@@ -19,6 +19,7 @@ import { containerCalls } from './calls/container-calls.ts';
 import { importCalls } from './calls/import-calls.ts';
 import { keyCalls } from './calls/key-calls.ts';
 import { roundCalls } from './calls/round-calls.ts';
+import { type Certificates, openCertificates } from './certificates.ts';
 import { type ClusterPort, openClusterPort } from './cluster-port.ts';
 import { type Objects, openObjects } from './objects.ts';
 import { openDisks } from './open-disks.ts';
@@ -33,6 +34,7 @@ export interface OpenedDataPlane extends DataPlaneParts, Storage, Objects {
   readonly gateway: Gateway;
   readonly listenersTls: ListenersTls | undefined;
   readonly clusterPort: ClusterPort;
+  readonly trust: Certificates;
   readonly recorder: HistoryRecorder;
   /** The sum over all workers. */
   allMetrics(): Promise<Metrics>;
@@ -55,7 +57,8 @@ export async function openDataPlane(
   const plane = { ...objects, gateway, listenersTls, endpoints };
   const disks = openDisks(plane, context, opened);
   const regions = lazyRegions({ ...plane, context }, opened);
-  const status = await openStatus({ ...plane, disks, regions }, context);
+  const trust = openCertificates(plane, context, opened);
+  const status = await openStatus({ ...plane, trust, disks, regions }, context);
   const allMetrics = async () => {
     await plane.workers.collectTraffic(plane.traffic);
     return await processMetrics(context);
@@ -67,12 +70,13 @@ export async function openDataPlane(
     status: () => status(),
     ...storageCalls(plane, context),
     ...context.time?.calls(),
+    ...trust.calls,
     ...disks.calls,
     ...regions.calls,
     ...overview.calls,
     ...clusterPort.calls,
   };
-  const whole = { ...plane, clusterPort, allMetrics, recorder: overview.recorder };
+  const whole = { ...plane, trust, clusterPort, allMetrics, recorder: overview.recorder };
   return { ...whole, data: forControlPlane(whole, { endpoints, calls, status }, context) };
 }
 

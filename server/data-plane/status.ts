@@ -11,6 +11,7 @@ import { publishedEndpoints } from '../interfaces/endpoints.ts';
 import type { ServerContext } from '../process/context.ts';
 import { processFailingWork } from '../workers/worker-threads.ts';
 import { addressWarnings } from './address-warnings.ts';
+import type { Certificates } from './certificates.ts';
 import { meterClocks } from './clock-metrics.ts';
 import type { Objects } from './objects.ts';
 import type { Disks } from './open-disks.ts';
@@ -22,6 +23,7 @@ import { meterWork } from './work-metrics.ts';
 interface StatusParts extends DataPlaneParts, Storage, Objects {
   readonly endpoints: Endpoints;
   readonly listenersTls: ListenersTls | undefined;
+  readonly trust: Certificates;
   readonly disks: Disks;
   readonly regions: LazyRegions;
 }
@@ -70,6 +72,7 @@ export async function openStatus(
         rollbacks(),
         ...clocks(),
         tls?.report() ?? {},
+        { notes: await parts.trust.notes() },
         regions.status() ?? {},
       ]),
   });

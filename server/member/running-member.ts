@@ -32,9 +32,11 @@ import { openMemberStore } from '#membership/members/member-store';
 import { MemberWitnesses } from '#membership/members/member-witnesses';
 import { MemberClocks } from '#membership/members/mesh/member-clocks';
 import { ensureMemberCertificate, TlsTransport } from '#membership/members/mesh/member-tls';
+import { MemberTrust } from '#membership/members/mesh/member-trust';
 import { MemberAddress } from '#membership/members/shared-address';
 import { Invitations } from '#membership/nodes/invitations';
 import { findOutOfService } from '#membership/record/planned-work';
+import { keepRenewed } from '#membership/tls/certificates';
 import { parseCodingPolicies } from '#objects';
 import type { OpenedDataPlane } from '../data-plane/data-plane.ts';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
@@ -66,16 +68,15 @@ interface Connections {
   readonly witnesses: MemberWitnesses;
 }
 
-const dayMs = 86_400_000;
-
 /** `below` must close after the data plane, whose volumes write checkpoints as it closes. */
 export async function openMember(parts: MemberParts, below: Undo): Promise<RunningMember> {
   const { context, dataPlane } = parts;
   const { folder, membership } = dataPlane;
   const { clock, log, settings } = context;
   const store = openMemberStore(folder, log, readSettings, dataPlane.baseAddress);
-  const certificate = await ensureMemberCertificate(folder, store.self, context);
-  const transport = new TlsTransport(certificate, clock);
+  const renew = () => ensureMemberCertificate(folder, store.self, context);
+  const tls = keepRenewed(await renew(), { renew, log, clock }, below);
+  const transport = new TlsTransport(tls, clock);
   const { identityChanged } = dataPlane.data;
   const core = new MemberCore({
     clock,
@@ -90,8 +91,7 @@ export async function openMember(parts: MemberParts, below: Undo): Promise<Runni
   if (context.time) context.time.cluster = new MemberClocks(core, context.time.keeper);
   const witnesses = new MemberWitnesses(core, dataPlane.guard, context.random);
   shareRepair(core, dataPlane.replicator);
-  const serve: ServeDevices = (served) =>
-    serveFromWorkers({ ...served, tls: certificate.tls }, context, below);
+  const serve: ServeDevices = (served) => serveFromWorkers({ ...served, tls }, context, below);
   await openMemberStorage(core, dataPlane.links, serve);
   return new RunningMember(parts, core, { transport, witnesses });
 }
@@ -104,8 +104,8 @@ export class RunningMember {
   readonly status: MemberStatus;
   private readonly parts: MemberParts;
   private readonly core: MemberCore;
-  private readonly transport: TlsTransport;
   private readonly witnesses: MemberWitnesses;
+  private readonly trust: MemberTrust;
   private readonly role: ControllerRole;
   private readonly router: CallRouter<ControlCalls>;
   private readonly address: MemberAddress;
@@ -126,7 +126,6 @@ export class RunningMember {
     assert(supervisor !== undefined, 'only pileus up runs members');
     this.parts = parts;
     this.core = core;
-    this.transport = transport;
     this.witnesses = witnesses;
     const { memberDiscovery } = context.settings.cloud;
     const beacon = memberDiscovery ? new LinkBeacon(core.mesh.self, core.log) : undefined;
@@ -142,6 +141,7 @@ export class RunningMember {
     const { client: controller, leadership, reconciler, shared } = this.role;
     const common = { core, controller, context, folder, shared, local };
     this.controller = controller;
+    this.trust = new MemberTrust({ ...common, reload: dataPlane.trust.reload });
     const authority = listenersTls?.authority;
     this.access = new MemberAccess({ ...common, only, pid: supervisor.pid, authority });
     this.address = new MemberAddress({
@@ -184,6 +184,7 @@ export class RunningMember {
       runsClusterWork: watchClusterWork(core),
       sharedAddress: () => this.address.get(),
       shareFiles: shared.shareFiles,
+      rotatedMembers: () => this.trust.machines(),
       secureContext: () => transport.certificate.secureContext,
       take: (socket) => transport.accept(socket, core.mesh),
     };
@@ -199,8 +200,10 @@ export class RunningMember {
     await this.role.start(() => this.openRoles(), roles);
     const follow = () => this.address.follow();
     repeat({ clock, log, name: 'shared address', everyMs: 1_000, run: follow }, roles);
-    const renew = () => this.renew();
-    repeat({ clock, log, name: 'certificate renewal', everyMs: dayMs, run: renew }, roles);
+    const revoke = () => this.trust.revokeFormer();
+    repeat({ clock, log, name: 'certificate revocation', everyMs: 1_000, run: revoke }, roles);
+    const list = () => this.trust.listOwn();
+    repeat({ clock, log, name: 'certificate list', everyMs: 5_000, run: list }, roles);
   }
 
   /** For `up`: waits briefly for the others, and for the control plane if it starts here. */
@@ -323,13 +326,5 @@ export class RunningMember {
       onRemove: (check) => reconciler.removalChecks.push(check),
       addJoinStep: (pending) => added.joinSteps.push(pending),
     };
-  }
-
-  private async renew(): Promise<void> {
-    const { transport } = this;
-    const { context, dataPlane } = this.parts;
-    const now = await ensureMemberCertificate(dataPlane.folder, this.core.mesh.self, context);
-    // In place, for the devices' listener.
-    transport.certificate = { ...now, tls: Object.assign(transport.certificate.tls, now.tls) };
   }
 }

@@ -109,6 +109,13 @@ export const callTable = {
   'key-rotate': takes({ key: text(256) }).returns<answers.KeyVersion[]>(),
 
   'host-add': takes(machine).returns<HostAdded>(),
+  // From the controller's data plane, during a rotation of the CA.
+  'host-certified': takes({}).returns<string[]>(),
+  'host-certificate': takes({
+    name,
+    call: Type.Enum(['certificate-state', 'certificate-update']),
+    json: Type.String({ maxLength: 1_000_000 }),
+  }).returns<unknown>(),
   'host-list': takes({}).returns<ComputeHostSummary[]>(),
   'host-remove': takes(machine).returns<object>(),
 

@@ -34,6 +34,8 @@ import { metadataRelay } from '#membership/hosts/metadata-relay';
 import { hostTag, uplinkOf } from '#membership/hosts/registry';
 import { OutageLog } from '#membership/nodes/outage';
 import { workCalls } from '#membership/status/peer-work';
+import { certificateCalls } from '#membership/tls/certificate-updates';
+import { reloadCertificates } from '#membership/tls/certificates';
 import { openNodeCertificate, readNodeCertificate } from '#membership/tls/node-certificate';
 import { abilities, releaseMismatch, releaseOf, version } from '#membership/version';
 import {
@@ -135,6 +137,7 @@ class ComputeRole {
       ...hypervisorCalls(hypervisor),
       ...network.calls,
       ...workCalls(work),
+      ...certificateCalls({ ...renewal, tls: this.tls, reload: reloadCertificates }),
       ...nodeClockCalls(time.keeper),
     };
     void this.stayJoined(calls);

@@ -30,6 +30,7 @@ import { NodeRepair } from '#membership/nodes/node-repair';
 import { fitsSocket, localSocketAt, nodeSocketName } from '#membership/nodes/node-socket';
 import { NodeWitness } from '#membership/nodes/node-witness';
 import { addressOf, portOf } from '#membership/ports';
+import { certificateCalls } from '#membership/tls/certificate-updates';
 import {
   openNodeCertificate,
   readNodeCertificate,
@@ -40,7 +41,7 @@ import { type CallHandler, type DeviceServer, serveDevices, type TlsIdentity } f
 import { openGuard } from '../data-plane/open-guard.ts';
 import type { ServerContext } from '../process/context.ts';
 import { watchDataFolder } from '../process/folder-watch.ts';
-import { serveFromWorkers } from '../workers/device-workers.ts';
+import { reloadAllCertificates, serveFromWorkers } from '../workers/device-workers.ts';
 import { processJobs, startWorkers } from '../workers/worker-threads.ts';
 import { firstSignal } from './first-signal.ts';
 import type { NodeConfig } from './node-config.ts';
@@ -176,6 +177,8 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
       await repair.follow(node.map());
       return epochs.current;
     };
+    const reload = () => reloadAllCertificates(context);
+    const calls = { ...repair.calls, ...certificateCalls({ secrets, name, tls, reload }) };
     stayConnected(
       {
         name,
@@ -188,7 +191,7 @@ export function runStorage(config: NodeConfig, print: Print): Promise<void> {
         clock: context.clock,
         adopt,
         refused: (mismatch) => refusal.abort(mismatch),
-        ...reportsOf(context, repair.calls),
+        ...reportsOf(context, calls),
       },
       opened,
     );

@@ -1,6 +1,6 @@
 /** Serves this process's devices to other nodes, from every worker at one port. */
 import { ensureFree, systemClock, systemNet, type ThreadCalls, Undo } from '#common';
-import { keepRenewed } from '#membership/tls/certificates';
+import { keepRenewed, reloadCertificates } from '#membership/tls/certificates';
 import { type DeviceService, type RingEpochs, serveDevices, type TlsIdentity } from '#wire';
 import type { ServerContext } from '../process/context.ts';
 import {
@@ -42,6 +42,12 @@ export async function serveFromWorkers(
   };
 }
 
+/** The main thread first, since the others copy its certificates. */
+export async function reloadAllCertificates({ workers }: ServerContext): Promise<void> {
+  await reloadCertificates();
+  await workers?.each((worker: DeviceWorkerCalls) => worker.reloadCertificates());
+}
+
 export function deviceWorkerCalls(
   threads: ThreadCalls,
   devices: ServedDevices['devices'],
@@ -72,6 +78,7 @@ export function deviceWorkerCalls(
       follow(epochs);
       endStale?.();
     },
+    reloadCertificates,
     closeDeviceServer: () => opened.run(),
   };
 }

@@ -77,6 +77,7 @@ export interface DeviceWorkerCalls {
   serveDevices(address: { host: string; port: number }, epochs: RingEpochs): Promise<void>;
   /** Resolves when no client of an older ring is connected. */
   followEpochs(epochs: RingEpochs): Promise<void>;
+  reloadCertificates(): Promise<void>;
   closeDeviceServer(): Promise<void>;
 }
 

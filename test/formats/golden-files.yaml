@@ -45,6 +45,9 @@ cluster-record:
 clock-record:
   test: membership/clock/timekeeper.test.ts
   1: membership/golden/clock-record-1.json
+ca-rotation:
+  test: membership/tls/ca-rotation.test.ts
+  1: membership/golden/ca-rotation-1.json
 kept-file:
   test: membership/golden/folder-files.test.ts
   1: membership/golden/kept-file-1

@@ -7,7 +7,7 @@ import { tlsMaterial } from '../tls.ts';
 import type { NodeTransport } from '../transport.ts';
 import { type RingEpochs, Session } from './session.ts';
 
-export interface ServeParts extends Omit<ListenParts, 'serve'> {
+export interface ServeParts extends Omit<ListenParts, 'serve' | 'drain'> {
   /** By device ID. */
   readonly devices: ReadonlyMap<number, DeviceService>;
   /** Port 0 selects a free port. */
@@ -28,10 +28,17 @@ export async function serveDevices(parts: ServeParts): Promise<DeviceServer> {
   const sessions = new Set<Session>();
   const onEnd = (session: Session) => sessions.delete(session);
   const offersGrpc = parts.settings.transport === 'auto' && tlsMaterial(parts.tls) !== undefined;
+  const sessionOf = new WeakMap<NodeTransport, Session>();
   const serve = (link: NodeTransport) => {
-    sessions.add(new Session({ ringEpochs: anyRing, ...parts, link, onEnd, offersGrpc }));
+    const session = new Session({ ringEpochs: anyRing, ...parts, link, onEnd, offersGrpc });
+    sessions.add(session);
+    sessionOf.set(link, session);
   };
-  const listener = await listenSockets({ ...parts, serve });
+  const drain = async (link: NodeTransport) => {
+    const session = sessionOf.get(link);
+    if (session !== undefined) await endSessions(new Set([session]), parts.clock);
+  };
+  const listener = await listenSockets({ ...parts, serve, drain });
   return {
     address: listener.address,
     endStale: () => {
@@ -54,6 +61,11 @@ async function close(
   clock: Clock,
 ): Promise<void> {
   listener.leave();
+  await endSessions(sessions, clock);
+  await listener.close();
+}
+
+async function endSessions(sessions: ReadonlySet<Session>, clock: Clock): Promise<void> {
   const fromMs = clock.monotonicMs();
   const isNeeded = (session: Session) => {
     session.leave();
@@ -64,5 +76,4 @@ async function close(
   const polling = { clock, everyMs: closeStepMs, limitMs: Number.POSITIVE_INFINITY };
   await pollUntil(polling, () => [...sessions].filter(isNeeded).length === 0);
   for (const session of [...sessions]) session.end();
-  await listener.close();
 }

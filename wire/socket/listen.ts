@@ -12,7 +12,8 @@ import {
   systemNet,
 } from '#common';
 import { createGrpcServer, type GrpcServer } from '../grpc/grpc-server.ts';
-import { isTrustedPeer } from '../peer-certificate.ts';
+import { AcceptedConnections } from '../identity-changes.ts';
+import { isRevoked, isTrustedPeer } from '../peer-certificate.ts';
 import { alpnFramed, alpnGrpc, grpcMaterial, secretOf, tlsMaterial } from '../tls.ts';
 import type { NodeTransport } from '../transport.ts';
 import type { SocketTarget } from './dial.ts';
@@ -21,6 +22,8 @@ import { SocketTransport } from './socket-transport.ts';
 export interface ListenParts extends SocketTarget {
   readonly log: Logger;
   readonly serve: (link: NodeTransport) => void;
+  /** Lets the requests of a connection finish before it is closed for its certificates. */
+  readonly drain?: (link: NodeTransport) => Promise<void>;
 }
 
 export interface Listener {
@@ -30,6 +33,8 @@ export interface Listener {
   close(): Promise<void>;
 }
 
+/** For the last replies on a connection that is being closed. */
+const flushMs = 1_000;
 const protocolsOf = { auto: [alpnFramed, alpnGrpc], framed: [alpnFramed], grpc: [alpnGrpc] };
 
 export async function listenSockets(parts: ListenParts): Promise<Listener> {
@@ -71,7 +76,8 @@ function createServer(
   const { transport } = parts.settings;
   const material = transport === 'grpc' ? grpcMaterial(parts.tls) : tlsMaterial(parts.tls);
   if (material === undefined && transport === 'grpc') return nodeNet.createServer(acceptGrpc);
-  if (material === undefined)
+  const { tls } = parts;
+  if (material === undefined || tls === 'plaintext' || 'secret' in tls)
     return nodeNet.createServer({ noDelay: true, pauseOnConnect: true }, (accepted) => {
       const link = linkOf(parts, links, accepted);
       const socket = receiveInto(accepted, link.onread);
@@ -89,24 +95,33 @@ function createServer(
   };
   const rejected = (err: unknown, { remoteAddress: from }: nodeTls.TLSSocket) =>
     parts.log.warn({ err, from }, 'rejected a connection from an unauthenticated peer');
+  const accepted = new AcceptedConnections(tls);
   const server = nodeTls.createServer(options, (socket) => {
-    const authority = (tlsMaterial(parts.tls) ?? material).ca;
-    if (!isTrustedPeer(socket, { authority, clock: parts.clock })) {
-      rejected(socket.authorizationError, socket);
+    const { authority } = tls;
+    if (!isTrustedPeer(socket, { authority, clock: parts.clock }) || isRevoked(socket, tls)) {
+      rejected(socket.authorizationError ?? 'its certificate was revoked', socket);
       return void socket.destroy();
     }
-    if (transport === 'grpc' || socket.alpnProtocol === alpnGrpc) return acceptGrpc(socket);
+    if (transport === 'grpc' || socket.alpnProtocol === alpnGrpc) {
+      accepted.add(socket);
+      return acceptGrpc(socket);
+    }
     const link = linkOf(parts, links, socket);
+    accepted.add(socket, async () => {
+      await parts.drain?.(link);
+      socket.destroySoon();
+      parts.clock.after(flushMs, () => socket.destroy());
+    });
     link.attach(socket);
     // Otherwise Node allocates for every TLS record, which causes a full GC every 64 MiB.
     readInto(socket, { received: (bytes) => link.receive(bytes) });
   });
-  let { cert } = material;
+  let shown = material;
   // The caller renews the certificate in `tls` in place.
   server.prependListener('connection', () => {
     const now = tlsMaterial(parts.tls) ?? material;
-    if (now.cert !== cert) server.setSecureContext(now);
-    cert = now.cert;
+    if (now.cert !== shown.cert || now.ca !== shown.ca) server.setSecureContext(now);
+    shown = now;
   });
   server.on('tlsClientError', rejected);
   return server;

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -5,7 +6,7 @@ import { expect, test } from 'vitest';
 import { systemRandom, VirtualClock } from '#common';
 import { SouthAccess } from './south-access.ts';
 
-test('the certificate of the southbound database is renewed before it expires', async () => {
+test('the certificate of the southbound database and its CA are renewed before they expire', async () => {
   const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-south-'));
   try {
     const clock = new VirtualClock();
@@ -18,6 +19,11 @@ test('the certificate of the southbound database is renewed before it expires', 
     const first = await after(0);
     expect(await after(400)).toBe(first);
     expect(await after(100)).not.toBe(first);
+    for (let year = 0; year < 20; year++) {
+      const server = new X509Certificate(await after(365));
+      const ca = new X509Certificate(fs.readFileSync(join(folder, 'authority.pem')));
+      expect(server.verify(ca.publicKey) && server.validToDate < ca.validToDate).toBe(true);
+    }
   } finally {
     fs.rmSync(folder, { recursive: true });
   }

@@ -14,7 +14,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
 import { type Clock, Failure, ifThere, pollUntil, type Random } from '#common';
-import { type CertificateAndKey, createCa, issueCertificate } from '#wire';
+import { type CertificateAndKey, createCa, issueCertificate, renewCertificate } from '#wire';
 import { run } from './commands.ts';
 import { readCall } from './host-shapes.ts';
 import { databases, RaftPlan } from './members/raft-plan.ts';
@@ -23,6 +23,8 @@ const files = { authority: 'authority', server: 'server' } as const;
 const certificateDays = 825;
 /** The server reloads a certificate when its file changes, so renewal needs no restart. */
 const renewedDays = 365;
+/** Longer than a certificate lasts, so that none outlives the CA. */
+const caRenewedDays = 3 * 365;
 const bindMs = 5_000;
 
 export interface SouthAccessParts {
@@ -61,7 +63,17 @@ export class SouthAccess {
 
   /** Creates the certificates before the server starts, and renews them before they expire. */
   async prepare(): Promise<void> {
-    await this.authorityOf();
+    const authority = await this.authorityOf();
+    if (!this.isLasting(authority, caRenewedDays)) {
+      // The key stays, so members may renew their copies at different times.
+      const { clock, random } = this.parts;
+      const parts = { authority, clock, random };
+      const certificate = await renewCertificate(authority.certificate, parts);
+      const path = this.path(files.authority, 'pem');
+      fs.writeFileSync(`${path}.new`, certificate, { mode: 0o600, flush: true });
+      fs.renameSync(`${path}.new`, path);
+      this.ca = Promise.resolve({ ...authority, certificate });
+    }
     await this.loadOrCreate(files.server, () => this.issue('southbound'));
   }
 
@@ -71,9 +83,9 @@ export class SouthAccess {
     return issueCertificate({ authority: ca, name, clock, random, validDays: certificateDays });
   }
 
-  private isLasting({ certificate }: CertificateAndKey): boolean {
+  private isLasting({ certificate }: CertificateAndKey, days = renewedDays): boolean {
     const endsMs = Date.parse(new X509Certificate(certificate).validTo);
-    return endsMs - this.parts.clock.nowUs() / 1_000 > renewedDays * 86_400_000;
+    return endsMs - this.parts.clock.nowUs() / 1_000 > days * 86_400_000;
   }
 
   /** Replaces the CA with that of the other members. */

@@ -17,13 +17,23 @@ export interface MemberCertificate {
 }
 
 export class TlsTransport implements MeshTransport {
-  /** Replaced at each renewal. */
-  certificate: MemberCertificate;
+  private readonly tls: TlsIdentity;
+  private cached: { readonly of: string; readonly secureContext: SecureContext } | undefined;
   private readonly clock: Clock;
 
-  constructor(certificate: MemberCertificate, clock: Clock) {
-    this.certificate = certificate;
+  /** `tls` is renewed in place. */
+  constructor(tls: TlsIdentity, clock: Clock) {
+    this.tls = tls;
     this.clock = clock;
+  }
+
+  get certificate(): MemberCertificate {
+    const { authority: ca, certificate: cert, key } = this.tls;
+    if (this.cached?.of !== cert + ca) {
+      const secureContext = createSecureContext({ ca, key, cert, minVersion: 'TLSv1.3' });
+      this.cached = { of: cert + ca, secureContext };
+    }
+    return { tls: this.tls, secureContext: this.cached.secureContext };
   }
 
   dial(member: Member, protocol: string, timeoutMs: number): Promise<TLSSocket> {
@@ -39,18 +49,15 @@ export class TlsTransport implements MeshTransport {
   }
 }
 
-export async function ensureMemberCertificate(
+export function ensureMemberCertificate(
   folder: DataFolder,
   self: Member,
   context: SigningContext,
-): Promise<MemberCertificate> {
+): Promise<TlsIdentity> {
   const name = `${self.id}.member`;
   const hosts = [memberServerName, self.host];
   const subject = { file: 'member', name, hosts };
-  const tls = await ensureCertificate(folder, subject, context);
-  const { authority: ca, certificate, key } = tls;
-  const secureContext = createSecureContext({ ca, key, cert: certificate, minVersion: 'TLSv1.3' });
-  return { secureContext, tls };
+  return ensureCertificate(folder, subject, context);
 }
 
 /** The cluster CA also signs for storage nodes and compute hosts, whose names have no dot. */

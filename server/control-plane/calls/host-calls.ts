@@ -13,7 +13,7 @@ import {
   tunnelAddress,
   uplinkOf,
 } from '#membership/hosts/registry';
-import { ensureCa, fingerprintOf } from '#membership/tls/certificates';
+import { ensureCa, fingerprintOf, trustedCas } from '#membership/tls/certificates';
 import { issueCertificate } from '#wire';
 import type { GatewayCalls } from '../../interfaces/storage-calls.ts';
 import type { ComputeHostSummary, HostAdded } from '../../operator/call-results.ts';
@@ -27,6 +27,7 @@ export interface HostCallsParts {
   readonly random: Random;
   networks(): Networks;
   sinceUs(name: string): number | undefined;
+  callHost(name: string, call: string, args: unknown): Promise<unknown>;
   /** Closes the host's connections. */
   dismiss(name: string): Promise<void>;
   /** The cluster port's address, as hosts reach it. */
@@ -51,6 +52,11 @@ export function hostCalls(parts: HostCallsParts): Handlers<'host-'> {
           since: since === undefined ? null : new Date(since / 1_000).toISOString(),
         };
       }),
+    'host-certified': async () =>
+      (await members().list()).flatMap(({ name, fingerprint }) =>
+        memberIdOf(fingerprint) === undefined ? name : [],
+      ),
+    'host-certificate': ({ name, call, json }) => parts.callHost(name, call, JSON.parse(json)),
     'host-remove': async ({ name }) => {
       await refuseMember(members(), name);
       if (!(await members().remove(name)))
@@ -114,7 +120,7 @@ async function add(parts: HostCallsParts, name: string): Promise<HostAdded> {
       tunnel: { address: tunnel, bridge: `pb-${tag}` },
     },
     secrets: {
-      'authority.pem': authority.certificate,
+      'authority.pem': trustedCas(folder) ?? authority.certificate,
       'host.pem': issued.certificate,
       'host.key': issued.key,
     },

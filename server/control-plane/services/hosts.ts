@@ -52,6 +52,7 @@ export const open: OpenService<'hosts'> = async (parts) => {
         address: addressOf(parts.baseAddress, 'hosts'),
         members: () => services.get('host-registry').members,
         localHostCount: settings.compute.hosts,
+        callHost: (...call) => sessions.call(...call),
         sinceUs: (name) => sessions.sinceUs(name),
         dismiss: async (name) => {
           sessions.dismiss(name);

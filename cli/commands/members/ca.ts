@@ -1,0 +1,106 @@
+/** `pileus ca …`: the cluster's CA, and its replacement. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { type Command, Option } from 'commander';
+import { isFailure } from '#common/failure';
+import { advice } from '#membership/advice';
+import type { CaReport } from '#membership/call-types';
+import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
+import { describeRotation, remainingExposure } from '#membership/tls/rotation-text';
+import { call } from '#server/operator/client';
+import { waitFor } from '../../wait.ts';
+import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
+
+interface RotateOptions extends OutputOptions {
+  readonly holdBefore?: 'issue' | 'drop';
+  readonly without?: string[];
+}
+
+/** A machine that restarts or reconnects is back within this many polls. */
+const blockedPollsMax = 30;
+
+const sentence = (text: string) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+
+function render(report: CaReport): string {
+  const progress = describeRotation(report);
+  if (progress !== undefined) return sentence(progress);
+  return [
+    `The cluster's CA has the SHA-256 fingerprint ${report.fingerprint}.`,
+    ...report.without.map(
+      (machine) => `${machine} missed the last rotation: ${advice('catch-up-ca', { machine })}.`,
+    ),
+  ].join('\n');
+}
+
+/** Follows the rotation until it ends, is held or is blocked. The controller needs no watcher. */
+async function follow(folder: DataFolder, first: CaReport, isQuiet: boolean): Promise<CaReport> {
+  let report = first;
+  let shown: CaReport['phase'] = null;
+  let blockedPolls = 0;
+  await waitFor(500, async () => {
+    if (!isQuiet && report.phase !== null && report.phase !== shown)
+      print(render({ ...report, held: false, waitingFor: [] }));
+    shown = report.phase;
+    try {
+      report = await call(folder, 'ca-show', {});
+      blockedPolls = report.waitingFor.length > 0 ? blockedPolls + 1 : 0;
+    } catch (error) {
+      // The last phase closes the connection to the controller.
+      const isPassing = isFailure(error, 'unreachable') || isFailure(error, 'busy');
+      if (!isPassing || ++blockedPolls > blockedPollsMax) throw error;
+      return false;
+    }
+    return report.phase === null || report.held || blockedPolls > blockedPollsMax;
+  });
+  return report;
+}
+
+async function rotate({ holdBefore, without, ...options }: RotateOptions): Promise<void> {
+  const folder = folderOf(options);
+  const started = await call(folder, 'ca-rotate', { holdBefore, without });
+  const report = await follow(folder, started, options.json === true);
+  const isDone = report.phase === null;
+  if (!isDone && !report.held) process.exitCode = 1;
+  if (options.json === true) return print({ ...report, notReplaced: remainingExposure });
+  print(render(report));
+  if (!isDone) return;
+  print('The old CA and its certificates are refused. A removed member still holds:');
+  for (const { secret, remedy } of remainingExposure) print(`- ${secret}: ${remedy}`);
+}
+
+export function caCommand(): Command {
+  const show = cloudCommand('show', 'show the CA, and the progress of a rotation').action(
+    async (options: OutputOptions) => {
+      const report = await call(folderOf(options), 'ca-show', {});
+      print(options.json === true ? report : render(report));
+    },
+  );
+  const replace = cloudCommand(
+    'rotate',
+    "replace the CA and all machines' keys while the cluster serves, or resume doing so",
+  )
+    .addOption(
+      new Option(
+        '--hold-before <phase>',
+        'stop before new certificates are issued, or before the old CA is dropped',
+      ).choices(['issue', 'drop']),
+    )
+    .option(
+      '--without <machine>',
+      'do not wait for this machine; may be repeated',
+      (name: string, names: string[] = []) => [...names, name],
+    )
+    .action(rotate);
+  const issue = cloudCommand('issue', 'write the files for a machine that missed a rotation')
+    .argument('<machine>', 'a member or storage node')
+    .argument('<folder>', 'where to write them')
+    .action(async (name: string, target: string, options: OutputOptions) => {
+      const { files } = await call(folderOf(options), 'ca-issue', { name });
+      fs.mkdirSync(target, { recursive: true, mode: 0o700 });
+      for (const [file, text] of Object.entries(files)) writePrivate(join(target, file), text);
+      const paths = Object.keys(files).map((file) => join(target, file));
+      const text = `Move ${paths.join(', ')} into secrets/ in the data folder of ${name}, and restart Pileus there. The files hold a private key.`;
+      print(options.json === true ? { files: paths } : text);
+    });
+  return groupCommand('ca', "show or replace the cluster's CA", [show, replace, issue]);
+}

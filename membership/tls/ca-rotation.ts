@@ -1,0 +1,188 @@
+/**
+ * Replaces the cluster CA while the cluster serves (decision 110). The controller starts a phase
+ * only when every machine has loaded the one before:
+ *
+ *  1. `trust`: both CAs are trusted, and the old one signs.
+ *  2. `issue`: every machine gets a new key and a certificate of the new CA.
+ *  3. `drop`: only the new CA is trusted, and the connections from before are closed.
+ *
+ * The state is one shared file and every step is idempotent, so any controller can continue.
+ */
+import { Failure, messageOf, pollUntil } from '#common';
+import { createCa } from '#wire';
+import type { CaReport } from '../call-types.ts';
+import type { DataFolder } from '../folder/data-folder.ts';
+import type { ClusterTrust } from './certificate-updates.ts';
+import {
+  ensureCa,
+  fingerprintOf,
+  readRevoked,
+  type SigningContext,
+  trustedCas,
+  writePair,
+} from './certificates.ts';
+import { findRotation, type Rotation, saveRotation, stepOf } from './rotation-file.ts';
+
+export interface RotatedMachine {
+  readonly name: string;
+  /** True if it answers, and its release cannot replace the CA. */
+  isTooOld(): Promise<boolean>;
+  /** Resolves when all its threads have loaded that step. */
+  follow(step: number, trust: ClusterTrust): Promise<void>;
+}
+
+export interface RotationParts {
+  readonly folder: DataFolder;
+  readonly context: SigningContext;
+  isController(): boolean;
+  /** Including this one. */
+  machines(): Promise<readonly RotatedMachine[]>;
+  /** Stores the changed files on a majority of the members. */
+  shareFiles(): Promise<void>;
+}
+
+export interface RotationRequest {
+  readonly holdBefore?: Rotation['holdBefore'];
+  readonly without?: readonly string[] | undefined;
+}
+
+/** A machine that drops the old CA closes the connection of the call, and must be asked again. */
+const dropMsMax = 20_000;
+/** Clients reconnect to one machine before the next one closes its connections. */
+const reconnectMs = 3_000;
+
+export async function clusterTrust(
+  folder: DataFolder,
+  context: SigningContext,
+): Promise<ClusterTrust> {
+  const signer = await ensureCa(folder, context);
+  return {
+    authorities: [signer, ...(findRotation(folder)?.authorities.slice(1) ?? [])],
+    authority: trustedCas(folder) ?? signer.certificate,
+    revoked: readRevoked(folder.path('secrets')),
+  };
+}
+
+export class CaRotation {
+  private readonly parts: RotationParts;
+  /** The last step that each machine has confirmed to this process. */
+  private readonly confirmed = new Map<string, number>();
+  private waitingFor: CaReport['waitingFor'] = [];
+  /** The last step that all machines have loaded. */
+  private settledAt = 0;
+
+  constructor(parts: RotationParts) {
+    this.parts = parts;
+  }
+
+  get isRunning(): boolean {
+    return (findRotation(this.parts.folder)?.phase ?? 'done') !== 'done';
+  }
+
+  /** Starts a rotation, or gives the running one new options. */
+  async start({ holdBefore, without = [] }: RotationRequest): Promise<void> {
+    const { folder, context } = this.parts;
+    const machines = await this.parts.machines();
+    const unknown = without.find((name) => !machines.some((one) => one.name === name));
+    if (unknown !== undefined) {
+      const message = `There is no machine ${unknown}. List them with \`pileus node list\` and \`pileus host list\``;
+      throw new Failure('missing', 'no-such-node', message);
+    }
+    for (const machine of machines)
+      if (await machine.isTooOld()) {
+        const message = `${machine.name} runs a release that cannot replace the CA. Upgrade it first`;
+        throw new Failure('conflict', 'other-version', message);
+      }
+    const generation = (findRotation(folder)?.generation ?? 0) + 1;
+    const old = await ensureCa(folder, context);
+    const { clock, random, clusterId } = context;
+    const next = await createCa({ clock, random, cluster: `${clusterId} ${generation + 1}` });
+    // Read again, because a phase may have ended meanwhile.
+    const now = findRotation(folder);
+    if (now === undefined || (now.phase === 'done' && now.generation < generation))
+      await this.save({
+        generation,
+        phase: 'trust',
+        authorities: [old, next],
+        holdBefore,
+        without,
+      });
+    else
+      await this.save({ ...now, holdBefore, without: [...new Set([...now.without, ...without])] });
+  }
+
+  /** Brings all machines to the current phase, and then starts the next. */
+  async advance(signal?: AbortSignal): Promise<void> {
+    const { folder, context } = this.parts;
+    const rotation = findRotation(folder);
+    if (rotation === undefined || rotation.phase === 'done' || !this.parts.isController()) return;
+    // The previous attempt to share this phase may have failed.
+    await this.parts.shareFiles();
+    const trust = await clusterTrust(folder, context);
+    const waitingFor = [];
+    for (const machine of await this.parts.machines()) {
+      if (this.confirmed.get(machine.name) === stepOf(rotation)) continue;
+      signal?.throwIfAborted();
+      const reason = await this.bring(machine, rotation, trust, signal);
+      if (reason !== undefined) waitingFor.push({ name: machine.name, reason });
+    }
+    const now = findRotation(folder);
+    if (now === undefined || stepOf(now) !== stepOf(rotation)) return;
+    this.waitingFor = waitingFor.filter(({ name }) => !now.without.includes(name));
+    if (this.waitingFor.length > 0) return;
+    this.settledAt = stepOf(now);
+    if (isHeld(now) || !this.parts.isController()) return;
+    const [signer, ...others] = trust.authorities;
+    if (now.phase === 'trust')
+      return this.save({ ...now, phase: 'issue', authorities: [...others, signer] });
+    if (now.phase === 'issue') return this.save({ ...now, phase: 'drop', authorities: [signer] });
+    writePair(folder, 'authority', signer);
+    await this.parts.shareFiles();
+    const without = waitingFor.map(({ name }) => name);
+    await this.save({ generation: now.generation, phase: 'done', authorities: [], without });
+  }
+
+  async report(): Promise<CaReport> {
+    const { folder, context } = this.parts;
+    const rotation = findRotation(folder);
+    const { certificate } = await ensureCa(folder, context);
+    const isRunning = rotation !== undefined && rotation.phase !== 'done';
+    return {
+      fingerprint: fingerprintOf(certificate),
+      rotations: rotation?.generation ?? 0,
+      phase: isRunning ? rotation.phase : null,
+      held: isRunning && isHeld(rotation) && this.settledAt === stepOf(rotation),
+      waitingFor: isRunning ? this.waitingFor : [],
+      without: rotation?.without ?? [],
+    };
+  }
+
+  /** Returns why the machine has not loaded the phase. */
+  private async bring(
+    machine: RotatedMachine,
+    rotation: Rotation,
+    trust: ClusterTrust,
+    signal: AbortSignal | undefined,
+  ): Promise<string | undefined> {
+    const { clock } = this.parts.context;
+    const isDrop = rotation.phase === 'drop';
+    let reason: string | undefined;
+    await pollUntil({ clock, everyMs: 250, limitMs: isDrop ? dropMsMax : 1_000 }, async () => {
+      reason = await machine.follow(stepOf(rotation), trust).then(() => undefined, messageOf);
+      return reason === undefined || signal?.aborted;
+    });
+    if (reason !== undefined) return reason;
+    this.confirmed.set(machine.name, stepOf(rotation));
+    if (isDrop) await clock.sleep(reconnectMs, signal);
+    return undefined;
+  }
+
+  private async save(rotation: Rotation): Promise<void> {
+    saveRotation(this.parts.folder, rotation);
+    this.waitingFor = [];
+    await this.parts.shareFiles();
+  }
+}
+
+const isHeld = ({ phase, holdBefore }: Rotation): boolean =>
+  (phase === 'trust' && holdBefore === 'issue') || (phase === 'issue' && holdBefore === 'drop');
