@@ -1,0 +1,149 @@
+/** A removed member is locked out, and the CA is replaced under load. The tests run in order. */
+// @needs root namespaces procps nftables
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { connect } from 'node:tls';
+import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
+import { assert, systemClock as clock, systemRandom as random } from '#common';
+import { until } from '#common/testing/until';
+import { alpn } from '#membership/cluster-port';
+import { dataFolder } from '#membership/folder/data-folder';
+import { addressOf } from '#membership/ports';
+import { findPair } from '#membership/tls/certificates';
+import type { CloudInfo } from '#server/operator/call-results';
+import { call } from '#server/operator/client';
+import { type CertificateAndKey, replaceCertificate } from '#wire';
+import { launcher } from '../../support/cloud.ts';
+import { lightCloud } from '../../support/light-clouds.ts';
+import { shellOf } from '../../support/machines/machine-shell.ts';
+import { TestMachines } from '../../support/machines/test-machines.ts';
+import { followAdvice } from '../../support/printed-advice.ts';
+import { type S3Call, S3Client } from '../../support/s3-client.ts';
+
+let machines: TestMachines;
+let info: CloudInfo;
+let removal = '';
+const m = (at: number) => machines.get(`m${at}`);
+const folder = (at: number) => dataFolder(m(at).data);
+const [removed, shelf] = [4, 5];
+const settled = () => until(async () => (await m(1).status()).healthy);
+const allConnected = () =>
+  until(async () => (await call(folder(1), 'node-list')).every(({ joined }) => joined));
+
+const startShelf = () =>
+  m(shelf).sh(
+    `setsid ${launcher} run storage --config ${join(m(shelf).data, 'node.yaml')} >/dev/null 2>&1 &`,
+  );
+
+function pairOf(at: number, name: string): CertificateAndKey {
+  const pair = findPair(folder(at), name);
+  assert(pair !== undefined, `m${at} has ${name}.pem`);
+  return pair;
+}
+
+function s3(at: number, request: S3Call) {
+  const client = new S3Client(`http://${m(at).address}:8081`, info.s3);
+  return client.send(request).finally(() => client.close());
+}
+
+/** Both listeners answer a client that they admit, and close without a word otherwise. */
+function admits(at: number, port: 'storage' | 'hosts', pair: CertificateAndKey): Promise<boolean> {
+  const socket = connect({
+    ...addressOf({ host: m(at).address, portBase: 8080 }, port),
+    cert: pair.certificate,
+    key: pair.key,
+    rejectUnauthorized: false,
+    ALPNProtocols: [port === 'storage' ? 'pileus-wire/1' : alpn.member],
+  });
+  socket.write(port === 'storage' ? '' : 'calls\n');
+  return new Promise<boolean>((resolve) => {
+    socket.once('data', () => resolve(true));
+    socket.on('error', () => resolve(false)).once('close', () => resolve(false));
+  }).finally(() => socket.destroy());
+}
+
+beforeAll(async () => {
+  machines = await TestMachines.start('ca', { count: 5 });
+  m(1).writeSettings(lightCloud);
+  const up = ['up', '--json', '--only', 'storage', '--host', m(1).address, ...m(1).deviceOptions];
+  info = JSON.parse(await m(1).pileus(up));
+  await s3(1, { method: 'PUT', path: '/papers' });
+});
+beforeEach(() => onTestFailed(() => console.log(`Logs: ${machines.keepLogs()}`)));
+afterAll(() => machines.remove());
+
+test('a single machine replaces its CA', async () => {
+  const before = pairOf(1, 'authority').key;
+  expect(await m(1).pileus(['ca', 'rotate'])).toContain('The old CA');
+  expect(pairOf(1, 'authority').key).not.toBe(before);
+});
+
+test("the devices' listeners refuse the certificates of a removed member", async () => {
+  const node = await call(folder(1), 'node-add', { name: 'shelf', zone: 9 });
+  await m(shelf).pileus(['join', node.token]);
+  await startShelf();
+  const { token } = await call(folder(1), 'member-invite', { machines: 3 });
+  await Promise.all([2, 3, removed].map((at) => machines.join(m(at), ` join ${token}`)));
+  await settled();
+  expect(await admits(2, 'storage', pairOf(removed, 'controller'))).toBe(true);
+  await m(removed).powerOff();
+  await until(async () => (await call(folder(1), 'node-list')).some(({ joined }) => !joined));
+  removal = await m(1).pileus(['node', 'remove', `m${removed}`]);
+  for (const at of [1, 2, 3, shelf])
+    for (const name of ['controller', 'member', 'nbd'])
+      await until(async () => !(await admits(at, 'storage', pairOf(removed, name))));
+});
+
+test('a rotation fails no request, and ends the use of the old key', async () => {
+  const signer = { authority: pairOf(removed, 'authority'), clock, random };
+  const signed = await replaceCertificate(pairOf(3, 'member').certificate, signer);
+  const admissions = (pair: CertificateAndKey) =>
+    Promise.all([
+      ...[1, 2].map((at) => admits(at, 'hosts', pair)),
+      ...[1, 2, shelf].map((at) => admits(at, 'storage', pair)),
+    ]);
+  expect(await admissions(signed)).toEqual(Array(5).fill(true));
+  let isLoading = true;
+  const failures: string[] = [];
+  const load = [1, 2, 3].map(async (at) => {
+    for (let n = 0; isLoading; n++) {
+      const [path, body] = [`/papers/${at}-${n}`, random.bytes(50_000)];
+      const put = await s3(at, { method: 'PUT', path, body });
+      const got = await s3((at % 3) + 1, { method: 'GET', path });
+      if (put.status !== 200 || !got.body.equals(body))
+        failures.push(`${path}: ${put.status} ${got.status}`);
+      await clock.sleep(50);
+    }
+  });
+  const printed = await followAdvice('rotate-ca', removal, shellOf(machines, m(2))).finally(() => {
+    isLoading = false;
+  });
+  await Promise.all(load);
+  expect(printed).toContain('The old CA');
+  expect(failures).toEqual([]);
+  expect(await admissions(signed)).toEqual(Array(5).fill(false));
+  expect(await admissions(pairOf(3, 'member'))).toEqual(Array(5).fill(true));
+});
+
+test('machines that miss a rotation are named, and come back with their data', async () => {
+  await settled();
+  for (const at of [3, shelf]) await m(at).powerOff();
+  await call(folder(1), 'ca-rotate', {});
+  const blocked = await until(
+    async () => JSON.stringify(await m(1).status()),
+    (text) => text.includes('--without shelf --without m3'),
+  );
+  const printed = await followAdvice('rotate-ca-without', blocked, shellOf(machines, m(1)));
+  expect(printed).toContain('pileus ca issue m3 FOLDER');
+  for (const [at, name] of [[3, 'm3'] as const, [shelf, 'shelf'] as const]) {
+    const { files } = await call(folder(1), 'ca-issue', { name });
+    for (const [file, text] of Object.entries(files))
+      fs.writeFileSync(join(m(at).data, 'secrets', file), text);
+    await m(at).powerOn();
+    await (at === shelf ? startShelf() : m(at).pileus(['up']));
+  }
+  await allConnected();
+  await until(async () => pairOf(3, 'authority').key === pairOf(1, 'authority').key);
+  await until(async () => (await s3(3, { method: 'GET', path: '/papers/1-0' })).status === 200);
+});
