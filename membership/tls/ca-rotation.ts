@@ -99,16 +99,14 @@ export class CaRotation {
     const next = await createCa({ clock, random, cluster: `${clusterId} ${generation + 1}` });
     // Read again, because a phase may have ended meanwhile.
     const now = findRotation(folder);
-    if (now === undefined || (now.phase === 'done' && now.generation < generation))
-      await this.save({
-        generation,
-        phase: 'trust',
-        authorities: [old, next],
-        holdBefore,
-        without,
-      });
-    else
-      await this.save({ ...now, holdBefore, without: [...new Set([...now.without, ...without])] });
+    if (now === undefined || (now.phase === 'done' && now.generation < generation)) {
+      const authorities = [old, next];
+      return this.save({ generation, phase: 'trust', authorities, holdBefore, without });
+    }
+    // A hold is released only after the operator has seen it.
+    const pending = this.isWaitingAtHold(now) ? undefined : now.holdBefore;
+    const left = [...new Set([...now.without, ...without])];
+    await this.save({ ...now, holdBefore: holdBefore ?? pending, without: left });
   }
 
   /** Brings all machines to the current phase, and then starts the next. */
@@ -151,10 +149,14 @@ export class CaRotation {
       fingerprint: fingerprintOf(certificate),
       rotations: rotation?.generation ?? 0,
       phase: isRunning ? rotation.phase : null,
-      held: isRunning && isHeld(rotation) && this.settledAt === stepOf(rotation),
+      held: isRunning && this.isWaitingAtHold(rotation),
       waitingFor: isRunning ? this.waitingFor : [],
       without: rotation?.without ?? [],
     };
+  }
+
+  private isWaitingAtHold(rotation: Rotation): boolean {
+    return isHeld(rotation) && this.settledAt === stepOf(rotation);
   }
 
   /** Returns why the machine has not loaded the phase. */

@@ -13,7 +13,7 @@ import { addressOf } from '#membership/ports';
 import { findPair } from '#membership/tls/certificates';
 import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
-import { type CertificateAndKey, replaceCertificate } from '#wire';
+import { type CertificateAndKey, certificatesIn, replaceCertificate } from '#wire';
 import { launcher } from '../../support/cloud.ts';
 import { lightCloud } from '../../support/light-clouds.ts';
 import { shellOf } from '../../support/machines/machine-shell.ts';
@@ -75,7 +75,10 @@ afterAll(() => machines.remove());
 
 test('a single machine replaces its CA', async () => {
   const before = pairOf(1, 'authority').key;
-  expect(await m(1).pileus(['ca', 'rotate'])).toContain('The old CA');
+  const held = await m(1).pileus(['ca', 'rotate', '--hold-before', 'issue']);
+  expect(certificatesIn(fs.readFileSync(folder(1).path('ca.pem'), 'utf8'))).toHaveLength(2);
+  const printed = await followAdvice('resume-ca-rotation', held, shellOf(machines, m(1)));
+  expect(printed).toContain('The old CA');
   expect(pairOf(1, 'authority').key).not.toBe(before);
 });
 
@@ -135,12 +138,12 @@ test('machines that miss a rotation are named, and come back with their data', a
     (text) => text.includes('--without shelf --without m3'),
   );
   const printed = await followAdvice('rotate-ca-without', blocked, shellOf(machines, m(1)));
-  expect(printed).toContain('pileus ca issue m3 FOLDER');
   for (const [at, name] of [[3, 'm3'] as const, [shelf, 'shelf'] as const]) {
-    const { files } = await call(folder(1), 'ca-issue', { name });
-    for (const [file, text] of Object.entries(files))
-      fs.writeFileSync(join(m(at).data, 'secrets', file), text);
+    const line = printed.split('\n').find((one) => one.startsWith(`${name} missed`)) ?? '';
+    const values = { FOLDER: folder(1).path(`for-${name}`) };
+    await followAdvice('catch-up-ca', line, shellOf(machines, m(1)), { values });
     await m(at).powerOn();
+    fs.cpSync(values.FOLDER, folder(at).path('secrets'), { recursive: true });
     await (at === shelf ? startShelf() : m(at).pileus(['up']));
   }
   await allConnected();
