@@ -1,4 +1,4 @@
-/** Wires the rotation of the cluster CA, and the status and metric of this process's certificates. */
+/** Wires the rotation of the cluster CA, and the status and metric of certificates. */
 import { Failure, Gauge, isFailure, repeat, type Undo } from '#common';
 import type { MembershipHandlers } from '#membership/call-table';
 import { CaRotation, clusterTrust, type RotatedMachine } from '#membership/tls/ca-rotation';
