@@ -74,7 +74,7 @@ export const serviceTable: { readonly [Name in ServiceName]: ServiceEntry<Name> 
   hosts: {
     load: () => import('./hosts.ts'),
     inStorage: true,
-    calls: [...named('host', 'add', 'list', 'remove'), 'maintain-host'],
+    calls: [...named('host', 'certified', 'certificate', 'add', 'list', 'remove'), 'maintain-host'],
   },
   monitors: { load: () => import('./monitors.ts') },
   metric: { load: () => import('./metric.ts'), paths: ['/metric'], policies: ['metering'] },
