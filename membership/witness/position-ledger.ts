@@ -74,6 +74,13 @@ export class PositionLedger {
     }
   }
 
+  /** Adds a position that no lineage has, so these subjects will be found to have gone back. */
+  distrust(machine: string, isMeant: (subject: string) => boolean): void {
+    for (const [subject, [last]] of Object.entries(this.machines.get(machine)?.positions ?? {}))
+      if (last !== undefined && isMeant(subject))
+        this.learn({ [machine]: { [subject]: [{ run: '', count: last.count }] } });
+  }
+
   /** Makes the machine's entry count as changed. */
   touch(machine: string): void {
     const entry = this.machines.get(machine);

@@ -1,9 +1,10 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
-import { seededRandom, silentLogger, VirtualClock } from '#common';
+import { createMetrics, seededRandom, silentLogger, VirtualClock } from '#common';
 import { decodeCheckedJson, encodeCheckedJson } from '#common/documents/checked-json';
 import { emptyLineage, type Lineage } from '#common/time/lineage';
 import { NodeWitness, witnessNode } from '../nodes/node-witness.ts';
+import { meterGuard } from './guard-metrics.ts';
 import { guardStatus } from './guard-status.ts';
 import { firstGuardState, type GuardState, guardFile } from './guard-store.ts';
 import { RollbackGuard } from './rollback-guard.ts';
@@ -22,6 +23,8 @@ class Machine {
   guard!: RollbackGuard;
   isOn = false;
   isHeld = true;
+  /** The device is not open at the start. */
+  isSlow = false;
   saves = 0;
   write = () => {};
   readonly name: string;
@@ -48,6 +51,7 @@ class Machine {
       refillableMax: () => refillableMax,
     });
     Object.assign(this, { guard, isOn: true, isHeld: true });
+    if (this.isSlow) return;
     await guard.attach('d1', 'ab', {
       lineage: this.disks.device,
       save: (device) => store({ device }),
@@ -144,11 +148,43 @@ test('a restored machine is marked for a refill and loses its vote, once', async
   await start(c);
   expect([c.disks.isRefilling, c.isHeld, c.guard.hasVote]).toEqual([true, false, false]);
   expect(statusOf(c).repaired?.[0]).toContain('on c, the data folder, device d1 went back');
+  const metrics = createMetrics();
+  meterGuard(c.guard, metrics);
+  expect(await metrics.metrics()).toMatch(/^pileus_rollback_timestamp_seconds [1-9]/m);
   await c.guard.regainVote();
   await stop(c);
   c.disks = { ...c.disks, isRefilling: false };
   await start(c);
   expect([c.disks.isRefilling, c.guard.hasVote]).toEqual([false, true]);
+});
+
+test('a device that opens after its machine was found restored is refilled too', async () => {
+  const { a, b, c, start, stop, write, pass } = await threeMachines();
+  const snapshot = c.disks;
+  // The witness sees the data folder go on, and misses the device's writes.
+  c.guard.noteWrite();
+  await pass(2);
+  await stop(b);
+  await write(c);
+  await stop(a, c);
+  Object.assign(c, { disks: snapshot, isSlow: true });
+  await start(b, c);
+  await stop(c);
+  c.isSlow = false;
+  await start(c);
+  expect([c.disks.isRefilling, c.isHeld]).toEqual([true, false]);
+  await stop(c);
+  c.disks = { ...c.disks, isRefilling: false };
+  await start(c);
+  expect(c.disks.isRefilling).toBe(false);
+});
+
+test('a lost or damaged file of positions costs the vote, and no refill', async () => {
+  const { c, start, stop } = await threeMachines();
+  await stop(c);
+  c.disks = { ...c.disks, folder: firstGuardState };
+  await start(c);
+  expect([c.disks.isRefilling, c.isHeld, c.guard.hasVote]).toEqual([false, false, false]);
 });
 
 test('a witness passes on what it knows of a machine that is down', async () => {

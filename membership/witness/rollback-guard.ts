@@ -21,7 +21,7 @@ import {
   type Timer,
   unlessLate,
 } from '#common';
-import type { Position } from '#common/time/lineage';
+import { headOf, type Position } from '#common/time/lineage';
 import type { TrackedDevice } from '#storage-node';
 import { awaitedWitnesses } from './awaited-witnesses.ts';
 import type { GuardState, GuardStore } from './guard-store.ts';
@@ -99,6 +99,7 @@ export class RollbackGuard {
   private followedMs = 0;
   private firstHeardMs: number | undefined;
   private hasCurrentWitness = false;
+  private hasServedOldState = false;
   private isTrusted = false;
   private isClosed = false;
 
@@ -312,12 +313,15 @@ export class RollbackGuard {
       const position = subject.findLost(lost[key]);
       if (position !== undefined && subject.lost === undefined) found.set(subject, position);
     }
-    // A snapshot of the machine includes its disks, whose writes the witness may have missed.
-    if (found.has(this.folder))
+    // A snapshot of the machine includes its disks, whose writes the witness may have missed. A
+    // folder without any position has only lost its file.
+    if (found.has(this.folder) && headOf(this.folder.lineage) !== undefined) {
       for (const subject of this.subjects.values())
         if (!found.has(subject) && subject.lost === undefined) found.set(subject, undefined);
+      this.ledger.distrust(ownMachine, (key) => !this.subjects.has(key));
+    }
     if (found.size === 0) return;
-    const isLate = [...found.keys()].some(({ hasOpened }) => hasOpened);
+    this.hasServedOldState ||= [...found.keys()].some(({ hasOpened }) => hasOpened);
     for (const [subject, position] of found) subject.wentBack(this.fateOf(subject), position);
     const all = [...this.subjects.values()].filter(({ fate }) => fate !== undefined);
     const lastRollback = {
@@ -325,7 +329,7 @@ export class RollbackGuard {
       ...(witness !== undefined && { witness }),
       subjects: all.map(({ name }) => name),
       kept: all.filter(({ fate }) => fate === 'kept').map(({ name }) => name),
-      isLate,
+      isLate: this.hasServedOldState,
     };
     this.state = { ...this.state, lastRollback };
     this.parts.log.error(lastRollback, 'this machine went back to an earlier state');

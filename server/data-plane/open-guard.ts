@@ -2,6 +2,7 @@
 import type { Undo } from '#common';
 import { loadMap } from '#membership/cluster-map';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { meterGuard } from '#membership/witness/guard-metrics';
 import { openGuardStore } from '#membership/witness/guard-store';
 import { RollbackGuard } from '#membership/witness/rollback-guard';
 import type { ServerContext } from '../process/context.ts';
@@ -9,7 +10,7 @@ import { isReplicated } from '../workers/create-stores.ts';
 
 export async function openGuard(
   { folder, expectsWitnesses }: { readonly folder: DataFolder; readonly expectsWitnesses: boolean },
-  { clock, random, log, settings }: ServerContext,
+  { clock, random, log, settings, metrics }: ServerContext,
   opened: Undo,
 ): Promise<RollbackGuard> {
   const guard = new RollbackGuard({
@@ -27,5 +28,6 @@ export async function openGuard(
     },
   });
   opened.add(() => guard.close());
+  meterGuard(guard, metrics);
   return guard;
 }
