@@ -77,6 +77,8 @@ export class PartitionRepairer {
       const facts = { partition: task.partition, reason: messageOf(error) };
       this.parts.log.info(facts, 'a partition could not be compared');
       findings.failed(task.owners, error);
+      // The refill of a device that went back must not end while it has unexamined handoff rows.
+      for (const device of task.strangers) findings.behind.add(device);
     }
     return findings.result;
   }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Failure } from '#common';
 import { confirmedPurgeFenceScope, purgeFenceScope } from '#wire';
 import { ReplicatorFixture } from '../testing/world.ts';
 
@@ -55,3 +56,28 @@ test('a fence that reached only some devices casts no doubt on the others', asyn
   const { repair } = await afterRollback({ isRefilling: false, isConfirmed: false });
   expect((await repair()).copies).toEqual([1, 1, 1]);
 });
+
+test.each(['digests', 'partitions'])(
+  'a former owner that went back spreads no purged row after a failed survey of %s',
+  async (what) => {
+    const world = new ReplicatorFixture({ devices: 4, power: 0 });
+    world.replace(3);
+    const former = world.memory(3);
+    const row = { version: { timeUs: 1_000, coordinator: 1 }, meta: empty, body: empty, bytes: 1 };
+    await former.acceptRow({ ...row, key, deleted: false, copied: true });
+    for (const device of [0, 1, 2])
+      await world.memory(device).raiseFence({ scope: purgeFenceScope, epoch: fenceUs });
+    const replicator = world.replicator();
+    const survey: typeof former.survey = (request) =>
+      request.what === what
+        ? Promise.reject(new Failure('unreachable', 'connection-lost', 'The call was lost'))
+        : former.survey(request);
+    world.memories[3] = Object.assign(Object.create(former), { survey });
+    await replicator.runOnce();
+    world.memories[3] = former;
+    expect((await former.status()).refilling).toBe(true);
+    for (let pass = 0; pass < 2; pass++) await replicator.runOnce();
+    const rows = world.memories.map((device) => device.readRow(key, { body: false }));
+    expect(await Promise.all(rows)).toEqual([undefined, undefined, undefined, undefined]);
+  },
+);

@@ -157,7 +157,8 @@ export class Repair implements PassStrategy {
     const isWhole = pass.whole && pass.away.size === 0 && pass.behind.size === 0;
     if (isWhole) this.wholeSinceMs = pass.startedMs;
     for (const peer of layout.peersOf([...pass.refilling])) {
-      if (!pass.whole || pass.behind.has(peer.device)) continue;
+      // A scan that it missed may have hidden stale rows of partitions that it no longer owns.
+      if (!pass.whole || pass.behind.has(peer.device) || pass.away.has(peer.device)) continue;
       const { partners = new Set(), returns } = this.refills.get(peer.device) ?? {};
       const others = layout.peers.filter(({ device }) => !pass.refilling.has(device));
       // An active fence is on a majority of each partition, so at least one partner has it.
