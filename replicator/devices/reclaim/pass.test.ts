@@ -217,10 +217,13 @@ describe('garbage collection', () => {
       const rows = owners.map((device) => world.memory(device).readRow(key, { body: false }));
       return (await Promise.all(rows)).filter((row) => row !== undefined).length;
     };
-    world.away.add(owners[0] ?? 0);
-    for (let pass = 0; pass < 3; pass++) await replicator.reclaimOnce();
-    expect(await held()).toBe(3);
-    world.away.clear();
+    // An absent handoff or former owner may have the row too.
+    for (const absent of world.devices.keys()) {
+      world.away.add(absent);
+      for (let pass = 0; pass < 3; pass++) await replicator.reclaimOnce();
+      expect(await held()).toBe(3);
+      world.away.clear();
+    }
     await new Promise((resolve) => setTimeout(resolve, 2));
     const stranger = world.memories.find((_, device) => !owners.includes(device));
     stranger?.setState('read-only');

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { VirtualClock } from '#common';
 import { ReplicatorFixture } from '../testing/world.ts';
 
 /** Collects on a device with a journal of 1,200 records and `orphans` unreferenced blobs. */
@@ -36,4 +37,30 @@ test('a live journal does not weaken the limit for other blobs', async () => {
     left: 2300,
     blocked: expect.stringContaining('share'),
   });
+});
+
+test('the time that a pass waited for a device does not delay the next pass', async () => {
+  const world = new ReplicatorFixture({ devices: 3, power: 0 });
+  const clock = new VirtualClock();
+  world.clock = clock;
+  const row = { meta: Buffer.from('head'), bytes: 0, body: Buffer.alloc(0) };
+  await world.cluster().tables.put({ table: 't', partition: 'p', sort: 's' }, row);
+  const leaving = [2];
+  const replicator = world.replicator(
+    { enabled: true, passEveryMs: 600_000, reclaimEveryMs: 2_000, reclaimRestRatio: 0 },
+    {
+      t: () => {
+        for (const device of leaving.splice(0)) world.away.add(device);
+      },
+    },
+  );
+  const passesAfter = async (seconds: number) => {
+    for (let second = 0; second < seconds; second++) await clock.advance(1_000);
+    return replicator.status().reclaim.passes;
+  };
+  expect(await passesAfter(100)).toBe(0);
+  expect(leaving).toEqual([]);
+  world.away.clear();
+  expect(await passesAfter(60)).toBeGreaterThan(1);
+  await replicator.close();
 });

@@ -54,6 +54,9 @@ export class Reclaim {
   private running: ReturnType<typeof runPass> | undefined;
   private signal: AbortSignal | undefined;
   private workingSinceMs = 0;
+  /** Since when the current pass has been interrupted, and for how long before that. */
+  private interruptedMs: number | undefined;
+  private waitedMs = 0;
   private nextPassMs: number;
   private passes = 0;
   private wholeSinceMs: number | undefined;
@@ -112,6 +115,8 @@ export class Reclaim {
       if (!this.isLoaded && (this.blocked === undefined || isDue())) await this.load();
       if (this.running === undefined && !isDue()) return 'idle';
       if (!this.isVerified) await this.verify();
+      this.waitedMs += this.workingSinceMs - (this.interruptedMs ?? this.workingSinceMs);
+      this.interruptedMs = undefined;
       const { scratch } = this;
       this.running ??= runPass({ ...this.parts, referrers, scratch, rest: () => this.rest() });
       const step = await this.running.next();
@@ -160,7 +165,9 @@ export class Reclaim {
   private finish({ startedMs, refusal }: PassOutcome): void {
     const { clock, settings } = this.parts;
     const tookMs = this.scratch.runningMs() - startedMs;
-    const restMs = Math.min(2 * tookMs, settings.reclaimPassTargetMs - tookMs);
+    // Waiting for a device or a ring change is no work, and earns no pause.
+    const restMs = Math.min(2 * (tookMs - this.waitedMs), settings.reclaimPassTargetMs - tookMs);
+    this.waitedMs = 0;
     this.nextPassMs = clock.monotonicMs() + Math.max(settings.reclaimEveryMs, restMs);
     this.running = undefined;
     this.refusal = refusal;
@@ -173,6 +180,7 @@ export class Reclaim {
     const { clock, settings } = this.parts;
     this.running = undefined;
     if (this.isLoaded) await this.scratch.rollBack(error);
+    if (this.scratch.state.pass !== undefined) this.interruptedMs ??= clock.monotonicMs();
     const isResumed = this.scratch.state.pass !== undefined || this.isWait(error);
     const waitMs = Math.min(settings.reclaimEveryMs, isResumed ? resumeMsMax : Infinity);
     this.nextPassMs = clock.monotonicMs() + waitMs;
