@@ -8,9 +8,10 @@ import type { MemberCluster } from '../test-cluster/member-cluster.ts';
 const statusMsMax = 15_000;
 
 export class ClusterWatch {
-  /** A lower bound, since each controller counts from zero. */
+  /** A lower bound, since a member's count ends with its process. */
   tombstonesPurged = 0;
-  private lastPurged: number | undefined;
+  /** By controller. */
+  private readonly lastPurged = new Map<string | undefined, number>();
   private readonly cluster: MemberCluster;
 
   constructor(cluster: MemberCluster) {
@@ -74,16 +75,17 @@ export class ClusterWatch {
       );
       if (status === undefined) return [`${member} does not answer status`];
       const missing = findMissing(status);
-      if (missing.length === 0) this.countPurged(status.copies.reclaim.forgottenRows);
+      if (missing.length === 0) this.countPurged(status);
       return missing.length === 0 ? [] : [...missing, ...status.problems];
     } catch (error) {
       return [`${member}: ${messageOf(error)}`];
     }
   }
 
-  private countPurged(count: number): void {
-    const before = this.lastPurged ?? count;
-    this.tombstonesPurged += Math.max(0, count - before);
-    this.lastPurged = count;
+  private countPurged({ machines, copies }: CloudStatus): void {
+    const name = machines.find(({ controller }) => controller)?.name;
+    const count = copies.reclaim.forgottenRows;
+    this.tombstonesPurged += Math.max(0, count - (this.lastPurged.get(name) ?? count));
+    this.lastPurged.set(name, count);
   }
 }

@@ -19,11 +19,15 @@ export interface Preparation {
   report(line: string): void;
 }
 
-/** Tombstones outlive a machine's outage in a storm, but neither a long delay nor a snapshot. */
+/**
+ * Tombstones outlive a machine's outage in a storm, but neither a long delay nor a snapshot. Garbage
+ * collection needs every device, so a pass must fit between two faults.
+ */
 const tombstoneSettings = {
   tombstoneAgeMs: '100s',
-  tombstoneSettleMs: '5s',
-  reclaimEveryMs: '20s',
+  tombstoneSettleMs: '4s',
+  reclaimEveryMs: '4s',
+  reclaimRestRatio: 0,
 };
 const readyMsMax = 180_000;
 

@@ -1,5 +1,5 @@
 /** Runs the planned rounds: injects their faults, heals them, and records the outages. */
-import { Failure, isFailure, retry, systemClock } from '#common';
+import { Failure, isFailure, messageOf, retry, systemClock } from '#common';
 import type { ClusterFaults } from '../test-cluster/cluster-faults.ts';
 import { clients, type LinkFault } from '../test-cluster/link-faults.ts';
 import type { ClusterWatch } from './cluster-watch.ts';
@@ -59,12 +59,8 @@ export class Rounds {
       faults.map((fault) => this.wait(fault.afterSeconds).then(() => this.inject(fault))),
     );
     const healedMs = history.nowMs();
-    const missing = results.flatMap((result) => {
-      if (result.status === 'fulfilled') return [];
-      if (isFailure(result.reason) && result.reason.code === 'start-failed')
-        return result.reason.message;
-      throw result.reason;
-    });
+    // Whatever ends the faults, the history so far still gets its verdict.
+    const missing = results.flatMap((one) => (one.status === 'rejected' ? messageOf(one.reason) : []));
     if (missing.length === 0) missing.push(...(await watch.untilRecovered(recoveryMsMax)));
     const [kinds, endMs] = [faults.map(({ kind }) => kind), history.nowMs()];
     history.add({ type: 'round', kinds, text, startMs, healedMs, endMs });
@@ -73,7 +69,8 @@ export class Rounds {
       return false;
     }
     const pauses = renderPauses(pausesSince(history, startMs));
-    report(`  recovered in ${secondsOf(endMs - healedMs)} s; pauses: ${pauses}`);
+    const purged = `${watch.tombstonesPurged} tombstones purged so far`;
+    report(`  recovered in ${secondsOf(endMs - healedMs)} s; pauses: ${pauses}; ${purged}`);
     return true;
   }
 

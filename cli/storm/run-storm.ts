@@ -6,7 +6,7 @@
  * 3. Run rounds of faults until the time is over, or the cluster fails to recover from one.
  * 4. Stop the clients, and read every key again.
  */
-import { Failure, randomHex, seededRandom, systemClock, systemRandom } from '#common';
+import { Failure, messageOf, randomHex, seededRandom, systemClock, systemRandom } from '#common';
 import type { CloudInfo } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import type { ClusterFaults } from '../test-cluster/cluster-faults.ts';
@@ -106,7 +106,13 @@ async function runClients(
   for (const client of clients) client.start();
   try {
     await runRounds(plan, new Rounds({ ...plan, watch, history }), disks);
+  } catch (error) {
+    history.violation('no-recovery', 'The faults could not go on', [messageOf(error)]);
   } finally {
+    // After a failed round, a fault may remain that would make keys look lost.
+    await plan.faults.heal().catch((error: unknown) => {
+      history.violation('no-recovery', 'The faults could not be healed', [messageOf(error)]);
+    });
     await workload.stop();
     for (const disk of disks) disk.disconnect();
   }
