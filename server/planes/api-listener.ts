@@ -41,7 +41,7 @@ export async function listenForApi(parts: ApiListenerParts): Promise<{ close(): 
   const listener: RequestListener = (request, response) => {
     if (data !== undefined && serveObjects(data, request, response)) return;
     const lost =
-      'The control plane exited before it answered. The request may have taken effect: check the resource before you retry';
+      'The control plane exited or became unreachable before it answered. The request may have taken effect: check the resource before you retry';
     const forward = (to: HttpTarget) =>
       to.request(request, response, () => sendGatewayError(response, 502, lost));
     const target = route().find();
