@@ -60,7 +60,9 @@ export class Rounds {
     );
     const healedMs = history.nowMs();
     // Whatever ends the faults, the history so far still gets its verdict.
-    const missing = results.flatMap((one) => (one.status === 'rejected' ? messageOf(one.reason) : []));
+    const missing = results.flatMap((one) =>
+      one.status === 'rejected' ? messageOf(one.reason) : [],
+    );
     if (missing.length === 0) missing.push(...(await watch.untilRecovered(recoveryMsMax)));
     const [kinds, endMs] = [faults.map(({ kind }) => kind), history.nowMs()];
     history.add({ type: 'round', kinds, text, startMs, healedMs, endMs });

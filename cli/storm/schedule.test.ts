@@ -34,3 +34,20 @@ test.each([3, 4])('%i members never have two faults among themselves at once', (
   for (const { faults } of plan(4, members))
     expect(faults.filter(({ kind }) => kind !== 'delay-clients').length).toBeLessThan(2);
 });
+
+test.each([1, 2, 3, 44, 961])(
+  'half an hour of seed %i has every kind at least three times',
+  (seed) => {
+    const [rebootSeconds, recoverySeconds] = [10, 10];
+    const kinds: FaultKind[] = [];
+    let elapsed = 0;
+    for (const { faults } of plan(seed, 5)) {
+      if (elapsed > 1_800) break;
+      kinds.push(...faults.map(({ kind }) => kind));
+      const ends = faults.map(({ afterSeconds, seconds }) => afterSeconds + seconds);
+      elapsed += Math.max(...ends) + rebootSeconds + recoverySeconds;
+    }
+    for (const kind of faultKinds)
+      expect(kinds.filter((one) => one === kind).length, kind).toBeGreaterThanOrEqual(3);
+  },
+);
