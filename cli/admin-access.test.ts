@@ -81,6 +81,20 @@ test("changing another user's password does not affect the administrator's", asy
   expect(await cloud.identity.hasPassword('ada', 'new')).toBe(true);
 });
 
+test('a rotation replaces the password and the S3 key, in identity and in the files', async () => {
+  const keys = [cloud.admin.accessKey];
+  for (const password of ['second', 'third']) {
+    await access.rotate(password);
+    const { s3 } = await access.info();
+    expect(passwords()).toEqual({ shell: password, client: password });
+    for (const file of ['openrc', 'secrets/admin.json'])
+      expect(fs.readFileSync(folder.path(file), 'utf8')).toContain(s3.secret_key);
+    expect((await cloud.identity.s3Secret(s3.access_key))?.secretKey).toBe(s3.secret_key);
+    for (const old of keys) expect(await cloud.identity.s3Secret(old)).toBeUndefined();
+    keys.push(s3.access_key);
+  }
+});
+
 test('openrc selects the data folder for pileus commands', () => {
   const script = '. "$0"; printf %s "$PILEUS_DATA"';
   const named = execFileSync('/bin/sh', ['-c', script, folder.path('openrc')]).toString();

@@ -1,5 +1,6 @@
 /** `pileus user …`: projects, users and S3 keys of a running cloud. */
 import { Command } from 'commander';
+import { randomSecret, systemRandom } from '#common/random';
 import type { CreatedUser } from '#server/operator/call-results';
 import { call } from '#server/operator/client';
 import { readPassword } from '../password-input.ts';
@@ -64,7 +65,17 @@ export function userCommand(): Command {
       await call(folderOf(options), 'user-password', { name, password });
       print(`${name} has a new password; existing tokens are revoked`);
     });
-  return groupCommand('user', 'manage users', [create, list, password]);
+  const rotate = cloudCommand(
+    'rotate-admin',
+    "replace the generated administrator's password and S3 key, and rewrite openrc and clouds.yaml",
+  ).action(async (options: OutputOptions) => {
+    const folder = folderOf(options);
+    await call(folder, 'user-rotate-admin', { password: randomSecret(systemRandom, 18) });
+    const files = [folder.path('openrc'), folder.path('clouds.yaml')];
+    const text = `The administrator's old password, S3 key and tokens are refused. Within seconds, ${files.join(' and ')} have the new credentials.`;
+    print(options.json === true ? { files } : text);
+  });
+  return groupCommand('user', 'manage users', [create, list, password, rotate]);
 }
 
 function renderUser(user: CreatedUser): string {

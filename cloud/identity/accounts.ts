@@ -7,7 +7,7 @@ import type { Db, IdentityCore, Tx } from './core.ts';
 import { badRequest, notFound } from './failures.ts';
 import { passwordsOf, setPassword } from './resources/actors/user-passwords.ts';
 import { insertUser } from './resources/actors/users.ts';
-import { insertKeyPair, newKeyPair } from './resources/credentials/credentials.ts';
+import { findByAccessKey, insertKeyPair, newKeyPair } from './resources/credentials/credentials.ts';
 import { defaultDomainId } from './resources/projects/domain-rows.ts';
 import { insertProject } from './resources/projects/project-rows.ts';
 import { removeActor } from './resources/removal.ts';
@@ -120,6 +120,19 @@ export class Accounts {
       if (projectId === undefined) throw notFound('project', project);
       const userId = await this.getUserId(transaction, userName);
       await insertKeyPair(this.core, transaction, { userId, projectId }, pair);
+    });
+    return pair;
+  }
+
+  /** The new key has the old one's owner, or the named one if the old key was deleted. */
+  async replaceS3Key(project: string, userName: string, accessKey: string): Promise<KeyPair> {
+    const old = await findByAccessKey(this.core.db, accessKey);
+    if (old?.project_id == null) return this.createS3Key(project, userName);
+    const owner = { userId: old.user_id, projectId: old.project_id };
+    const pair = newKeyPair(this.core.random);
+    await this.core.change(async (transaction) => {
+      await deleteRows(transaction, 'identity_credential', { id: old.id });
+      await insertKeyPair(this.core, transaction, owner, pair);
     });
     return pair;
   }

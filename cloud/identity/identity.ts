@@ -77,6 +77,7 @@ export interface Identity {
   isProjectOpen(id: string): Promise<boolean>;
   createUser(account: NewAccount): Promise<Account>;
   createS3Key(project: string, userName: string): Promise<KeyPair>;
+  replaceS3Key(project: string, userName: string, accessKey: string): Promise<KeyPair>;
   listUsers(): Promise<AccountSummary[]>;
   setPassword(userName: string, password: string): Promise<void>;
   hasPassword(userName: string, password: string): Promise<boolean>;
@@ -88,6 +89,8 @@ export interface Identity {
   endLogIn(token: string): Promise<void>;
   /** Existing tokens stay valid. */
   rotateTokenKey(): Promise<void>;
+  /** Ends all signed tokens, also in joined regions. Delegations stay valid. */
+  replaceTokenKeys(): Promise<void>;
   /** Called after every change of users, roles, keys or revocations, to invalidate caches. */
   onRevoked(listener: () => void): () => void;
   /** In a joined region, `replicate` must be called before any change. */
@@ -150,6 +153,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     isProjectOpen: (id) => isProjectOpen(core.facts, id),
     createUser: (account) => accounts.create(account),
     createS3Key: (project, userName) => accounts.createS3Key(project, userName),
+    replaceS3Key: (...key) => accounts.replaceS3Key(...key),
     listUsers: () => accounts.list(),
     setPassword: (userName, password) => accounts.setPassword(userName, password),
     hasPassword: (userName, password) => accounts.hasPassword(userName, password),
@@ -162,6 +166,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
         await core.change((transaction) => core.revoke(transaction, { auditChainId }));
     },
     rotateTokenKey: () => core.rotateTokenKey(),
+    replaceTokenKeys: () => core.change((transaction) => core.keyring.replace(transaction)),
     onRevoked: (listener) => core.onChanged(listener),
     isJoined: () => core.formerNames.isJoined,
     replicate: async (link) =>

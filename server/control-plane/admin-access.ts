@@ -10,7 +10,10 @@ import type { CloudInfo } from '../operator/call-results.ts';
 
 export interface AdminAccessParts {
   readonly folder: DataFolder;
-  readonly identity: Pick<Identity, 'hasPassword' | 'setPassword' | 's3Secret' | 'onRevoked'>;
+  readonly identity: Pick<
+    Identity,
+    'hasPassword' | 'setPassword' | 'replaceS3Key' | 's3Secret' | 'onRevoked'
+  >;
   readonly admin: AdminCredentials;
   readonly cloud: Omit<CloudInfo, 'admin' | 's3'>;
   readonly log: Logger;
@@ -71,7 +74,18 @@ export class AdminAccess {
   async setPassword(userName: string, password: string): Promise<void> {
     await this.parts.identity.setPassword(userName, password);
     if (userName !== this.admin.username) return;
-    this.admin = { ...this.admin, password };
+    await this.store({ password });
+  }
+
+  /** The password goes first: it fails, with nothing changed, if the user no longer exists. */
+  async rotate(password: string): Promise<void> {
+    const { username, project, accessKey } = this.admin;
+    await this.setPassword(username, password);
+    await this.store(await this.parts.identity.replaceS3Key(project, username, accessKey));
+  }
+
+  private async store(changed: Partial<AdminCredentials>): Promise<void> {
+    this.admin = { ...this.admin, ...changed };
     const path = this.parts.folder.path('secrets', 'admin.json');
     await writeAdminCredentials(systemDisk, path, this.admin);
     await this.write();

@@ -144,6 +144,9 @@ export const callTable = {
   }).returns<answers.CreatedUser>(),
   'user-account': takes({ project: name }).returns<string>(),
   'user-list': takes({}).returns<answers.UserSummary[]>(),
+  // From the controller's data plane, at the end of a rotation of the CA.
+  'user-replace-token-keys': takes({}).returns<void>(),
+  'user-rotate-admin': takes({ password }).returns<void>(),
   'user-password': takes({ name, password }).returns<void>(),
   'image-list': takes({}).returns<answers.ImageSummary[]>(),
   'image-create': takes({

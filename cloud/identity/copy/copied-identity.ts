@@ -33,6 +33,7 @@ export class CopiedIdentity implements Facts {
       contexts: this.contexts,
       revocations: this.revocations,
       verify: (token) => verifyToken(token, (kid) => this.publicKey(kid)),
+      hasKey: (kid) => this.hasKey(kid),
     });
   }
 
@@ -61,7 +62,11 @@ export class CopiedIdentity implements Facts {
 
   hasUnknownKey(token: string): boolean {
     const kid = keyIdOf(token);
-    return kid !== undefined && this.rows.get('token_key')?.has(kid) !== true;
+    return kid !== undefined && !this.hasKey(kid);
+  }
+
+  private hasKey(kid: string): boolean {
+    return this.rows.get('token_key')?.has(kid) === true;
   }
 
   private async publicKey(kid: string): Promise<KeyObject | undefined> {

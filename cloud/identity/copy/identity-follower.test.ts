@@ -175,6 +175,20 @@ describe('a start of the control plane', () => {
     expect(await accepts(planes, ann)).toEqual([false, false]);
   });
 
+  it('refuses a token that it has verified once the token keys are replaced', async () => {
+    const planes = await start();
+    const { identity } = planes.cloud;
+    const ann = await userIn(planes, 'ann');
+    const delegation = await identity.delegate(ann.token);
+    expect(await accepts(planes, ann)).toEqual([true, true]);
+    await identity.replaceTokenKeys();
+    expect(await accepts(planes, ann)).toEqual([true, false]);
+    expect(await identity.validateToken(ann.token)).toBeUndefined();
+    expect(await identity.tokenOf(delegation)).toBeDefined();
+    const { token = '' } = (await identity.authenticatePassword('ann:ann', 'ann')) ?? {};
+    expect(await accepts(planes, { ...ann, token })).toEqual([true, true]);
+  });
+
   it('follows a restored database', async () => {
     const planes = await start();
     const ann = await userIn(planes, 'ann');

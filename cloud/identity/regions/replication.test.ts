@@ -20,6 +20,19 @@ afterEach(() => regions.close());
 const addUser = (at: Planes, name: string, password = 'secret') =>
   at.cloud.identity.createUser({ project: 'shop', name, password, s3: true });
 
+test('token keys that a joined region replaces stop verifying in all regions', async () => {
+  await addUser(paris, 'bea');
+  await regions.join('oslo');
+  const issue = () => logIn(paris.cloud, { name: 'bea', password: 'secret' });
+  const validity = (token: string) =>
+    Promise.all([paris, oslo].map(async (at) => !!(await at.follower.validateToken(token))));
+  const old = await issue();
+  expect(await validity(old)).toEqual([true, true]);
+  await oslo.cloud.identity.replaceTokenKeys();
+  expect(await validity(old)).toEqual([false, false]);
+  expect(await validity(await issue())).toEqual([true, true]);
+});
+
 describe('joining', () => {
   test("keeps users of one name apart, and all of the joining region's credentials valid", async () => {
     const [ours, theirs] = [await addUser(paris, 'ann', 'one'), await addUser(oslo, 'ann', 'two')];

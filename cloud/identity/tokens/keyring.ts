@@ -33,6 +33,8 @@ export class Keyring {
   private verifying = new Map<string, KeyObject>();
   private signing: SigningKey | undefined;
   private reloads = 0;
+  private lastStarted = 0;
+  private lastLoaded = 0;
   private reloadsSinceMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: KeyringOptions) {
@@ -74,6 +76,16 @@ export class Keyring {
     await transaction.insertInto('identity_token_key').values(row).execute();
   }
 
+  /** Call inside a change. Deletes all keys, so that no existing token is valid. */
+  async replace(transaction: Transaction<IdentityTables>): Promise<void> {
+    await transaction.deleteFrom('identity_token_key').execute();
+    await this.rotate(transaction);
+  }
+
+  has(kid: string): boolean {
+    return this.verifying.has(kid);
+  }
+
   async sign(claims: TokenClaims): Promise<string> {
     if (this.signing === undefined)
       throw new Failure(
@@ -103,11 +115,15 @@ export class Keyring {
   }
 
   async reload(): Promise<void> {
+    const turn = ++this.lastStarted;
     const rows = await this.options.db
       .selectFrom('identity_token_key')
       .selectAll()
       .orderBy('created_at_us', 'desc')
       .execute();
+    // A slow query must not bring back keys that were deleted meanwhile.
+    if (turn < this.lastLoaded) return;
+    this.lastLoaded = turn;
     this.verifying = new Map(rows.map((row) => [row.kid, publicKeyOf(jwkOf(row.public_key))]));
     const current = rows.find((row) => row.retired_at_us === null);
     if (current === undefined || current.kid === this.signing?.kid) return;

@@ -2,7 +2,7 @@
 import { LRUCache } from 'lru-cache';
 import { type Clock, isInFuture } from '#common';
 import type { Context, Resolver } from '../rules/context.ts';
-import type { FederatedClaims, TokenClaims } from './claims.ts';
+import { type FederatedClaims, keyIdOf, type TokenClaims } from './claims.ts';
 import type { Revocations } from './revocations.ts';
 
 export interface TokenInfo extends Context {
@@ -16,6 +16,8 @@ export interface TokenInfo extends Context {
 export interface SignedTokensParts {
   /** Checks the signature, but not the expiry. */
   readonly verify: (token: string) => Promise<TokenClaims | undefined>;
+  /** False once the signing key is deleted. */
+  readonly hasKey: (kid: string) => boolean;
   readonly revocations: Revocations;
   readonly contexts: Resolver;
   readonly clock: Clock;
@@ -27,7 +29,7 @@ export const delegationTokenPrefix = 'lent.';
 export class SignedTokens {
   private readonly parts: SignedTokensParts;
   /** Only tokens with a valid signature are cached, so forgeries cannot evict them. */
-  private readonly verified: LRUCache<string, TokenClaims> | undefined;
+  private readonly verified: LRUCache<string, { claims: TokenClaims; kid: string }> | undefined;
 
   constructor(parts: SignedTokensParts) {
     this.parts = parts;
@@ -36,8 +38,9 @@ export class SignedTokens {
   }
 
   async validate(token: string, graceS = 0): Promise<TokenInfo | undefined> {
-    const { clock, revocations, contexts } = this.parts;
-    const claims = this.verified?.get(token) ?? (await this.verify(token));
+    const { clock, revocations, contexts, hasKey } = this.parts;
+    const known = this.verified?.get(token);
+    const claims = known && hasKey(known.kid) ? known.claims : await this.verify(token);
     if (claims === undefined) return undefined;
     const endUs = claims.expiresAtUs + graceS * 1e6;
     if (endUs <= clock.latestUs() || revocations.covers(claims)) return undefined;
@@ -52,7 +55,8 @@ export class SignedTokens {
 
   private async verify(token: string): Promise<TokenClaims | undefined> {
     const claims = await this.parts.verify(token);
-    if (claims !== undefined) this.verified?.set(token, claims);
+    const kid = claims && keyIdOf(token);
+    if (claims !== undefined && kid !== undefined) this.verified?.set(token, { claims, kid });
     return claims;
   }
 }

@@ -28,6 +28,7 @@ export class Tokens {
       clock: core.clock,
       revocations: core.revocations,
       verify: (token) => core.keyring.verify(token),
+      hasKey: (kid) => core.keyring.has(kid),
       verifiedMax: core.settings.verifiedTokensMax,
     });
   }

@@ -5,12 +5,14 @@ import type { AdminAccess } from '../admin-access.ts';
 
 export function userCalls(
   identity: Identity,
-  access: Pick<AdminAccess, 'setPassword'>,
+  access: Pick<AdminAccess, 'setPassword' | 'rotate'>,
 ): Handlers<'user-'> {
   return {
     'user-password': async ({ name, password }) => {
       await access.setPassword(name, password);
     },
+    'user-replace-token-keys': () => identity.replaceTokenKeys(),
+    'user-rotate-admin': ({ password }) => access.rotate(password),
     'user-create': async (request) => {
       const created = await identity.createUser({ ...request, s3: request.s3 ?? false });
       return {
