@@ -85,6 +85,7 @@ export const membershipCallTable = {
     holdBefore: optional(Type.Enum(['issue', 'drop'])),
     without: optional(Type.Array(name, { maxItems: 1_000 })),
   }).returns<CaReport>(),
+  'ca-rotate-metrics-token': takes({}).returns<void>(),
   'ca-issue': takes(machine).returns<{ files: Record<string, string> }>(),
   'clock-show': takes({}).returns<ClockReport>(),
   'clock-confirm': takes({}).returns<ClockReport & { changed: boolean }>(),
@@ -130,6 +131,7 @@ export const controllerCalls: ReadonlySet<string> = new Set<keyof Table>([
   'member-invite',
   'ca-show',
   'ca-rotate',
+  'ca-rotate-metrics-token',
   'ca-issue',
 ]);
 

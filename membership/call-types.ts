@@ -155,6 +155,8 @@ export interface CaReport {
   /** The phase is complete, and the next one waits for the operator. */
   readonly held: boolean;
   readonly waitingFor: readonly { readonly name: string; readonly reason: string }[];
+  /** Why the last step, which replaces the token keys, has failed so far. */
+  readonly tokenKeysError?: string;
   /** The machines that the last rotation did not wait for. */
   readonly without: readonly string[];
 }

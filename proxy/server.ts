@@ -67,6 +67,8 @@ export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly isPaused?: () => boolean;
   /** The cluster secret, which encrypts session tokens and IAM keys. IAM and STS require it. */
   readonly secret?: Buffer;
+  /** Added to `secret` for session tokens. A new value ends all sessions. */
+  readonly sessionKey?: () => string | undefined;
 }
 
 export interface SwiftListenerOptions extends ObjectListenerOptions {
@@ -114,10 +116,12 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
     name: 's3',
     refuse: createS3Refusal(random),
     create: (authenticator) => {
-      const { secret } = options;
+      const { secret, sessionKey } = options;
       const { records } = objects;
       const changes = options.workers?.iamChanges;
-      accounts = secret && new Accounts({ authenticator, records, secret, clock, random, changes });
+      accounts =
+        secret &&
+        new Accounts({ authenticator, records, secret, sessionKey, clock, random, changes });
       return createS3Handler({ ...s3, authenticator, ...(accounts && { accounts }) });
     },
   });

@@ -10,5 +10,6 @@ export const sharedKeys: readonly RegExp[] = [
 export const sharedDocuments: readonly RegExp[] = [
   /^(settings|policy|single-sign-on|backup-targets|replication-targets|import-sources)\.yaml$/,
   /^secrets\/(admin\.json|authority\.pem|metrics-token|acme\.pem|acme\.key|acme-directory)$/,
+  /^secrets\/s3-session-key$/,
   /^monitors\/[\w.-]+$/,
 ];

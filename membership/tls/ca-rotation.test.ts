@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type Clock, systemRandom as random, VirtualClock } from '#common';
 import { certificatesIn, createCa, lastingFingerprint, type TlsIdentity } from '#wire';
 import { dataFolder } from '../folder/data-folder.ts';
+import { followSecret, sessionKeyFile } from '../folder/replaceable-secret.ts';
 import { CaRotation, clusterTrust, type RotatedMachine } from './ca-rotation.ts';
 import { certificateCalls, type NodeCall, updateNode } from './certificate-updates.ts';
 import { ensureCa, ensureCertificate, isIssuedBy, isPair, writePair } from './certificates.ts';
@@ -61,9 +62,15 @@ async function openCluster(clock: Clock = new SkippingClock()) {
       },
     },
   ];
-  const parts = { folder, context, isController: () => true, shareFiles: async () => {} };
+  const identity = { isDown: false, replaced: 0 };
+  const replaceTokenKeys = async () => {
+    if (identity.isDown) throw new Error('no database');
+    identity.replaced++;
+  };
+  const shareFiles = async () => {};
+  const parts = { folder, context, isController: () => true, shareFiles, replaceTokenKeys };
   const controller = () => new CaRotation({ ...parts, machines: async () => machines });
-  return { folder, nodeFolder, files, context, ensure, own, tls, node, call, controller };
+  return { folder, nodeFolder, files, context, ensure, own, tls, node, identity, call, controller };
 }
 
 test('machines accept each other in every phase, also if each has a new controller', async () => {
@@ -94,6 +101,22 @@ test('a rotation waits for the operator, and for a machine until it is left out'
   await rotation.start({ without: ['shelf'] });
   await rotation.advance();
   expect(await rotation.report()).toMatchObject({ phase: null, rotations: 1, without: ['shelf'] });
+});
+
+test('a rotation ends only when the keys of tokens and sessions are replaced', async () => {
+  const { folder, context, identity, controller } = await openCluster();
+  const sessionKey = followSecret(folder, sessionKeyFile, context.clock);
+  const rotation = controller();
+  identity.isDown = true;
+  await rotation.start({});
+  for (let round = 0; round < 4; round++) await rotation.advance();
+  expect(describeRotation(await rotation.report())).toContain('replaced yet (no database)');
+  expect(sessionKey()).toBeUndefined();
+  identity.isDown = false;
+  await rotation.advance();
+  expect([rotation.isRunning, identity.replaced]).toEqual([false, 1]);
+  await context.clock.sleep(1_000);
+  expect(sessionKey()).toMatch(/^[0-9a-f]{64}$/);
 });
 
 test('a machine of an older release prevents a rotation', async () => {

@@ -6,12 +6,15 @@
  *  2. `issue`: every machine gets a new key and a certificate of the new CA.
  *  3. `drop`: only the new CA is trusted, and the connections from before are closed.
  *
+ * Then the keys of tokens and S3 sessions are replaced, since no old certificate can fetch them.
+ *
  * The state is one shared file and every step is idempotent, so any controller can continue.
  */
-import { Failure, messageOf, pollUntil } from '#common';
+import { Failure, messageOf, pollUntil, randomHex } from '#common';
 import { createCa } from '#wire';
 import type { CaReport } from '../call-types.ts';
-import type { DataFolder } from '../folder/data-folder.ts';
+import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
+import { sessionKeyFile } from '../folder/replaceable-secret.ts';
 import type { ClusterTrust } from './certificate-updates.ts';
 import {
   ensureCa,
@@ -39,6 +42,7 @@ export interface RotationParts {
   machines(): Promise<readonly RotatedMachine[]>;
   /** Stores the changed files on a majority of the members. */
   shareFiles(): Promise<void>;
+  replaceTokenKeys(): Promise<void>;
 }
 
 export interface RotationRequest {
@@ -70,6 +74,9 @@ export class CaRotation {
   private waitingFor: CaReport['waitingFor'] = [];
   /** The last step that all machines have loaded. */
   private settledAt = 0;
+  /** The last rotation whose token keys this process has replaced. */
+  private rekeyedAt = 0;
+  private tokenKeysError: string | undefined;
 
   constructor(parts: RotationParts) {
     this.parts = parts;
@@ -134,6 +141,7 @@ export class CaRotation {
     if (now.phase === 'trust')
       return this.save({ ...now, phase: 'issue', authorities: [...others, signer] });
     if (now.phase === 'issue') return this.save({ ...now, phase: 'drop', authorities: [signer] });
+    if (!(await this.replaceSessionKeys(now.generation))) return;
     writePair(folder, 'authority', signer);
     await this.parts.shareFiles();
     const without = waitingFor.map(({ name }) => name);
@@ -145,14 +153,28 @@ export class CaRotation {
     const rotation = findRotation(folder);
     const { certificate } = await ensureCa(folder, context);
     const isRunning = rotation !== undefined && rotation.phase !== 'done';
+    const { tokenKeysError } = this;
     return {
       fingerprint: fingerprintOf(certificate),
       rotations: rotation?.generation ?? 0,
       phase: isRunning ? rotation.phase : null,
       held: isRunning && this.isWaitingAtHold(rotation),
       waitingFor: isRunning ? this.waitingFor : [],
+      ...(isRunning && tokenKeysError !== undefined && { tokenKeysError }),
       without: rotation?.without ?? [],
     };
+  }
+
+  /** False if it must be tried again. A retry of a later step ends no session a second time. */
+  private async replaceSessionKeys(generation: number): Promise<boolean> {
+    const { folder, context } = this.parts;
+    if (this.rekeyedAt !== generation) {
+      this.tokenKeysError = await this.parts.replaceTokenKeys().then(() => undefined, messageOf);
+      if (this.tokenKeysError !== undefined || !this.parts.isController()) return false;
+      writePrivate(folder.path('secrets', sessionKeyFile), `${randomHex(context.random, 32)}\n`);
+      this.rekeyedAt = generation;
+    }
+    return true;
   }
 
   private isWaitingAtHold(rotation: Rotation): boolean {
@@ -182,6 +204,7 @@ export class CaRotation {
   private async save(rotation: Rotation): Promise<void> {
     saveRotation(this.parts.folder, rotation);
     this.waitingFor = [];
+    this.tokenKeysError = undefined;
     await this.parts.shareFiles();
   }
 }

@@ -9,10 +9,13 @@ const phaseTexts = {
 };
 
 /** Undefined while no rotation runs. */
-export function describeRotation({ phase, held, waitingFor }: CaReport): string | undefined {
+export function describeRotation(report: CaReport): string | undefined {
+  const { phase, held, waitingFor, tokenKeysError } = report;
   if (phase === null) return undefined;
   const head = `the cluster's CA is being replaced: ${phaseTexts[phase]}`;
   if (held) return `${head}. It is held after this phase: ${advice('resume-ca-rotation', {})}`;
+  if (waitingFor.length === 0 && tokenKeysError !== undefined)
+    return `${head}. The token keys cannot be replaced yet (${tokenKeysError}). The rotation ends by itself when the control plane runs and, in a joined region, identity's home answers`;
   if (waitingFor.length === 0) return head;
   const reasons = waitingFor.map(({ name, reason }) => `${name} (${reason})`).join(', ');
   const options = waitingFor.map(({ name }) => `--without ${name}`).join(' ');
@@ -22,26 +25,39 @@ export function describeRotation({ phase, held, waitingFor }: CaReport): string 
 /** What a removed member's files still give access to after a rotation, and what helps. */
 export const remainingExposure: readonly { readonly secret: string; readonly remedy: string }[] = [
   {
-    secret: "the administrator's password and S3 key, and all users' S3 keys and password hashes",
+    secret:
+      "the CAs of the managed database and OVN, if the cluster has them. The database's gives it all accounts and the new token keys",
     remedy:
-      'replace them with `openstack user set --password-prompt USER` and `openstack ec2 credentials create` and `delete`',
+      'Pileus cannot replace these. Erase its data folder, or block the machine from all ports of the cluster',
+  },
+  {
+    secret: "this region's key, with which it can change the accounts of joined regions",
+    remedy: 'Pileus cannot replace it. Block the machine from the other regions too',
+  },
+  {
+    secret: "the administrator's password and S3 key",
+    remedy: 'run `pileus user rotate-admin`, and give its clients the new ones',
+  },
+  {
+    secret: 'the metrics token',
+    remedy: 'run `pileus ca rotate-metrics-token`, and give Prometheus the new one',
+  },
+  {
+    secret: "other users' S3 keys and password hashes, IAM access keys, and temporary URL keys",
+    remedy:
+      'their owners replace them, as with `pileus user password USER` and `openstack ec2 credentials create` and `delete`',
+  },
+  {
+    secret: 'the NBD export names and pre-shared keys of attachments from before the rotation',
+    remedy:
+      'list them with `pileus volume attachments VOLUME`, and renew each with `pileus volume detach VOLUME ATTACHMENT` and `pileus volume export VOLUME`. Detach and attach the volumes of servers with `openstack`',
   },
   {
     secret: 'the master keys of encrypted objects and volumes, and the data on its disks',
     remedy: 'run `pileus key rotate` for new objects, and erase its disks',
   },
   {
-    secret: 'the metrics token',
-    remedy: 'write a new one to secrets/metrics-token, and run `pileus restart`',
-  },
-  {
     secret: "the ACME account and the certificate's key, and the credentials in settings files",
     remedy: 'revoke them at their issuers',
-  },
-  {
-    secret:
-      'the keys of tokens, dashboard and S3 sessions, NBD exports and region links, and the CAs of the managed database and OVN',
-    remedy:
-      'Pileus cannot replace these. Erase its data folder, or block the machine from all ports of the cluster',
   },
 ];

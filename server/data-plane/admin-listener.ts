@@ -25,7 +25,7 @@ export interface AdminParts {
   readonly status: () => Promise<CloudStatus>;
   /** Undefined on a cloud that has no members. */
   readonly member?: () => Pick<MemberHooks, 'whyNotServing'> | undefined;
-  /** The bearer token that remote clients need for metrics and for the details of problems. */
+  /** The bearer token that remote clients need for metrics and details. It may change. */
   readonly metricsToken: string;
   /** A request that one of them forwards is not local. This port never takes the PROXY protocol. */
   readonly proxies?: TrustedProxies | undefined;
@@ -48,13 +48,8 @@ export async function listenAdmin(
   return { close: () => app.close() };
 }
 
-export function adminRoutes({
-  metrics,
-  status,
-  member = () => undefined,
-  metricsToken,
-  proxies,
-}: AdminParts): FastifyInstance {
+export function adminRoutes(parts: AdminParts): FastifyInstance {
+  const { metrics, status, member = () => undefined, proxies } = parts;
   const app = fastify({
     serverFactory: (route) => createHttpServer({ keepAliveTimeout: 72_000 }, route),
     logger: false,
@@ -65,7 +60,7 @@ export function adminRoutes({
     isHere({
       localAddress: socket.localAddress,
       remoteAddress: (proxies?.resolve(raw, clientOf(raw)) ?? socket).remoteAddress,
-    }) || isSame(headers.authorization ?? '', `Bearer ${metricsToken}`);
+    }) || isSame(headers.authorization ?? '', `Bearer ${parts.metricsToken}`);
   app.get('/metrics', async (request, reply) => {
     if (!isTrusted(request))
       return reply.code(401).header('www-authenticate', 'Bearer').send('Unauthorized\n');

@@ -1,6 +1,8 @@
 /** Wires the rotation of the cluster CA, and the status and metric of certificates. */
-import { Failure, Gauge, isFailure, repeat, type Undo } from '#common';
+import { Failure, Gauge, isFailure, randomHex, repeat, type Undo } from '#common';
 import type { MembershipHandlers } from '#membership/call-table';
+import { writePrivate } from '#membership/folder/data-folder';
+import { metricsTokenFile } from '#membership/folder/replaceable-secret';
 import { CaRotation, clusterTrust, type RotatedMachine } from '#membership/tls/ca-rotation';
 import { catchUpFiles } from '#membership/tls/catch-up';
 import { type NodeCall, updateNode } from '#membership/tls/certificate-updates';
@@ -43,6 +45,9 @@ export function openCertificates(
     context,
     isController,
     shareFiles: async () => members?.hooks()?.shareFiles(),
+    replaceTokenKeys: async () => {
+      await parts.control.call('user-replace-token-keys', {}, () => undefined);
+    },
     machines: async () => [
       ...storageNodes(parts, context),
       ...(await computeHosts(parts, context)),
@@ -78,7 +83,7 @@ export function openCertificates(
 
 function rotationCalls(
   rotation: CaRotation,
-  { folder, membership, listenersTls, tls: prepared }: CertificateParts,
+  { folder, membership, members, listenersTls, tls: prepared }: CertificateParts,
   context: ServerContext,
 ): Certificates['calls'] {
   return {
@@ -97,6 +102,11 @@ function rotationCalls(
         holdBefore: holdBefore ?? (hasClients ? 'issue' : undefined),
       });
       return rotation.report();
+    },
+    'ca-rotate-metrics-token': async () => {
+      membership.mustLead();
+      writePrivate(folder.path('secrets', metricsTokenFile), `${randomHex(context.random, 24)}\n`);
+      await members?.hooks()?.shareFiles();
     },
     'ca-issue': async ({ name }) => ({
       files: await catchUpFiles(name, { folder, map: membership.map }, context),

@@ -2,6 +2,7 @@
 import { trustedProxiesOf } from '#cloud/api/settings';
 import { randomHex, type Undo } from '#common';
 import { ensureSecret } from '#membership/folder/data-folder';
+import { followSecret, metricsTokenFile } from '#membership/folder/replaceable-secret';
 import { addressOf } from '#membership/ports';
 import type { ControlPlane, ObjectApi } from '../interfaces/plane-interfaces.ts';
 import { dispatch } from '../operator/dispatch.ts';
@@ -38,16 +39,20 @@ export async function listenForVolumes(
 /** The admin port: health and metrics. */
 export async function listenForMonitors(
   { folder, baseAddress, control, members, data, allMetrics }: OpenedDataPlane,
-  { settings, random, metrics }: ServerContext,
+  { settings, clock, random, metrics }: ServerContext,
   opened: Undo,
 ): Promise<void> {
   const ofBothPlanes = async () =>
     (await Promise.all([(await allMetrics()).metrics(), control.metrics()])).join('\n');
+  const firstToken = ensureSecret(folder, metricsTokenFile, () => randomHex(random, 24));
+  const token = followSecret(folder, metricsTokenFile, clock);
   const listener = await listenAdmin(addressOf(baseAddress, 'admin'), {
     metrics: { contentType: metrics.contentType, metrics: ofBothPlanes },
     status: () => members?.hooks()?.status() ?? data.status(),
     member: () => members?.hooks(),
-    metricsToken: ensureSecret(folder, 'metrics-token', () => randomHex(random, 24)),
+    get metricsToken() {
+      return token() ?? firstToken;
+    },
     proxies: trustedProxiesOf(settings.api),
   });
   opened.add(() => listener.close());

@@ -5,6 +5,7 @@ import { trustedProxiesOf } from '#cloud/api/settings';
 import { type Cluster, createCluster, ownedTables } from '#cluster';
 import { type ServerTls, systemClock, systemDisk, type ThreadCalls, type Undo } from '#common';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-secret';
 import type { Membership } from '#membership/membership';
 import { addressOf, type BaseAddress } from '#membership/ports';
 import { weightedDevices } from '#membership/ring/code-width';
@@ -125,6 +126,7 @@ export async function listenForObjects(
     foreignStores: replicationTargets(folder.path('replication-targets.yaml')),
     s3: settings.s3,
     secret: salt,
+    sessionKey: followSecret(folder, sessionKeyFile, systemClock),
   });
   opened.add(() => s3.close());
   const swift = await createSwiftServer({ ...listenerOf('swift'), swift: settings.swift });

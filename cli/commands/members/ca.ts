@@ -6,6 +6,7 @@ import { isFailure } from '#common/failure';
 import { advice } from '#membership/advice';
 import type { CaReport } from '#membership/call-types';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
+import { metricsTokenFile } from '#membership/folder/replaceable-secret';
 import { describeRotation, remainingExposure } from '#membership/tls/rotation-text';
 import { call } from '#server/operator/client';
 import { waitFor } from '../../wait.ts';
@@ -43,7 +44,8 @@ async function follow(folder: DataFolder, first: CaReport, isQuiet: boolean): Pr
     shown = report.phase;
     try {
       report = await call(folder, 'ca-show', {});
-      blockedPolls = report.waitingFor.length > 0 ? blockedPolls + 1 : 0;
+      const isBlocked = report.waitingFor.length > 0 || report.tokenKeysError !== undefined;
+      blockedPolls = isBlocked ? blockedPolls + 1 : 0;
     } catch (error) {
       // The last phase closes the connection to the controller.
       const isPassing = isFailure(error, 'unreachable') || isFailure(error, 'busy');
@@ -64,7 +66,9 @@ async function rotate({ holdBefore, without, ...options }: RotateOptions): Promi
   if (options.json === true) return print({ ...report, notReplaced: remainingExposure });
   print(render(report));
   if (!isDone) return;
-  print('The old CA and its certificates are refused. A removed member still holds:');
+  print('The old CA and its certificates are refused.');
+  print('All tokens, dashboard sessions and S3 sessions have ended: users must log in again.');
+  print('A removed member still holds:');
   for (const { secret, remedy } of remainingExposure) print(`- ${secret}: ${remedy}`);
 }
 
@@ -77,7 +81,7 @@ export function caCommand(): Command {
   );
   const replace = cloudCommand(
     'rotate',
-    "replace the CA and all machines' keys while the cluster serves, or resume doing so",
+    "replace the CA, all machines' keys and the token keys while the cluster serves, or resume doing so; users must log in again",
   )
     .addOption(
       new Option(
@@ -102,5 +106,15 @@ export function caCommand(): Command {
       const text = `Move ${paths.join(', ')} into secrets/ in the data folder of ${name}, and restart Pileus there. The files hold a private key.`;
       print(options.json === true ? { files: paths } : text);
     });
-  return groupCommand('ca', "show or replace the cluster's CA", [show, replace, issue]);
+  const token = cloudCommand(
+    'rotate-metrics-token',
+    'replace the token that other machines need for metrics',
+  ).action(async (options: OutputOptions) => {
+    const folder = folderOf(options);
+    await call(folder, 'ca-rotate-metrics-token', {});
+    const file = folder.path('secrets', metricsTokenFile);
+    const text = `Within seconds, the old token is refused and ${file} has the new one.`;
+    print(options.json === true ? { file } : text);
+  });
+  return groupCommand('ca', "show or replace the cluster's CA", [show, replace, issue, token]);
 }

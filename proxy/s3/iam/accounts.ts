@@ -43,6 +43,8 @@ export interface AccountsOptions {
   readonly authenticator: Pick<Authenticator, 's3Secret' | 'isProjectOpen' | 'onRevoked'>;
   readonly records: Records;
   readonly secret: Buffer;
+  /** Added to `secret` for session tokens. A new value ends all sessions. */
+  readonly sessionKey?: (() => string | undefined) | undefined;
   readonly clock: Clock;
   readonly random: Random;
   /** A change counter that the workers of a process share. */
@@ -56,7 +58,7 @@ const cacheMax = 10_000;
 export class Accounts implements AccountKeys {
   readonly store: IamStore;
   private readonly options: AccountsOptions;
-  private readonly tokens: SecretCipher;
+  private sessions: { readonly key: string; readonly cipher: SecretCipher } | undefined;
   private readonly secrets: SecretCipher;
   private readonly known = new Map<
     string,
@@ -71,9 +73,18 @@ export class Accounts implements AccountKeys {
     this.options = options;
     this.changes = options.changes ?? new Int32Array(1);
     this.store = new IamStore(options.records);
-    this.tokens = new SecretCipher(options.secret, 'session tokens', options.random);
     this.secrets = new SecretCipher(options.secret, 'access keys', options.random);
     this.close = options.authenticator.onRevoked(() => this.forget());
+  }
+
+  private get tokens(): SecretCipher {
+    const { secret, sessionKey, random } = this.options;
+    const key = sessionKey?.() ?? '';
+    if (this.sessions?.key !== key) {
+      const both = Buffer.concat([secret, Buffer.from(key)]);
+      this.sessions = { key, cipher: new SecretCipher(both, 'session tokens', random) };
+    }
+    return this.sessions.cipher;
   }
 
   newId(prefix: string): string {

@@ -93,6 +93,7 @@ export interface S3TestServerOptions {
   readonly random?: Random;
   readonly foreignStores?: ForeignStores;
   readonly log?: Logger;
+  readonly sessionKey?: () => string | undefined;
   /** Overrides of the test authenticator. */
   readonly authenticator?: Partial<Authenticator>;
 }
@@ -125,6 +126,7 @@ export async function startS3TestServer(options: S3TestServerOptions = {}): Prom
     s3: { ...defaultsOf(s3Settings), ...options.s3 },
     metrics: createMetrics(),
     secret: Buffer.alloc(32, 5),
+    sessionKey: () => options.sessionKey?.(),
     ...shared,
   });
   const swift = await createSwiftServer({

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { assert, systemClock as clock, systemRandom as random } from '#common';
+import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { alpn } from '#membership/cluster-port';
 import { dataFolder } from '#membership/folder/data-folder';
@@ -24,6 +25,7 @@ import { type S3Call, S3Client } from '../../support/s3-client.ts';
 let machines: TestMachines;
 let info: CloudInfo;
 let removal = '';
+let rotation = '';
 const m = (at: number) => machines.get(`m${at}`);
 const folder = (at: number) => dataFolder(m(at).data);
 const [removed, shelf] = [4, 5];
@@ -42,9 +44,46 @@ function pairOf(at: number, name: string): CertificateAndKey {
   return pair;
 }
 
-function s3(at: number, request: S3Call) {
-  const client = new S3Client(`http://${m(at).address}:8081`, info.s3);
+function s3(at: number, request: S3Call, keys = info.s3) {
+  const client = new S3Client(`http://${m(at).address}:8081`, keys);
   return client.send(request).finally(() => client.close());
+}
+
+const secret = (at: number, name: string) =>
+  fs.readFileSync(folder(at).path('secrets', name), 'utf8').trim();
+
+/** Sends a GET to one of the cloud's endpoints at that member. */
+async function get(at: number, endpoint: string, headers: Record<string, string>) {
+  const url = new URL(endpoint);
+  url.hostname = m(at).address;
+  const response = await fetch(url, { headers });
+  await response.arrayBuffer();
+  return response;
+}
+
+const logIn = (at: number, password: string) =>
+  get(at, info.endpoints.swift_auth_v1, { 'x-auth-user': 'admin:admin', 'x-auth-key': password });
+
+/** Returns a function that gives the statuses of a new token and STS session on each member. */
+async function startSessions(): Promise<() => Promise<number[]>> {
+  const { headers } = await logIn(1, info.admin.password);
+  const token = { 'x-auth-token': headers.get('x-auth-token') ?? '' };
+  const { body } = await s3(1, {
+    method: 'POST',
+    path: '/',
+    headers: { 'content-type': 'application/x-www-form-urlencoded' },
+    body: 'Version=2011-06-15&Action=GetSessionToken',
+  });
+  const text = (name: string) => new RegExp(`<${name}>(.*?)<`).exec(String(body))?.[1] ?? '';
+  const keys = { access_key: text('AccessKeyId'), secret_key: text('SecretAccessKey') };
+  const session = { 'x-amz-security-token': text('SessionToken') };
+  return async () => {
+    const responses = [1, 2, 3].flatMap((at) => [
+      get(at, `${headers.get('x-storage-url')}?format=json`, token),
+      s3(at, { method: 'GET', path: '/', headers: session }, keys),
+    ]);
+    return (await Promise.all(responses)).map(({ status }) => status);
+  };
 }
 
 /** Both listeners answer a client that they admit, and close without a word otherwise. */
@@ -107,6 +146,8 @@ test('a rotation fails no request, and ends the use of the old key', async () =>
       ...[1, 2, shelf].map((at) => admits(at, 'storage', pair)),
     ]);
   expect(await admissions(signed)).toEqual(Array(5).fill(true));
+  const oldSessions = await startSessions();
+  expect(await oldSessions()).toEqual(Array(6).fill(200));
   let isLoading = true;
   const failures: string[] = [];
   const load = [1, 2, 3].map(async (at) => {
@@ -119,14 +160,38 @@ test('a rotation fails no request, and ends the use of the old key', async () =>
       await clock.sleep(50);
     }
   });
-  const printed = await followAdvice('rotate-ca', removal, shellOf(machines, m(2))).finally(() => {
+  rotation = await followAdvice('rotate-ca', removal, shellOf(machines, m(2))).finally(() => {
     isLoading = false;
   });
   await Promise.all(load);
-  expect(printed).toContain('The old CA');
+  expect(rotation).toContain('users must log in again');
   expect(failures).toEqual([]);
   expect(await admissions(signed)).toEqual(Array(5).fill(false));
   expect(await admissions(pairOf(3, 'member'))).toEqual(Array(5).fill(true));
+  await until(async () => (await oldSessions()).join() === '401,400,401,400,401,400');
+  expect(await (await startSessions())()).toEqual(Array(6).fill(200));
+});
+
+test("the printed commands replace the administrator's credentials and the metrics token", async () => {
+  const old = info;
+  for (const command of ['user rotate-admin', 'ca rotate-metrics-token']) {
+    expect(rotation).toContain(`\`pileus ${command}\``);
+    await m(2).pileus(command.split(' '));
+  }
+  info = await call(folder(1), 'info', {});
+  const list = { method: 'GET', path: '/papers' };
+  for (const at of [1, 2, 3]) {
+    const scrape = async (token: string) =>
+      (await get(at, info.endpoints.metrics, { authorization: `Bearer ${token}` })).status;
+    await until(async () => (await scrape(secret(removed, 'metrics-token'))) === 401);
+    expect(await scrape(secret(2, 'metrics-token'))).toBe(200);
+    expect((await s3(at, list, old.s3)).status).toBe(403);
+    expect((await s3(at, list)).status).toBe(200);
+    const openrc = folder(at).path('openrc');
+    await until(async () => fs.readFileSync(openrc, 'utf8').includes(info.s3.secret_key));
+  }
+  expect((await logIn(3, old.admin.password)).status).toBe(401);
+  expect((await logIn(3, info.admin.password)).status).toBe(200);
 });
 
 test('machines that miss a rotation are named, and come back with their data', async () => {

@@ -1,0 +1,28 @@
+/** Secrets in `secrets/` that can be replaced while the cloud runs. */
+import * as fs from 'node:fs';
+import type { Clock } from '#common/clock';
+import { ifThere } from '#common/if-there';
+import type { DataFolder } from './data-folder.ts';
+
+/** Written by each rotation of the CA. S3 session tokens depend on it. */
+export const sessionKeyFile = 's3-session-key';
+export const metricsTokenFile = 'metrics-token';
+
+const cacheMs = 1_000;
+
+/** Returns a function that gives the secret, or undefined if the file is missing or empty. */
+export function followSecret(
+  folder: DataFolder,
+  name: string,
+  clock: Clock,
+): () => string | undefined {
+  let value: string | undefined;
+  let untilMs = Number.NEGATIVE_INFINITY;
+  return () => {
+    if (clock.monotonicMs() < untilMs) return value;
+    const text = ifThere(() => fs.readFileSync(folder.path('secrets', name), 'utf8'));
+    value = text?.trim() || undefined;
+    untilMs = clock.monotonicMs() + cacheMs;
+    return value;
+  };
+}
