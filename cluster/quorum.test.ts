@@ -100,7 +100,7 @@ describe('quorumFailure', () => {
       { device: 2, error: full },
     ]);
     expect(failure).toMatchObject({ kind: 'unreachable', code: 'no-quorum' });
-    expect(failure.message).toContain('device 1: Lost; device 2: Full');
+    expect(failure.message).toContain('device d2: Lost; device d3: Full');
     expect(failure.cause).toBeInstanceOf(AggregateError);
   });
 

@@ -132,7 +132,8 @@ function isWithoutEffect(error: unknown): boolean {
 
 /** The failure for a missing quorum. It includes each replica's error, and keeps a useful kind. */
 export function quorumFailure(what: string, failures: readonly ReplicaFailure[]): Failure {
-  const replies = failures.map(({ device, error }) => `device ${device}: ${messageOf(error)}`);
+  // By the name that `status` shows: the ring ID 3 is d4, and an operator would take it for d3.
+  const replies = failures.map(({ device, error }) => `device d${device + 1}: ${messageOf(error)}`);
   const errors = failures.map(({ error }) => error);
   const options = { facts: { what, said: replies.join('; ') }, cause: new AggregateError(errors) };
   const agreed = agreedFailure(errors);

@@ -121,7 +121,7 @@ describe('rows over three devices', () => {
     world.device(2).faults.down = true;
     const unwritten = await thrownBy(tables.put(ref('a'), value('x')));
     expect(unwritten).toMatchObject({ kind: 'unreachable', code: 'no-quorum' });
-    expect(String(unwritten)).toContain('device 0: The call was lost');
+    expect(String(unwritten)).toContain('device d1: The call was lost');
     expect(await thrownBy(tables.get(ref('a')))).toMatchObject({ code: 'no-quorum' });
     expect(await thrownBy(tables.update(ref('a'), () => value('y')))).toMatchObject({
       code: 'no-quorum',
