@@ -39,6 +39,7 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4, replicas = 2) {
   const [cluster, replicator] = [world.cluster(), world.replicator()];
   const map = { clusterId: 'cluster-1', epoch: 1, ring, nodes: [] };
   const services = new Map(world.devices);
+  const shards = { moving: async () => [] };
   const status = watchStatus({
     cluster,
     replicator,
@@ -47,7 +48,7 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4, replicas = 2) {
     jobs: async () => [],
     membership: { clock: systemClock, map, view: ring, devices: services, nodeOf: () => undefined },
     ring: () => ({}),
-    shards: { moving: async () => [] },
+    shards,
     links: { problems: () => [] },
     restored: () => [],
     notes: () => [],
@@ -60,7 +61,7 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4, replicas = 2) {
   const app = adminRoutes({ metrics, status, metricsToken: 'sesame' });
   close = () => app.close();
   const ask = (url: string, remoteAddress = '127.0.0.1') => app.inject({ url, remoteAddress });
-  return { world, devices: services, cluster, replicator, status, ask };
+  return { world, devices: services, cluster, replicator, shards, status, ask };
 }
 
 test('failing work is named everywhere, and a load balancer keeps the node', async () => {
@@ -90,6 +91,16 @@ test('a failed device answers 503, whatever else fails', async () => {
   const { world, ask } = cloudWith([work]);
   world.away.add(1);
   expect((await ask('/health')).statusCode).toBe(503);
+});
+
+test('unreadable shards are a problem of their own only while every partition has a quorum', async () => {
+  const { world, shards, status } = cloudWith([]);
+  shards.moving = () => Promise.reject(new Failure('unreachable', 'no-quorum', 'No quorum'));
+  expect((await status()).problems).toEqual([expect.stringContaining('container shards')]);
+  world.away.add(1);
+  const problems = (await status()).problems.join('\n');
+  expect(problems).toContain('partitions have no quorum');
+  expect(problems).not.toContain('container shards');
 });
 
 test('stored fragments that outnumber the devices are a problem', async () => {

@@ -114,7 +114,8 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
     const state = { view, devices: lines };
     const lostDevices = findLostDevices(state);
     const storage = storageProblems(parts, devices, { ...machineReport, state, verdict });
-    if (typeof containers === 'string')
+    // Partitions without a quorum have a line of their own, with the remedy.
+    if (typeof containers === 'string' && machineReport.redundancy.unavailable === 0)
       storage.push({
         text: `container shards cannot be read: ${containers}. Remedy: correct the problems of the devices`,
         isTolerated: false,
