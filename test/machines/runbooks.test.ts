@@ -4,7 +4,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { snapshot } from '../support/machines/machine-snapshot.ts';
+import { snapshot, untilWitnessed } from '../support/machines/machine-snapshot.ts';
 import { addressBeside } from '../support/machines/move-machines.ts';
 import type { TestMachine } from '../support/machines/test-machine.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
@@ -66,7 +66,7 @@ const scenarios: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
 
   async 'A restored VM'({ book, cluster, m1, m2, m3 }) {
     const restore = await snapshot(m3);
-    await cluster.write();
+    await untilWitnessed(m3, m2, () => cluster.write());
     await m3.powerOff();
     await restore();
     await m3.powerOn();
