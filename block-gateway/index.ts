@@ -23,4 +23,5 @@ export { createVolumes, type Volumes, VolumesOfGateway } from './volumes/volumes
 
 /** Only cluster members need it. */
 export const loadRouting = () => import('./routing/index.ts');
+export type { LostWrites } from './volume/engine.ts';
 export { type MirrorCalls, mirrorCalls } from './volumes/backups/mirror-calls.ts';

@@ -42,8 +42,15 @@ export interface EngineOptions {
   readonly gateway: string;
 }
 
+/** The volumes that were open in a process whose shared memory was deleted. */
+export interface LostWrites {
+  readonly foundUs: number;
+  readonly volumes: readonly string[];
+}
+
 export interface Engine {
   readonly context: EngineContext;
+  readonly lostWrites: LostWrites | undefined;
   /** Takes the volume over from any gateway that has it open, unless `mayOpen` throws. */
   open(volumeId: string, mayOpen?: OpenGuard): Promise<Volume>;
   /** Close the volumes first. */
@@ -100,14 +107,15 @@ export async function createEngine(options: EngineOptions): Promise<Engine> {
     keys: options.keys ?? noKeyStore,
     compress: options.compress ?? zstd,
   };
-  if (options.memory?.wasLost === true)
-    for (const volumeId of context.openMarkers.volumes)
-      log.error(
-        { volumeId },
-        "the shared memory of the previous process was deleted, so this volume has lost its unflushed writes; restart its client and check the volume's file system",
-      );
+  const volumes = options.memory?.wasLost === true ? context.openMarkers.volumes : [];
+  for (const volumeId of volumes)
+    log.error(
+      { volumeId },
+      "the shared memory of the previous process was deleted, so this volume has lost its unflushed writes; restart its client and check the volume's file system",
+    );
   return {
     context,
+    lostWrites: volumes.length === 0 ? undefined : { foundUs: options.clock.nowUs(), volumes },
     open: (volumeId, mayOpen) => Volume.open(context, volumeId, mayOpen),
     close: () => {
       context.buffers.close();

@@ -84,6 +84,7 @@ export class VolumesOfGateway implements Volumes {
   readonly connections = new Connections();
   readonly nbdWriters = new Set<NbdWriter>();
   readonly routerParts: RouterParts;
+  readonly lostWrites: Engine['lostWrites'];
   /** Replaced when this machine becomes a cluster member. */
   router: Router;
   private readonly options: VolumesOptions;
@@ -101,6 +102,7 @@ export class VolumesOfGateway implements Volumes {
   constructor(options: VolumesOptions, engine: Engine) {
     this.options = options;
     this.engine = engine;
+    this.lostWrites = engine.lostWrites;
     const { clock, settings, log, tables, random } = options;
     const { context } = engine;
     const secret = options.secret ?? random.bytes(32);

@@ -8,6 +8,7 @@ import { watchStatus } from '#membership/status/watch-status';
 import type { ListenersTls } from '#membership/tls/public-tls';
 import { guardStatus } from '#membership/witness/guard-status';
 import { publishedEndpoints } from '../interfaces/endpoints.ts';
+import type { Gateway } from '../interfaces/gateway.ts';
 import type { ServerContext } from '../process/context.ts';
 import { processFailingWork } from '../workers/worker-threads.ts';
 import { addressWarnings } from './address-warnings.ts';
@@ -18,6 +19,7 @@ import type { Disks } from './open-disks.ts';
 import type { DataPlaneParts } from './parts.ts';
 import type { LazyRegions } from './regions/lazy-regions.ts';
 import type { Storage } from './storage.ts';
+import { lostWritesLines } from './volumes/lost-writes.ts';
 import { meterWork } from './work-metrics.ts';
 
 interface StatusParts extends DataPlaneParts, Storage, Objects {
@@ -25,6 +27,7 @@ interface StatusParts extends DataPlaneParts, Storage, Objects {
   readonly listenersTls: ListenersTls | undefined;
   readonly trust: Certificates;
   readonly disks: Disks;
+  readonly gateway: Gateway;
   readonly regions: LazyRegions;
 }
 
@@ -70,6 +73,7 @@ export async function openStatus(
       joinStatus([
         await control.status(),
         rollbacks(),
+        membership.isMember ? {} : { repaired: lostWritesLines(parts.gateway.volumes.lostWrites) },
         ...clocks(),
         tls?.report() ?? {},
         { notes: await parts.trust.notes() },

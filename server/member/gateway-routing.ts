@@ -11,6 +11,7 @@ import type { Member, MemberRole, Peers } from '#membership/members/member-inter
 import { refuseRemovalWithLocalVolumes } from '#membership/members/roles/member-removal';
 import type { Consequence } from '#membership/status/machine-types';
 import { gatewayName } from '../data-plane/volumes/gateway.ts';
+import { lostWritesLines } from '../data-plane/volumes/lost-writes.ts';
 import type { RoleMember } from './role-member.ts';
 
 const service = 'volumes';
@@ -33,6 +34,7 @@ export const gatewayRouting: MemberRole<RoleMember> = async (member, opened) => 
   refuseRemovalWithLocalVolumes(member, volumes.routerParts);
   member.addStatus(async () => ({
     machines: [{ name: peers.self.name, ifLost: ifLost(volumes) }],
+    repaired: lostWritesLines(volumes.lostWrites, peers.self.name),
   }));
 };
 
