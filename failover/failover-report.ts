@@ -1,5 +1,7 @@
 /** Failover in `pileus status` and in the metrics. */
+
 import { Gauge, type Metrics } from '#common';
+import { advice } from '#membership/advice';
 import type { Consequence, MachineReport } from '#membership/status/machine-types';
 import type { FailoverStatus } from './election/failover-mode.ts';
 
@@ -29,7 +31,7 @@ function effectOf(
     ({ severity: 'outage', text: 'the OpenStack APIs would stop', remedy }) as const;
   if (members.length < 3)
     return name === controller || name === members[0]?.name
-      ? outage('failover needs three members: run pileus invite')
+      ? outage(`failover needs three members: ${advice('add-member', {})}`)
       : undefined;
   if (2 * (members.filter(({ isUp }) => isUp).length - 1) <= members.length)
     return outage('start or replace the members that are down');

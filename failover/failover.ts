@@ -137,7 +137,7 @@ export class Failover {
     const isDown = stateIn(peers.verdict(), this.controllerName) === 'down';
     return mode.takeOver === undefined || peers.list().length >= 3 || !isDown
       ? 'the members are electing a controller'
-      : `the controller ${this.controllerName} is not running: start it, or run pileus recover on another member`;
+      : `the controller ${this.controllerName} is not running: ${advice('take-over', {})}`;
   }
 
   /** Moves the control plane without loss. Resolves when the new controller serves. */

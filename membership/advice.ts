@@ -16,6 +16,12 @@ export const adviceTemplates = {
     'start them. If they have new addresses on another network, run `pileus node find ADDRESS` with the address of one',
   'end-maintenance': 'when the work is done, run `pileus maintenance end {machine}`',
   'add-member': 'run `pileus invite`, and the command that it prints on the new machine',
+  'join-again': 'run `pileus invite` on a member, and the command that it prints on this machine',
+  'finish-join':
+    'run `pileus invite`, and the command that it prints on {machine}, with the options of the first attempt. To give it up, run `pileus node remove {machine}`',
+  'replace-member': 'run `pileus node remove {machine}` on a running member, and join again',
+  'prevent-drain': 'To prevent that, run `pileus maintenance start {machine}`',
+  'take-over': 'start it, or run `pileus recover` on a running member',
   'convert-nodes':
     'make the storage nodes members: run `pileus invite`, and the command that it prints on each, with --data and the folder of its node.yaml',
   'remove-controller':
@@ -32,6 +38,9 @@ export const adviceTemplates = {
   'drain-disk': 'copy its data to other devices with `pileus ring apply --drain {device} --wait`',
   'add-disk':
     'mount an empty disk, and run `pileus ring add-device MOUNT_POINT`{there}, then `pileus ring apply --wait`',
+  'unblock-ring':
+    'join another machine, or mount an empty disk and run `pileus ring add-device MOUNT_POINT` on {machine}',
+  'free-space': 'free at least {amount} on the file system of {folder} on that machine',
 
   // The CA
   'rotate-ca':

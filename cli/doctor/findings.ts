@@ -1,7 +1,9 @@
 /** The problems of a cloud and its machine, ordered so that causes come before their effects. */
+
 import * as fs from 'node:fs';
 import { isFailure, renderBytes, systemDisk } from '#common';
 import { commandName } from '#common/system/environment';
+import { advice } from '#membership/advice';
 import { findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, findOccupant } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
@@ -99,7 +101,7 @@ function folderFindings(folder: DataFolder): Finding[] {
 const folderAdvice: Readonly<Record<string, string>> = {
   'newer-data': 'install that version again, or a newer one',
   'data-damaged': 'restore a backup: docs/operator/backup.md',
-  'join-unfinished': 'repeat the join command; `pileus invite` on a member prints a new one',
+  'join-unfinished': advice('join-again', {}),
   'not-a-data-folder': 'name the right folder with --data',
 };
 

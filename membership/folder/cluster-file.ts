@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random, randomUuid, systemCodeOf } from '#common';
+import { advice } from '../advice.ts';
 import { type DataFolder, entriesOf } from './data-folder.ts';
 import { findMemberId } from './member-id.ts';
 
@@ -93,7 +94,7 @@ function parseCluster(text: string, path: string): ClusterFile {
 
 function refuseStrangers(folder: DataFolder): undefined {
   if (findMemberId(folder) !== undefined) {
-    const message = `The join of ${folder.root} did not finish. Repeat \`pileus join\`, or empty the folder`;
+    const message = `The join of ${folder.root} did not finish. To finish it, ${advice('join-again', {})}, with the options of the first attempt`;
     throw new Failure('invalid', 'join-unfinished', message);
   }
   const own = [

@@ -41,7 +41,7 @@ interface StatusCalls {
 const hedgeMs = 250;
 const wholeMsMax = 15_000;
 const tooFewDevices =
-  'The members have too few devices or too little space for three replicas or a stored erasure code, so no data moves yet. Join another machine, or add a disk to the first with `pileus ring add-device`';
+  'The members have too few devices or too little space for three replicas or a stored erasure code, so no data moves yet';
 
 export class MemberStatus {
   readonly roles: (() => Promise<Partial<ControlStatus>>)[] = [];
@@ -160,7 +160,7 @@ export class MemberStatus {
       if (state === 'leaving')
         return `Member ${name} leaves the cluster when its devices are drained`;
       if (state === 'active' || core.mesh.isReachable(name)) return [];
-      return `Member ${name} has not finished joining. Repeat \`pileus join\` on it, or run \`pileus node remove ${name}\``;
+      return `Member ${name} has not finished joining. Remedy: ${advice('finish-join', { machine: name })}`;
     });
     if (active.length === 2)
       notes.push(
@@ -168,7 +168,10 @@ export class MemberStatus {
       );
     if (active.length === 2 && core.membership.map.nodes.some(({ fingerprint }) => fingerprint))
       notes.push(`For failover without another machine, ${advice('convert-nodes', {})}`);
-    if (isRingBlocked()) notes.push(tooFewDevices);
+    // Of two members, the first needs a majority of the replicas.
+    const machine = active[0]?.name ?? controller;
+    if (isRingBlocked())
+      notes.push(`${tooFewDevices}. Remedy: ${advice('unblock-ring', { machine })}`);
     const verdict = core.mesh.verdict();
     const machines = core.mesh.list().map(({ name, host }) => ({
       name,

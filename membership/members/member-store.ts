@@ -3,6 +3,7 @@
 import * as fs from 'node:fs';
 import { CopyTransfer } from '#cloud/identity/follower';
 import { Failure, ifThere, type Logger, replaceWhole, systemDisk } from '#common';
+import { advice } from '../advice.ts';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import { identityFiles } from '../folder/identity-files.ts';
 import { findMemberId } from '../folder/member-id.ts';
@@ -34,8 +35,7 @@ export interface MemberStore {
   markRemoved(): void;
 }
 
-export const removedText =
-  'This machine was removed from its cluster. To use it again, stop it, empty its data folder and devices, and run `pileus join`';
+export const removedText = `This machine was removed from its cluster. To use it again, stop it, and empty its data folder and devices. Then ${advice('join-again', {})}`;
 
 const removedMark = (folder: DataFolder) => folder.path('ring', 'removed');
 

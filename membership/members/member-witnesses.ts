@@ -4,7 +4,9 @@
  * A witness hears only the process that answers its own heartbeats at the member's address. Any
  * other process with that member's certificate is a clone, and changes nothing.
  */
+
 import { Failure, type Random, randomHex, reportFailure, reportSuccess } from '#common';
+import { advice } from '../advice.ts';
 import { activeMembers, type ClusterRecord, votersOf } from '../record/cluster-record.ts';
 import type { RecordCalls } from '../record/replicated-record.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
@@ -103,7 +105,7 @@ export class MemberWitnesses {
   private cloneText(): string {
     const { cloneWitness } = this.guard;
     const { name } = this.core.mesh.self;
-    return `This machine is a clone of member ${name}, which ${cloneWitness} still reaches as another running machine. To add it to the cluster, empty its data folder and devices, and run \`pileus join\`. To move ${name} here, stop the other machine first`;
+    return `This machine is a clone of member ${name}, which ${cloneWitness} still reaches as another running machine. To add it to the cluster, empty its data folder and devices, then ${advice('join-again', {})}. To move ${name} here, stop the other machine first`;
   }
 
   /** The operator's call. */

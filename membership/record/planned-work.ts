@@ -1,5 +1,7 @@
 /** Maintenance and rolling upgrades in the cluster record (docs/formats/cluster-record.md). */
+
 import { Failure } from '#common/failure';
+import { advice } from '../advice.ts';
 import type { MaintenanceStatus, Release, UpgradeReport } from '../call-types.ts';
 import type { MachineKind } from '../status/machine-types.ts';
 
@@ -59,7 +61,7 @@ export function findOutOfService(shared: Values): string | undefined {
 export function refuseOtherWork(shared: Values): void {
   const { machine } = findMaintenance(shared) ?? {};
   if (machine !== undefined) {
-    const message = `Machine ${machine} is in maintenance. End that first: pileus maintenance end ${machine}`;
+    const message = `Machine ${machine} is in maintenance. Remedy: ${advice('end-maintenance', { machine })}`;
     throw new Failure('conflict', 'in-maintenance', message);
   }
   if (findUpgrade(shared)?.state !== 'running') return;

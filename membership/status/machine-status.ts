@@ -43,13 +43,18 @@ const soleController = ({ nodes }: ClusterMap): MachineReport => ({
       subject: 'control plane',
       severity: 'data-loss',
       text: 'its APIs would stop, and the keys would have to be restored from a backup',
-      // The nodes of `prepare` have no fingerprint, and their cloud cannot have members.
-      remedy: nodes.some(({ fingerprint }) => fingerprint !== undefined)
-        ? `${advice('convert-nodes', {})}. Until then, run pileus backup regularly`
-        : 'add members with pileus invite, or run pileus backup regularly',
+      remedy: soleControllerRemedy(nodes),
     },
   ],
 });
+
+function soleControllerRemedy(nodes: ClusterMap['nodes']): string {
+  const backup = 'run `pileus backup PLACE` regularly';
+  if (nodes.length === 0) return `add members: ${advice('add-member', {})}. Until then, ${backup}`;
+  // The nodes of `prepare` have no fingerprint, and their cloud cannot have members.
+  if (nodes.every(({ fingerprint }) => fingerprint === undefined)) return backup;
+  return `${advice('convert-nodes', {})}. Until then, ${backup}`;
+}
 
 export function storageStateOf(
   input: Pick<MachineStatusInput, 'membership' | 'devices' | 'codes'>,

@@ -1,4 +1,5 @@
 /** Reports a full data folder, keeps its reserve, and restores deleted sockets and PID files. */
+
 import * as fs from 'node:fs';
 import {
   Failure,
@@ -11,6 +12,7 @@ import {
   systemDisk,
   type Undo,
 } from '#common';
+import { advice } from '#membership/advice';
 import { claimDataFolder, type DataFolder } from '#membership/folder/data-folder';
 import { refillReserve } from '#membership/folder/space-reserve';
 import { writePidFile } from './pid-files.ts';
@@ -45,7 +47,7 @@ export function watchDataFolder(
 async function checkSpace(folder: DataFolder, { log, random }: WatchContext): Promise<void> {
   const work = {
     name: 'check of free space',
-    remedy: `free at least ${renderBytes(folderFreeBytesMin)} on the file system of ${folder.root} on that machine`,
+    remedy: advice('free-space', { amount: renderBytes(folderFreeBytesMin), folder: folder.root }),
     isCertain: true,
   };
   const { freeBytes } = await systemDisk.space(folder.root);

@@ -14,6 +14,7 @@ import {
   systemDisk,
   systemNet,
 } from '#common';
+import { advice } from '#membership/advice';
 import type { ServiceSet } from '#membership/endpoints';
 import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, entriesOf } from '#membership/folder/data-folder';
@@ -104,7 +105,7 @@ function checkDevices(folder: DataFolder, { devices = [], replicas = 1 }: CloudS
   if (fs.existsSync(folder.path('ring', 'map.json'))) {
     const unknown = devices.find((path) => !linkedDevices(folder).has(resolve(path)));
     if (unknown === undefined) return;
-    const message = `--device applies only to the first start, and ${unknown} is not a device of this cloud. Add it with \`pileus ring add-device\``;
+    const message = `--device applies only to the first start, and ${unknown} is not a device of this cloud. Start without it. To add a disk then, ${advice('add-disk', { there: '' })}`;
     throw new Failure('invalid', 'bad-arguments', message);
   }
   checkDevicePaths(devices);

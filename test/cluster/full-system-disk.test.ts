@@ -8,6 +8,7 @@ import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
 import { runOk, type SwiftSession, scratchFolder, TestCloud } from '../support/cloud.ts';
 import { cloudStatus, simulated } from '../support/light-clouds.ts';
+import { printedCommands } from '../support/printed-advice.ts';
 
 let cloud: TestCloud;
 let session: SwiftSession;
@@ -65,6 +66,8 @@ test('objects are served, also after a crash, and status names the full disk', a
     ({ healthy }) => !healthy,
   );
   expect(problems.join()).toContain(`file system of ${cloud.data}`);
+  // The advice has no command: the test frees the space below.
+  expect(printedCommands('free-space', problems.join())).toEqual([]);
 
   const killed = cloud.pidOf('data-plane');
   process.kill(killed, 'SIGKILL');

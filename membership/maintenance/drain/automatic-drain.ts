@@ -131,8 +131,7 @@ export class AutomaticDrain {
       const isUsable = line === undefined || (line.state === 'ok' && line.refilled === undefined);
       return device ? { id, name: device.device, weight: device.weight, isUsable } : [];
     });
-    const isMember = peers.list().some((one) => one.name === name);
-    return { name, isMember, isDown, devices, forMs: nowMs - sinceMs };
+    return { name, isDown, devices, forMs: nowMs - sinceMs };
   }
 
   /** Each device of a storage node counts as a file system of its own. */

@@ -11,7 +11,7 @@ function plan(states: readonly State[], input: Partial<DrainInput> = {}) {
   const machines = [0, 1, 2, 3, 4].map((id) => {
     const { isDown = false, weight = 10, isUsable = !isDown, ...rest } = states[id] ?? {};
     const devices = [{ id, name: `d${id + 1}`, weight, isUsable }];
-    return { name: `m${id + 1}`, isMember: true, isDown, forMs: afterMs, devices, ...rest };
+    return { name: `m${id + 1}`, isDown, forMs: afterMs, devices, ...rest };
   });
   const usual = { saved: {}, outOfService: undefined, nowMs: 0, findObstacle: () => undefined };
   const { lines, saved, weights } = planDrain({
@@ -52,9 +52,9 @@ test('a machine in maintenance is not drained', () => {
 });
 
 test('a drained machine does not prevent the next drain', () => {
-  const { line, change } = plan([{ ...drained, isMember: false }, dead], { saved: { 0: 7 } });
+  const { line, change } = plan([drained, dead], { saved: { 0: 7 } });
   expect(change).toEqual({ saved: { 0: 7, 1: 10 }, weights: { 1: 0 } });
-  expect(line?.text).toContain('pileus ring apply --remove d1');
+  expect(line?.state).toBe('drained');
 });
 
 test('weights return once the machine has stayed up and the device is healthy', () => {

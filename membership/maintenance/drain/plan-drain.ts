@@ -1,5 +1,10 @@
-/** Decides which machine is drained or gets its weights back, and each one's status. Pure. */
+/**
+ * Decides which machine is drained or gets its weights back, and each one's status. Pure.
+ *
+ * How to remove a machine depends on the other losses, so `machine-problems.ts` says that.
+ */
 
+import { advice } from '../../advice.ts';
 import type { Weights } from '../../status/drain-obstacles.ts';
 import type { DrainStatus } from '../../status/machine-types.ts';
 
@@ -13,7 +18,6 @@ export interface DrainDevice {
 
 export interface DrainMachine {
   readonly name: string;
-  readonly isMember: boolean;
   readonly isDown: boolean;
   /** How long it has been down, or up. */
   readonly forMs: number;
@@ -96,17 +100,17 @@ function forecast(input: DrainInput, machine: DrainMachine, weights: Weights): D
     at: null,
     text: `Machine ${name} will not be drained: ${why}`,
   });
-  if (input.afterMs === 0)
-    return blocked(`cloud.drainAfterMs is 0. If it is lost for good, run ${removal(machine)}`);
+  if (input.afterMs === 0) return blocked('cloud.drainAfterMs is 0');
   const hindrance = findHindrance(input, machine);
   if (hindrance !== undefined) return blocked(hindrance);
   const obstacle = input.findObstacle(weights);
+  // A join would wait for the devices that are down.
   if (obstacle !== undefined)
-    return blocked(`${obstacle}. Start it, or add a machine with \`pileus invite\``);
+    return blocked(`${obstacle}. Start it, or remove it before you join a replacement`);
   const at = new Date(
     Math.round((input.nowMs + input.afterMs - forMs) / 1000) * 1000,
   ).toISOString();
-  const text = `Machine ${name} will be drained at ${at} unless it returns. To prevent that, run \`pileus maintenance start ${name}\``;
+  const text = `Machine ${name} will be drained at ${at} unless it returns. ${advice('prevent-drain', { machine: name })}`;
   return { state: 'scheduled', at, text };
 }
 
@@ -125,11 +129,6 @@ function progressOf(input: DrainInput, machine: DrainMachine): DrainStatus {
     return line('draining', 'is being drained. `pileus ring status` shows the progress');
   return line(
     'drained',
-    `was drained, and gets its weights back when it returns. Garbage collection waits for it: if it is lost for good, run ${removal(machine)}`,
+    'was drained, and gets its weights back when it returns. Garbage collection waits until it returns or is removed',
   );
 }
-
-const removal = ({ name, isMember, devices }: DrainMachine): string =>
-  isMember
-    ? `\`pileus node remove ${name}\``
-    : `\`pileus ring apply ${devices.map((one) => `--remove ${one.name}`).join(' ')}\``;

@@ -1,8 +1,10 @@
 /** Sends a release to every member and has each check it, before any member is changed. */
+
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { ifThere, messageOf, randomHex } from '#common';
 import type { Progress } from '#wire/operator/protocol';
+import { advice } from '../../advice.ts';
 import type { MembershipArguments } from '../../call-table.ts';
 import type { Release } from '../../call-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';
@@ -33,7 +35,9 @@ export async function stageUpgrade(
   for (const { name } of peers.list()) {
     report({ what: `Checking ${name},`, done: 0, total: 0, unit: 'steps' });
     if (!peers.isReachable(name))
-      throw cannotUpgrade(`Member ${name} is down. Start it, or run pileus node remove ${name}`);
+      throw cannotUpgrade(
+        `Member ${name} is down. Remedy: ${advice('member-down', { machine: name })}`,
+      );
     const content = request.package === undefined ? undefined : contentOf(request.package);
     try {
       versions.set(name, await agentOf(member, name).stage(release, content));

@@ -2,9 +2,11 @@
  * How a member reaches the controller. Each request first probes it, so a request that has to
  * wait has not been sent yet.
  */
+
 import type { Duplex } from 'node:stream';
 import { Failure, Forwarder, isFailure } from '#common';
 import type { HttpRoute } from '#common/http/forwarding';
+import { advice } from '../../advice.ts';
 import { stateIn } from '../liveness/verdict.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { ControlPlaneProcess, Stage } from '../member-parts.ts';
@@ -67,7 +69,7 @@ export class ControllerClient {
       return `control plane on ${controller} is starting. Retry in a few seconds`;
     const state = stateIn(core.mesh.verdict(), controller);
     if (state === 'down')
-      return `controller ${controller} is unreachable. If no member takes over within a minute, start it, or run \`pileus recover\` on another member`;
+      return `controller ${controller} is unreachable. If no member takes over within a minute, ${advice('take-over', {})}`;
     const what = core.mesh.isReachable(controller) ? 'is not leading' : 'is running, but cut off';
     return `controller ${controller} ${what}. If no member takes over within a minute, see \`pileus failover status\``;
   }

@@ -2,6 +2,7 @@
  * The controller's side of `pileus join`. The machine enters the record as `joining`; it votes and
  * gets data only after it has started.
  */
+import { advice } from '../../advice.ts';
 import type { Invitations } from '../../nodes/invitations.ts';
 import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';
 import { acceptsVersion, version } from '../../version.ts';
@@ -39,7 +40,7 @@ export async function admit(parts: AdmissionParts, application: JoinRequest): Pr
   const rival = others.find(isSameMachine);
   if (rival !== undefined)
     throw refuse(
-      `Member ${rival.name} already has the address ${address}. If this machine replaces it, run \`pileus node remove ${rival.name}\` on another member first`,
+      `Member ${rival.name} already has the address ${address}. If this machine replaces it, ${advice('replace-member', { machine: rival.name })}`,
     );
   if (others.length >= membersMax)
     throw refuse(
