@@ -141,7 +141,8 @@ export class MemberCore {
       decided: (verdict) => mesh.reroute(verdict),
     });
     const verdict = () => mesh.verdict();
-    const reach = new Reach({ clock, reports: this.reports, peers: mesh.others, verdict });
+    const devices = () => this.membership.local.values();
+    const reach = new Reach({ clock, reports: this.reports, peers: mesh.others, verdict, devices });
     this.healthChecks.push(() => reach.findProblem());
     mesh.follow(() => connectivity.decide());
     this.changes.add(() => connectivity.decide());

@@ -8,7 +8,7 @@ import { decideVerdict } from './verdict.ts';
 const names = [...'abcde'];
 
 /** Five members whose heartbeats are out of phase. A cut is one member, or both ends of a link. */
-function cluster(unfit = '') {
+function cluster({ unfit = '', refilling = '' } = {}) {
   const clock = new VirtualClock();
   const verdict = decideVerdict({
     members: names.map((name) => ({ name, state: 'active' })),
@@ -16,7 +16,7 @@ function cluster(unfit = '') {
     reports: new Map(
       names.map((name) => [
         name,
-        { name, isLeading: false, misses: [], ...(name === unfit && { problem: 'refilling' }) },
+        { name, isLeading: false, misses: [], ...(name === unfit && { problem: 'no vote' }) },
       ]),
     ),
   });
@@ -24,11 +24,14 @@ function cluster(unfit = '') {
     const others = names.filter((other) => other !== name);
     const peers = new Map(others.map((other) => [other, { answeredMs: -Infinity, steadyMs: 0 }]));
     const reports = new HeartbeatReports();
+    const devices = () => [
+      { status: async () => (name === refilling ? { refilling: true as const } : {}) },
+    ];
     return {
       name,
       peers,
       reports,
-      reach: new Reach({ clock, reports, peers, verdict: () => verdict }),
+      reach: new Reach({ clock, reports, peers, verdict: () => verdict, devices }),
     };
   });
   let ticks = 0;
@@ -63,8 +66,14 @@ test('both ends of a broken link fail within 3 s when a third member is down', a
 });
 
 test('so they do when a third member is unfit', async () => {
-  const run = cluster('e');
+  const run = cluster({ unfit: 'e' });
   await run(5_000);
+  expect(await run(3_000, 'ab')).toBe('ab');
+});
+
+test('so they do when a third member is fit, but being refilled', async () => {
+  const run = cluster({ refilling: 'e' });
+  expect(await run(6_000)).toBe('');
   expect(await run(3_000, 'ab')).toBe('ab');
 });
 

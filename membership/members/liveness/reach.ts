@@ -2,11 +2,12 @@
  * Fails the health check of a member that reaches fewer replicas than another.
  *
  * A member with links to a majority can still lack the quorum of a partition: with three replicas,
- * a broken link and a member that is down are enough. Device requests take no detour, so clients
- * and the controller must move to a member that does not have the broken link. The verdict would
- * show that link only after `cloud.memberTimeoutMs`, which is too late for clients.
+ * a broken link and a member that is down or being refilled are enough. Device requests take no
+ * detour, so clients and the controller must move to a member that does not have the broken link.
+ * The verdict would show that link only after `cloud.memberTimeoutMs`, too late for clients.
  */
 import type { Clock } from '#common';
+import type { DeviceStatus } from '#wire';
 import type { HeartbeatReports } from '../mesh/heartbeat-reports.ts';
 import { quietMsMax } from '../mesh/peer.ts';
 import { stateIn, type Verdict } from './verdict.ts';
@@ -17,17 +18,23 @@ export interface ReachParts {
   /** The direct connections. */
   readonly peers: ReadonlyMap<string, { readonly answeredMs: number; readonly steadyMs: number }>;
   verdict(): Verdict;
+  /** This member's own. */
+  devices(): Iterable<{ status(): Promise<Pick<DeviceStatus, 'refilling'>> }>;
 }
 
 /** A member that returns connects to the others within this time. */
 const steadyMsMin = 4_000;
 /** A member that dies falls silent for all others within one heartbeat. */
 const spreadMs = 600;
+const inspectEveryMs = 500;
 
 export class Reach {
   private readonly parts: ReachParts;
   /** By member: how many others it has been hearing steadily. */
   private readonly reported = new Map<string, { count: number; sentMs: number }>();
+  private readonly refilling = new Set<string>();
+  private isRefilling = false;
+  private inspectAtMs = 0;
 
   constructor(parts: ReachParts) {
     this.parts = parts;
@@ -41,6 +48,16 @@ export class Reach {
       },
       read: (member, count = 0, sentMs) => void this.reported.set(member, { count, sentMs }),
     });
+    parts.reports.add<boolean>('refilling', {
+      write: () => {
+        void this.inspectDevices();
+        return this.isRefilling;
+      },
+      read: (member, isRefilling) => {
+        if (isRefilling === true) this.refilling.add(member);
+        else this.refilling.delete(member);
+      },
+    });
   }
 
   findProblem(): string | undefined {
@@ -49,10 +66,12 @@ export class Reach {
     const silent = [...peers].filter(([, { answeredMs }]) => nowMs - answeredMs > quietMsMax);
     if (silent.length === 0) return undefined;
     const verdict = this.parts.verdict();
-    // An unfit member may be one whose devices are being refilled.
-    const unfit = [...peers.keys()].filter((name) => stateIn(verdict, name) === 'unfit');
+    // An unfit member may hold its devices until witnesses have vouched for them.
+    const impaired = [...peers.keys()].filter(
+      (name) => this.refilling.has(name) || stateIn(verdict, name) === 'unfit',
+    );
     const names = silent.map(([name]) => name);
-    if (new Set([...names, ...unfit]).size < 2) return undefined;
+    if (new Set([...names, ...impaired]).size < 2) return undefined;
     const silentSinceMs = Math.max(...silent.map(([, { answeredMs }]) => answeredMs)) + quietMsMax;
     const better = [...this.reported].find(
       ([name, { count, sentMs }]) =>
@@ -61,5 +80,22 @@ export class Reach {
         stateIn(verdict, name) === 'fit',
     );
     return better && `it cannot reach ${names.join(', ')}, and ${better[0]} reaches more replicas`;
+  }
+
+  /** The answer matters only while a member misses another, so a healthy cluster is not polled. */
+  private async inspectDevices(): Promise<void> {
+    const { clock, peers, devices } = this.parts;
+    if (clock.monotonicMs() < this.inspectAtMs) return;
+    const isWhole = [...peers.keys()].every(
+      (name) => this.reported.get(name)?.count === peers.size,
+    );
+    if (isWhole && !this.isRefilling) return;
+    this.inspectAtMs = Number.POSITIVE_INFINITY;
+    const results = await Promise.allSettled([...devices()].map(async (one) => one.status()));
+    // A device that cannot tell its status serves no reads either.
+    this.isRefilling = results.some(
+      (one) => one.status === 'rejected' || one.value.refilling === true,
+    );
+    this.inspectAtMs = clock.monotonicMs() + inspectEveryMs;
   }
 }
