@@ -23,7 +23,7 @@ const days = {
   cluster: '1',
   failover: '0.05',
   quorums: '0.2',
-  rollbacks: '1',
+  rollbacks: '0.01',
   leases: '0.1',
   members: '0.0013',
   'member-record': '0.02',

@@ -1,5 +1,6 @@
 /** Restores machines of the cluster simulation to snapshots, alone and with a second fault. */
 import type { Random, VirtualClock } from '#common';
+import type { Client } from '../simulation/clients.ts';
 import type { Machine } from '../simulation/machine.ts';
 import { anyOf } from '../simulation/workers.ts';
 import { SimWitnesses, witnessWaitMs } from './witnesses.ts';
@@ -11,6 +12,13 @@ export interface RollbackParts {
   readonly note: (what: string) => void;
   readonly report: (what: string) => void;
   mayLoseData(machine: Machine): boolean;
+}
+
+interface Forgetting {
+  readonly victims: readonly Machine[];
+  /** Relative to the time at which the zone goes down. */
+  readonly snapshot: 'before' | 'after';
+  readonly client: Pick<Client, 'putAll' | 'getAll'>;
 }
 
 interface Snapshot {
@@ -50,30 +58,33 @@ export class Rollbacks {
 
   /**
    * One zone misses writes. Then all others go down, and the zone returns beside a machine that
-   * has forgotten those writes, so that the two could form a quorum.
+   * has forgotten those writes, so that the two could form a quorum. A zone that went down before
+   * the snapshot cannot tell, and the machine must wait for the others.
    */
-  async forgetVotes(): Promise<void> {
+  async forgetVotes({ victims, snapshot, client }: Forgetting): Promise<void> {
     const { time, random, machines, note } = this.parts;
-    const victim = anyOf(machines, random);
+    const victim = anyOf(victims, random);
     const { zone } = anyOf(
       machines.filter((one) => one.zone !== victim.zone),
       random,
     );
     const missing = machines.filter((one) => one.zone === zone);
     const others = machines.filter((one) => one.zone !== zone);
-    const what = random.below(3) === 0 ? 'disk' : 'machine';
-    // Otherwise the zone cannot tell, and the victim must wait for the others.
-    const early = random.below(2) === 0 ? this.snapshotOf(victim, what) : undefined;
+    const what = snapshot === 'after' && random.below(3) === 0 ? 'disk' : 'machine';
+    await time.sleep(noticeMs);
+    const early = snapshot === 'before' ? this.snapshotOf(victim, what) : undefined;
     await time.sleep(noticeMs);
     note(`power off ${missing.map(({ name }) => name)}`);
     for (const one of missing) one.powerOff();
     await time.sleep(noticeMs);
     const { restore } = early ?? this.snapshotOf(victim, what);
-    await time.sleep(4 * noticeMs);
+    await client.putAll();
+    await time.sleep(noticeMs);
     for (const one of others) one.powerOff();
     restore();
     for (const one of [...missing, victim]) await one.start();
-    await time.sleep(0.9 * witnessWaitMs);
+    await time.sleep(noticeMs);
+    await client.getAll();
     for (const one of others) await one.start();
   }
 

@@ -171,6 +171,8 @@ export class Checks {
     const wrong: string[] = [];
     for (const machine of this.parts.machines.values()) {
       const store = this.store(machine);
+      // It serves no reads, and `differing` names it.
+      if ((await store.status()).refilling === true) continue;
       const everything = { what: 'partitions', from: 0, until: 2 ** 32, limit: 1000 } as const;
       const { partitions } = await store.survey(everything);
       const copies = (await store.listBlobs({ limit: 10_000 })).filter(

@@ -133,6 +133,14 @@ export class Client {
     }
   }
 
+  async putAll(): Promise<void> {
+    await Promise.all(this.parts.registers.map((register) => this.put(register, this.text())));
+  }
+
+  async getAll(): Promise<void> {
+    await Promise.all(this.parts.registers.map((register) => this.get(register)));
+  }
+
   private text(): string {
     return `${this.name}.${++this.writes}`;
   }

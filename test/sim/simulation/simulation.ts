@@ -253,6 +253,8 @@ class Simulation {
   private async episode(): Promise<void> {
     const { time, faults, clients } = this;
     const { chaosMs, calmMs, thinkMs } = this.tempo;
+    await this.forgetVotes();
+    if (this.trace.violations.length > 0) return;
     const snapshot = this.rollbacks?.snapshot();
     this.trace.note('chaos');
     for (const client of clients) Object.assign(client, { thinkMs, share: 1 });
@@ -269,9 +271,17 @@ class Simulation {
     this.rollbacks.checkNoFalseAlarm();
     await this.rollbacks.restoreOld(snapshot);
     await this.settled();
-    for (const client of clients) Object.assign(client, { thinkMs: 15_000, share: 1 });
-    await this.rollbacks.forgetVotes();
-    await this.settled();
+  }
+
+  /** It comes first in an episode, because the rest takes far longer. */
+  private async forgetVotes(): Promise<void> {
+    const [client] = this.readers;
+    if (this.rollbacks === undefined || client === undefined) return;
+    for (const snapshot of ['before', 'after'] as const) {
+      const victims = this.rings.view.primaries(0).flatMap(({ id }) => this.machines.get(id) ?? []);
+      await this.rollbacks.forgetVotes({ victims, snapshot, client });
+      await this.settled();
+    }
   }
 
   /** Starts a ring change at a random time within `withinMs`. */
