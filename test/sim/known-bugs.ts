@@ -33,6 +33,8 @@ export interface Bug extends Edit {
     | 'gateways';
   /** Workers per process, for a bug that seeds with one worker cannot show. */
   readonly workers?: number;
+  /** Simulated time per seed, for a bug that a directed fault shows without random ones. */
+  readonly days?: string;
   /** Further edits that the bug needs. */
   readonly also?: readonly Edit[];
 }

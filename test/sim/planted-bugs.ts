@@ -58,7 +58,8 @@ async function search(bug: Bug, minutes: string): Promise<Outcome> {
   try {
     plant(bug, folder);
     const { only = 'cluster' } = bug;
-    const length = ['--seeds', '100000', '--days', days[only], '--processor-minutes', minutes];
+    const perSeed = bug.days ?? days[only];
+    const length = ['--seeds', '100000', '--days', perSeed, '--processor-minutes', minutes];
     const run = join(folder, 'test/sim/run.ts');
     const args = ['--disable-warning=ExperimentalWarning', run, '--only', only, ...length];
     if (bug.workers !== undefined) args.push('--workers', `${bug.workers}`);

@@ -34,6 +34,7 @@ async function runEpisodes(cluster: SimCluster, faultsMs: number): Promise<void>
     await converge(cluster, operator);
     if (scene.violations.size > 0) return;
     await rollBackMember(cluster, operator);
+    if (scene.violations.size > 0) return;
     await converge(cluster, operator);
     await cluster.clocks.checkOneWrongClock();
     await new LastingFaults(cluster, roles).run();

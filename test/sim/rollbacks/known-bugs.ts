@@ -7,6 +7,7 @@ const awaited = {
   from: '? [] : company;',
   to: '? [] : [];',
 };
+const members = { only: 'members', days: '0.00001' } as const;
 
 export const rollbackBugs: readonly Bug[] = [
   {
@@ -24,10 +25,10 @@ export const rollbackBugs: readonly Bug[] = [
     to: "return 'kept';",
   },
   { ...awaited, name: 'a witness that was away vouches for a device', only: 'rollbacks' },
-  { ...awaited, name: 'a witness that was away vouches for a member', only: 'members' },
+  { ...awaited, ...members, name: 'a witness that was away vouches for a member' },
   {
     name: 'a member that went back votes on the cluster record at once',
-    only: 'members',
+    ...members,
     file: guard,
     from: 'return this.folder.isOpen && !this.state.hasLostVotes;',
     to: 'return this.folder.isOpen;',
