@@ -14,8 +14,15 @@ export interface RollbackParts {
   mayLoseData(machine: Machine): boolean;
 }
 
+export const forgettings = [
+  { what: 'machine', snapshot: 'before' },
+  { what: 'machine', snapshot: 'after' },
+  { what: 'disk', snapshot: 'after' },
+] as const;
+
 interface Forgetting {
   readonly victims: readonly Machine[];
+  readonly what: 'machine' | 'disk';
   /** Relative to the time at which the zone goes down. */
   readonly snapshot: 'before' | 'after';
   readonly client: Pick<Client, 'putAll' | 'getAll'>;
@@ -61,7 +68,7 @@ export class Rollbacks {
    * has forgotten those writes, so that the two could form a quorum. A zone that went down before
    * the snapshot cannot tell, and the machine must wait for the others.
    */
-  async forgetVotes({ victims, snapshot, client }: Forgetting): Promise<void> {
+  async forgetVotes({ victims, what, snapshot, client }: Forgetting): Promise<void> {
     const { time, random, machines, note } = this.parts;
     const victim = anyOf(victims, random);
     const { zone } = anyOf(
@@ -70,7 +77,6 @@ export class Rollbacks {
     );
     const missing = machines.filter((one) => one.zone === zone);
     const others = machines.filter((one) => one.zone !== zone);
-    const what = snapshot === 'after' && random.below(3) === 0 ? 'disk' : 'machine';
     await time.sleep(noticeMs);
     const early = snapshot === 'before' ? this.snapshotOf(victim, what) : undefined;
     await time.sleep(noticeMs);

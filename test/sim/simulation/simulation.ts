@@ -7,7 +7,7 @@ import { buildRing, parseRingSpec, Ring } from '#ring';
 import { partitionInSlice } from '#wire';
 import { ClockJumps } from '../clocks/clock-jumps.ts';
 import { TombstoneAges } from '../clocks/tombstone-ages.ts';
-import { Rollbacks } from '../rollbacks/rollbacks.ts';
+import { forgettings, Rollbacks } from '../rollbacks/rollbacks.ts';
 import { ApiNode } from './api-node.ts';
 import { Checks } from './checks.ts';
 import { Client } from './clients.ts';
@@ -277,10 +277,11 @@ class Simulation {
   private async forgetVotes(): Promise<void> {
     const [client] = this.readers;
     if (this.rollbacks === undefined || client === undefined) return;
-    for (const snapshot of ['before', 'after'] as const) {
+    for (const kind of forgettings) {
       const victims = this.rings.view.primaries(0).flatMap(({ id }) => this.machines.get(id) ?? []);
-      await this.rollbacks.forgetVotes({ victims, snapshot, client });
+      await this.rollbacks.forgetVotes({ ...kind, victims, client });
       await this.settled();
+      if (this.trace.violations.length > 0) return;
     }
   }
 
