@@ -142,7 +142,7 @@ export const bugs: readonly Bug[] = [
   {
     name: 'a refill ends before everything was copied',
     file: 'replicator/devices/workers/repair.ts',
-    from: 'if (!pass.whole || pass.behind.has(peer.device)) continue;',
+    from: 'if (!pass.whole || pass.behind.has(peer.device) || pass.away.has(peer.device)) continue;',
     to: '',
     // Otherwise the final copy of the fences would wait for unreachable devices.
     also: [
