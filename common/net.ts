@@ -48,7 +48,7 @@ export function listenOptionsOf(address: Address): nodeNet.ListenOptions {
 /** This thread's listeners, by address. */
 const listeners = new Map<string, nodeNet.Server>();
 
-/** For `acceptAlsoAt` and `restoreSockets`, of a server that does not listen through `systemNet`. */
+/** Registers a server that does not listen through `systemNet`, for the functions below. */
 export function noteListener(server: nodeNet.Server, address: Address): void {
   const key = renderAddress(address);
   listeners.set(key, server);

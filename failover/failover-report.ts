@@ -1,7 +1,7 @@
 /** Failover in `pileus status` and in the metrics. */
 
 import { Gauge, type Metrics } from '#common';
-import { advice } from '#membership/advice';
+import { advice } from '#membership/advice/advice';
 import type { Consequence, MachineReport } from '#membership/status/machine-types';
 import type { FailoverStatus } from './election/failover-mode.ts';
 

@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { pipeline } from 'node:stream/promises';
 import { Failure, Gate, ifReachable, isFailure, pollUntil, randomHex } from '#common';
-import { advice } from '#membership/advice';
+import { advice } from '#membership/advice/advice';
 import type { RecoverReport, Repeatable } from '#membership/call-types';
 import { type ClusterMap, viewOf } from '#membership/cluster-map';
 import { forceRing } from '#membership/disks/forced-ring';

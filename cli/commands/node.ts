@@ -3,7 +3,7 @@
 import { Command } from 'commander';
 import { isFailure } from '#common/failure';
 import { commandName } from '#common/system/environment';
-import { advice } from '#membership/advice';
+import { advice } from '#membership/advice/advice';
 import type { NodeListEntry } from '#membership/call-table';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { portBaseMax } from '#membership/ports';

@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { isFailure, renderBytes, systemDisk } from '#common';
 import { commandName } from '#common/system/environment';
-import { advice } from '#membership/advice';
+import { advice } from '#membership/advice/advice';
 import { findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, findOccupant } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';

@@ -20,8 +20,8 @@ export interface Preparation {
 }
 
 /**
- * Tombstones outlive a machine's outage in a storm, but neither a long delay nor a snapshot. Garbage
- * collection needs every device, so a pass must fit between two faults.
+ * Tombstones outlive a machine's outage in a storm, but neither a long delay nor a snapshot.
+ * Garbage collection needs every device, so a pass must fit between two faults.
  */
 const tombstoneSettings = {
   tombstoneAgeMs: '100s',

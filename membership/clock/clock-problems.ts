@@ -1,5 +1,5 @@
 /** What `status` and `pileus clock` say about clocks. */
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { Timekeeper } from './timekeeper.ts';
 
 /** A part of `status`. */

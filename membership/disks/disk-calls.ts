@@ -14,7 +14,7 @@ import type { Code } from '#cluster';
 import { type Clock, Failure, KeyedLocks, type Logger, unlessLate } from '#common';
 import type { Replicator } from '#replicator';
 import type { Progress } from '#wire/operator/protocol';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { MembershipArguments, MembershipHandlers, MembershipResult } from '../call-table.ts';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';

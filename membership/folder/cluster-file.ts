@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random, randomUuid, systemCodeOf } from '#common';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import { type DataFolder, entriesOf } from './data-folder.ts';
 import { findMemberId } from './member-id.ts';
 

@@ -3,7 +3,7 @@
  * controller continues it.
  */
 import { Failure } from '#common';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { MembershipArguments, MembershipResult } from '../call-table.ts';
 import type { MaintenanceStatus } from '../call-types.ts';
 import type { MemberContext } from '../members/member-interfaces.ts';

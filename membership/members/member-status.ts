@@ -3,7 +3,7 @@
  * without one, each member composes its own.
  */
 import { isFailure, messageOf, unlessLate } from '#common';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';
 import { activeMembers } from '../record/cluster-record.ts';
 import type { CloudStatus } from '../status/cloud-status.ts';

@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { CopyTransfer } from '#cloud/identity/follower';
 import { Failure, ifThere, type Logger, replaceWhole, systemDisk } from '#common';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import { type DataFolder, writePrivate } from '../folder/data-folder.ts';
 import { identityFiles } from '../folder/identity-files.ts';
 import { findMemberId } from '../folder/member-id.ts';

@@ -6,7 +6,7 @@
  */
 
 import { Failure, type Random, randomHex, reportFailure, reportSuccess } from '#common';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import { activeMembers, type ClusterRecord, votersOf } from '../record/cluster-record.ts';
 import type { RecordCalls } from '../record/replicated-record.ts';
 import type { ControlStatus } from '../status/status-parts.ts';

@@ -5,7 +5,7 @@ import { Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { Failure, type Random } from '#common';
 import { issueCertificate, RpcClient } from '#wire';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { MembershipHandlers, NodeListEntry } from '../call-table.ts';
 import type { ClusterMap, ClusterNode } from '../cluster-map.ts';
 import type { DeviceIds } from '../device-ids.ts';

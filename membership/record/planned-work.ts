@@ -1,7 +1,7 @@
 /** Maintenance and rolling upgrades in the cluster record (docs/formats/cluster-record.md). */
 
 import { Failure } from '#common/failure';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { MaintenanceStatus, Release, UpgradeReport } from '../call-types.ts';
 import type { MachineKind } from '../status/machine-types.ts';
 

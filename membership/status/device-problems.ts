@@ -1,7 +1,7 @@
 /** The problems that `status` lists about single devices, each with its remedy. Pure. */
 import { printable } from '#common';
 import type { Drive } from '#wire';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';
 import type { ClusterMachineStatus } from './machine-types.ts';
 

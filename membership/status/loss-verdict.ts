@@ -4,7 +4,7 @@
  */
 import type { Code } from '#cluster';
 import { JointRing, machineOf, type RingDevice, type RingView, removedMark } from '#ring';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { ClusterMap } from '../cluster-map.ts';
 import { deviceName } from '../folder/device-name.ts';
 import { removedDevices } from '../removed-devices.ts';
@@ -175,8 +175,8 @@ const domains: readonly ((device: RingDevice) => unknown)[] = [
 ];
 
 /**
- * Placement limits the fragments in one failure domain, which a sample of the stripes shows. Devices
- * of several domains may share a stripe that no sample has, so then their number decides.
+ * Placement limits the fragments in one failure domain, which a sample of the stripes shows.
+ * Devices of several domains may share a stripe that no sample has, so then their number decides.
  */
 function codesAtRisk(ring: RingView, damaged: Devices, codes: readonly Code[]): string[] {
   if (damaged.size === 0) return [];

@@ -2,7 +2,7 @@
 import type { Code } from '#cluster';
 import { Failure } from '#common';
 import type { RingView } from '#ring';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { LossReport } from '../call-types.ts';
 import { noSuchDevice } from '../membership.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';

@@ -1,6 +1,6 @@
 /** The problems that `status` lists about whole machines, and whether one may be stopped. */
 import { Failure } from '#common';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { RingProgress } from '../call-types.ts';
 import type { CloudStatus, RingDeviceStatus } from './cloud-status.ts';
 import type { MachinesSummary } from './machine-status.ts';

@@ -1,6 +1,6 @@
 /** Computes the machines, regions and redundancy of `status` from devices and roles. Pure. */
 import type { Code } from '#cluster';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { ClusterMap } from '../cluster-map.ts';
 import type { Membership } from '../membership.ts';
 import type { RingDeviceStatus } from './cloud-status.ts';

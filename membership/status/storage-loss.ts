@@ -1,7 +1,7 @@
 /** The consequences for stored data of losing a device, a machine, a zone or a region. Pure. */
 import type { Code } from '#cluster';
 import { machineOf, type RingView, redundantDomainsMin } from '#ring';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { Consequence } from './machine-types.ts';
 import { type CodeEffect, exposureOf } from './ring-exposure.ts';
 

@@ -4,7 +4,7 @@ import type { Cluster, Code } from '#cluster';
 import { checksumImplementations, isFailure, messageOf, unlessLate } from '#common';
 import type { CodingPolicy, ContainerShards } from '#objects';
 import type { Replicator } from '#replicator';
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { RingProgress } from '../call-types.ts';
 import type { ClusterMap, ClusterNode } from '../cluster-map.ts';
 import type { PublishedEndpoints } from '../endpoints.ts';

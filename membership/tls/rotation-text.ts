@@ -1,5 +1,5 @@
 /** What `status` and `pileus ca` say about a rotation of the CA. */
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { CaReport } from '../call-types.ts';
 
 const phaseTexts = {

@@ -1,5 +1,5 @@
 /** The lines of `status` about a machine that waits for witnesses, or went back. */
-import { advice } from '../advice.ts';
+import { advice } from '../advice/advice.ts';
 import type { ControlStatus } from '../status/status-parts.ts';
 import type { Rollback } from './guard-store.ts';
 import { folderSubject } from './position-ledger.ts';

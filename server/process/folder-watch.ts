@@ -12,7 +12,7 @@ import {
   systemDisk,
   type Undo,
 } from '#common';
-import { advice } from '#membership/advice';
+import { advice } from '#membership/advice/advice';
 import { claimDataFolder, type DataFolder } from '#membership/folder/data-folder';
 import { refillReserve } from '#membership/folder/space-reserve';
 import { writePidFile } from './pid-files.ts';

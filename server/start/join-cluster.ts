@@ -5,8 +5,8 @@
  * 2. The machine stores a random ID and applies with it. The reply is the cluster record.
  * 3. It writes the shared files, the record, the map, the device links, and last `pileus.json`.
  *
- * An interrupted join starts over, and the controller replaces the earlier attempt. In the folder of
- * a storage node, it keeps the devices (`convert-node.ts`).
+ * An interrupted join starts over, and the controller replaces the earlier attempt. In the folder
+ * of a storage node, it keeps the devices (`convert-node.ts`).
  */
 
 import * as fs from 'node:fs';

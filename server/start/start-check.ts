@@ -14,7 +14,7 @@ import {
   systemDisk,
   systemNet,
 } from '#common';
-import { advice } from '#membership/advice';
+import { advice } from '#membership/advice/advice';
 import type { ServiceSet } from '#membership/endpoints';
 import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
 import { type DataFolder, entriesOf } from '#membership/folder/data-folder';

@@ -1,5 +1,5 @@
 /** Finds a piece of advice in what Pileus printed, and runs its commands as printed. */
-import { type AdviceId, adviceTemplates } from '#membership/advice';
+import { type AdviceId, adviceTemplates } from '#membership/advice/advice';
 
 export interface PrintedCommand {
   /** Without the program's name. */

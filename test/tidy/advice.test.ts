@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { adviceTemplates } from '#membership/advice';
+import { adviceTemplates } from '#membership/advice/advice';
 import { root, trackedFiles } from './sources.ts';
 
 function idsIn(files: readonly string[], call: RegExp): Set<string | undefined> {

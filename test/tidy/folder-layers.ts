@@ -11,6 +11,7 @@ export const folderLayers: Readonly<Record<string, readonly (readonly string[])[
     ['ring', 'tls', 'clock'],
     ['.'],
     ['folder'],
+    ['advice'],
   ],
   server: [
     ['start'],

@@ -10,6 +10,7 @@ const storage =
 
 /** Files whose use of the unchecked time destroys nothing. */
 const harmless = {
+  'block-gateway/volume/engine.ts': 'shows when lost writes were found',
   'block-gateway/volumes/attachments.ts': 'shows when an attachment was made',
   'block-gateway/volumes/backups/backup.ts': 'shows when a backup was made',
   'cluster/threads/owned-tables.ts': 'repeats a check after a jump',

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { isFailure } from '#common/failure';
-import { advice } from '#membership/advice';
+import { advice } from '#membership/advice/advice';
 import type { CaReport } from '#membership/call-types';
 import { type DataFolder, writePrivate } from '#membership/folder/data-folder';
 import { metricsTokenFile } from '#membership/folder/replaceable-secret';

@@ -1,7 +1,7 @@
 /** `pileus failover …` and `pileus recover`: which member runs the control plane. */
 import { Command } from 'commander';
 import type { FailoverStatus, RecoverReport } from '#failover/call-table';
-import { advice } from '#membership/advice';
+import { advice } from '#membership/advice/advice';
 import type { Repeatable } from '#membership/call-types';
 import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import { Failure } from '#common/failure';
-import { advice } from '#membership/advice';
+import { advice } from '#membership/advice/advice';
 import type { Repeatable, RingPlan, RingProgress } from '#membership/call-types';
 import { call } from '#server/operator/client';
 import { waitFor } from '../../wait.ts';

@@ -4,7 +4,7 @@
  * How to remove a machine depends on the other losses, so `machine-problems.ts` says that.
  */
 
-import { advice } from '../../advice.ts';
+import { advice } from '../../advice/advice.ts';
 import type { Weights } from '../../status/drain-obstacles.ts';
 import type { DrainStatus } from '../../status/machine-types.ts';
 

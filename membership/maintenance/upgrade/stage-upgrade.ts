@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { ifThere, messageOf, randomHex } from '#common';
 import type { Progress } from '#wire/operator/protocol';
-import { advice } from '../../advice.ts';
+import { advice } from '../../advice/advice.ts';
 import type { MembershipArguments } from '../../call-table.ts';
 import type { Release } from '../../call-types.ts';
 import type { MemberContext } from '../../members/member-interfaces.ts';

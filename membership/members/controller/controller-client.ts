@@ -6,7 +6,7 @@
 import type { Duplex } from 'node:stream';
 import { Failure, Forwarder, isFailure } from '#common';
 import type { HttpRoute } from '#common/http/forwarding';
-import { advice } from '../../advice.ts';
+import { advice } from '../../advice/advice.ts';
 import { stateIn } from '../liveness/verdict.ts';
 import type { MemberCore } from '../member-core.ts';
 import type { ControlPlaneProcess, Stage } from '../member-parts.ts';

@@ -1,7 +1,7 @@
 /** The calls behind `node list` and `node remove`, extended to members. */
 
 import { Failure } from '#common';
-import { advice } from '../../advice.ts';
+import { advice } from '../../advice/advice.ts';
 import type { MembershipHandlers, MembershipResult, NodeListEntry } from '../../call-table.ts';
 import { surveyDamage } from '../../disks/loss-recovery.ts';
 import { deviceName } from '../../folder/device-name.ts';

@@ -2,7 +2,7 @@
  * The controller's side of `pileus join`. The machine enters the record as `joining`; it votes and
  * gets data only after it has started.
  */
-import { advice } from '../../advice.ts';
+import { advice } from '../../advice/advice.ts';
 import type { Invitations } from '../../nodes/invitations.ts';
 import { encodeRecord, type MemberEntry, processNameFor } from '../../record/cluster-record.ts';
 import { acceptsVersion, version } from '../../version.ts';
@@ -70,7 +70,7 @@ export async function admit(parts: AdmissionParts, application: JoinRequest): Pr
   const isPlaced = place !== undefined;
   const devices = place?.devices ?? newDevices(parts, application);
   const entry: MemberEntry = { ...member, devices, state: 'joining', isPlaced };
-  // The operator has formed the ring of a cloud with storage nodes, so the first member's stays too.
+  // The operator has formed the ring of a cloud with storage nodes, so it stays as it is.
   const kept = others.map((one, at) => (isPlaced && at === 0 ? { ...one, isPlaced } : one));
   await core.commit((record) => ({ ...record, members: [...kept, entry] }));
   core.log.info({ member: name, host }, 'admitted a member');
