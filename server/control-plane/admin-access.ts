@@ -21,7 +21,8 @@ export interface AdminAccessParts {
 
 export class AdminAccess {
   private readonly parts: AdminAccessParts;
-  private admin: AdminCredentials;
+  /** Changed in place, because commands find the admin project by its S3 key. */
+  private readonly admin: AdminCredentials;
   /** Writes are serialized, so that the latest one wins. */
   private writing: Promise<void> = Promise.resolve();
   private following: Promise<void> | undefined;
@@ -85,7 +86,7 @@ export class AdminAccess {
   }
 
   private async store(changed: Partial<AdminCredentials>): Promise<void> {
-    this.admin = { ...this.admin, ...changed };
+    Object.assign(this.admin, changed);
     const path = this.parts.folder.path('secrets', 'admin.json');
     await writeAdminCredentials(systemDisk, path, this.admin);
     await this.write();
