@@ -48,6 +48,7 @@ export async function runCloud(
     await stopped.promise;
     idleMemory.close();
     const limit = setTimeout(() => {
+      process.stderr.write(`the data plane did not close within ${closeMsMax / 1000} s\n`);
       // The exit itself waits for a hung disk, and `down` must not.
       if (isCloudStopping) releaseDataFolder(folder, supervisor.pid);
       process.exit(process.exitCode ?? 1);
