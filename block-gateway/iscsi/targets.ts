@@ -1,7 +1,7 @@
 /**
- * The iSCSI targets of this machine, one for each exported attachment: initiator → tgtd → `NbdFile`
- * → the gateway. The gateway treats them as remote clients, so every acknowledged write is durable,
- * and deleting the attachment fences its initiators.
+ * The iSCSI targets of this machine, one for each exported attachment: initiator → portal → tgtd →
+ * `NbdFile` → the gateway. The gateway treats them as remote clients, so every acknowledged write
+ * is durable, and deleting the attachment fences its initiators.
  */
 import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -17,12 +17,14 @@ import {
   reportSuccess,
   systemClock,
   systemDisk,
+  systemNet,
   type Timer,
 } from '#common';
 import { type NbdExport, NbdFile } from '#common/system/nbd-file';
 import { ensureFeature } from '#common/system/packages';
 import { runTool } from '#common/system/tools';
 import type { IscsiParts, IscsiTarget } from './iscsi.ts';
+import { openPortal } from './portal.ts';
 import { lun, type TargetName, Tgt } from './tgt.ts';
 
 interface Target {
@@ -57,7 +59,7 @@ export class IscsiTargets {
   private readonly targets = new Map<string, Target>();
   private readonly locks = new KeyedLocks();
   private readonly unwatch: () => void;
-  private isStarted = false;
+  private closePortal: (() => void) | undefined;
   private timer: Timer;
   private lastTid = 0;
   private isClosed = false;
@@ -190,7 +192,7 @@ export class IscsiTargets {
   }
 
   private get isRunning(): boolean {
-    return this.isStarted && this.tgt.isRunning;
+    return this.closePortal !== undefined && this.tgt.isRunning;
   }
 
   private async start(): Promise<void> {
@@ -204,16 +206,18 @@ export class IscsiTargets {
     await ensureFeature('iscsi', 'iSCSI targets');
     await this.stop();
     fs.mkdirSync(this.runtime, { recursive: true, mode: 0o700 });
-    await this.tgt.start(
-      this.parts.portal,
+    const tgtd = await this.tgt.start(
+      { host: '127.0.0.1', port: 0 },
       [...this.targets.values()].map(({ name }) => name),
     );
-    this.isStarted = true;
+    const { portal, log } = this.parts;
+    this.closePortal = await openPortal({ portal, tgtd, log, net: systemNet, clock: systemClock });
   }
 
   /** Also kills the daemons of a crashed predecessor, which could repeat an old write. */
   private async stop(): Promise<void> {
-    this.isStarted = false;
+    this.closePortal?.();
+    this.closePortal = undefined;
     if (!fs.existsSync(this.runtime)) return;
     this.tgt.kill();
     const files = join(this.runtime, 'files');

@@ -28,13 +28,8 @@ export interface LogicalUnit {
 }
 
 export const lun = 1;
+export const segmentBytesMax = 262_144;
 const exitMs = 10_000;
-/**
- * tgtd reinstates a session only for the same ISID, since another may be a second path. NOP-In
- * pings end a silent session before an initiator gives it up, which takes 5 s or more.
- */
-const pingS = 1;
-const pingsMissedMax = 3;
 
 const prelude = `
 admin() { tgtadm --lld iscsi "$@"; }
@@ -59,9 +54,7 @@ const serve = `
 admin --op new --mode logicalunit --tid $tid --lun ${lun} --bstype rdwr --bsoflags direct --backing-store "$path"
 admin --op update --mode logicalunit --tid $tid --lun ${lun} \\
   --params "vendor_id=PILEUS,product_id=VOLUME,scsi_id=$serial,scsi_sn=$serial,thin_provisioning=1,readonly=$readOnly"
-for name in MaxRecvDataSegmentLength MaxXmitDataSegmentLength FirstBurstLength; do state 262144 --mode target --tid $tid --name $name; done
-state ${pingS} --mode target --tid $tid --name nop_interval
-state ${pingsMissedMax} --mode target --tid $tid --name nop_count
+for name in MaxRecvDataSegmentLength MaxXmitDataSegmentLength FirstBurstLength; do state ${segmentBytesMax} --mode target --tid $tid --name $name; done
 admin --op new --mode account --user "$username" --password "$password"
 admin --op bind --mode account --tid $tid --user "$username"
 admin --op bind --mode target --tid $tid --initiator-address ALL
@@ -82,8 +75,8 @@ export class Tgt {
     return findProcess(this.pidFile) !== undefined;
   }
 
-  /** The targets are offline until they are served. */
-  async start({ host, port }: Portal, targets: readonly TargetName[]): Promise<void> {
+  /** Returns the bound portal, for port 0. The targets are offline until they are served. */
+  async start({ host, port }: Portal, targets: readonly TargetName[]): Promise<Portal> {
     // tgtd keeps running when it cannot listen.
     const probe = createServer((socket) => socket.destroy());
     await systemNet.listen(probe, { host, port });
@@ -100,6 +93,10 @@ export class Tgt {
       `retry ${withoutLogins}\nprintf %s "$all" | while read -r tid iqn; do ${define} done`,
       { all },
     );
+    const portals = await runScript(`${prelude}admin --op show --mode portal`, {
+      env: this.variables({}),
+    });
+    return { host, port: Number(/:(\d+),/.exec(portals)?.[1]) };
   }
 
   serve(target: TargetName, unit: LogicalUnit): Promise<void> {

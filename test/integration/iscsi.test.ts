@@ -41,34 +41,50 @@ test('an initiator writes, flushes, unmaps and reads the same blocks as an NBD c
   expect(await runOk('nbdinfo', ['--map', nbd])).toMatch(/^ *0 +2097152 +3 +hole/);
   await io(nbd, 'read -P 1 2M 2M', 'write -P 2 2M 1M');
   await io(uri, 'read -P 2 2M 1M');
+  await writeOnTwoPaths(uri);
   await abandonWrite(uri);
 });
 
-/** QEMU's next session has another ISID, so only the pings can end the abandoned one. */
+/** A session that stays open between its commands. */
+function openSession(uri: string) {
+  const child = spawn('qemu-io', ['-f', 'raw', '-t', 'none', uri]);
+  const kill = () => void child.kill('SIGKILL');
+  onTestFinished(kill);
+  let output = '';
+  child.stdout.on('data', (bytes: Buffer) => {
+    output += bytes.toString();
+  });
+  const begin = (command: string) => child.stdin.write(`${command}\n`);
+  const write = async (options: string) => {
+    output = '';
+    begin(`write ${options}`);
+    await until(() => output.includes('wrote'));
+  };
+  return { begin, write, kill };
+}
+
+async function writeOnTwoPaths(uri: string): Promise<void> {
+  const [first, second] = [openSession(uri), openSession(uri)];
+  await Promise.all([first.write('-P 6 0 1M'), second.write('-P 7 1M 1M')]);
+  await Promise.all([first.write('-P 8 1M 4k'), second.write('-P 9 0 4k')]);
+  await io(uri, 'read -P 9 0 4k', 'read -P 6 4k 4k', 'read -P 8 1M 4k');
+  first.kill();
+  second.kill();
+}
+
+/** QEMU's next session has another ISID, so tgtd takes it for a second path. */
 async function abandonWrite(uri: string): Promise<void> {
   const { port } = new URL(uri);
   const relay = await startHoldingRelay(Number(port));
   onTestFinished(relay.close);
-  const old = spawn('qemu-io', [
-    '-f',
-    'raw',
-    '-t',
-    'none',
-    uri.replace(`:${port}/`, `:${relay.port}/`),
-  ]);
-  onTestFinished(() => void old.kill('SIGKILL'));
-  let output = '';
-  old.stdout.on('data', (bytes: Buffer) => {
-    output += bytes.toString();
-  });
-  old.stdin.write('write -P 3 0 4k\n');
-  await until(() => output.includes('wrote'));
+  const old = openSession(uri.replace(`:${port}/`, `:${relay.port}/`));
+  await old.write('-P 3 0 4k');
   relay.hold();
-  old.stdin.write('write -P 4 0 4k\n');
+  old.begin('write -P 4 0 4k');
   await until(() => relay.heldBytes() > 4096);
-  old.kill('SIGKILL');
+  old.kill();
   await io(uri, 'write -P 5 0 4k');
-  await until(() => relay.connections() === 0);
   relay.release();
+  await until(() => relay.connections() === 0);
   await io(uri, 'read -P 5 0 4k');
 }

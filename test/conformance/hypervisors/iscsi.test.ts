@@ -73,6 +73,13 @@ test('iscsi-test-cu passes Unmap.ZeroBlocks, except where it reads "no limit" as
   expect(new Set(results)).toEqual(new Set(['OK']));
 });
 
+test('discovery reports the portal that the initiator connected to', async () => {
+  const { host, pathname } = new URL(uri);
+  expect(await runOk('iscsi-ls', [`iscsi://${host}`])).toContain(
+    `Target:${pathname.split('/')[1]} Portal:${host},1`,
+  );
+});
+
 test('each target needs its own CHAP credentials, and a read-only one takes no writes', async () => {
   const readOnly = await exportTarget(cloud, 'disk', '--read-only');
   const [, address] = uri.split('@');
