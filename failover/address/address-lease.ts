@@ -18,7 +18,7 @@ import type { HeartbeatReports } from '#membership/members/mesh/heartbeat-report
 import { isQuorum } from '#membership/record/replicated-record';
 
 export interface LeaseParts {
-  readonly peers: Pick<Peers, 'self' | 'list' | 'verdict'>;
+  readonly peers: Pick<Peers, 'self' | 'list' | 'isReachable' | 'verdict'>;
   readonly reports: Pick<HeartbeatReports, 'add'>;
   readonly clock: Clock;
   /** A vote has arrived that may begin or extend the lease. */
@@ -39,6 +39,7 @@ const incumbentMs = 1_000;
 /** The kernel counts lifetimes in whole seconds. */
 const lifetimesSeconds = [2, 1];
 const extensionMsMin = 200;
+const noReport: LeaseReport = { claim: 'none', votesForCaller: false };
 const never = Number.NEGATIVE_INFINITY;
 
 export class AddressLease {
@@ -63,7 +64,7 @@ export class AddressLease {
     this.promise = { to: undefined, atMs: this.startedMs };
     parts.reports.add<LeaseReport>('virtual-ip', {
       write: (caller) => ({ claim: this.claim(), votesForCaller: this.voteFor(caller) }),
-      read: (member, report, sentMs) => report && this.read(member, report, sentMs),
+      read: (member, report, sentMs) => this.read(member, report ?? noReport, sentMs),
     });
   }
 
@@ -140,7 +141,8 @@ export class AddressLease {
     const sinceMs = this.nowMs() - leaseMs;
     const claims = this.parts.peers.list().flatMap(({ name }) => {
       if (name === this.self) return { name, claim: this.claim() };
-      const heard = this.claims.get(name);
+      // A vote for the claim of a process that has ended would delay the next holder.
+      const heard = this.parts.peers.isReachable(name) ? this.claims.get(name) : undefined;
       return heard !== undefined && heard.sentMs > sinceMs ? { name, claim: heard.claim } : [];
     });
     const first = (wanted: LeaseReport['claim']) => claims.find(({ claim }) => claim === wanted);
