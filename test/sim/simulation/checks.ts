@@ -71,6 +71,9 @@ export class Checks {
       await front.pass((replicator) => replicator.runOnce());
       // Lets late messages and read repair arrive.
       await time.sleep(60_000);
+      // A store refuses the reads below until its refill has ended.
+      differing = await this.refilling();
+      if (differing.length > 0) continue;
       differing = [...(await this.differing()), ...(await this.strangers())];
       const fragments = await this.heldFragments();
       differing.push(...this.fragments.amiss(fragments, await this.referred()));
@@ -90,6 +93,13 @@ export class Checks {
     return ring.primaries(ring.partitionOf(hash)).flatMap(({ id }) => machines.get(id) ?? []);
   }
 
+  private async refilling(): Promise<string[]> {
+    for (const machine of this.parts.machines.values())
+      if ((await this.store(machine).status()).refilling === true)
+        return [`${machine.name} is being refilled`];
+    return [];
+  }
+
   private async differing(): Promise<string[]> {
     const { ring, machines } = this.parts;
     const { partitionCount: count } = ring;
@@ -97,7 +107,6 @@ export class Checks {
     const digests = new Map<number, Buffer>();
     for (const [id, machine] of machines) {
       const status = await this.store(machine).status();
-      if (status.refilling === true) return [`${machine.name} is being refilled`];
       const bad = status.quarantined > 0 ? await this.badRecords(machine) : [];
       if (bad.length > 0) return [`${machine.name} holds bad records: ${bad.join(', ')}`];
       digests.set(id, (await this.store(machine).survey(query)).digests);
