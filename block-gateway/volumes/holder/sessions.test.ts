@@ -115,8 +115,11 @@ test.each([0, 100])('a write held back on TCP after %i bytes is not applied', as
   await old.enter(exportName);
   await old.call(write, block('0'));
   const late = Buffer.concat([request(write), block('A')]);
-  // The reply shows that the first part has arrived.
-  await old.call({ type: command.flush }, late.subarray(0, sent));
+  // In one TCP segment with the flush, so that the reply shows that the first part has arrived.
+  old.socket.cork();
+  const flushed = old.call({ type: command.flush }, late.subarray(0, sent));
+  old.socket.uncork();
+  await flushed;
   relay.hold();
   old.socket.end(late.subarray(sent));
   await until(() => relay.heldBytes() === late.length - sent);
