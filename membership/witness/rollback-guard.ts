@@ -18,6 +18,8 @@ import {
   type Logger,
   messageOf,
   type Random,
+  reportFailure,
+  reportSuccess,
   type Timer,
   unlessLate,
 } from '#common';
@@ -75,6 +77,8 @@ const detachMsMax = 10_000;
 /** Machines that fail or are shut down together do not stop at the same instant. */
 const companyMs = { crash: 10_000, shutdown: 300_000 };
 const retry = { firstMs: 50, maxMs: 1_000 };
+/** A witness that cannot store positions forgets them at its next start. */
+const ledgerWork = { name: "storing of other machines' positions" };
 /** The ledger's entry for this machine's own devices. */
 const ownMachine = '';
 
@@ -110,7 +114,10 @@ export class RollbackGuard {
     this.ledger = new PositionLedger(store.state.ledger);
     this.advancing = new PacedTask(clock, () => this.advance());
     this.remembering = new PacedTask(clock, async () => {
-      await this.save({}).catch((err: unknown) => log.debug({ err }, 'cannot store positions'));
+      await this.save({}).then(
+        () => reportSuccess(log, ledgerWork),
+        (error: unknown) => reportFailure(log, ledgerWork, error),
+      );
       return ledgerEveryMs;
     });
     this.folder = this.add(folderSubject, folderSubject, {
