@@ -2,14 +2,17 @@
 import { withHome } from './directory.ts';
 import type { JoinedRegions } from './joined-regions.ts';
 import type { Invocation } from './link/remote-calls.ts';
-import type { Lag } from './region-interfaces.ts';
+import type { ComparedResource, ComparisonRequest, Lag, RegionsView } from './region-interfaces.ts';
 import type { RegionStore } from './region-store.ts';
 
 /** The link's calls to the local control plane. */
 export interface ControlPlanePeer {
   answer(from: string, invocation: Invocation): Promise<unknown>;
   identityLag(): Promise<readonly Lag[]>;
+  /** The first call starts the mirrors. */
   volumeLag(): Promise<readonly Lag[]>;
+  compareIdentity(request: ComparisonRequest): Promise<readonly ComparedResource[]>;
+  compareVolumes(request: ComparisonRequest): Promise<readonly ComparedResource[]>;
 }
 
 interface RelayCalls {
@@ -29,20 +32,34 @@ export function connectControlPlane(
   }));
   regions.addLag(controlPlane.identityLag);
   regions.addLag(controlPlane.volumeLag);
+  regions.addComparison('identity', (request) => controlPlane.compareIdentity(request));
+  regions.addComparison('volume', (request) => controlPlane.compareVolumes(request));
   return {
-    view: async (fresh?: boolean) => {
+    view: async (fresh?: boolean): Promise<RegionsView> => {
       regions.lag.claim();
       if (fresh === true) await store.refresh();
       const { home, removed, regions: joined } = store.directory;
       return {
         self: store.self.name,
+        selfId: store.self.id,
+        epoch: regions.self.epoch,
+        isRefilling: regions.isRefilling(),
         home: home.name,
-        peers: store.peers.map(({ name }) => ({ name, isReachable: regions.isReachable(name) })),
+        peers: regions
+          .list()
+          .map(({ name, id, epoch }) => ({
+            name,
+            id,
+            epoch,
+            isReachable: regions.isReachable(name),
+          })),
+        removedRegions: regions.removed(),
         removed: removed
           .map(({ name }) => name)
           .filter((name) => !joined.some((region) => region.name === name)),
       };
     },
+    witness: (region: string) => regions.witness(region),
     moveHome: async (region: string) => {
       await store.update(({ directory }) => ({ directory: withHome(directory, region) }));
       await regions.announce();

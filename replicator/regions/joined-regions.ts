@@ -10,7 +10,14 @@ import type { CallerAccess } from './link/listener.ts';
 import { Peer } from './link/peer.ts';
 import { type Invocation, remoteCalls } from './link/remote-calls.ts';
 import type { Transport } from './link/transport.ts';
-import type { CallOptions, Lag, Region, Regions, RemovedRegion } from './region-interfaces.ts';
+import type {
+  CallOptions,
+  Comparison,
+  Lag,
+  Region,
+  Regions,
+  RemovedRegion,
+} from './region-interfaces.ts';
 import type { RegionStore } from './region-store.ts';
 
 export interface JoinedRegionsParts {
@@ -37,6 +44,7 @@ const digestOf = (directory: Directory): string =>
 
 export class JoinedRegions implements Regions {
   readonly lag: LagBoard;
+  readonly comparisons = new Map<string, Comparison>();
   private readonly parts: JoinedRegionsParts;
   private readonly peers = new Map<string, Peer>();
   private readonly services = new Map<string, (from: Region) => object>();
@@ -60,11 +68,11 @@ export class JoinedRegions implements Regions {
   }
 
   get self(): Region {
-    return this.parts.store.self;
+    return { ...this.parts.store.self, epoch: '' };
   }
 
   list(): readonly Region[] {
-    return this.parts.store.peers;
+    return this.parts.store.peers.map((peer) => ({ ...peer, epoch: '' }));
   }
 
   removed(): readonly RemovedRegion[] {
@@ -78,6 +86,16 @@ export class JoinedRegions implements Regions {
 
   isReachable(region: string): boolean {
     return this.findPeer(region)?.isReachable === true;
+  }
+
+  isRefilling(): boolean {
+    return false;
+  }
+
+  async witness(_region: string): Promise<void> {}
+
+  addComparison(kind: string, compare: Comparison): void {
+    this.comparisons.set(kind, compare);
   }
 
   isSender(): boolean {
@@ -120,7 +138,7 @@ export class JoinedRegions implements Regions {
   authenticate(fingerprint: string): CallerAccess {
     const { peers, directory, self } = this.parts.store;
     const from = peers.find((peer) => peer.fingerprint === fingerprint);
-    if (from !== undefined) return this.accessOf(from);
+    if (from !== undefined) return this.accessOf({ ...from, epoch: '' });
     const removed = directory.removed.findLast((region) => region.fingerprint === fingerprint);
     if (removed === undefined)
       throw new Failure('denied', 'region-unknown', 'The peer does not know this region');

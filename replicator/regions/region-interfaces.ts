@@ -5,15 +5,24 @@ export interface Region {
   readonly name: string;
   /** New each time the region joins. Cursors and confirmations of an earlier ID are void. */
   readonly id: string;
+  /**
+   * Empty at first. It changes each time the region is found to have been rolled back, which voids
+   * all cursors and confirmations about what it has. Only equality has a meaning.
+   */
+  readonly epoch: string;
 }
 
-export interface RemovedRegion extends Region {
+/** Identify it by `id`: a joined region may have the same name. */
+export interface RemovedRegion extends Omit<Region, 'epoch'> {
   /** The region that becomes the home of the removed region's resources. */
   readonly successor: string;
 }
 
 export interface CallOptions {
-  /** For small calls that a client waits for: a separate connection, with no bandwidth limit. */
+  /**
+   * For small calls that a client waits for: a separate connection, with no bandwidth limit. They
+   * are not witnessed: see `Regions.witness`.
+   */
   readonly urgent?: boolean;
 }
 
@@ -32,6 +41,53 @@ export interface Lag {
   readonly pendingBytes?: number;
   /** Why replication makes no progress. */
   readonly error?: string;
+  /**
+   * Why `syncedUntilUs` cannot be trusted, such as a missing sender or a failed comparison, with
+   * the remedy. An unreachable peer is no reason: the lag then grows.
+   */
+  readonly unknown?: string;
+  /** When the last successful comparison with the peer began. */
+  readonly verifiedAtUs?: number;
+}
+
+export interface ComparisonRequest {
+  /** The peer. */
+  readonly region: string;
+  /** One resource, by its name in `Lag` or as an operator would give it. Otherwise all. */
+  readonly name?: string | undefined;
+}
+
+export interface ComparedResource {
+  /** As in `Lag`. */
+  readonly name: string;
+  /** How many objects, extents or rows differed. */
+  readonly differences: number;
+  /** Why the resource could not be compared or repaired, with the remedy. */
+  readonly error?: string;
+}
+
+/**
+ * Compares resources of one kind with a peer, and repairs what differs. A result without `error`
+ * means that the peer now has everything that this region had at the start, whoever wrote it. The
+ * link runs it in both regions, and only when the peer is reachable.
+ */
+export type Comparison = (
+  request: ComparisonRequest,
+  run: { readonly signal: AbortSignal; progress(done: number, total: number): void },
+) => Promise<readonly ComparedResource[]>;
+
+/** The state of the link, for its users in the control plane. */
+export interface RegionsView {
+  readonly self: string;
+  readonly selfId: string;
+  readonly epoch: string;
+  readonly isRefilling: boolean;
+  readonly home: string;
+  /** In order of joining. */
+  readonly peers: readonly (Region & { readonly isReachable: boolean })[];
+  /** The names of removed regions that no joined region has now. */
+  readonly removed: readonly string[];
+  readonly removedRegions: readonly RemovedRegion[];
 }
 
 export interface Regions {
@@ -39,9 +95,23 @@ export interface Regions {
   /** The other regions, in order of joining. */
   list(): readonly Region[];
   removed(): readonly RemovedRegion[];
-  /** `listener` runs when `list`, `isReachable` or `isSender` changes. The result unsubscribes. */
+  /**
+   * `listener` runs when `list`, an epoch, `isReachable`, `isRefilling` or `isSender` changes. The
+   * result unsubscribes.
+   */
   follow(listener: () => void): () => void;
+  /** A peer becomes reachable only after each has checked the other for a rollback. */
   isReachable(region: string): boolean;
+  /**
+   * This region was rolled back, and some peer has not finished refilling it. Until then it must
+   * not purge, erase or decide from its own state.
+   */
+  isRefilling(): boolean;
+  /**
+   * Once this resolves, a rollback of either region to before the call changes its epoch. Calls
+   * that are not urgent do this for the called region before they return.
+   */
+  witness(region: string): Promise<void>;
   /**
    * Whether this member holds the lease for the region's background transfers. Another member takes
    * over about 10 s after a crash. It is not a fence: two members may overlap briefly.
@@ -60,6 +130,8 @@ export interface Regions {
   of<Calls extends object>(region: string, service: string, options?: CallOptions): Calls;
   /** Polled every second on the sender. An idle source must advance `syncedUntilUs` too. */
   addLag(source: () => Promise<readonly Lag[]>): void;
+  /** Runs for `pileus region verify`, before a removal, and as the refill after a rollback. */
+  addComparison(kind: string, compare: Comparison): void;
 }
 
 /** A resource of a joining region that was renamed, because its name was taken. */

@@ -24,11 +24,12 @@ export function serviceLink<Calls extends object>(
   data: RegionCallsParts['data'],
   service: 'identity' | 'mirrors',
 ): ServiceLink<Calls> {
-  const { view, moveHome, callPeer } = remoteCalls<LinkCalls>('link', (call) =>
+  const { view, witness, moveHome, callPeer } = remoteCalls<LinkCalls>('link', (call) =>
     dispatch(data.calls, 'to-regions', call),
   );
   return {
     view,
+    witness,
     moveHome,
     peer: (region, isUrgent) => remoteCalls(service, (call) => callPeer(region, call, isUrgent)),
   };
@@ -55,6 +56,8 @@ export async function openRegionCalls(
       })),
     volumeLag: async () =>
       (await (await mirrors()).lag()).map((lag) => ({ ...lag, kind: 'volume' })),
+    compareIdentity: async () => [],
+    compareVolumes: async () => [],
   };
   return {
     'to-control-plane': async (call) =>

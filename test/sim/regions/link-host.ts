@@ -41,6 +41,12 @@ export function openLinkHost(parts: LinkHostParts): Promise<LinkEndpoint> {
       admit: none,
       handOver: done,
     },
-    controlPlane: { answer: done, identityLag: none, volumeLag: none },
+    controlPlane: {
+      answer: done,
+      identityLag: none,
+      volumeLag: none,
+      compareIdentity: none,
+      compareVolumes: none,
+    },
   });
 }

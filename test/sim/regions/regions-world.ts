@@ -16,7 +16,7 @@ import { RegionNetwork } from './link/network.ts';
 import { Region, type RegionEnvironment } from './region.ts';
 
 export interface Call {
-  readonly from: { readonly name: string; readonly id: string };
+  readonly from: { readonly name: string; readonly id: string; readonly epoch: string };
   readonly to: Region;
   readonly method: string;
   readonly args: Buffer;

@@ -107,6 +107,8 @@ export class RegionMember implements NetworkHost {
         endpoints: { api: `https://${host}`, dashboard: '' },
         identity: this.identity(),
         controlPlane: {
+          compareIdentity: async () => [],
+          compareVolumes: async () => [],
           answer: async () => undefined,
           identityLag: async () => [],
           volumeLag: async () => [],
