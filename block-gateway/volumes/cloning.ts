@@ -77,6 +77,7 @@ export class Cloning {
       sizeBytes,
       source,
       nowUs: attempts.nextUs(),
+      clock: engine.context.clock,
       random,
       keys: engine.context.keys,
     });

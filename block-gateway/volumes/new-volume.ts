@@ -17,6 +17,7 @@ export interface NewHeadParts {
   readonly request: NewContent;
   readonly sizeBytes: number;
   readonly nowUs: number;
+  readonly clock: Clock;
   readonly random: Random;
   readonly keys: KeyStore;
   /** Set for a clone. */
@@ -24,7 +25,7 @@ export interface NewHeadParts {
 }
 
 export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
-  const { request, sizeBytes, nowUs, random, keys, source } = parts;
+  const { request, sizeBytes, nowUs, clock, random, keys, source } = parts;
   const { name, project, from, sealed, qos, retentionS, durability, contentOf } = request;
   checkVolumeRequest(request);
   const id = request.id ?? randomUuid(random);
@@ -57,7 +58,8 @@ export async function newHead(parts: NewHeadParts): Promise<VolumeHead> {
     ...(retentionS === undefined || retentionS === 0 ? {} : { retentionS }),
     epoch: 0,
     gateway: '',
-    sinceUs: nowUs,
+    // Restore points begin here, so this must not be the date of a clock that is ahead.
+    sinceUs: Math.min(nowUs, Math.floor(clock.earliestUs())),
     tail: [],
   };
 }

@@ -133,9 +133,10 @@ export class VolumeCreator {
   }
 
   private async newHead(request: NewContent, sizeBytes: number): Promise<VolumeHead> {
-    const { random } = this.options;
+    const { random, clock } = this.options;
     const { keys } = this.parts.engine.context;
-    return await newHead({ request, sizeBytes, nowUs: this.attempts.nextUs(), random, keys });
+    const nowUs = this.attempts.nextUs();
+    return await newHead({ request, sizeBytes, nowUs, clock, random, keys });
   }
 
   async restore(request: RestoreRequest & Pick<NewContent, 'contentOf'>): Promise<VolumeHead> {

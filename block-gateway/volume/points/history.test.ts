@@ -1,6 +1,9 @@
 /** The retained history of a volume whose gateway's clock is wrong. */
 import { expect, test } from 'vitest';
+import { seededRandom } from '#common';
 import { dayUs, JumpingClock } from '#common/testing/jumping-clock';
+import { newHead } from '../../volumes/new-volume.ts';
+import type { KeyStore } from '../ciphers.ts';
 import type { VolumeHead } from '../head/head.ts';
 import { rebase } from './history.ts';
 import { oldestInstantMs } from './instant.ts';
@@ -54,6 +57,15 @@ test.each([true, false])('history expires after a correction (noticed: %s)', asy
   clock.jumpUs = 0;
   expect(await run(30)).toBe((clock.nowUs() - dayUs) / 1000);
   expect(firstSegment()).toBeGreaterThan(4);
+});
+
+test('a volume that is created while the clock is ahead has restore points', async () => {
+  const clock = new JumpingClock();
+  clock.jumpUs = 8 * dayUs;
+  const request = { name: 'v', project: 'p', retentionS: 86_400 };
+  const parts = { request, sizeBytes: 4096, nowUs: clock.latestUs(), random: seededRandom(1) };
+  const head = await newHead({ ...parts, clock, keys: {} as KeyStore });
+  expect(oldestInstantMs(head, clock.trueUs() / 1000)).toBe(clock.trueUs() / 1000);
 });
 
 test('history expires, though later, while the time stays unconfirmed', async () => {
