@@ -45,6 +45,8 @@ export interface SourceRange {
   readonly versions: boolean;
   /** The size of the first page. */
   readonly limit: number;
+  /** Called with a key that the source did not list in the order of UTF-8 bytes. */
+  readonly onMisplaced?: (key: string) => void;
 }
 
 export interface SourceObject {

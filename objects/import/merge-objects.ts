@@ -7,17 +7,31 @@ import type { ActiveImport } from './active-import.ts';
 import { namesWithDeletions } from './deletion-records.ts';
 import { findUncopied, readLocal } from './find-uncopied.ts';
 import { type SourceEntry, type SourceRange, sourceFailure } from './import-service.ts';
-import { keyOf, sourcePages } from './source-keys.ts';
+import { inSourceOrder, keyOf, sourcePages } from './source-keys.ts';
 
 /** S3 has no reverse listing, so the range is read forward. */
 const reverseEntriesMax = 100_000;
 
-export async function mergeObjects(
+type OnMisplaced = (key: string) => void;
+
+export function mergeObjects(
   active: ActiveImport,
   request: ListObjects,
   listLocal: () => Promise<Page<ObjectListEntry>>,
 ): Promise<Page<ObjectListEntry>> {
-  const remote = (await active.ifActive(() => listRemote(active, request))) ?? [];
+  const hasMarker = Boolean(request.marker || request.from || request.endMarker);
+  return inSourceOrder(active, hasMarker, (onMisplaced) =>
+    merge(active, request, listLocal, onMisplaced),
+  );
+}
+
+async function merge(
+  active: ActiveImport,
+  request: ListObjects,
+  listLocal: () => Promise<Page<ObjectListEntry>>,
+  onMisplaced: OnMisplaced,
+): Promise<Page<ObjectListEntry>> {
+  const remote = (await active.ifActive(() => listRemote(active, request, onMisplaced))) ?? [];
   // Read last, so that it includes names that were skipped above as already copied.
   const local = await listLocal();
   const byKey = new Map([...remote, ...local.entries].map((entry) => [keyOf(entry), entry]));
@@ -29,7 +43,11 @@ export async function mergeObjects(
   };
 }
 
-async function listRemote(active: ActiveImport, request: ListObjects): Promise<ObjectListEntry[]> {
+async function listRemote(
+  active: ActiveImport,
+  request: ListObjects,
+  onMisplaced: OnMisplaced,
+): Promise<ObjectListEntry[]> {
   const { prefix = '', delimiter = '', marker, from, endMarker, reverse, limit } = request;
   const start = (reverse ? endMarker : from ? justBefore(from) : marker) ?? '';
   const end = reverse ? (from ? `${from}\0` : marker) : endMarker;
@@ -40,6 +58,7 @@ async function listRemote(active: ActiveImport, request: ListObjects): Promise<O
     marker: start,
     versions: false,
     limit: limit + 1,
+    onMisplaced,
   })) {
     if (end && compareUtf8(keyOf(entry), end) >= 0) break;
     if (

@@ -12,14 +12,28 @@ import { deletedVersions, namesWithDeletions } from './deletion-records.ts';
 import type { SourceRange } from './import-service.ts';
 import { hasAnyEntry } from './merge-objects.ts';
 import { localVersions } from './reconcile-key.ts';
-import { type History, historyOf, keyOf, sourceKeys } from './source-keys.ts';
+import { type History, historyOf, inSourceOrder, keyOf, sourceKeys } from './source-keys.ts';
 
-export async function mergeVersions(
+type OnMisplaced = (key: string) => void;
+type ListLocal = (request: ListVersions) => Promise<Page<VersionListEntry>>;
+
+export function mergeVersions(
   active: ActiveImport,
   input: ListVersions,
-  listLocal: (request: ListVersions) => Promise<Page<VersionListEntry>>,
+  listLocal: ListLocal,
 ): Promise<Page<VersionListEntry>> {
-  const remote = await active.ifActive(() => listRemote(active, input));
+  return inSourceOrder(active, Boolean(input.nameMarker), (onMisplaced) =>
+    merge(active, input, listLocal, onMisplaced),
+  );
+}
+
+async function merge(
+  active: ActiveImport,
+  input: ListVersions,
+  listLocal: ListLocal,
+  onMisplaced: OnMisplaced,
+): Promise<Page<VersionListEntry>> {
+  const remote = await active.ifActive(() => listRemote(active, input, onMisplaced));
   if (remote === undefined) return await listLocal(input);
   const local = await listLocal(remote.request);
   const localNames = new Set(local.entries.map(({ name }) => name));
@@ -49,11 +63,16 @@ interface Remote {
   readonly entries: VersionListEntry[];
 }
 
-async function listRemote(active: ActiveImport, request: ListVersions): Promise<Remote> {
+async function listRemote(
+  active: ActiveImport,
+  request: ListVersions,
+  onMisplaced: OnMisplaced,
+): Promise<Remote> {
   const { prefix = '', delimiter = '', nameMarker: marker = '', limit } = request;
   const remote = await restOfMarkerKey(active, request);
   const { entries } = remote;
-  for await (const entry of visible(active, { prefix, delimiter, marker, limit: limit + 2 })) {
+  const range = { prefix, delimiter, marker, limit: limit + 2, onMisplaced };
+  for await (const entry of visible(active, range)) {
     if (entry.prefix !== undefined && entry.prefix === entries.at(-1)?.prefix) continue;
     if (entries.push(entry) > limit) break;
   }

@@ -1,6 +1,7 @@
 /** Groups a source's listing into keys with their version histories. */
 import { compareUtf8 } from '#common';
 import type { PrefixEntry } from '../containers/container-service.ts';
+import type { Page } from '../fields.ts';
 import { orderOf } from '../rows/version-block.ts';
 import type { ActiveImport } from './active-import.ts';
 import {
@@ -52,6 +53,25 @@ export async function* sourcePages(
     yield page.filter(isInRange);
     if (page.some((entry) => isBeyond(keyOf(entry)))) return;
   }
+}
+
+/**
+ * Runs a client's listing. A source in another order, such as directory by directory, skips keys
+ * at a marker, so its keys are served only if one page holds them all.
+ */
+export async function inSourceOrder<T>(
+  { config }: ActiveImport,
+  hasMarker: boolean,
+  list: (onMisplaced: (key: string) => void) => Promise<Page<T>>,
+): Promise<Page<T>> {
+  let misplaced: string | undefined;
+  const page = await list((key) => {
+    misplaced ??= key;
+  });
+  if (misplaced === undefined || !(hasMarker || page.more)) return page;
+  throw sourceFailure(
+    `The source of ${config.bucket} lists the key ${misplaced} out of order, so this listing could lack keys. List a prefix that fits one page, or wait until the import has completed`,
+  );
 }
 
 /** Pages of whole keys. */

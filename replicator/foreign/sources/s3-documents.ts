@@ -62,6 +62,8 @@ export const parseTags = (body: Buffer): (readonly [string, string])[] =>
 
 export interface S3Page {
   readonly entries: readonly SourceEntry[];
+  /** A key that the source listed after a greater one. */
+  readonly misplaced: string | undefined;
   /** Requests the next page. */
   readonly next: Query | undefined;
 }
@@ -91,11 +93,14 @@ export function parseListing(body: Buffer, versions: boolean): S3Page {
     ...all(root, 'CommonPrefixes').map((entry) => ({ prefix: key(entry, 'Prefix') })),
   ];
   entries.sort((a, b) => compareUtf8(a.name ?? a.prefix, b.name ?? b.prefix));
-  if (text(root, 'IsTruncated') !== 'true') return { entries, next: undefined };
+  const misplaced = ['Contents', 'Version', 'DeleteMarker']
+    .map((kind) => all(root, kind).map((entry) => key(entry, 'Key')))
+    .flatMap((keys) => keys.find((one, at) => compareUtf8(one, keys[at - 1] ?? '') < 0) ?? [])[0];
+  if (text(root, 'IsTruncated') !== 'true') return { entries, misplaced, next: undefined };
   const marker = versions ? key(root, 'NextKeyMarker') : text(root, 'NextContinuationToken');
   assert(marker !== '');
   const next = versions
     ? { 'key-marker': marker, 'version-id-marker': text(root, 'NextVersionIdMarker') || undefined }
     : { 'continuation-token': marker };
-  return { entries, next };
+  return { entries, misplaced, next };
 }

@@ -1,5 +1,6 @@
 /** A bucket of an S3 store as an import source. It sends only GET and HEAD. */
 import { isDeepStrictEqual } from 'node:util';
+import { compareUtf8 } from '#common';
 import { signedHeaders } from '#common/http/s3-client';
 import {
   containerLockField,
@@ -85,6 +86,7 @@ export class S3Source implements ImportSource {
     let next: Query | undefined = {
       [versions ? 'key-marker' : 'start-after']: marker || undefined,
     };
+    let reached = marker;
     for (let limit = Math.min(range.limit, pageMax); next !== undefined; limit = pageMax) {
       const response = await this.send('GET', '', { ...query, ...next, 'max-keys': String(limit) });
       if (isImpossibleName(response)) {
@@ -96,6 +98,16 @@ export class S3Source implements ImportSource {
         parseListing(body, versions),
       );
       if (isDeepStrictEqual(page.next, next)) throw this.http.malformed(response);
+      // A common prefix may contain the marker.
+      const early = page.entries.find((entry) =>
+        entry.prefix === undefined
+          ? compareUtf8(entry.name, reached) < 0
+          : compareUtf8(entry.prefix, reached) < 0 && !reached.startsWith(entry.prefix),
+      );
+      const misplaced = early?.name ?? early?.prefix ?? page.misplaced;
+      if (misplaced !== undefined) range.onMisplaced?.(misplaced);
+      const last = page.entries.at(-1);
+      reached = last?.name ?? last?.prefix ?? reached;
       yield page.entries;
       next = page.next;
     }

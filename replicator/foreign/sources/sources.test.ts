@@ -155,3 +155,25 @@ test.each([
   expect(warn).not.toHaveBeenCalled();
   expect(() => readImportSources(path)).not.toThrow('hunter2');
 });
+
+test.each([
+  ['in order', '', [['a', 'b'], ['c']], []],
+  ['within a page', '', [['logs/1', 'logs.txt']], ['logs.txt']],
+  ['after a page', '', [['logs/1'], ['logs.txt']], ['logs.txt']],
+  ['after the marker', 'logs/1', [['logs/2', 'logs.txt']], ['logs.txt']],
+])('keys out of order are reported: %s', async (_, marker, pages, expected) => {
+  const http = await serve(({ url = '' }, response) => {
+    const at = Number(/continuation-token=(\d)/.exec(url)?.[1] ?? 0);
+    const entries = (pages[at] ?? []).map(
+      (key) =>
+        `<Contents><Key>${key}</Key><Size>1</Size><LastModified>2020-01-01T00:00:00Z</LastModified></Contents>`,
+    );
+    const more = `<IsTruncated>${at + 1 < pages.length}</IsTruncated><NextContinuationToken>${at + 1}</NextContinuationToken>`;
+    response.end(`<ListBucketResult>${more}${entries.join('')}</ListBucketResult>`);
+  });
+  const misplaced: string[] = [];
+  const onMisplaced = (key: string) => misplaced.push(key);
+  for await (const page of new S3Source(http, 'b').list({ ...range, marker, onMisplaced }))
+    expect(page).not.toHaveLength(0);
+  expect(misplaced).toEqual(expected);
+});
