@@ -13,6 +13,7 @@ import type {
 import { replaceUnversioned } from './replace-unversioned.ts';
 import { objectRef } from './rows/tables.ts';
 import { deleteVersion } from './versions/delete-version.ts';
+import { putReplicaMarker } from './versions/put-replica.ts';
 import { putMarker } from './versions/put-version.ts';
 import { versioningOf } from './versions/versioning.ts';
 
@@ -33,11 +34,12 @@ export async function deleteObject(
       const now = { ...target, ...present };
       if (versioningOf(now.container) === 'off') return await deleteOnly(context, now, options);
       const makesMarker = options.versionId === undefined && options.leaves === undefined;
-      return await context.cache.writing(now.container, () =>
-        makesMarker
+      return await context.cache.writing(now.container, () => {
+        if (!makesMarker) return deleteVersion(context, now, options);
+        return options.replicaOf === undefined
           ? putMarker(context, { ...options, ...now })
-          : deleteVersion(context, now, options),
-      );
+          : putReplicaMarker(context, { ...options, ...now }, options.replicaOf);
+      });
     },
   );
 }

@@ -9,6 +9,7 @@ const kinds = {
   'object-missing': 'missing',
   'upload-missing': 'missing',
   'version-missing': 'missing',
+  'version-taken': 'conflict',
   'delete-marker': 'missing',
   'version-locked': 'denied',
   'container-exists': 'conflict',

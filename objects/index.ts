@@ -28,6 +28,7 @@ export type { ContainerShards, ShardState } from './shards/container-shards.ts';
 export * from './symlinks.ts';
 export { OrphanUploads } from './uploads/orphan-uploads.ts';
 export * from './uploads/upload-service.ts';
+export { replicaField, replicaOfField } from './versions/put-replica.ts';
 export * from './versions/version-lock.ts';
 export * from './versions/versioning.ts';
 export * from './work-index.ts';

@@ -220,6 +220,8 @@ export interface DeleteOptions extends VersionChoice {
    * no older version becomes current. A current `null` version is deleted permanently.
    */
   readonly leaves?: 'nothing';
+  /** The marker is a replica, and has this version ID in another cloud. */
+  readonly replicaOf?: string;
 }
 
 export interface DeleteOutcome {

@@ -42,6 +42,7 @@ import { encodeObjectRow, type ObjectRow } from './rows/object-row.ts';
 import { objectRef } from './rows/tables.ts';
 import { updateObject } from './update-object.ts';
 import { findVersion, readVersions, versionMissing } from './versions/find-version.ts';
+import { putReplica, replicaOfField } from './versions/put-replica.ts';
 import { putVersion, restoreVersion } from './versions/put-version.ts';
 import { versioningOf } from './versions/versioning.ts';
 
@@ -227,7 +228,12 @@ export async function writeRowLocally(
       return context.cache.writing(now.container, () =>
         versioningOf(now.container) === 'off'
           ? writeOnly(context, now, row, inline)
-          : putVersion(context, now, row, inline),
+          : (replicaOfField in row.info.system ? putReplica : putVersion)(
+              context,
+              now,
+              row,
+              inline,
+            ),
       );
     });
   } catch (error) {

@@ -74,7 +74,7 @@ import {
   putOwnershipControls,
   putPublicAccessBlock,
 } from './operations/settings/public-access.ts';
-import { putReplication } from './operations/settings/replication.ts';
+import { deleteReplication, putReplication } from './operations/settings/replication.ts';
 import { getBucketVersioning, putBucketVersioning } from './operations/settings/versioning.ts';
 import { abortMultipartUpload } from './operations/upload/abort-multipart-upload.ts';
 import { completeMultipartUpload } from './operations/upload/complete-multipart-upload.ts';
@@ -194,7 +194,7 @@ export const routes: readonly Route[] = [
     ['DeleteBucketOwnershipControls', 'ownershipControls', deleteOwnershipControls],
     ['DeleteBucketPolicy', 'policy', deleteBucketPolicy],
     ['DeletePublicAccessBlock', 'publicAccessBlock', deletePublicAccessBlock],
-    ['DeleteBucketReplication', 'replication', deleteDocument(replicationDocument)],
+    ['DeleteBucketReplication', 'replication', deleteReplication],
     ['DeleteBucketTagging', 'tagging', deleteDocument(taggingDocument)],
     ['DeleteBucketWebsite', 'website', deleteDocument(websiteDocument)],
     ['DeleteBucket', '', deleteBucket],

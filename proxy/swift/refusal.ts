@@ -47,6 +47,7 @@ const statuses: Readonly<Record<SwiftCode | ObjectFailureCode | ClusterFailureCo
   'container-deleting': 409,
   'condition-failed': 412,
   'upload-completing': 409,
+  'version-taken': 409,
   'body-too-short': 499,
   'body-too-long': 400,
   'body-too-large': 413,

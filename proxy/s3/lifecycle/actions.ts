@@ -9,6 +9,7 @@ import {
   storageClassField,
 } from '#objects';
 import { lifecycleDocument } from '../config/lifecycle.ts';
+import { replicationDocument } from '../config/replication.ts';
 import { replicationStatus } from '../replication/status.ts';
 import type { LifecycleContext } from './context.ts';
 
@@ -30,7 +31,9 @@ export function isConcurrentChange(error: unknown): boolean {
   return isFailure(error) && ['missing', 'conflict', 'denied'].includes(error.kind);
 }
 
+/** Deleting the replication configuration releases the versions that have failed. */
 function awaitsReplication(details: DeletionCandidate): boolean {
+  if (details.container.system[replicationDocument.field] === undefined) return false;
   const status = replicationStatus(details.container, details);
   return status === 'PENDING' || status === 'FAILED';
 }

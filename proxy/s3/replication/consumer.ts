@@ -13,7 +13,7 @@ import {
 import { Quotas } from '../access/quota.ts';
 import type { ReplicationRule } from '../config/replication.ts';
 import type { ReplicationParts } from './replica-source.ts';
-import { enabledRules, startTimeUs } from './status.ts';
+import { enabledRules, type Selection, selectionsOf, startTimeUs } from './selection.ts';
 
 const inFlightMax = 16;
 /** For all buckets that replicate to one store. */
@@ -34,12 +34,13 @@ export function replicationConsumer(input: Omit<ReplicationParts, 'quotas'>): Fe
     gates.set(name, gate);
     quotas ??= new Quotas(input.objects);
     const parts = { ...input, quotas };
+    const selections = selectionsOf(container).filter((one) => one.arn === arn && !one.isAbandoned);
     return {
       key: hash('md5', rules.map((rule) => `${rule.scope} ${startTimeUs(container, rule)}`).join()),
       inFlightMax,
-      scan: (after) => scan(parts, { container, rules }, after),
+      scan: (after) => scan(parts, { container, selections }, after),
       send: async (key, signal) => {
-        if (!rules.some(({ prefix }) => key.startsWith(prefix))) return;
+        if (!selections.some(({ prefix }) => key.startsWith(prefix))) return;
         const { replicateName } = await import('./replicate-name.ts');
         await gate.within(() => replicateName(parts, { container, name: key }, { arn, signal }));
       },
@@ -63,15 +64,15 @@ async function scan(
   { objects }: ReplicationParts,
   {
     container,
-    rules,
-  }: { readonly container: Container; readonly rules: readonly ReplicationRule[] },
+    selections,
+  }: { readonly container: Container; readonly selections: readonly Selection[] },
   nameMarker: string,
 ): Promise<ScanPage> {
   const { entries, more } = await objects.containers.listVersions(container, {
     nameMarker,
     limit: scanEntries,
   });
-  const sinceUs = Math.min(...rules.map((rule) => startTimeUs(container, rule)));
+  const sinceUs = Math.min(...selections.map(({ fromUs }) => fromUs));
   const names = entries.flatMap((entry) =>
     entry.name !== undefined && versionTimeUs(entry.versionId) >= sinceUs ? [entry.name] : [],
   );

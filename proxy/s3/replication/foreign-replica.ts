@@ -17,6 +17,7 @@ import { renderTagSet, tagsOf } from '../config/tags.ts';
 import { renderFields } from '../object-fields.ts';
 import { element, s3Document, wrap } from '../xml/write.ts';
 import type { ForeignRequest, ForeignResponse, ForeignStore } from './foreign-stores.ts';
+import { replicaHeader } from './incoming-replica.ts';
 import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
 
 type Headers = Readonly<Record<string, string>>;
@@ -43,13 +44,16 @@ export async function writeForeignReplica(
     await updateReplica(send, source, clock);
     return replicaId;
   }
+  const mark = { [replicaHeader]: source.order };
   const upload = async () => {
     const stored = await objects.objects.get(ref, ref);
-    const headers = headersOf({ ...source, info: stored.info }, clock);
+    const headers = { ...headersOf({ ...source, info: stored.info }, clock), ...mark };
     if (stored.info.parts !== undefined) return await uploadParts(send, stored, headers);
     return await send('', putRange(stored, { ...stored.info, offset: 0 }, headers));
   };
-  const { headers } = source.isDeleteMarker ? await send('', { method: 'DELETE' }) : await upload();
+  const { headers } = source.isDeleteMarker
+    ? await send('', { method: 'DELETE', headers: mark })
+    : await upload();
   return uriEncode(String(headers['x-amz-version-id'] ?? 'null'), false);
 }
 

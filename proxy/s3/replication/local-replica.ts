@@ -13,6 +13,7 @@ import {
   type ObjectInfo,
   ownerField,
   receiptPrefix,
+  replicaField,
   storageClassField,
   tagsField,
 } from '#objects';
@@ -22,7 +23,6 @@ import { defaultLock } from '../config/object-lock.ts';
 import { standardClass, storageClassOf } from '../storage-class.ts';
 import { checkMayLock, getDestination } from './destination-bucket.ts';
 import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
-import { replicaField } from './status.ts';
 
 /** Returns the replica's version ID. */
 export async function writeLocalReplica(

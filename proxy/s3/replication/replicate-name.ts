@@ -4,7 +4,8 @@ import { encryptionField, type ObjectRef } from '#objects';
 import { writeForeignReplica } from './foreign-replica.ts';
 import { writeLocalReplica } from './local-replica.ts';
 import type { ReplicaSource, ReplicationParts } from './replica-source.ts';
-import { type Receipt, receiptFields, receiptOf, rulesFor } from './status.ts';
+import { rulesFor } from './selection.ts';
+import { type Receipt, receiptFields, receiptOf } from './status.ts';
 
 interface Sending {
   readonly arn: string;
@@ -18,8 +19,8 @@ export async function replicateName(
 ): Promise<void> {
   const sources = await openSources(parts, ref, sending);
   const newest = sources.findLast(isReplicable);
-  // A foreign store makes the last upload current, so the newest version is sent again.
-  if (newest?.rule.destination.target && newest.replicaId !== '')
+  // A store with IDs of its own makes the last upload current, so the newest version is sent again.
+  if (newest?.rule.destination.target && !['', newest.order].includes(newest.replicaId))
     if (sources.some((source) => source.replicaId === '' && isReplicable(source))) {
       await note(parts, newest, { status: 'PENDING', replicaId: '' });
       [newest.status, newest.replicaId] = ['PENDING', ''];

@@ -26,6 +26,7 @@ const ofService: Readonly<Record<ObjectFailureCode | ClusterFailureCode, S3Code>
   'container-deleting': 'OperationAborted',
   'condition-failed': 'PreconditionFailed',
   'upload-completing': 'OperationAborted',
+  'version-taken': 'OperationAborted',
   'body-too-short': 'IncompleteBody',
   'body-too-long': 'IncompleteBody',
   'body-too-large': 'EntityTooLarge',

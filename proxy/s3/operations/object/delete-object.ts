@@ -3,6 +3,7 @@ import type { Container, DeleteOutcome } from '#objects';
 import { mayDo, openBucket } from '../../access/access.ts';
 import type { Operation, S3Services } from '../../context.ts';
 import { checkVersionIdText } from '../../find-object.ts';
+import { sourceVersionOf } from '../../replication/incoming-replica.ts';
 import { emptyReply } from '../../reply/reply.ts';
 import { conditionally, deleteConditions } from '../../request/conditions.ts';
 import type { S3Request } from '../../request/request.ts';
@@ -14,6 +15,8 @@ export const deleteObject: Operation = async (request, services) => {
   const action = versionId === undefined ? 's3:DeleteObject' : 's3:DeleteObjectVersion';
   const container = await openBucket(request, services, action);
   const conditions = deleteConditions(request.head);
+  const replicaOf =
+    versionId === undefined ? sourceVersionOf(request, container, 's3:ReplicateDelete') : undefined;
   const remove = () =>
     services.objects.objects.delete(
       { container, name: key },
@@ -21,6 +24,7 @@ export const deleteObject: Operation = async (request, services) => {
         mode: 'strict',
         bypassGovernance: bypassesGovernance(request, container, key),
         ...(versionId === undefined ? {} : { versionId }),
+        ...(replicaOf === undefined ? {} : { replicaOf }),
         ...(conditions === undefined ? {} : { conditions }),
       },
     );

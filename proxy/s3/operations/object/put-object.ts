@@ -11,6 +11,7 @@ import { fallbackAlgorithm } from '../../body/checksum-algorithms.ts';
 import { openBody } from '../../body/open-body.ts';
 import type { Operation } from '../../context.ts';
 import { expirationHeaders } from '../../lifecycle/expiration-header.ts';
+import { withSourceVersion } from '../../replication/incoming-replica.ts';
 import { checksumHeaders } from '../../reply/checksum-headers.ts';
 import { emptyReply } from '../../reply/reply.ts';
 import { writtenVersion } from '../../reply/serve-object.ts';
@@ -23,7 +24,11 @@ export const putObject: Operation = async (request, services) => {
   const { head, key } = request;
   refuseUnsupported(request);
   const container = await openBucket(request, services, 's3:PutObject');
-  const fields = await fieldsOfWrite(request, container, services);
+  const fields = withSourceVersion(
+    await fieldsOfWrite(request, container, services),
+    request,
+    container,
+  );
   const encryption = await writeKeyOf(request, container, services);
   const fallback = fallbackAlgorithm(services.settings.defaultChecksum);
   const opened = await openBody(request, fallback);

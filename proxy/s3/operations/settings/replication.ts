@@ -1,11 +1,17 @@
-/** PutBucketReplication. */
+/** PutBucketReplication and DeleteBucketReplication. */
 import { type Container, containerNameOf, versioningOf } from '#objects';
 import { isDenied, mayDo, openBucket } from '../../access/access.ts';
 import { readDocument } from '../../body/read-document.ts';
-import { type ReplicationRule, replicationDocument } from '../../config/replication.ts';
+import { withChanges } from '../../config/bucket-document.ts';
+import {
+  type ReplicationRule,
+  type ReplicationRules,
+  replicationDocument,
+} from '../../config/replication.ts';
 import type { Operation, S3Services } from '../../context.ts';
 import { checkMayReplicate, getDestination } from '../../replication/destination-bucket.ts';
-import { startTimes } from '../../replication/status.ts';
+import { limitFormerRules } from '../../replication/former-rules.ts';
+import { selectionFields } from '../../replication/selection.ts';
 import { emptyReply } from '../../reply/reply.ts';
 import { invalidRequest, S3Failure } from '../../reply/s3-failure.ts';
 import type { S3Request } from '../../request/request.ts';
@@ -13,7 +19,7 @@ import { checkStorageClass } from '../../storage-class.ts';
 import { parseXml } from '../../xml/parse.ts';
 
 export const putReplication: Operation = async (request, services) => {
-  const { field, actions, schema, parse, render } = replicationDocument;
+  const { actions, schema, parse } = replicationDocument;
   const { objects, settings } = services;
   const container = await openBucket(request, services, actions.put);
   const bytes = await readDocument(request, settings.documentBytesMax);
@@ -22,13 +28,35 @@ export const putReplication: Operation = async (request, services) => {
   checkVersioned(container);
   for (const rule of document.rules) await checkRule(rule, container, request, services);
   await objects.replication.follow(containerNameOf(container));
-  await objects.containers.update(container.account, container.name, (present) => {
-    checkVersioned(present);
-    const since = startTimes(present, document.rules, request.clock.earliestUs());
-    return { system: { ...present.system, ...since, [field]: render(document) } };
-  });
+  await configure(container, document, request, services);
   return emptyReply(200);
 };
+
+export const deleteReplication: Operation = async (request, services) => {
+  const container = await openBucket(request, services, replicationDocument.actions.put);
+  await configure(container, undefined, request, services);
+  return emptyReply(204);
+};
+
+async function configure(
+  { account, name }: Container,
+  document: ReplicationRules | undefined,
+  { clock }: S3Request,
+  { objects }: S3Services,
+): Promise<void> {
+  const progress = await objects.replication.progress();
+  await objects.containers.update(account, name, (present) => {
+    if (document !== undefined) checkVersioned(present);
+    const now = { earliestUs: clock.earliestUs(), latestUs: clock.latestUs() };
+    const selection = selectionFields(present, document?.rules ?? [], now, (former) =>
+      limitFormerRules(present, former, progress),
+    );
+    const stored = {
+      [replicationDocument.field]: document && replicationDocument.render(document),
+    };
+    return { system: withChanges(present.system, { ...selection, ...stored }) };
+  });
+}
 
 function checkVersioned(container: Container): void {
   if (versioningOf(container) !== 'enabled')

@@ -3,6 +3,7 @@ import { openBucket } from '../../access/access.ts';
 import { namedAlgorithm } from '../../body/declared-checksum.ts';
 import { checksumPlan, planFields } from '../../body/multipart-checksum.ts';
 import type { Operation } from '../../context.ts';
+import { withSourceVersion } from '../../replication/incoming-replica.ts';
 import { xmlReply } from '../../reply/reply.ts';
 import { fieldsOfWrite } from '../../reply/write-fields.ts';
 import { encryptionHeaders, writeKeyOf } from '../../sse.ts';
@@ -15,7 +16,11 @@ export const createMultipartUpload: Operation = async (request, services) => {
     namedAlgorithm(head.headers.get('x-amz-checksum-algorithm')),
     head.headers.get('x-amz-checksum-type'),
   );
-  const fields = await fieldsOfWrite(request, container, services);
+  const fields = withSourceVersion(
+    await fieldsOfWrite(request, container, services),
+    request,
+    container,
+  );
   const encryption = await writeKeyOf(request, container, services);
   const system = { ...fields.system, ...planFields(plan), ...encryption?.fields };
   const ref = { container, name: request.key };
