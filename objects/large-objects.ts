@@ -98,6 +98,17 @@ export async function readSegments(stored: StoredObject): Promise<readonly Manif
   return parsed;
 }
 
+/** The containers that a large object's manifest names. Only a static one is opened. */
+export async function segmentContainersOf(
+  info: ObjectInfo,
+  open: () => Promise<StoredObject>,
+): Promise<string[]> {
+  const paths = isDynamic(info)
+    ? [decodeManifest(info.system['x-object-manifest'] ?? '')]
+    : (await readSegments(await open())).flatMap(({ name }) => name ?? []);
+  return [...new Set(paths.map((path) => splitName(path).container))];
+}
+
 /** The range of the segment object that belongs to the large object. */
 export function segmentBounds(segment: ManifestSegment): { first: number; length: number } {
   if (segment.data !== undefined)

@@ -45,6 +45,8 @@ export interface CreateContainer {
    * name is registered only if it is free.
    */
   readonly globalName?: boolean;
+  /** Leaves a free name unregistered, because another region has given it to another account. */
+  readonly skipsRegistry?: boolean;
   /** Fails `container-exists` instead of returning an existing container. */
   readonly exclusive?: boolean;
   /** The mode of later object writes. Defaults to `strict`. */

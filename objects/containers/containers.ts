@@ -99,7 +99,9 @@ async function createContainer(
   checkName(request.name);
   context.coding.check(request.policy ?? defaultPolicy);
   // The name is registered first, so that no bucket exists without its name.
-  const owner = await names.claim(request.name, request.account);
+  const owner = request.skipsRegistry
+    ? undefined
+    : await names.claim(request.name, request.account);
   if (request.globalName === true && owner !== request.account) {
     const message = 'Another account owns this bucket name. Choose another name';
     throw objectFailure('container-name-taken', message, { facts: { container: request.name } });

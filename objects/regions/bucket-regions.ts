@@ -28,6 +28,12 @@ const SharedRegionState = Type.Object({
   awaited: Type.Array(Type.String()),
   /** The bucket takes no writes: it is being deleted or, at revision 0, created. */
   isClosing: Type.Boolean(),
+  /** The regions in which the bucket asks for a copy and has none, because they were removed. */
+  missing: Type.Optional(Type.Array(Type.String())),
+  /** Copies that were added later, and do not have everything yet. */
+  filling: Type.Optional(Type.Array(Type.String())),
+  /** Whether the bucket has its name in the global registry. Its copies must do the same. */
+  ownsName: Type.Optional(Type.Boolean()),
 });
 export type SharedRegionState = Static<typeof SharedRegionState>;
 

@@ -34,6 +34,7 @@ export interface JoinedBuckets extends Pick<ObjectOperations, 'restore'> {
   regionNames(): readonly string[];
   policyNames(): readonly string[];
   statusOf(container: Container, info: ObjectInfo): 'PENDING' | 'COMPLETED' | 'REPLICA';
+  /** Creates every container, also one that stays in this region. */
   createBucket(request: CreateContainer): ReturnType<ContainerService['create']>;
   changeBucket(container: Container, change: ContainerUpdate): Promise<Container>;
   deleteBucket(container: Container): Promise<void>;
@@ -93,10 +94,7 @@ export function withRegionalContainers(
   const { regions } = context;
   return {
     ...local,
-    create: (request) =>
-      regions.joined?.policyNames().includes(request.policy ?? '')
-        ? regions.joined.createBucket(request)
-        : local.create(request),
+    create: (request) => regions.joined?.createBucket(request) ?? local.create(request),
     update: async (account, name, change, options) => {
       const ifLocal: ContainerUpdate = (present) => {
         if (regionsOf(present) !== undefined) throw new HasCopies(present);

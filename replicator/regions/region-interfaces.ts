@@ -16,6 +16,8 @@ export interface Region {
 export interface RemovedRegion extends Omit<Region, 'epoch'> {
   /** The region that becomes the home of the removed region's resources. */
   readonly successor: string;
+  /** The time of the removal, by the clock of the region that made it. */
+  readonly atUs: number;
 }
 
 export interface CallOptions {

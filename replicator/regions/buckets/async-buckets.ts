@@ -12,10 +12,13 @@ import {
 } from '#objects';
 import { defaultPolicy, deleteRows, deletionsOf } from '#objects/for-replicator';
 import type { Region } from '../region-interfaces.ts';
-import type { BucketCalls, BucketSite, RegionOptions } from './bucket-calls.ts';
-import { cleanupWorkKind, createBucket, deleteBucket, setRegions } from './bucket-copies.ts';
+import type { AppliedPolicy, BucketCalls, BucketSite, RegionOptions } from './bucket-calls.ts';
+import { cleanupWorkKind, deleteBucket } from './bucket-copies.ts';
 import { type BucketLag, bucketLags, objectStatus } from './bucket-lag.ts';
 import { changeSettings } from './bucket-settings.ts';
+import { applyPolicy, createContainer } from './copies/apply-policy.ts';
+import { BucketProtection } from './copies/bucket-protection.ts';
+
 import { HomeDecisions } from './home-decisions.ts';
 import { regionConsumer } from './region-consumer.ts';
 import { RegionPolicies } from './region-policies.ts';
@@ -29,11 +32,17 @@ import {
 import { restoreAsCopy } from './shipping/newest-is-current.ts';
 import { Shipper } from './shipping/shipper.ts';
 
-const defaults = { pollMs: 1_000, pieceBytes: 4 * 1024 * 1024, stored: () => undefined };
+const defaults = {
+  pollMs: 1_000,
+  pieceBytes: 4 * 1024 * 1024,
+  stored: () => undefined,
+  accountNames: async () => [],
+};
 const sweepPolls = 600;
 
 export class AsyncBuckets {
   readonly policies: RegionPolicies;
+  readonly protection: BucketProtection;
   private readonly site: BucketSite;
   private readonly parts: ServePeerParts;
   private readonly workers: readonly RunningWorker[];
@@ -41,7 +50,7 @@ export class AsyncBuckets {
   private sending: { readonly regions: string; stop(): Promise<void> } | undefined;
   private progress: FeedProgress | undefined;
 
-  constructor({ internals, replication }: ObjectService, options: RegionOptions) {
+  constructor({ internals, replication, accounts }: ObjectService, options: RegionOptions) {
     const { context, localContainers: containers } = internals;
     const site = { ...defaults, ...options, context, containers, replication };
     const [shipper, policies] = [new Shipper(site), new RegionPolicies(site)];
@@ -49,14 +58,14 @@ export class AsyncBuckets {
     const merges = new Gate({ name: 'region merges', inFlightMax: 128, waitingMax: 10_000 });
     this.site = site;
     this.policies = policies;
+    this.protection = new BucketProtection({ site, policies, accounts });
     this.parts = { site, shipper, home, policies, merges };
     const { pollMs } = site;
     context.regions.joined = {
       regionNames: () => [site.link.self(), ...site.link.peers()].map(({ name }) => name),
       policyNames: () => policies.cached.map(({ name }) => name),
       statusOf: (container, info) => objectStatus(this.progress, container, info),
-      createBucket: async (request) =>
-        createBucket(site, request, await policies.get(request.policy ?? '')),
+      createBucket: (request) => createContainer(site, policies, request),
       changeBucket: (container, change) => changeSettings(site, container, change),
       deleteBucket: (container) => deleteBucket(site, container),
       propose: (proposal) => home.propose(proposal),
@@ -68,6 +77,10 @@ export class AsyncBuckets {
     this.workers = [
       startWorker(
         { name: 'region policies', step: () => this.poll() },
+        { ...pace, idleMs: pollMs },
+      ),
+      startWorker(
+        { name: 'region protection', step: (signal) => this.protect(signal) },
         { ...pace, idleMs: pollMs },
       ),
       startWorker(
@@ -98,13 +111,13 @@ export class AsyncBuckets {
     return bucketLags(this.site);
   }
 
-  /** The policy `default` leaves only the home's copy. */
-  async setPolicy(container: Container, name: string): Promise<void> {
-    await setRegions(
-      this.site,
-      container,
-      name === defaultPolicy ? { name, regions: [] } : await this.policies.get(name),
-    );
+  /**
+   * The policy `default` leaves only the home's copy. The operator names the bucket, so it also
+   * goes to a region that has taken the name of a removed one.
+   */
+  async setPolicy(container: Container, name: string): Promise<AppliedPolicy> {
+    const regions = name === defaultPolicy ? [] : (await this.policies.get(name)).regions;
+    return await applyPolicy(this.site, container, { name, regions });
   }
 
   conflicts(
@@ -129,6 +142,11 @@ export class AsyncBuckets {
   private async poll(): Promise<StepOutcome> {
     await this.policies.list();
     this.progress = await this.site.replication.progress();
+    return 'idle';
+  }
+
+  private async protect(signal: AbortSignal): Promise<StepOutcome> {
+    if (this.sending !== undefined) await this.protection.step(signal);
     return 'idle';
   }
 

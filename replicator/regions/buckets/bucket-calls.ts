@@ -25,6 +25,8 @@ export interface RegionOptions {
   readonly link: RegionLink;
   /** Called with each account that received objects. */
   readonly stored?: (account: string) => void;
+  /** All accounts, for the search in `copies/former-copies.ts`. */
+  readonly accountNames?: () => Promise<readonly string[]>;
   readonly pollMs?: number;
   /** Larger objects travel in pieces of this size. */
   readonly pieceBytes?: number;
@@ -112,6 +114,15 @@ export interface AcceptedWrite {
 export interface RegionPolicy {
   readonly name: string;
   readonly regions: readonly string[];
+  /** Those of `regions` that were removed, even if a joined region has such a name now. */
+  readonly missing?: readonly string[];
+}
+
+export interface AppliedPolicy {
+  /** The containers of the bucket's segments, each with the reason if it did not get the policy. */
+  readonly segments: readonly { readonly container: string; readonly error: string | null }[];
+  /** The bucket is too large to read all its manifests at once. */
+  readonly isPartial: boolean;
 }
 
 export interface BucketCalls {
@@ -135,6 +146,7 @@ export interface BucketCalls {
   refresh(container: ContainerName): Promise<void>;
   /** A policy without regions is removed. */
   setPolicy(policy: RegionPolicy): Promise<void>;
+  policies(): Promise<readonly RegionPolicy[]>;
 
   // Only the home serves the following calls.
   propose(bucket: BucketRef, proposed: ProposedWrite): Promise<AcceptedWrite>;
@@ -143,7 +155,8 @@ export interface BucketCalls {
   setLock(bucket: BucketRef, version: Offer, lock: Fields): Promise<boolean>;
   /** False if the settings are no longer of the caller's revision. */
   changeSettings(bucket: BucketRef, settings: BucketSettings): Promise<boolean>;
-  setRegions(bucket: BucketRef, policy: RegionPolicy): Promise<void>;
+  /** Release 0.3 returns nothing, and leaves out the segments. */
+  setRegions(bucket: BucketRef, policy: RegionPolicy): Promise<AppliedPolicy | undefined>;
   deleteBucket(bucket: BucketRef): Promise<void>;
   /** Reports that the caller has sent all its data under this term. */
   drained(bucket: BucketRef, isLeaving: boolean): Promise<void>;

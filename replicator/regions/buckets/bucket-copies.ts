@@ -2,7 +2,6 @@
 import { Failure, isFailure, pollUntil, randomHex } from '#common';
 import {
   type Container,
-  type ContainerName,
   type ContainerService,
   type CreateContainer,
   containerNameOf,
@@ -17,36 +16,35 @@ import {
   type BucketRegions,
   checkCreated,
   countContainer,
+  defaultPolicy,
   getRegions,
   isBeingCreated,
   isEmpty,
   peersOf,
   type RegionCopy,
   readContainer,
+  type SharedRegionState,
   withRegions,
 } from '#objects/for-replicator';
-import type { Region } from '../region-interfaces.ts';
+
 import type { BucketSite, RegionPolicy } from './bucket-calls.ts';
 import {
   announce,
   bucketRef,
   callHome,
   isNameTaken,
-  nameTaken,
   reviseRegions,
   updateBucket,
   waitForStaleWriters,
 } from './bucket-settings.ts';
+import { createCopies, isCopyRefused, newCopy, planCopies } from './copies/add-copies.ts';
+import { UnderReplicatedIndex, withoutLost } from './copies/missing-copies.ts';
+import { joinedOf } from './region-policies.ts';
 
 /** The work index of former copies whose deletion records are still to be removed. */
 export const cleanupWorkKind = 'region-cleanup';
 /** How long a deletion waits for the last deletions of objects to arrive everywhere. */
 const emptyPolls = 10;
-
-function newCopy({ context }: BucketSite, { name, id }: Region): RegionCopy {
-  const tag = `${encodeURIComponent(name)}.${randomHex(context.random, 6)}`;
-  return { tag, region: name, regionId: id, isLeaving: false };
-}
 
 function newRegions(
   site: BucketSite,
@@ -72,22 +70,10 @@ function newRegions(
   };
 }
 
-/** Regions that have been removed since the policy was declared are left out. */
-async function newCopies(
-  site: BucketSite,
-  { account, name, globalName = false }: ContainerName & { readonly globalName?: boolean },
-  names: readonly string[],
-): Promise<RegionCopy[]> {
-  const peers = site.link.peers().filter((peer) => names.includes(peer.name));
-  return await Promise.all(
-    peers.map(async (peer) => {
-      if (await site.link.call(peer.name, true).isNameFree({ account, name }, globalName))
-        return newCopy(site, peer);
-      throw nameTaken(name, peer.name);
-    }),
-  );
-}
+const missingFrom = (copies: readonly RegionCopy[], targets: readonly string[]): string[] =>
+  targets.filter((name) => !copies.some(({ region }) => region === name));
 
+/** A bucket whose policy has lost a region is listed as under-replicated from the start. */
 export async function createBucket(
   site: BucketSite,
   request: CreateContainer,
@@ -100,13 +86,17 @@ export async function createBucket(
       facts: { container: request.name },
     });
   if (present !== undefined) return { container: present, created: false };
-  const regions = newRegions(site, policy.name, await newCopies(site, request, policy.regions));
+  const { added, ownsName } = await planCopies(site, request, joinedOf(policy));
+  const regions = newRegions(site, policy.name, added);
+  const missing = missingFrom(regions.copies, policy.regions);
   await site.replication.follow(request);
   const creation = await site.containers.create({
     ...request,
+    globalName: ownsName || request.globalName === true,
     mode: 'strict',
-    system: withRegions(request.system ?? {}, { ...regions, isClosing: true }),
+    system: withRegions(request.system ?? {}, { ...regions, missing, ownsName, isClosing: true }),
   });
+  await new UnderReplicatedIndex(site).addIfMissing(creation.container);
   if (creation.created)
     return { ...creation, container: await finishCreation(site, creation.container) };
   checkCreated(creation.container);
@@ -120,7 +110,7 @@ export async function createBucket(
  */
 export async function finishCreation(site: BucketSite, container: Container): Promise<Container> {
   const failures = await announce(site, container);
-  const taken = failures.find(isNameTaken);
+  const taken = failures.find(isCopyRefused);
   if (taken !== undefined) await endEverywhere(site, container);
   if (failures.length > 0) throw taken ?? failures[0];
   const opened = await reviseRegions(site, container, (regions) =>
@@ -130,14 +120,19 @@ export async function finishCreation(site: BucketSite, container: Container): Pr
   return opened;
 }
 
-/** A policy without regions leaves only the home's copy. */
+/**
+ * A policy without regions leaves only the home's copy. Copies leave only after the new ones were
+ * created, so that a refusal changes nothing.
+ */
 export async function setRegions(
   site: BucketSite,
   initial: Container,
   policy: RegionPolicy,
 ): Promise<void> {
-  if (!isAtHome(initial))
-    return await callHome(site, initial).setRegions(bucketRef(initial), policy);
+  if (!isAtHome(initial)) {
+    await callHome(site, initial).setRegions(bucketRef(initial), policy);
+    return;
+  }
   checkCreated(initial);
   const home = site.link.self().name;
   const targets = policy.regions.length === 0 ? [home] : policy.regions;
@@ -149,31 +144,58 @@ export async function setRegions(
     );
   if (!targets.includes(home))
     throw refusal(`its home is region ${home}. Choose a policy with that region`);
-  const before = regionsOf(initial)?.copies ?? [];
-  if (before.length === 0 && targets.length === 1) return;
-  const added = await newCopies(
-    site,
-    initial,
-    targets.filter((name) => !before.some(({ region }) => region === name)),
-  );
+  const known = regionsOf(initial);
+  if (known === undefined && targets.length === 1) return;
+  const before = known && withoutLost(site, known);
+  const wanted = missingFrom(before?.copies ?? [], joinedOf(policy));
+  const { added, ownsName } = await planCopies(site, initial, wanted);
   const container = await stampWrites(site, initial, policy.name);
-  const revised = await reviseRegions(site, container, ({ copies, awaited }) => {
-    const leaving = copies.find(({ region, isLeaving }) => isLeaving && targets.includes(region));
+  const index = new UnderReplicatedIndex(site);
+  await index.addIfMissing(container);
+  const isExtra = ({ region }: RegionCopy) => !targets.includes(region);
+  const grown = await reviseRegions(site, container, (regions) => {
+    const live = withoutLost(site, regions);
+    const leaving = live.copies.find((copy) => copy.isLeaving && !isExtra(copy));
     if (leaving !== undefined)
       throw refusal(`its copy in region ${leaving.region} is still being removed. Retry later`);
-    const retained = copies.map((copy) => ({ ...copy, isLeaving: !targets.includes(copy.region) }));
+    const fresh = added.filter(({ region }) => !live.copies.some((copy) => copy.region === region));
+    const copies = [...live.copies, ...fresh];
     return {
+      ...withLeaving({ ...live, copies }, (copy) => added.length === 0 && isExtra(copy)),
       policy: policy.name,
-      copies: [
-        ...retained,
-        ...added.filter(({ region }) => !retained.some((copy) => copy.region === region)),
-      ],
-      awaited: retained
-        .filter(({ tag, isLeaving }) => isLeaving || awaited.includes(tag))
-        .map(({ tag }) => tag),
+      missing: missingFrom(copies, targets),
+      filling: [...live.filling, ...fresh.map(({ tag }) => tag)],
+      ownsName,
     };
   });
+  const failures = await createCopies(site, grown, added);
+  const refused = failures.filter(({ error }) => isCopyRefused(error));
+  const undo = (regions: SharedRegionState) => {
+    const isKept = (tag: string) => !refused.some((failure) => failure.tag === tag);
+    const copies = regions.copies.filter(({ tag }) => isKept(tag));
+    const isAdded = (copy: RegionCopy) => added.some(({ tag }) => tag === copy.tag);
+    return {
+      ...withLeaving({ copies, awaited: regions.awaited.filter(isKept) }, isAdded),
+      policy: known?.policy ?? defaultPolicy,
+      missing: before?.missing ?? [],
+    };
+  };
+  let revised = grown;
+  if (refused.length > 0) revised = await reviseRegions(site, container, undo);
+  else if (getRegions(grown).copies.some((copy) => isExtra(copy) && !copy.isLeaving))
+    revised = await reviseRegions(site, container, (regions) => withLeaving(regions, isExtra));
+  await index.addIfMissing(revised);
   await announce(site, revised);
+  if (refused.length > 0) throw refused[0]?.error;
+}
+
+function withLeaving(
+  { copies: before, awaited }: Pick<SharedRegionState, 'copies' | 'awaited'>,
+  leaves: (copy: RegionCopy) => boolean,
+): Pick<SharedRegionState, 'copies' | 'awaited'> {
+  const copies = before.map((copy) => ({ ...copy, isLeaving: copy.isLeaving || leaves(copy) }));
+  const owing = copies.filter(({ tag, isLeaving }) => isLeaving || awaited.includes(tag));
+  return { copies, awaited: owing.map(({ tag }) => tag) };
 }
 
 /** All writers must stamp before anything is shipped. */
@@ -286,8 +308,10 @@ export async function detach(site: BucketSite, container: Container): Promise<vo
   await cleanUpLater(site, container);
 }
 
-const cleanUpLater = ({ context }: BucketSite, container: Container): Promise<void> =>
-  createWorkIndex(context).ensure(cleanupWorkKind, {
+async function cleanUpLater(site: BucketSite, container: Container): Promise<void> {
+  await createWorkIndex(site.context).ensure(cleanupWorkKind, {
     account: container.account,
     name: getRegions(container).self,
   });
+  await new UnderReplicatedIndex(site).drop(container);
+}

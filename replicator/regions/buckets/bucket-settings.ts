@@ -154,7 +154,16 @@ async function createCopy(
     floorUs: 0,
     isDrained: false,
   });
-  return (await site.containers.create({ ...bucket, system })).container;
+  const registry = {
+    globalName: shared.ownsName === true,
+    skipsRegistry: shared.ownsName === false,
+  };
+  const creation = await site.containers
+    .create({ ...bucket, ...registry, system })
+    .catch((error: unknown) => {
+      throw isNameTaken(error) ? nameTaken(bucket.name, site.link.self().name) : error;
+    });
+  return creation.container;
 }
 
 export async function indexRuleWork({ context }: BucketSite, container: Container): Promise<void> {

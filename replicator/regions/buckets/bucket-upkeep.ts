@@ -30,6 +30,7 @@ import {
   reviseRegions,
   waitForStaleWriters,
 } from './bucket-settings.ts';
+import { UnderReplicatedIndex, withoutLost } from './copies/missing-copies.ts';
 import { scanDifferences } from './shipping/compare-copies.ts';
 import type { Shipper } from './shipping/shipper.ts';
 
@@ -55,6 +56,7 @@ export async function reconcileBucket(upkeep: Upkeep, known: Container): Promise
   if (self?.regionId !== site.link.self().id || isLost(site, self))
     return await detach(site, container);
   await indexRuleWork(site, container);
+  await new UnderReplicatedIndex(site).follow(container);
   if (isAtHome(container)) return await keepAtHome(site, container);
   if (isLost(site, homeOf(regions))) return await inherit(site, container);
   if (!site.link.isReachable(homeOf(regions).region))
@@ -85,18 +87,12 @@ export async function refreshFromHome(
 }
 
 async function keepAtHome(site: BucketSite, container: Container): Promise<void> {
-  const { copies, isClosing } = getRegions(container);
+  const { copies, missing = [], isClosing } = getRegions(container);
   if (copies.some((copy) => isLost(site, copy))) {
-    await reviseRegions(site, container, (regions) => {
-      const left = regions.copies.filter((copy) => !isLost(site, copy));
-      return {
-        copies: left,
-        awaited: regions.awaited.filter((tag) => left.some((copy) => copy.tag === tag)),
-      };
-    });
+    await reviseRegions(site, container, (regions) => withoutLost(site, regions));
     return;
   }
-  if (!isClosing && copies.length > 1) return;
+  if (!isClosing && copies.length + missing.length > 1) return;
   const { clock } = site.context;
   const abandonedUs = abandonedPolls * site.pollMs * 1000;
   if (isRecent(clock, container.modifiedUs, abandonedUs))
@@ -125,11 +121,13 @@ async function inherit(site: BucketSite, container: Container): Promise<void> {
     const { self, term, revision } = regions;
     if (revision !== known.revision || term !== known.term)
       throw deferredFailure('The settings have changed');
-    const copies = regions.copies
-      .filter((copy) => !isLost(site, copy))
-      .map((copy) => ({ ...copy, isLeaving: copy.isLeaving && copy.tag !== self }));
+    const left = withoutLost(site, regions);
+    const copies = left.copies.map((copy) => ({
+      ...copy,
+      isLeaving: copy.isLeaving && copy.tag !== self,
+    }));
     const awaited = copies.map(({ tag }) => tag).filter((tag) => tag !== self);
-    return { home: self, term: term + 1, copies, awaited, isClosing: false };
+    return { ...left, home: self, term: term + 1, copies, awaited, isClosing: false };
   });
   await announce(site, inherited);
 }

@@ -6,6 +6,7 @@ import type { BucketSite } from './bucket-calls.ts';
 import { consumerName } from './bucket-lag.ts';
 import { bucketRef } from './bucket-settings.ts';
 import { reconcileBucket } from './bucket-upkeep.ts';
+import { noteSegments } from './copies/segment-containers.ts';
 import { scanDifferences } from './shipping/compare-copies.ts';
 import { purgeAfterMs, purgeDeletions } from './shipping/purge-deletions.ts';
 import type { Shipper } from './shipping/shipper.ts';
@@ -50,7 +51,8 @@ function peerOf(
     inFlightMax,
     auditMs,
     send: async (name, signal) => {
-      await pausing(shipper.ship({ container, name, to, signal }));
+      const [newest] = await pausing(shipper.ship({ container, name, to, signal }));
+      await noteSegments(site, container, newest?.row);
     },
     sendSettings: async () => {
       await pausing(link.call(to.region, true).merge(bucketRef(container), [], 'forced'));

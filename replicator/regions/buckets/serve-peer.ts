@@ -21,7 +21,7 @@ import type {
   Offer,
   OfferVerdict,
 } from './bucket-calls.ts';
-import { deleteAtHome, isEmptyHere, setRegions } from './bucket-copies.ts';
+import { deleteAtHome, isEmptyHere } from './bucket-copies.ts';
 import {
   bucketRef,
   changeSettings,
@@ -30,6 +30,7 @@ import {
   settingsOf,
 } from './bucket-settings.ts';
 import { refreshFromHome } from './bucket-upkeep.ts';
+import { applyPolicy } from './copies/apply-policy.ts';
 import type { HomeDecisions } from './home-decisions.ts';
 import type { RegionPolicies } from './region-policies.ts';
 import { compareRange } from './shipping/compare-copies.ts';
@@ -111,6 +112,7 @@ export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
       if (container !== undefined && !isAtHome(container)) await refreshFromHome(site, container);
     },
     setPolicy: (policy) => policies.store(policy),
+    policies: () => policies.list(),
   };
 }
 
@@ -172,7 +174,7 @@ function answerAtHome({ site, home }: ServePeerParts, from: Region): Pick<Bucket
         (error: unknown) => (error === stale ? false : Promise.reject(error)),
       );
     },
-    setRegions: async (bucket, policy) => setRegions(site, (await open(bucket)).container, policy),
+    setRegions: async (bucket, policy) => applyPolicy(site, (await open(bucket)).container, policy),
     deleteBucket: async (bucket) => deleteAtHome(site, (await open(bucket)).container),
     drained: async (bucket, isLeaving) => {
       const { container, to } = await open(bucket);

@@ -10,6 +10,8 @@ export interface UnderReplicated {
   readonly missing: readonly string[];
   /** A joined region is receiving each missing copy, so no operator has to act. */
   readonly isRestoring: boolean;
+  /** A container of the same account whose large objects have segments in this one. */
+  readonly segmentsOf?: string;
   /** Why the copy cannot be restored, or makes no progress, with the remedy. */
   readonly error?: string;
 }
@@ -34,7 +36,9 @@ export interface Protection {
   /**
    * Starts the missing copies, and rewrites the policies or types that name a replaced region. It
    * does not wait for the data, and may be repeated. A resource that it cannot restore stays
-   * listed, with an error.
+   * listed, with an error. Buckets stop asking for a copy in the `abandoned` regions.
    */
-  restore(replacements: readonly Replacement[]): Promise<void>;
+  restore(replacements: readonly Replacement[], abandoned?: readonly string[]): Promise<void>;
+  /** Brings the list up to date with a removal at once, if background work maintains it. */
+  survey?(): Promise<void>;
 }

@@ -1,0 +1,137 @@
+/** Gives a policy to a bucket, and to the containers that hold its large objects' segments. */
+import { isFailure } from '#common';
+import {
+  type Container,
+  type ContainerService,
+  type CreateContainer,
+  isAtHome,
+  regionsOf,
+} from '#objects';
+import { defaultPolicy, readContainer } from '#objects/for-replicator';
+import type { AppliedPolicy, BucketSite, RegionPolicy } from '../bucket-calls.ts';
+import { createBucket, setRegions } from '../bucket-copies.ts';
+import { bucketRef, callHome, isNameTaken } from '../bucket-settings.ts';
+import { joinedOf, type RegionPolicies } from '../region-policies.ts';
+import { missingOf, regionNamesOf, UnderReplicatedIndex } from './missing-copies.ts';
+import { findParent, searchManifests, usualSegmentContainers } from './segment-containers.ts';
+
+/** A container as it was, and the policy that it is given. */
+interface Change {
+  readonly container: Container;
+  readonly policy: RegionPolicy;
+}
+
+/** A segment container that cannot get the policy is named in the result, and stays listed. */
+export async function applyPolicy(
+  site: BucketSite,
+  container: Container,
+  policy: RegionPolicy,
+): Promise<AppliedPolicy> {
+  if (isAtHome(container)) await setRegions(site, container, policy);
+  else {
+    const applied = await callHome(site, container).setRegions(bucketRef(container), policy);
+    // A home of release 0.3 leaves the segments to this region.
+    if (applied !== undefined) return applied;
+  }
+  await new UnderReplicatedIndex(site).clearNote(container);
+  return await includeSegments(site, { container, policy });
+}
+
+/** Creates any container. One for segments gets the regions of its bucket, unless it has a policy. */
+export async function createContainer(
+  site: BucketSite,
+  policies: RegionPolicies,
+  request: CreateContainer,
+): ReturnType<ContainerService['create']> {
+  const isRegional = policies.cached.some(({ name }) => name === request.policy);
+  const parent = isRegional ? undefined : await findParent(site, request);
+  const policy = isRegional ? await policies.get(request.policy ?? '') : policyOf(site, parent);
+  if (policy === undefined || !policy.regions.includes(site.link.self().name))
+    return await site.containers.create(request);
+  // Quotas count a container under this name, which also selects its erasure code.
+  const isCoded = site.context.coding.codeOf(request.policy ?? '') !== undefined;
+  const stored = isCoded ? request : { ...request, policy: policy.name };
+  const creation = await createBucket(site, stored, policy).catch((error: unknown) => {
+    // The client has not asked for copies. The first manifest lists the container.
+    if (!isRegional && isNameTaken(error)) return site.containers.create(request);
+    throw error;
+  });
+  const { container, created } = creation;
+  if (created && isRegional) await includeSegments(site, { container, policy });
+  return creation;
+}
+
+/** The regions that an asynchronous bucket asks for. */
+export function policyOf(
+  site: BucketSite,
+  container: Container | undefined,
+): RegionPolicy | undefined {
+  const name = container && regionsOf(container)?.policy;
+  if (container === undefined || name === undefined || name === defaultPolicy) return undefined;
+  const missing = missingOf(site, container);
+  return { name, regions: [...regionNamesOf(site, container), ...missing], missing };
+}
+
+/** The policy with the container's own regions added, because other buckets may depend on them. */
+export function widened(
+  site: BucketSite,
+  container: Container,
+  policy: RegionPolicy,
+): RegionPolicy {
+  const own = policyOf(site, container);
+  const others = own?.regions.filter((region) => !policy.regions.includes(region)) ?? [];
+  if (own === undefined || others.length === 0) return policy;
+  const missing = own.missing?.filter((region) => others.includes(region)) ?? [];
+  return {
+    name: own.name,
+    regions: [...policy.regions, ...others],
+    missing: [...(policy.missing ?? []), ...missing],
+  };
+}
+
+async function includeSegments(site: BucketSite, first: Change): Promise<AppliedPolicy> {
+  const { account } = first.container;
+  const segments: AppliedPolicy['segments'][number][] = [];
+  const [queue, seen] = [[first], new Set([first.container.name])];
+  let isPartial = false;
+  for (const { container: parent, policy } of queue) {
+    const isShrinking = policy.regions.length === 0;
+    const found = isShrinking ? undefined : await searchManifests(site, parent);
+    isPartial ||= found?.isPartial === true;
+    const usual = usualSegmentContainers(parent.name);
+    for (const name of [...usual, ...(found?.names ?? [])]) {
+      if (seen.has(name)) continue;
+      seen.add(name);
+      const container = await readContainer(site.context, { account, name });
+      if (container === undefined) continue;
+      // Only a container that has followed the bucket so far also loses copies with it.
+      const follows =
+        usual.includes(name) && regionsOf(container)?.policy === regionsOf(parent)?.policy;
+      if (isShrinking && !follows) continue;
+      const change = { container, policy: follows ? policy : widened(site, container, policy) };
+      queue.push(change);
+      segments.push({ container: name, error: await applyToSegments(site, change, parent) });
+    }
+  }
+  return { segments, isPartial };
+}
+
+/** Returns why it failed, or null. */
+async function applyToSegments(
+  site: BucketSite,
+  { container, policy }: Change,
+  parent: Container,
+): Promise<string | null> {
+  const isDone =
+    regionsOf(container)?.policy === policy.name &&
+    regionNamesOf(site, container).sort().join() === joinedOf(policy).sort().join();
+  try {
+    if (!isDone) await setRegions(site, container, policy);
+    return null;
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    const note = { segmentsOf: parent.name, error: error.sentence };
+    await new UnderReplicatedIndex(site).note(container, () => note);
+    return error.sentence;
+  }
+}
