@@ -236,6 +236,19 @@ describe.each(Object.entries(kinds))('a %s volume on a full cluster', (kind, mak
   });
 });
 
+it('frees scattered trims on a cluster that has room for only a few segments', async () => {
+  const cloud = await new Cloud().start();
+  const id = await cloud.stored(64);
+  cloud.fill(3 * settings.segmentBytes);
+  const before = cloud.freeBytes;
+  await cloud.visit(id, async (disk) => {
+    for (let block = 0; block < 64; block += 2) await disk.trim(block, 1);
+  });
+  await cloud.pass(40);
+  expect(cloud.freeBytes - before).toBeGreaterThan(32 * blockBytes - overheadBytes);
+  expect(await cloud.isClosed(id)).toBe(true);
+});
+
 it('opens a volume that was attached when the cluster filled, after a kill or a close', async () => {
   for (const how of ['kill', 'stop'] as const) {
     const cloud = await new Cloud().start();

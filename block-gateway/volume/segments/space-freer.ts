@@ -1,7 +1,7 @@
 /**
  * Turns trims and deleted snapshots into free space, also on a full cluster (decision 29).
- *   1. If a segment fits and the cluster was not full recently, checkpoint if enough is dead, and
- *      stop.
+ *   1. If several segments fit and the cluster was not full recently, checkpoint if enough is dead,
+ *      and stop.
  *   2. Otherwise checkpoint into the devices' reserve, if that frees as much as it stores.
  *   3. Rewrite a batch of sparse segments and repeat step 2, until no batch is worthwhile.
  */
@@ -78,8 +78,9 @@ export class SpaceFreer implements SegmentListener {
     const mayCompact = isActive && this.batch(fullLiveShare) !== undefined;
     if (!mayCompact && queue.unstored.every(({ usedBytes }) => usedBytes === 0)) return false;
     try {
-      const isShort = mayCompact && context.storeSpace.wasFullLately;
-      if (!isShort && !(await this.isFull())) return false;
+      const isShort = () => mayCompact && context.storeSpace.wasFullLately;
+      // The probe notes a shortage.
+      if (!isShort() && !(await this.isFull()) && !isShort()) return false;
     } catch (error) {
       if (!isFailure(error) || error.kind === 'bug') throw error;
       // Closing handles an unreachable cluster itself.
@@ -222,20 +223,31 @@ export class SpaceFreer implements SegmentListener {
 
   private async isFull(): Promise<boolean> {
     const { queue, context } = this.options;
-    return queue.isRefused || !(await this.fits(context.settings.segmentBytes, false));
+    const { segmentBytes } = context.settings;
+    if (queue.isRefused) return true;
+    if ((await this.probe(spareSegmentsMax * segmentBytes, false)) === undefined) return false;
+    // Other writers take the last few segments at once, when this volume may be closed.
+    context.storeSpace.noteShort();
+    return !(await this.fits(segmentBytes, false));
   }
 
-  /** Opens and aborts a blob. Devices admit a blob by its announced length, before any data. */
-  private async fits(lengthHint: number, frees: boolean): Promise<boolean> {
+  private async fits(bytes: number, frees: boolean): Promise<boolean> {
+    return !this.options.context.storeSpace.noteFailed(await this.probe(bytes, frees));
+  }
+
+  /**
+   * Opens and aborts a blob, and returns the error if there is no space. Devices admit a blob by
+   * its announced length, before any data.
+   */
+  private async probe(lengthHint: number, frees: boolean): Promise<unknown> {
     const { context, volumeId: scope, epoch } = this.options;
     try {
       const writer = await context.blobs.open({ fence: { scope, epoch }, lengthHint, frees });
       await writer.abort();
-      return true;
+      return undefined;
     } catch (error) {
       if (!isDeviceFull(error)) throw error;
-      context.storeSpace.noteFailed(error);
-      return false;
+      return error;
     }
   }
 }

@@ -49,6 +49,11 @@ export class StoreSpace {
     return refused.lastMs - refused.sinceMs >= fullGraceMs;
   }
 
+  /** The cluster is nearly full, but has rejected no upload. */
+  noteShort(): void {
+    this.lastFullMs = this.clock.monotonicMs();
+  }
+
   noteStored(): void {
     this.refused = undefined;
   }
