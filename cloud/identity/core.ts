@@ -209,8 +209,8 @@ export class IdentityCore {
   }
 
   /** Existing tokens stay valid. */
-  rotateTokenKey(): Promise<void> {
-    return this.change((transaction) => this.keyring.rotate(transaction));
+  async rotateTokenKey(): Promise<void> {
+    await this.change((transaction) => this.keyring.rotate(transaction));
   }
 
   /** Joined regions share their keys, and only the home region rotates them. */

@@ -152,8 +152,10 @@ async function admit(
   await store.update((record) => ({ invitations: claimInvitation(record, claim, clock.nowUs()) }));
   const left = store.directory.removed.findLast((gone) => gone.fingerprint === fingerprint);
   const leftAtUs = directoryId === store.directory.id ? (left?.atUs ?? clock.nowUs()) : undefined;
-  const formerNames = await identity.admit({ region: name, tables, leftAtUs });
-  const id = randomHex(random, 16);
+  const known = store.directory.regions.find((region) => region.fingerprint === fingerprint);
+  const id = known?.id ?? randomHex(random, 16);
+  const admission = { region: name, id, tables, leftAtUs };
+  const formerNames = await identity.admit(admission);
   await store.update(({ directory }) => {
     if (directory.regions.some((region) => region.fingerprint === fingerprint)) return {};
     const joinedAtUs = Math.max(

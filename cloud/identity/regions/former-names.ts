@@ -4,6 +4,9 @@ import type { Db, FormerName } from '../tables.ts';
 /** The name of a cloud that has joined no other, and afterwards an alias of the local region. */
 export const regionId = 'RegionOne';
 
+/** Present from a join until the home's rows have arrived. */
+export const awaitingUsers: FormerName = { kind: 'region', name: '', id: '', new_name: '' };
+
 interface Named {
   readonly id?: string | undefined;
   readonly name?: string | undefined;
@@ -24,6 +27,15 @@ export class FormerNames {
 
   get isJoined(): boolean {
     return this.region !== regionId;
+  }
+
+  get hasUsers(): boolean {
+    return this.find(awaitingUsers.kind, awaitingUsers.name) === undefined;
+  }
+
+  /** Whether the join renamed the project with this ID. */
+  isRenamedProject(id: unknown): boolean {
+    return [...this.ids].some(([name, known]) => known === id && name.startsWith('project '));
   }
 
   /** Users and projects are those of the default domain. */

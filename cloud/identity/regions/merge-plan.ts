@@ -5,6 +5,7 @@
 import { Failure } from '#common';
 import { defaultDomainId } from '../resources/projects/domain-rows.ts';
 import type { FormerName } from '../tables.ts';
+import { withRegionLabel } from '../tokens/keyring.ts';
 import { regionId } from './former-names.ts';
 import {
   addressOf,
@@ -18,6 +19,7 @@ import {
 
 export interface JoiningRegion {
   readonly region: string;
+  readonly id: string;
   readonly rows: readonly RowChange[];
   /** When it was removed, if it was joined before. */
   readonly leftAtUs: number | undefined;
@@ -57,12 +59,13 @@ export function planMerge(
   const present = rowsByAddress(home);
   const homeRoles = new Set(rowsOf(home, 'role').map(({ id }) => id));
   const added = rows
-    .filter((change) => !present.has(addressOf(change)))
+    // A repeated join has another ID, which its token keys must have.
+    .filter((change) => change.kind === 'token_key' || !present.has(addressOf(change)))
     // The joining region's implied roles must not widen roles that users already hold.
     .filter(({ kind, row }) => kind !== 'implied_role' || !homeRoles.has(row?.prior_role_id));
   const newNames = new Map(renamed.map(({ id, new_name }) => [id, new_name]));
   const changes = mapRows(added, (row, kind) => {
-    if (kind === 'token_key') return { ...row, retired_at_us: row.retired_at_us ?? nowUs };
+    if (kind === 'token_key') return retiredKey(row, newcomer.id, nowUs);
     const name = newNames.get(String(row.id));
     return name === undefined ? row : { ...row, name };
   });
@@ -78,6 +81,14 @@ export function planMerge(
   const all = new Map([...aliases, ...changes].map((change) => [addressOf(change), change]));
   return { changes: [...all.values()], formerNames: [...renamed, ...mergedRoles] };
 }
+
+/** A token key from before the join still verifies, and ends with the removal of its region. */
+export const retiredKey = (key: Row, region: string, nowUs: number): Row => ({
+  ...key,
+  public_key: withRegionLabel(String(key.public_key), region),
+  sealed_private_key: '',
+  retired_at_us: Math.min(Number(key.retired_at_us ?? nowUs), nowUs),
+});
 
 /** Moves everything from `RegionOne` to the new name. `RegionOne` itself stays as an alias. */
 export function withRegionName(rows: readonly RowChange[], region: string): RowChange[] {
@@ -142,7 +153,8 @@ function renames(
 
 /**
  * A returning region still has rows that the others have deleted since, such as revoked keys. So it
- * adds only its projects, which may hold data, and the users created after its removal.
+ * adds only its projects, which may hold data, and the users created after its removal. Its tokens
+ * end, since it may have issued them for such credentials.
  */
 function sinceLeaving(
   home: readonly RowChange[],
@@ -163,7 +175,7 @@ function sinceLeaving(
     if (kind === 'user') return userIds.has(row?.id);
     if (kind === 'assignment') return userIds.has(row?.actor_id) && roleIds.has(row?.role_id);
     if (owned.includes(kind)) return userIds.has(row?.user_id);
-    return ['project', 'region', 'token_key', 'revocation'].includes(kind);
+    return ['project', 'region', 'revocation'].includes(kind);
   });
 }
 

@@ -1,11 +1,26 @@
 /** Identity's interface to the region link, and the calls that it makes over it. */
 import type { RowChange } from './replicated-tables.ts';
 
+export interface PeerView {
+  readonly name: string;
+  /** New for each join. A name can be used again. */
+  readonly id: string;
+  /** Changes when the region is found to have been rolled back. */
+  readonly epoch: string;
+  readonly isReachable: boolean;
+}
+
 export interface RegionView {
   readonly self: string;
+  readonly selfId: string;
+  readonly epoch: string;
   readonly home: string;
-  readonly peers: readonly { readonly name: string; readonly isReachable: boolean }[];
-  readonly removed: readonly string[];
+  readonly peers: readonly PeerView[];
+  readonly removedRegions: readonly {
+    readonly id: string;
+    readonly name: string;
+    readonly atUs: number;
+  }[];
 }
 
 export interface RegionLink {

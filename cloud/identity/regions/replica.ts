@@ -1,7 +1,8 @@
 /** A region that is not identity's home. Its caller runs these methods one at a time. */
-import { withoutInsertObserver } from '#cloud/state';
+import { deleteRows, withoutInsertObserver } from '#cloud/state';
 import { Failure } from '#common';
 import type { IdentityCore, IdentityEvent, Tx } from '../core.ts';
+import { awaitingUsers } from './former-names.ts';
 import { journalSince, trimJournal } from './journal.ts';
 import type { Position, Receipt, Update } from './region-link.ts';
 import { addressOf, decodeChanges, difference, type RowChange } from './replicated-tables.ts';
@@ -13,6 +14,10 @@ export interface DryRunResult<T> {
   readonly changes: readonly RowChange[];
   readonly events: readonly IdentityEvent[];
 }
+
+/** Logouts, renewed federated logins, and the end of a removed region's token keys. */
+const worksOffline = ({ kind, row }: RowChange): boolean =>
+  kind === 'revocation' || kind === 'expiring_membership' || (kind === 'token_key' && row === null);
 
 const rollback = new Error('rehearsal');
 
@@ -49,10 +54,9 @@ export class Replica {
     return { ...dryRun, changes: difference(present, dryRun.changes) };
   }
 
-  /** Logouts and renewed federated logins work without the home. False for any other change. */
+  /** False for a change that needs the home. */
   async applyOffline(changes: readonly RowChange[]): Promise<boolean> {
-    if (!changes.every(({ kind }) => kind === 'revocation' || kind === 'expiring_membership'))
-      return false;
+    if (!changes.every(worksOffline)) return false;
     this.position = undefined;
     await this.apply(changes);
     return true;
@@ -66,6 +70,7 @@ export class Replica {
       // If this fails, the next update is a snapshot.
       this.position = undefined;
       await this.apply(from === undefined ? await this.compare(rows) : rows);
+      await this.noteUsers();
       this.position = to;
       const received = new Set(rows.map(addressOf));
       this.unsent = this.unsent.filter((row) => !received.has(addressOf(row)));
@@ -73,11 +78,19 @@ export class Replica {
     return { isApplied: true, revocations: this.unsent };
   }
 
+  private async noteUsers(): Promise<void> {
+    const { db, formerNames } = this.core;
+    if (formerNames.hasUsers) return;
+    await deleteRows(db, 'identity_former_name', awaitingUsers);
+    await formerNames.reload(db);
+  }
+
   private async compare(snapshot: readonly RowChange[]): Promise<RowChange[]> {
     const { db, sealer, clock, formerNames } = this.core;
     const { region } = formerNames;
-    if (!snapshot.some(({ kind, row }) => kind === 'region' && row?.id === region))
-      throw staleHome(region);
+    const isOwn = ({ kind, row }: RowChange) =>
+      kind === 'region' ? row?.id === region : formerNames.isRenamedProject(row?.id);
+    if (!snapshot.some(isOwn)) throw staleHome(region, formerNames.hasUsers);
     const present = await new RowStore(db, sealer).readAll();
     const known = new Set(snapshot.map(addressOf));
     this.unsent = present.filter(
@@ -99,9 +112,11 @@ export class Replica {
   }
 }
 
-const staleHome = (region: string): Failure =>
-  new Failure(
-    'conflict',
-    'identity-home-stale',
-    `Identity's home was restored to a time before region ${region} joined. In ${region}, run pileus region set ${region} --identity-home --force`,
-  );
+/** Only a region that has received the users can take the place of the home. */
+function staleHome(region: string, hasUsers: boolean): Failure {
+  const remedy = hasUsers
+    ? `In ${region}, which still has the users of all regions, run pileus region set ${region} --identity-home --force`
+    : `At the home, run pileus region remove ${region} --lost, and join ${region} again`;
+  const message = `Identity's home has no record that region ${region} joined. ${remedy}`;
+  return new Failure('conflict', 'identity-home-stale', message);
+}

@@ -141,7 +141,7 @@ describe('joining', () => {
     await expect(addUser(oslo, 'late')).rejects.toThrow(/is joining/);
     const first = await regions
       .control('paris')
-      .admit({ region: 'oslo', tables, leftAtUs: undefined });
+      .admit({ region: 'oslo', id: 'first', tables, leftAtUs: undefined });
     expect(await regions.join('oslo')).toEqual(first);
   });
 
@@ -152,11 +152,49 @@ describe('joining', () => {
     const leftAtUs = paris.clock.nowUs();
     await paris.cloud.identity.removeUser('fired');
     await addUser(oslo, 'hired');
-    await regions.join('oslo', leftAtUs);
+    await regions.join('oslo', { leftAtUs });
     for (const { cloud } of [paris, oslo]) {
       expect(await cloud.identity.authenticatePassword('shop:fired', 'secret')).toBeUndefined();
       expect(await cloud.identity.authenticatePassword('shop:hired', 'secret')).toBeDefined();
     }
+  });
+});
+
+describe('a removed region', () => {
+  test('leaves its name to a replacement, which cannot be the home before it has the users', async () => {
+    await regions.join('oslo');
+    const { s3 } = await addUser(paris, 'ann');
+    await regions.remove('paris', 'oslo');
+    const replacement = await regions.start('paris');
+    const catalog = async () =>
+      Object.keys(await regions.rows('oslo')).includes('region ["paris"]');
+    expect(await catalog()).toBe(false);
+    regions.cut.add('paris');
+    await regions.join('paris', { meanwhile: () => regions.control('oslo').applyRemovals() });
+    expect([await catalog(), await regions.control('paris').hasUsers()]).toEqual([true, false]);
+    regions.cut.clear();
+    await regions.settle();
+    expect(await regions.control('paris').hasUsers()).toBe(true);
+    expect(await replacement.follower.s3Secret(s3?.accessKey ?? '')).toBeDefined();
+  });
+
+  test('can sign nothing that the others accept, and their users stay logged in', async () => {
+    await addUser(paris, 'ann');
+    const issue = ({ cloud }: Planes) => logIn(cloud, { name: 'ann', password: 'secret' });
+    const beforeJoin = await issue(paris);
+    await regions.join('oslo');
+    const withSharedKey = await issue(oslo);
+    await until(async () => expect(await regions.control('oslo').isFollowing()).toBe(true));
+    const [ours, theirs] = [await issue(paris), await issue(oslo)];
+    const keys = Object.entries(await regions.rows('oslo')).filter(([at]) => /^token_key/.test(at));
+    const usable = keys.filter(([, row]) => String(row?.sealed_private_key).startsWith('{'));
+    expect(usable.every(([, row]) => !String(row?.public_key).includes('"region"'))).toBe(true);
+    expect(await paris.follower.validateToken(theirs)).toBeDefined();
+
+    await regions.remove('oslo', 'paris');
+    const tokens = [beforeJoin, ours, withSharedKey, theirs, await issue(oslo)];
+    const valid = await Promise.all(tokens.map((token) => paris.follower.validateToken(token)));
+    expect(valid.map(Boolean)).toEqual([true, true, false, false, false]);
   });
 });
 

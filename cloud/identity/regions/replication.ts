@@ -10,24 +10,33 @@
  *     repeated.
  *  3. The home sends them to all regions, and answers.
  */
-import { deleteRows, findRow, insertRows } from '#cloud/state';
+import { insertRows } from '#cloud/state';
 import { Gate, isFailure, messageOf, type RunningWorker, startWorker } from '#common';
 import { type CatalogEntry, publishCatalog } from '../bootstrap.ts';
 import type { IdentityCore, Tx } from '../core.ts';
 import { storedEpoch } from '../facts/stored-facts.ts';
 import { identityFailure } from '../failures.ts';
 import type { FormerName } from '../tables.ts';
-import { regionId } from './former-names.ts';
+import { awaitingUsers, regionId } from './former-names.ts';
 import { HomeRegion } from './home.ts';
 import { ensureTriggers } from './journal.ts';
-import { planMerge, withRegionName } from './merge-plan.ts';
+import { planMerge, retiredKey, withRegionName } from './merge-plan.ts';
 import type { IdentityPeer, RegionLink, RegionView } from './region-link.ts';
+import { applyRemovals, isDone, planRemovals } from './removed-regions.ts';
 import { type DryRunResult, Replica } from './replica.ts';
-import { decodeChanges, difference, encodeChanges } from './replicated-tables.ts';
+import {
+  changeOf,
+  decodeChanges,
+  difference,
+  encodeChanges,
+  type RowChange,
+} from './replicated-tables.ts';
 import { RowStore } from './row-store.ts';
 
 interface Admission {
   readonly region: string;
+  /** A member of release 0.3 sends none. */
+  readonly id?: string;
   readonly tables: Buffer;
   readonly leftAtUs: number | undefined;
 }
@@ -43,6 +52,11 @@ const tickMs = 1_000;
 /** An interrupted join blocks changes for at most this long. */
 const joinMsMax = 300_000;
 
+const withoutPrivateKey = (change: RowChange): RowChange =>
+  change.kind === 'token_key'
+    ? { ...change, row: { ...change.row, sealed_private_key: '' } }
+    : change;
+
 const unavailable = (why: string) => identityFailure('home-unavailable', { why });
 
 export class IdentityReplication {
@@ -52,16 +66,22 @@ export class IdentityReplication {
     beginJoin: (): Promise<Buffer> =>
       this.writes.within(async () => {
         this.joiningUntilMs = this.core.clock.monotonicMs() + joinMsMax;
-        return encodeChanges(await new RowStore(this.core.db, this.core.sealer).readAll());
+        const rows = await new RowStore(this.core.db, this.core.sealer).readAll();
+        return encodeChanges(rows.map(withoutPrivateKey));
       }),
     completeJoin: (region: string, names: readonly FormerName[]): Promise<void> =>
-      this.writes.within(() => this.enable(region, names)),
+      this.writes.within(() => this.enable(region, [...names, awaitingUsers])),
     endJoin: async (): Promise<void> => {
       await this.link.view(true);
       this.joiningUntilMs = 0;
     },
     isFollowing: async (): Promise<boolean> =>
-      this.replica.position !== undefined && this.isPublished,
+      this.replica.position !== undefined &&
+      this.isPublished &&
+      this.core.keyring.regionKey((await this.link.view()).selfId) !== undefined,
+    hasUsers: async (): Promise<boolean> => this.core.formerNames.hasUsers,
+    /** Resolves when this region refuses the tokens of all removed regions. */
+    applyRemovals: async (): Promise<void> => this.applyRemovals(await this.link.view(true)),
     admit: (admission: Admission): Promise<readonly FormerName[]> => this.admit(admission),
     handOver: (region: string): Promise<void> => this.handOver(region),
   };
@@ -79,6 +99,8 @@ export class IdentityReplication {
   private home: HomeRegion | undefined;
   private published: readonly CatalogEntry[] | undefined;
   private joiningUntilMs = 0;
+  /** The rows and removals for which `applyRemovals` last found nothing to do. */
+  private cleanState = '';
 
   private constructor(
     core: IdentityCore,
@@ -112,7 +134,7 @@ export class IdentityReplication {
         await this.requireHome(from);
         return this.writes.within(async () => {
           const { self } = await this.requireHome(from);
-          if (!this.core.formerNames.isJoined) await this.enable(self, []);
+          if (!this.core.formerNames.isJoined) await this.enable(self, [awaitingUsers]);
           this.home = undefined;
           return this.replica.receive(update);
         });
@@ -223,26 +245,41 @@ export class IdentityReplication {
     this.replica.position = undefined;
   }
 
-  private async admit({ tables, ...newcomer }: Admission): Promise<readonly FormerName[]> {
+  private async admit({ tables, id = '', ...newcomer }: Admission): Promise<readonly FormerName[]> {
     const { core } = this;
     const rows = await decodeChanges(tables);
     const plan = async (store: RowStore) =>
-      planMerge(await store.readAll(), { ...newcomer, rows }, core.clock.nowUs());
+      planMerge(await store.readAll(), { ...newcomer, id, rows }, core.clock.nowUs());
     return this.writes.within(async () => {
       await this.requireHome();
-      const { self } = await this.link.view(true);
-      if (core.formerNames.region !== self) {
+      const view = await this.link.view(true);
+      const isFirst = core.formerNames.region !== view.self;
+      if (isFirst) {
         // A join that is refused leaves the catalog as it was.
         await plan(new RowStore(core.db, core.sealer));
-        await this.enable(self, []);
+        await this.enable(view.self, []);
       }
       return this.asHome().commit(async (db) => {
         const store = new RowStore(db, core.sealer);
+        if (isFirst) await this.keepKeysPrivate(store, view.selfId);
+        // A former region of the newcomer's name must be gone before the newcomer's rows arrive.
+        await applyRemovals(core, db, view);
+        if (!core.keyring.regionKey(view.selfId))
+          await core.keyring.rotateRegionKey(db, view.selfId);
         const { changes, formerNames } = await plan(store);
         await store.apply(changes);
         return formerNames;
       });
     });
+  }
+
+  /** The tokens from before the first join then survive the removal of any other region. */
+  private async keepKeysPrivate(store: RowStore, selfId: string): Promise<void> {
+    const nowUs = this.core.clock.nowUs();
+    const keys = (await store.readAll()).flatMap(({ kind, row }) =>
+      kind === 'token_key' && row !== null ? changeOf(kind, retiredKey(row, selfId, nowUs)) : [],
+    );
+    await store.apply(keys);
   }
 
   /** No change is committed between the last update and the move. */
@@ -267,8 +304,14 @@ export class IdentityReplication {
     const isHome = view.home === view.self;
     if (isHome) await this.asHome().distribute(view);
     if (!core.formerNames.isJoined) return 'idle';
-    if (isHome) await this.maintain(view);
-    if (this.isPublished || (!isHome && this.replica.position === undefined)) return 'idle';
+    await this.applyRemovals(view);
+    if (!isHome && this.replica.position === undefined) return 'idle';
+    if (isHome && core.keyring.isOld()) await core.rotateTokenKey();
+    if (!isHome && !view.peers.some((peer) => peer.name === view.home && peer.isReachable))
+      return 'idle';
+    if (core.keyring.regionKey(view.selfId)?.isOld !== false)
+      await core.change((db) => core.keyring.rotateRegionKey(db, view.selfId));
+    if (this.isPublished) return 'idle';
     const entries = this.catalog();
     await publishCatalog(core, entries);
     this.published = entries;
@@ -276,17 +319,23 @@ export class IdentityReplication {
     return 'idle';
   }
 
-  private async maintain({ removed }: RegionView): Promise<void> {
+  private async applyRemovals(view: RegionView): Promise<void> {
     const { core } = this;
-    if (core.keyring.isOld()) await core.rotateTokenKey();
-    for (const region_id of removed) {
-      if ((await findRow(core.db, 'identity_endpoint', { region_id })) === undefined) continue;
-      await core.change(async (db) => {
-        await deleteRows(db, 'identity_endpoint', { region_id });
-        const child = await findRow(db, 'identity_region', { parent_region_id: region_id });
-        if (child === undefined) await deleteRows(db, 'identity_region', { id: region_id });
-        await core.keyring.rotate(db);
-      });
+    const state = `${core.epoch} ${view.home} ${view.removedRegions.map(({ id }) => id)}`;
+    if (state === this.cleanState || !core.formerNames.hasUsers) return;
+    const plan = await planRemovals(core.db, view);
+    // A replica acts too, because the home may be unreachable or run release 0.3.
+    if (view.home === view.self ? isDone(plan) : plan.exposed.length === 0) {
+      this.cleanState = state;
+      return;
+    }
+    try {
+      await core.change((db) => applyRemovals(core, db, view));
+    } catch (error) {
+      const canSign = core.keyring.regionKey(view.selfId) !== undefined;
+      if (!isFailure(error) || error.code !== 'home-unavailable' || !canSign) throw error;
+      const deletions = plan.exposed.map((key) => ({ ...changeOf('token_key', key), row: null }));
+      await this.writes.within(() => this.replica.applyOffline(deletions));
     }
   }
 }

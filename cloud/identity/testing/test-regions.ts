@@ -2,21 +2,26 @@
 import { Failure, systemRandom } from '#common';
 import type { EngineName } from '../../state/testing/engines.ts';
 import { AtRestCipher } from '../at-rest-cipher.ts';
-import type { IdentityPeer, RegionLink } from '../regions/region-link.ts';
+import type { IdentityPeer, RegionLink, RegionView } from '../regions/region-link.ts';
 import { type Row, rowsByAddress } from '../regions/replicated-tables.ts';
 import type { IdentityReplication } from '../regions/replication.ts';
 import { RowStore } from '../regions/row-store.ts';
 import type { FormerName, IdentityTables } from '../tables.ts';
 import { Planes } from './planes.ts';
 
+interface TestRegion {
+  readonly planes: Planes;
+  readonly replication: IdentityReplication;
+}
+
 export class TestRegions {
   home = 'paris';
   readonly joined = new Set(['paris']);
   readonly cut = new Set<string>();
-  private readonly regions = new Map<
-    string,
-    { planes: Planes; replication: IdentityReplication }
-  >();
+  private readonly removedRegions: RegionView['removedRegions'][number][] = [];
+  private readonly regions = new Map<string, TestRegion>();
+  /** Includes the regions that were replaced. */
+  private readonly started: TestRegion[] = [];
 
   async start(name: string, engine: EngineName = 'sqlite'): Promise<Planes> {
     return this.attach(name, await Planes.start(engine));
@@ -34,11 +39,24 @@ export class TestRegions {
     return this.get(name).replication.control;
   }
 
-  async join(region: string, leftAtUs?: number): Promise<readonly FormerName[]> {
-    const newcomer = this.control(region);
+  /** Like `pileus region remove --lost` in the region `by`. The removed region does not notice. */
+  async remove(name: string, by: string): Promise<void> {
+    this.removedRegions.push({ name, id: this.idOf(name), atUs: Date.now() * 1000 });
+    this.joined.delete(name);
+    if (this.home === name) this.home = by;
+    await this.control(by).applyRemovals();
+  }
+
+  /** `meanwhile` runs when the home has the newcomer's rows, and the directory lacks it. */
+  async join(
+    region: string,
+    { leftAtUs, meanwhile }: { leftAtUs?: number; meanwhile?: () => Promise<void> } = {},
+  ): Promise<readonly FormerName[]> {
+    const [newcomer, id] = [this.control(region), this.idOf(region)];
     try {
       const tables = await newcomer.beginJoin();
-      const names = await this.control(this.home).admit({ region, tables, leftAtUs });
+      const names = await this.control(this.home).admit({ region, id, tables, leftAtUs });
+      await meanwhile?.();
       await newcomer.completeJoin(region, names);
       this.joined.add(region);
       await this.settle();
@@ -62,16 +80,22 @@ export class TestRegions {
   }
 
   async close(): Promise<void> {
-    for (const { replication } of this.regions.values()) await replication.close();
-    for (const { planes } of this.regions.values()) await planes.close();
+    for (const { replication } of this.started) await replication.close();
+    for (const planes of new Set(this.started.map(({ planes }) => planes))) await planes.close();
   }
 
   private async attach(name: string, planes: Planes): Promise<Planes> {
-    this.regions.set(name, {
+    const region = {
       planes,
       replication: await planes.cloud.identity.replicate(this.linkOf(name)),
-    });
+    };
+    this.regions.set(name, region);
+    this.started.push(region);
     return planes;
+  }
+
+  private idOf(name: string): string {
+    return `${name}-${this.removedRegions.filter((gone) => gone.name === name).length}`;
   }
 
   private get(name: string) {
@@ -81,6 +105,8 @@ export class TestRegions {
   }
 
   private linkOf(self: string): RegionLink {
+    const selfId = this.idOf(self);
+    const isJoined = () => this.joined.has(self) && this.idOf(self) === selfId;
     const reaches = (name: string) => !this.cut.has(name) && !this.cut.has(self);
     const peer = (name: string): IdentityPeer => {
       if (!reaches(name)) throw new Failure('unreachable', 'region-unreachable', 'The link is cut');
@@ -92,11 +118,12 @@ export class TestRegions {
         this.home = region;
       },
       view: async () => {
-        if (!this.joined.has(self)) return { self, home: self, peers: [], removed: [] };
+        const own = { self, selfId, epoch: '' };
+        if (!isJoined()) return { ...own, home: self, peers: [], removedRegions: [] };
         const peers = [...this.joined]
           .filter((name) => name !== self)
-          .map((name) => ({ name, isReachable: reaches(name) }));
-        return { self, home: this.home, peers, removed: [] };
+          .map((name) => ({ name, id: this.idOf(name), epoch: '', isReachable: reaches(name) }));
+        return { ...own, home: this.home, peers, removedRegions: [...this.removedRegions] };
       },
     };
   }
