@@ -1,37 +1,31 @@
 /** Checks of asynchronous buckets after the faults have ended. */
-import { type Container, legalHoldField } from '#objects';
+import { type Container, lockFields, tagsField } from '#objects';
 import { regionsOf } from '../../../objects/regions/bucket-regions.ts';
-import { account, type History, keyText } from './history.ts';
+import { aclField } from '../../../proxy/s3/access/acl.ts';
+import { checkCopies, containersOf } from './copies.ts';
+import { expiringPrefix } from './expiry.ts';
+import { type History, isSteady, keyText } from './history.ts';
 import type { Region } from './region.ts';
 import type { RegionsWorld } from './regions-world.ts';
 
 const settleMsMax = 600_000;
-/** Buckets whose set of regions never changes. */
-export const steadyBuckets = ['plain', 'versioned'];
-
-async function containersOf(region: Region): Promise<Container[]> {
-  const { accounts, containers } = region.member().objects;
-  containers.forget();
-  const { entries } = await accounts.listContainers(account, { limit: 1_000 });
-  const opened = await Promise.allSettled(
-    entries.map(({ name = '' }) => containers.open(account, name)),
-  );
-  return opened.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
-}
+const comparedFields = [tagsField, aclField, ...lockFields];
 
 async function unsettled(world: RegionsWorld, sinceUs: number): Promise<string | undefined> {
   for (const region of world.regions) {
     const lags = await region.member(region.sender).buckets.lags();
     const behind = lags.find(
-      ({ syncedUntilUs, pendingObjects }) =>
-        syncedUntilUs - region.skew.us < sinceUs || pendingObjects > 0,
+      ({ syncedUntilUs, pendingObjects, unknown }) =>
+        syncedUntilUs - region.skew.us < sinceUs || pendingObjects > 0 || unknown !== undefined,
     );
     if (behind !== undefined) return `${region.name}: ${JSON.stringify(behind)}`;
     for (const container of await containersOf(region)) {
       const regions = regionsOf(container);
       if (
         regions !== undefined &&
-        (regions.awaited.length > 0 || regions.isClosing || regions.isDrained)
+        ([...regions.awaited, ...(regions.filling ?? [])].length > 0 ||
+          regions.isClosing ||
+          regions.isDrained)
       )
         return `${region.name}: ${container.name} ${JSON.stringify(regions)}`;
     }
@@ -60,9 +54,11 @@ async function contentOf(
   const lines = entries.map(async (entry) => {
     if (entry.name === undefined) return '';
     const { name, versionId, isLatest, etag, modifiedUs } = entry;
-    const info = entry.isDeleteMarker
-      ? undefined
-      : await history.read(region, { bucket: container.name, name, versionId });
+    // Each region hides an expired object by its own clock.
+    const info =
+      entry.isDeleteMarker || name.startsWith(expiringPrefix)
+        ? undefined
+        : await history.read(region, { bucket: container.name, name, versionId });
     return JSON.stringify([
       name,
       versionId,
@@ -70,8 +66,7 @@ async function contentOf(
       etag,
       modifiedUs,
       info?.metadata,
-      info?.system.tags,
-      info?.system[legalHoldField],
+      comparedFields.map((field) => info?.system[field]),
     ]);
   });
   const current = (await containers.list(container, { limit: 1_000 })).entries.map(
@@ -103,31 +98,24 @@ export async function checkRegions(world: RegionsWorld, history: History): Promi
           `${container.name} differs: ${region.name} has ${lines[at]}, ${other.region.name} has ${other.lines[at]}`,
         );
     }
-  await checkFacts(world, history, listed);
+  await checkCopies(world);
+  await checkFacts(world, history);
   await checkConflicts(world, history, listed);
 }
 
-async function checkFacts(
-  world: RegionsWorld,
-  history: History,
-  listed: ReadonlySet<string>,
-): Promise<void> {
-  const surviving = history.facts.filter(({ knownMs }) =>
-    world.regions.some((region) => knownMs.has(region)),
-  );
-  const steady = surviving.filter(({ bucket }) => steadyBuckets.includes(bucket));
+async function checkFacts(world: RegionsWorld, history: History): Promise<void> {
+  const { holders } = world;
+  const steady = history.facts.filter(isSteady);
   for (const { knownMs } of steady)
-    for (const region of world.regions) if (!knownMs.has(region)) knownMs.set(region, world.nowMs);
+    for (const region of holders) if (!knownMs.has(region)) knownMs.set(region, world.nowMs);
   const keys = [...new Map(steady.map((fact) => [keyText(fact), fact])).values()];
-  await Promise.all(keys.map((key) => history.read(world.pick(world.regions), key)));
-  // The lost region may have had the only copy of `changing`.
-  for (const fact of surviving)
-    if (
-      !steady.includes(fact) &&
-      !listed.has(fact.etag) &&
-      (fact.bucket !== 'changing' || world.regions.length === world.all.length)
-    )
-      world.violate(`${keyText(fact)} was stored in ${fact.origin.name}, and no region has it`);
+  await Promise.all(keys.map((key) => history.read(world.pick(holders), key)));
+  const checks = history.facts.map(async (fact) => {
+    if (isSteady(fact)) return;
+    for (const region of world.regions) if (await history.isProvedAt(region, fact)) return;
+    world.violate(`no region has ${keyText(fact)}, but ${fact.text} in ${fact.origin.name}`);
+  });
+  await Promise.all(checks);
 }
 
 /** An acknowledged write is current, was overwritten where it was visible, or is a conflict. */
@@ -138,12 +126,7 @@ async function checkConflicts(
 ): Promise<void> {
   for (const write of history.overwrites.splice(0)) {
     const isKept = world.all.some(({ conflicts }) => conflicts.has(write.etag));
-    if (
-      !listed.has(write.etag) &&
-      !isKept &&
-      world.regions.includes(write.origin) &&
-      !history.mayBeReplaced(write)
-    )
+    if (!listed.has(write.etag) && !isKept && !history.mayBeReplaced(write))
       world.violate(
         `${keyText(write)} ${write.etag} of ${write.origin.name} lost a conflict and was not kept`,
       );

@@ -4,7 +4,7 @@
  * created and deleted.
  */
 import { hash } from 'node:crypto';
-import { legalHoldField, type ObjectInfo, type WriteConditions, withVersioning } from '#objects';
+import { legalHoldField, type ObjectInfo, type PutObject, withVersioning } from '#objects';
 import { account, type History, type Key, keyText, refOf } from './history.ts';
 import type { BucketMember, Region } from './region.ts';
 import type { RegionsWorld } from './regions-world.ts';
@@ -16,20 +16,33 @@ export interface Client {
   readonly member: BucketMember;
 }
 
+/** Each operation has a weight. */
+export type Operations = Readonly<
+  Record<string, readonly [number, (client: Client) => Promise<unknown>]>
+>;
+
+export const clientIn = (
+  { world, history }: Pick<Client, 'world' | 'history'>,
+  region: Region,
+): Client => ({ world, history, region, member: region.member() });
+
 const keyIn = ({ world }: Client, bucket: string, names = 3): Key => ({
   bucket,
   name: `n${world.random.below(names)}`,
 });
-const newBody = ({ world }: Client) => world.random.bytes(world.pick([20, 20, 500, 2_500]));
-/** A name that all clients use for a few seconds. */
+export const newBody = ({ world }: Client): Buffer =>
+  world.random.bytes(world.pick([20, 20, 500, 2_500]));
+/** A name that all clients use for a few seconds, or until a rollback undoes decisions. */
 const passing = ({ world }: Client, prefix: string, ms: number) =>
-  `${prefix}-${Math.floor(world.nowMs / ms)}`;
+  `${prefix}-${world.rollbacks}-${Math.floor(world.nowMs / ms)}`;
 
-async function put(
+export async function put(
   client: Client,
   key: Key,
-  body = newBody(client),
-  conditions?: WriteConditions,
+  {
+    body = newBody(client),
+    ...fields
+  }: { readonly body?: Buffer } & Pick<PutObject, 'conditions' | 'system' | 'deleteAtS'> = {},
 ): Promise<ObjectInfo> {
   const { objects, encryption } = client.member.objects;
   const secret = client.world.random.below(4) === 0 && {
@@ -40,7 +53,7 @@ async function put(
     body,
     metadata: { md5: hash('md5', body) },
   };
-  return (await objects.put({ ...request, ...secret, ...(conditions && { conditions }) })).info;
+  return (await objects.put({ ...request, ...secret, ...fields })).info;
 }
 
 async function overwrite(client: Client): Promise<void> {
@@ -59,9 +72,10 @@ async function overwrite(client: Client): Promise<void> {
   );
   if (body === undefined)
     await member.objects.objects.delete(await refOf(member, key), conditions && { conditions });
-  else await put(client, key, body, conditions);
+  else await put(client, key, { body, ...(conditions && { conditions }) });
   attempt.endMs = world.nowMs;
-  if (body !== undefined) history.overwrites.push({ ...key, etag, origin: region });
+  if (body !== undefined)
+    history.overwrites.push({ ...key, etag, origin: region, atMs: world.nowMs });
   if (seen !== undefined) history.add('gone', region, key, seen.etag);
 }
 
@@ -114,10 +128,11 @@ async function changeVersion(client: Client): Promise<void> {
   ]);
   world.note(`${region.name}: ${what} ${keyText(key)}`);
   if (what === 'delete') {
-    history.deletionsAsked.add(keyText(key));
+    history.noteRequest('delete', key);
     await objects.delete(ref, { versionId });
     if (isChecked) history.add('gone', region, key, etag);
   } else if (what === 'lock') {
+    history.noteRequest('lock', key);
     await setField(legalHoldField, 'ON');
     history.add('locked', region, key, etag);
     // That region may not have received the lock yet.
@@ -150,7 +165,7 @@ export async function changeSettings({ world, member }: Client): Promise<void> {
   );
 }
 
-async function writeOnce(client: Client, bucket: string): Promise<void> {
+export async function writeOnce(client: Client, bucket: string): Promise<void> {
   const key = { bucket, name: `once-${client.world.random.below(2 ** 32)}` };
   client.history.add('stored', client.region, key, (await put(client, key)).etag);
 }
@@ -164,17 +179,17 @@ async function useBriefBucket(client: Client): Promise<void> {
     : containers.delete(account, name));
 }
 
-type Operation = (client: Client) => Promise<unknown>;
-
-/** Each operation has a weight. */
-export const operations: Readonly<Record<string, readonly [number, Operation]>> = {
+export const operations: Operations = {
   overwrite: [10, overwrite],
   'add-version': [3, addVersion],
   'change-version': [8, changeVersion],
   'change-freely': [5, changeFreely],
   settings: [1, changeSettings],
   'brief-bucket': [1, useBriefBucket],
-  'write-once': [2, (client) => writeOnce(client, client.world.pick(['plain', 'changing']))],
+  'write-once': [
+    3,
+    (client) => writeOnce(client, client.world.pick(['plain', 'changing', 'changing'])),
+  ],
   marker: [
     1,
     async (client) =>
@@ -195,7 +210,7 @@ export const operations: Readonly<Record<string, readonly [number, Operation]>> 
     3,
     async (client) => {
       const key = { bucket: 'plain', name: passing(client, 'race', 8_000) };
-      const { etag } = await put(client, key, newBody(client), { ifNoneMatch: ['*'] });
+      const { etag } = await put(client, key, { conditions: { ifNoneMatch: ['*'] } });
       client.history.add('stored', client.region, key, etag);
     },
   ],

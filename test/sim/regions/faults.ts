@@ -36,6 +36,7 @@ export const faults: Readonly<Record<string, Fault>> = {
   },
   'clock-jump': (world, region) =>
     region.setSkew(region.skew.us + world.pick([-5, 5, 3_600]) * 1e6),
+  snapshot: (_world, region) => region.takeSnapshot(),
   reshard: async (world, region) => {
     const { containers, shards } = region.member().objects;
     const container = await containers.open(account, world.pick(['plain', 'versioned']));
@@ -45,28 +46,22 @@ export const faults: Readonly<Record<string, Fault>> = {
       await world.time.sleep(1_000);
     }
   },
-  policy: async (world, region) => {
-    const { objects, buckets } = region.member();
-    await buckets.setPolicy(
-      await objects.containers.open(account, 'changing'),
-      world.pick(['all', 'all', 'two', 'default']),
-    );
-  },
+  policy: (world, region) =>
+    applyPolicy(world, region, world.pick(['all', 'all', 'two', 'default'])),
 };
+
+export async function applyPolicy(
+  world: RegionsWorld,
+  region: Region,
+  policy: string,
+): Promise<void> {
+  const { objects, buckets } = region.member();
+  await buckets.setPolicy(await objects.containers.open(account, 'changing'), policy);
+  world.note(`${region.name}: policy apply ${policy} succeeds`);
+}
 
 export function heal(world: RegionsWorld): void {
   world.network.cuts.clear();
   world.network.loss = 0;
   for (const region of world.regions) [region.loss, region.deviceDown] = [0, undefined];
-}
-
-/** Kills a region, and removes it a little later. */
-export async function loseRegion(world: RegionsWorld): Promise<void> {
-  const lost = world.pick(world.regions);
-  world.note(`${lost.name} is lost`);
-  for (const clock of lost.clocks) clock.isAlive = false;
-  world.regions = world.regions.filter((region) => region !== lost);
-  await world.time.sleep(5_000);
-  const { link } = world.pick(world.regions).member();
-  await link.commands['region-remove']({ name: lost.name, lost: true }, () => {});
 }

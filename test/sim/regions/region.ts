@@ -3,7 +3,7 @@
  * client, object service and follower.
  */
 
-import { type Cluster, clusterSettings, createCluster, fixedPlacement, type Rows } from '#cluster';
+import { type Cluster, clusterSettings, createCluster, fixedPlacement } from '#cluster';
 import {
   assert,
   createMetrics,
@@ -18,7 +18,7 @@ import { feedReplication } from '#replicator/feed/lazy-replication';
 import { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import type { BucketCalls } from '#replicator/regions/buckets/bucket-calls';
 import type { LinkEndpoint } from '#replicator/regions/link-endpoint';
-import type { Regions } from '#replicator/regions/region-interfaces';
+import type { Region as LinkedRegion, Regions } from '#replicator/regions/region-interfaces';
 import { RegionStore } from '#replicator/regions/region-store';
 import { createMemoryDevice } from '#storage-node';
 import { type DeviceService, sameVersion } from '#wire';
@@ -29,6 +29,7 @@ import { decodeSummary } from '../../../objects/rows/object-row.ts';
 import { HostClock } from '../simulation/host-clock.ts';
 import type { RegionNetwork } from './link/network.ts';
 import { type LinkHostParts, openLinkHost } from './link-host.ts';
+import { copyDisks, type RegionDisks, type Snapshot } from './snapshot.ts';
 
 export interface BucketMember {
   readonly clock: HostClock;
@@ -44,7 +45,7 @@ export interface RegionEnvironment {
   logOf(region: string): Logger;
   readonly network: RegionNetwork;
   /** Wraps the calls that `to` serves, to record them. */
-  observe(from: { name: string; id: string }, to: Region, calls: BucketCalls): BucketCalls;
+  observe(from: LinkedRegion, to: Region, calls: BucketCalls): BucketCalls;
 }
 
 const settings = {
@@ -55,11 +56,11 @@ const settings = {
 };
 
 export class Region {
-  readonly name: string;
+  /** A spare region gets its name when it joins. */
+  name: string;
   readonly skew = { us: 0 };
   /** The greatest skew that its clock has had. */
   skewUsMax = Number.NEGATIVE_INFINITY;
-  readonly devices = [0, 1, 2].map(() => createMemoryDevice());
   readonly members: BucketMember[] = [];
   /** One for each member, including a member that is still starting. */
   readonly clocks: HostClock[] = [];
@@ -72,9 +73,15 @@ export class Region {
   deviceDown: number | undefined;
   /** The probability that a device call or its response is lost. */
   loss = 0;
+  snapshots: Snapshot[] = [];
+  /** When it last started with less data than it had, or as a replacement. */
+  resetMs = Number.NEGATIVE_INFINITY;
   private readonly around: RegionEnvironment;
   private readonly salt: Buffer;
-  private readonly linkTables: Rows = new MemoryStore().tables;
+  private disks: RegionDisks = {
+    devices: [0, 1, 2].map(() => createMemoryDevice()),
+    link: new MemoryStore(),
+  };
   private starts = 0;
 
   constructor(name: string, around: RegionEnvironment) {
@@ -82,14 +89,10 @@ export class Region {
     this.salt = Buffer.from(name.padEnd(32));
     this.around = around;
     this.size = 1 + around.random.below(2);
-    for (const device of this.devices) {
-      const accept = device.acceptRow.bind(device);
-      device.acceptRow = (write) => {
-        if (write.key.partition === 'conflicts' && !write.deleted)
-          this.conflicts.add(decodeSummary({ ...write, ...write.key, bodyLength: 0 }).etag);
-        return accept(write);
-      };
-    }
+  }
+
+  get devices(): RegionDisks['devices'] {
+    return this.disks.devices;
   }
 
   member(index = this.around.random.below(this.size)): BucketMember {
@@ -106,14 +109,34 @@ export class Region {
   /** Generating a key takes real time, so this must finish before virtual time starts. */
   async createRecord(): Promise<void> {
     const { time: clock, random } = this.around;
-    await RegionStore.open({ tables: this.linkTables, salt: this.salt, clock, random });
+    await RegionStore.open({ tables: this.disks.link.tables, salt: this.salt, clock, random });
   }
 
   openLink(index: number, clock: HostClock, roles: LinkHostParts['roles'] = []) {
-    const { name: region, linkTables: tables, salt, around } = this;
+    const { name: region, salt, around } = this;
+    const { tables } = this.disks.link;
     const { random, network } = around;
     const log = around.logOf(region);
     return openLinkHost({ region, index, tables, salt, clock, random, log, network, roles });
+  }
+
+  async start(): Promise<void> {
+    for (let index = 0; index < this.size; index++) await this.restart(index);
+  }
+
+  stop(): void {
+    for (const clock of this.clocks) clock.isAlive = false;
+  }
+
+  takeSnapshot(): void {
+    this.snapshots.push({ ...copyDisks(this.disks), takenMs: this.around.time.monotonicMs() });
+  }
+
+  /** Starts the stopped region from the snapshot, and drops the later snapshots. */
+  async restore(snapshot: Snapshot): Promise<void> {
+    this.disks = copyDisks(snapshot);
+    this.snapshots = this.snapshots.filter(({ takenMs }) => takenMs <= snapshot.takenMs);
+    await this.start();
   }
 
   /** Kills the member, if it runs, and starts it. */
@@ -171,6 +194,7 @@ export class Region {
     });
     regions.follow(() => void buckets.update(regions.isSender()));
     regions.offer('buckets', (from) => this.around.observe(from, this, buckets.calls(from)));
+    regions.addLag(async () => (await buckets.lags()).map((lag) => ({ ...lag, kind: 'bucket' })));
     void buckets.update(regions.isSender());
     return buckets;
   }
@@ -223,7 +247,7 @@ export class Region {
   private reach(device: DeviceService, id: number, clock: HostClock): DeviceService {
     const { random } = this.around;
     const lost = () => new Failure('unreachable', 'connection-lost', 'The call was lost');
-    return new FilteredDevice(device, async (_method, run) => {
+    const filtered = new FilteredDevice(device, async (_method, run) => {
       const delayMs = random.unit() * (random.unit() < this.loss ? 700 : 4);
       await new Promise<void>((resolve) => clock.after(delayMs, resolve));
       if (this.deviceDown === id || random.unit() < this.loss) throw lost();
@@ -231,5 +255,13 @@ export class Region {
       if (random.unit() < this.loss) throw lost();
       return answer;
     });
+    const acceptRow = filtered.acceptRow.bind(filtered);
+    filtered.acceptRow = async (write) => {
+      const outcome = await acceptRow(write);
+      if (write.key.partition === 'conflicts' && !write.deleted)
+        this.conflicts.add(decodeSummary({ ...write, ...write.key, bodyLength: 0 }).etag);
+      return outcome;
+    };
+    return filtered;
   }
 }
