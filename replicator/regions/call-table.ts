@@ -29,6 +29,11 @@ export const regionCallTable = {
   'region-wait': takes({ name: optional(name), timeoutS: Type.Number({ minimum: 0 }) }).returns<
     regions.JoinedRegionStatus[]
   >(),
+  'region-verify': takes({
+    name: optional(name),
+    bucket: optional(path),
+    volume: optional(path),
+  }).returns<regions.RegionsVerified>(),
   'region-set': takes({
     ...region,
     name,

@@ -4,7 +4,7 @@
  * wins. All functions are pure.
  */
 import { type Static, Type } from 'typebox';
-import { Failure } from '#common';
+import { assert, Failure } from '#common';
 
 export const regionsMax = 16;
 export const addressesMax = 9;
@@ -23,13 +23,24 @@ export const RegionEntry = Type.Object({
 });
 export type RegionEntry = Static<typeof RegionEntry>;
 
+/** Release 0.3 refers to regions only by name, which a replacement may reuse. */
+const optionalId = Type.Optional(text);
+
+const Removal = Type.Object({
+  ...identity,
+  successor: text,
+  atUs: Type.Number(),
+  successorId: optionalId,
+});
+type Removal = Static<typeof Removal>;
+
 export const Directory = Type.Object({
   /** Chosen by the first region. A joining region that has the same ID was joined before. */
   id: text,
   regions: Type.Array(RegionEntry),
-  removed: Type.Array(Type.Object({ ...identity, successor: text, atUs: Type.Number() })),
+  removed: Type.Array(Removal),
   /** The one region in which users and projects can be changed. */
-  home: Type.Object({ name: text, term: Type.Integer() }),
+  home: Type.Object({ name: text, term: Type.Integer(), id: optionalId }),
 });
 export type Directory = Static<typeof Directory>;
 
@@ -48,22 +59,49 @@ export function mergeDirectories(own: Directory, other: Directory): Directory {
     .sort((a, b) => a.atUs - b.atUs || compare(a.id, b.id))
     .slice(-removedMax);
   const regions = distinct(
-    [...own.regions, ...other.regions].sort((a, b) => a.revision - b.revision),
+    // A region that was rolled back may use a revision twice.
+    [...own.regions, ...other.regions].sort(
+      (a, b) => a.revision - b.revision || compare(JSON.stringify(a), JSON.stringify(b)),
+    ),
   )
     .filter(({ id }) => !removals.some((gone) => gone.id === id))
     .sort((a, b) => a.joinedAtUs - b.joinedAtUs || compare(a.id, b.id));
-  const order = other.home.term - own.home.term || compare(own.home.name, other.home.name);
+  const order =
+    other.home.term - own.home.term ||
+    compare(own.home.name, other.home.name) ||
+    compare(own.home.id ?? '', other.home.id ?? '');
   const newest = order > 0 ? other.home : own.home;
-  const home = regions.some(({ name }) => name === newest.name)
-    ? newest
-    : { name: regions[0]?.name ?? newest.name, term: newest.term + 1 };
+  const isJoined = regions.some(({ name, id }) => name === newest.name && id === (newest.id ?? id));
+  const home = isJoined ? newest : homeAt(regions, regions[0]?.name ?? newest.name, newest.term + 1);
   return { id: own.id, regions, removed, home };
 }
 
 export const withHome = (directory: Directory, name: string): Directory =>
   directory.home.name === name
     ? directory
-    : { ...directory, home: { name, term: directory.home.term + 1 } };
+    : { ...directory, home: homeAt(directory.regions, name, directory.home.term + 1) };
+
+function homeAt(regions: readonly RegionEntry[], name: string, term: number): Directory['home'] {
+  const id = regions.find((region) => region.name === name)?.id;
+  return { name, term, ...(id && { id }) };
+}
+
+/** The joined region that inherits from a removed one, through successors that were removed too. */
+export function successorOf({ regions, removed }: Directory, removal: Removal): RegionEntry {
+  const visited = new Set<Removal>();
+  for (let gone: Removal | undefined = removal; gone !== undefined && !visited.has(gone); ) {
+    visited.add(gone);
+    const { successor, successorId, atUs }: Removal = gone;
+    const matches = ({ id, name }: Removal | RegionEntry) =>
+      successorId === undefined ? name === successor : id === successorId;
+    gone = removed.find((later) => matches(later) && (successorId || later.atUs > atUs));
+    const heir = gone === undefined ? regions.find(matches) : undefined;
+    if (heir !== undefined) return heir;
+  }
+  const [oldest] = regions;
+  assert(oldest !== undefined, 'a directory has its own region');
+  return oldest;
+}
 
 /** If identity's home is among the removed, the region `by` takes its place. */
 export function withoutRegions(
@@ -75,6 +113,7 @@ export function withoutRegions(
   const losesHome = leaving.some(({ name }) => name === directory.home.name);
   const next = losesHome ? withHome(directory, by) : directory;
   const successor = next.home.name;
+  const successorId = next.regions.find(({ name }) => name === successor)?.id;
   // Removals are ordered by this time, and the previous one may come from a clock that is ahead.
   const orderedUs = Math.max(atUs, ...directory.removed.map((entry) => entry.atUs + 1));
   const removed = leaving.map(({ id, name, fingerprint }) => ({
@@ -83,6 +122,7 @@ export function withoutRegions(
     fingerprint,
     successor,
     atUs: orderedUs,
+    ...(successorId && { successorId }),
   }));
   return mergeDirectories(next, { ...next, removed });
 }

@@ -6,6 +6,7 @@ import { JoinedRegions } from './joined-regions.ts';
 import { encodeMessage } from './link/messages.ts';
 import type { Transport } from './link/transport.ts';
 import { RegionStore } from './region-store.ts';
+import { Witness } from './rollback/witness.ts';
 
 test.each([
   { outcome: 'leaves its peers', hasRejoined: false, peers: [] },
@@ -32,7 +33,8 @@ test.each([
     connect: async () => ({ fingerprint: 'P', isOpen: true, send, close: () => {} }),
     listen: async () => ({ close: () => {} }),
   };
-  const regions = new JoinedRegions({ ...parts, store, transport, member: 'm', log: silentLogger });
+  const member = { ...parts, store, transport, member: 'm', log: silentLogger };
+  const regions = new JoinedRegions({ ...member, witness: new Witness(member) });
   await clock.advance(500);
   regions.close();
   await otherMember.refresh();

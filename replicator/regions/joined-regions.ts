@@ -1,14 +1,15 @@
 /** Implements `Regions`: a `Peer` for each other region, services, and directory heartbeats. */
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { Value } from 'typebox/value';
 import type { Rows } from '#cluster';
 import { type Clock, Failure, isFailure, type Logger } from '#common';
-import { Directory, mergeDirectories, type RegionEntry, withoutRegions } from './directory.ts';
+import { Directory, mergeDirectories, type RegionEntry, successorOf, withoutRegions } from './directory.ts';
 import { LagBoard } from './lag-board.ts';
 import { type Connection, regionUnreachable } from './link/connection.ts';
 import type { CallerAccess } from './link/listener.ts';
 import { Peer } from './link/peer.ts';
-import { type Invocation, remoteCalls } from './link/remote-calls.ts';
+import { type Invocation, invoke, remoteCalls } from './link/remote-calls.ts';
 import type { Transport } from './link/transport.ts';
 import type {
   CallOptions,
@@ -19,10 +20,13 @@ import type {
   RemovedRegion,
 } from './region-interfaces.ts';
 import type { RegionStore } from './region-store.ts';
+import { describeRefill } from './rollback/refill-text.ts';
+import type { Witness } from './rollback/witness.ts';
 
 export interface JoinedRegionsParts {
   readonly transport: Transport;
   readonly store: RegionStore;
+  readonly witness: Witness;
   readonly tables: Rows;
   readonly member: string;
   readonly clock: Clock;
@@ -33,6 +37,21 @@ interface Heartbeat {
   readonly syncedUntilUs: number;
   /** Sent only if it differs from the caller's. */
   readonly directory?: Directory;
+  /** Release 0.3 sends none. */
+  readonly testimony?: unknown;
+}
+
+interface Witnessed {
+  readonly result: unknown;
+  readonly testimony: unknown;
+}
+
+/** What users of the link see of the directory and the witness record. */
+interface Snapshot {
+  readonly self: Region;
+  readonly peers: readonly Region[];
+  readonly removed: readonly RemovedRegion[];
+  readonly isRefilling: boolean;
 }
 
 const silentMsMax = 5_000;
@@ -49,34 +68,43 @@ export class JoinedRegions implements Regions {
   private readonly peers = new Map<string, Peer>();
   private readonly services = new Map<string, (from: Region) => object>();
   private readonly listeners = new Set<() => void>();
+  /** Connections to members that understand `link/witnessed`. */
+  private readonly witnessing = new WeakSet<Connection>();
+  private snapshot: Snapshot;
   private wasSender = false;
   private isClosed = false;
 
   constructor(parts: JoinedRegionsParts) {
     this.parts = parts;
+    this.snapshot = this.takeSnapshot();
     this.lag = new LagBoard({
       ...parts,
       peers: () => parts.store.peers,
       isReachable: (region) => this.isReachable(region),
+      refillWith: (peer) => describeRefill(parts.witness, parts.store.self.name, peer),
     });
     this.offer('link', (from) => ({
-      heartbeat: async (digest: string) => this.answerHeartbeat(from, digest),
+      heartbeat: (digest: string, testimony?: unknown) =>
+        this.answerHeartbeat(from, digest, testimony),
+      witnessed: (testimony: unknown, invocation?: Invocation) =>
+        this.answerWitnessed(from, testimony, invocation),
       merge: (directory: unknown) => this.merge(directory),
     }));
     parts.store.follow(() => this.followDirectory());
+    parts.witness.follow(() => this.followWitness());
     this.followDirectory();
   }
 
   get self(): Region {
-    return { ...this.parts.store.self, epoch: '' };
+    return this.snapshot.self;
   }
 
   list(): readonly Region[] {
-    return this.parts.store.peers.map((peer) => ({ ...peer, epoch: '' }));
+    return this.snapshot.peers;
   }
 
   removed(): readonly RemovedRegion[] {
-    return this.parts.store.directory.removed;
+    return this.snapshot.removed;
   }
 
   follow(listener: () => void): () => void {
@@ -89,10 +117,32 @@ export class JoinedRegions implements Regions {
   }
 
   isRefilling(): boolean {
-    return false;
+    return this.snapshot.isRefilling;
   }
 
-  async witness(_region: string): Promise<void> {}
+  /** The second exchange gives the peer the position that this region reached in the first. */
+  async witness(region: string): Promise<void> {
+    await this.exchangePositions(region);
+    await this.exchangePositions(region);
+  }
+
+  async exchangePositions(region: string): Promise<void> {
+    const connection = this.getPeer(region).connection(true);
+    if (this.witnessing.has(connection)) await this.callWitnessed(region, connection);
+  }
+
+  /** Fails if either region has begun another epoch since `Witness.epochsWith` gave `epochs`. */
+  requireEpochs(peer: Region, epochs: string): void {
+    if (this.parts.witness.epochsWith(peer) === epochs) return;
+    const message = `Region ${this.self.name} or ${peer.name} was rolled back meanwhile. Retry`;
+    throw new Failure('busy', 'region-rolled-back', message);
+  }
+
+  getRegion(name: string): Region {
+    const region = this.list().find((peer) => peer.name === name);
+    if (region === undefined) throw regionUnreachable(name, 'it is not joined');
+    return region;
+  }
 
   addComparison(kind: string, compare: Comparison): void {
     this.comparisons.set(kind, compare);
@@ -107,9 +157,14 @@ export class JoinedRegions implements Regions {
   }
 
   of<Calls extends object>(region: string, service: string, options: CallOptions = {}): Calls {
-    return remoteCalls(service, (invocation: Invocation) =>
-      this.getPeer(region).call(invocation, options.urgent === true),
-    );
+    const isUrgent = options.urgent === true;
+    return remoteCalls(service, (invocation: Invocation) => {
+      const peer = this.getPeer(region);
+      const connection = peer.connection(isUrgent);
+      return isUrgent || !this.witnessing.has(connection)
+        ? peer.call(invocation, isUrgent)
+        : this.callWitnessed(region, connection, invocation);
+    });
   }
 
   addLag(source: () => Promise<readonly Lag[]>): void {
@@ -138,10 +193,13 @@ export class JoinedRegions implements Regions {
   authenticate(fingerprint: string): CallerAccess {
     const { peers, directory, self } = this.parts.store;
     const from = peers.find((peer) => peer.fingerprint === fingerprint);
-    if (from !== undefined) return this.accessOf({ ...from, epoch: '' });
+    if (from !== undefined) return this.accessOf(this.getRegion(from.name));
     const removed = directory.removed.findLast((region) => region.fingerprint === fingerprint);
-    if (removed === undefined)
-      throw new Failure('denied', 'region-unknown', 'The peer does not know this region');
+    if (removed === undefined) {
+      const message =
+        'The peer does not know this region. If it was rolled back to before the join, remove it with --lost and join it again';
+      throw new Failure('denied', 'region-unknown', message);
+    }
     const facts = { id: removed.id, remaining: directory.regions.map(({ id }) => id).join() };
     const message = `Region ${self.name} has removed region ${removed.name}. Join it again with pileus region join`;
     throw new Failure('denied', 'region-removed', message, { facts, worded: true });
@@ -165,8 +223,34 @@ export class JoinedRegions implements Regions {
     return peer;
   }
 
+  private takeSnapshot(): Snapshot {
+    const { store, witness } = this.parts;
+    const { self, peers, directory } = store;
+    return {
+      self: { name: self.name, id: self.id, epoch: witness.record.epoch },
+      peers: peers.map(({ name, id }) => ({
+        name,
+        id,
+        epoch: witness.pairWith({ name, id }).peer.epoch,
+      })),
+      removed: directory.removed.map((gone) => ({
+        ...gone,
+        successor: successorOf(directory, gone).name,
+      })),
+      isRefilling: witness.awaited.length > 0,
+    };
+  }
+
+  private followWitness(): void {
+    const next = this.takeSnapshot();
+    if (this.isClosed || isDeepStrictEqual(next, this.snapshot)) return;
+    this.snapshot = next;
+    this.changed();
+  }
+
   private followDirectory(): void {
     if (this.isClosed) return;
+    this.snapshot = this.takeSnapshot();
     const { peers } = this.parts.store;
     for (const [id, peer] of this.peers) {
       if (peers.some((entry) => entry.id === id)) continue;
@@ -189,21 +273,57 @@ export class JoinedRegions implements Regions {
       log,
       addresses: () => store.get(name).addresses,
       bytesPerSecond: () => store.limitOf(name),
-      heartbeat: (connection) => this.sendHeartbeat(id, connection),
+      heartbeat: (connection) => this.sendHeartbeat({ id, name }, connection),
       onChange: () => this.changed(),
     });
   }
 
-  private async sendHeartbeat(id: string, connection: Connection): Promise<void> {
-    const { store } = this.parts;
+  /**
+   * The result is returned only after this region has stored a position that the peer reached after
+   * the call. A snapshot of the peer that lacks the call's effects also lacks that position.
+   */
+  private async callWitnessed(
+    region: string,
+    connection: Connection,
+    invocation?: Invocation,
+  ): Promise<unknown> {
+    const { witness } = this.parts;
+    const peer = this.getRegion(region);
+    const epochs = witness.epochsWith(peer);
+    const args = [witness.testimonyFor(peer), invocation];
+    const { result, testimony } = (await connection.call('link/witnessed', args)) as Witnessed;
+    await witness.advance(peer, testimony);
+    this.requireEpochs(peer, epochs);
+    return result;
+  }
+
+  private async answerWitnessed(
+    from: Region,
+    testimony: unknown,
+    invocation?: Invocation,
+  ): Promise<Witnessed> {
+    const { witness } = this.parts;
+    const result =
+      invocation && (await invoke(this.services.get(invocation.service)?.(from), invocation));
+    await witness.advance(from, testimony);
+    return { result, testimony: witness.testimonyFor(from) };
+  }
+
+  private async sendHeartbeat(peer: Omit<Region, 'epoch'>, connection: Connection): Promise<void> {
+    const { store, witness } = this.parts;
     try {
-      const args = [digestOf(store.directory)];
+      const args = [digestOf(store.directory), witness.testimonyFor(peer)];
       const answer = (await connection.call('link/heartbeat', args, silentMsMax)) as Heartbeat;
-      this.lag.noteHeartbeat(id, answer.syncedUntilUs);
-      if (answer.directory === undefined) return;
-      await this.merge(answer.directory);
-      // The peer may be unable to call back until it has this region's new address.
-      await connection.call('link/merge', [store.directory], silentMsMax);
+      if (answer.directory !== undefined) {
+        await this.merge(answer.directory);
+        // The peer may be unable to call back until it has this region's new address.
+        await connection.call('link/merge', [store.directory], silentMsMax);
+      }
+      if (answer.testimony !== undefined) {
+        await witness.check(peer, answer.testimony);
+        this.witnessing.add(connection);
+      }
+      this.lag.noteHeartbeat(peer.id, answer.syncedUntilUs);
     } catch (error) {
       if (isFailure(error) && error.code === 'region-removed' && error.facts.id === store.self.id)
         await this.leave(String(error.facts.remaining).split(','));
@@ -211,23 +331,32 @@ export class JoinedRegions implements Regions {
     }
   }
 
-  private answerHeartbeat(from: Region, digest: string): Heartbeat {
-    const { store, clock } = this.parts;
+  private async answerHeartbeat(from: Region, digest: string, heard: unknown): Promise<Heartbeat> {
+    const { store, witness, clock } = this.parts;
     if (clock.monotonicMs() - store.readAtMs > isolatedMs)
       throw regionUnreachable(store.self.name, 'its storage has no quorum');
+    if (witness.isAddressed(from, heard)) await witness.check(from, heard);
     const { syncedUntilUs } = this.lag.reportOf(store.get(from.name));
+    const testimony = witness.testimonyFor(from);
     const { directory } = store;
-    return { syncedUntilUs, ...(digest !== digestOf(directory) && { directory }) };
+    return { syncedUntilUs, testimony, ...(digest !== digestOf(directory) && { directory }) };
   }
 
   private async merge(received: unknown): Promise<void> {
     Value.Assert(Directory, received);
-    await this.parts.store.update(({ directory, selfId }) =>
-      // A region learns of its own removal from the refusal of its next heartbeat.
-      received.id !== directory.id || received.removed.some(({ id }) => id === selfId)
-        ? {}
-        : { directory: mergeDirectories(directory, received) },
-    );
+    const { store } = this.parts;
+    const { fingerprint } = store.self;
+    await store.update(({ directory, selfId }) => {
+      if (received.id !== directory.id) return {};
+      if (!received.removed.some(({ id }) => id === selfId))
+        return { directory: mergeDirectories(directory, received) };
+      // A region learns of its own removal from the refusal of its next heartbeat. If it has joined
+      // again and still has the peers of its former ID, it was rolled back.
+      const rejoined = received.regions.find((entry) => entry.fingerprint === fingerprint);
+      return rejoined && directory.regions.length > 1
+        ? { selfId: rejoined.id, directory: received }
+        : {};
+    });
   }
 
   /** These regions have removed this one, so it removes them in turn. */

@@ -20,6 +20,7 @@ function twoMembers() {
     clock: new VirtualClock(),
     peers: () => [oslo],
     isReachable: () => true,
+    refillWith: () => undefined,
   };
   const [one, two] = [
     new LagBoard({ ...parts, member: 'one' }),
@@ -70,6 +71,7 @@ test('a result from before a peer joined does not advance the lag to that peer',
     member: 'one',
     peers: () => peers,
     isReachable: () => true,
+    refillWith: () => undefined,
   });
   board.add(async () => []);
   await board.renew();

@@ -3,7 +3,7 @@
  * show the lag.
  *
  * Invariant: lag is stored as a point in time, never as a duration. A report that is no longer
- * updated shows a growing lag.
+ * updated shows a growing lag. While the lag is unknown, that time does not advance either.
  */
 import { type Static, Type } from 'typebox';
 import type { Rows } from '#cluster';
@@ -21,7 +21,11 @@ const PeerReport = Type.Object({
   receivedUntilUs: Type.Number(),
   pendingObjects: Type.Number(),
   pendingBytes: Type.Number(),
-  /** Sorted by lag, the greatest first. */
+  /** Why the lag is unknown. It completes the sentence "The lag is unknown, because". */
+  unknown: Type.Optional(Type.String()),
+  /** By kind, the oldest `verifiedAtUs` of its resources, if they all have one. */
+  verifiedAtUs: Type.Optional(Type.Record(Type.String(), Type.Number())),
+  /** Sorted by lag: unknown ones first, then the greatest. */
   resources: Type.Array(
     Type.Object({
       kind: Type.String(),
@@ -30,6 +34,8 @@ const PeerReport = Type.Object({
       pendingObjects: Type.Optional(Type.Number()),
       pendingBytes: Type.Optional(Type.Number()),
       error: Type.Optional(Type.String()),
+      unknown: Type.Optional(Type.String()),
+      verifiedAtUs: Type.Optional(Type.Number()),
     }),
   ),
 });
@@ -49,6 +55,8 @@ export interface LagBoardParts {
   readonly member: string;
   peers(): readonly RegionEntry[];
   isReachable(region: string): boolean;
+  /** Describes the refill of this region or the peer, if one has not ended. */
+  refillWith(peer: RegionEntry): string | undefined;
 }
 
 interface Source {
@@ -72,6 +80,8 @@ export class LagBoard {
   private readonly sources: Source[] = [];
   private readonly heartbeats = new Map<string, { atUs: number; receivedUntilUs: number }>();
   private stored: SenderRecord | undefined;
+  /** When this member last saw that the lease had been renewed. */
+  private renewedAtMs = Number.NEGATIVE_INFINITY;
   private claimedUntilMs = Number.NEGATIVE_INFINITY;
   private heldUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -109,6 +119,7 @@ export class LagBoard {
     await this.poll();
     const observed = await this.lease.observe();
     this.stored = observed.value;
+    this.renewedAtMs = observed.atMs - observed.unchangedMs;
     if (!observed.isFree) {
       this.heldUntilMs = Number.NEGATIVE_INFINITY;
       if (observed.unchangedMs < takeoverMs && observed.atMs > this.claimedUntilMs) return;
@@ -133,7 +144,31 @@ export class LagBoard {
     await unlessLate(this.parts.clock, pollMsMax, Promise.all(polls));
   }
 
-  reportOf({ id, name, joinedAtUs }: RegionEntry): PeerReport {
+  reportOf(peer: RegionEntry): PeerReport {
+    const report = this.measure(peer);
+    const refill = this.parts.refillWith(peer);
+    if (refill !== undefined) {
+      const { joinedAtUs } = peer;
+      return { ...report, unknown: refill, syncedUntilUs: joinedAtUs, receivedUntilUs: joinedAtUs };
+    }
+    const unknown = this.findDoubt(peer);
+    return unknown === undefined ? report : { ...report, unknown };
+  }
+
+  /** Whether the lag of all resources is unknown, whatever their sources report. */
+  isInDoubt(peer: RegionEntry): boolean {
+    return (this.parts.refillWith(peer) ?? this.findDoubt(peer)) !== undefined;
+  }
+
+  private findDoubt({ id, name }: RegionEntry): string | undefined {
+    if (!this.heartbeats.has(id))
+      return `this region has not reached ${name} since it started, so neither was checked for a rollback`;
+    if (this.isSender || this.parts.clock.monotonicMs() - this.renewedAtMs < takeoverMs)
+      return undefined;
+    return 'no member of this region is sending. Check its quorum with pileus status';
+  }
+
+  private measure({ id, name, joinedAtUs }: RegionEntry): PeerReport {
     const stored = this.stored?.peers.find((peer) => peer.id === id);
     const heartbeat = this.heartbeats.get(id);
     const heard = [heartbeat?.atUs ?? 0, stored?.heardAtUs ?? joinedAtUs];
@@ -151,17 +186,26 @@ export class LagBoard {
     if (!this.isSender) return known;
     const resources = this.sources
       .flatMap((source) => resourcesOf(source, name, known.syncedUntilUs))
-      .sort((one, other) => one.syncedUntilUs - other.syncedUntilUs);
+      .sort(
+        (one, other) =>
+          Number(!one.unknown) - Number(!other.unknown) || one.syncedUntilUs - other.syncedUntilUs,
+      );
+    const [worst] = resources;
+    const { unknown: _formerReason, ...rest } = known;
     const bounds = [
       this.parts.isReachable(name) ? this.parts.clock.latestUs() : known.heardAtUs,
       // A result does not cover resources or peers that were added after its poll began.
       ...this.sources.map(({ last }) =>
         last?.peerIds.includes(id) ? last.atUs : known.syncedUntilUs,
       ),
-      ...resources.slice(0, 1).map((worst) => worst.syncedUntilUs),
+      resources.reduce((us, lag) => Math.min(us, lag.syncedUntilUs), Number.POSITIVE_INFINITY),
     ];
     return {
-      ...known,
+      ...rest,
+      ...(worst?.unknown && {
+        unknown: `${worst.name ? `of ${worst.kind} ${worst.name}: ` : ''}${worst.unknown}`,
+      }),
+      verifiedAtUs: oldestVerifications(resources),
       syncedUntilUs: Math.min(...bounds),
       pendingObjects: resources.reduce((sum, lag) => sum + (lag.pendingObjects ?? 0), 0),
       pendingBytes: resources.reduce((sum, lag) => sum + (lag.pendingBytes ?? 0), 0),
@@ -205,9 +249,22 @@ function resourcesOf(source: Source, peer: string, storedUs: number): PeerReport
   const lags = (source.last?.lags ?? []).filter(({ region }) => region === peer);
   if (lags.length === 0 && source.error !== undefined)
     lags.push({ region: peer, kind: 'unknown', name: '', syncedUntilUs: source.last?.atUs ?? 0 });
-  return lags.map(({ region: _region, error = source.error, ...lag }) => ({
-    ...lag,
-    syncedUntilUs: lag.syncedUntilUs || storedUs,
-    ...(error !== undefined && { error: error.slice(0, errorLengthMax) }),
-  }));
+  const failure = source.error && `it cannot be measured: ${source.error}`;
+  return lags.map(({ region: _region, error = source.error, unknown = failure, ...lag }) => {
+    const reportedUs = lag.syncedUntilUs || storedUs;
+    const isDoubted = unknown !== undefined && unknown !== failure;
+    return {
+      ...lag,
+      syncedUntilUs: isDoubted ? Math.min(reportedUs, storedUs) : reportedUs,
+      ...(error !== undefined && { error: error.slice(0, errorLengthMax) }),
+      ...(unknown !== undefined && { unknown: unknown.slice(0, errorLengthMax) }),
+    };
+  });
+}
+
+function oldestVerifications(resources: PeerReport['resources']): Record<string, number> {
+  const oldest = new Map<string, number>();
+  for (const { kind, verifiedAtUs = 0 } of resources)
+    oldest.set(kind, Math.min(verifiedAtUs, oldest.get(kind) ?? verifiedAtUs));
+  return Object.fromEntries([...oldest].filter(([, atUs]) => atUs > 0));
 }

@@ -1,10 +1,11 @@
 /**
  * One member's end of the link between regions. Once a second it:
  *
- *  1. reads the region's record, which other members may have changed;
+ *  1. reads the region's records, which other members may have changed;
  *  2. opens the roles and the region port, unless they are open;
  *  3. renews or takes the sender's lease;
- *  4. publishes its API and dashboard URLs, if it is the sender or there are none.
+ *  4. starts the refills that are due, if it is the sender;
+ *  5. publishes its API and dashboard URLs, if it is the sender or there are none.
  */
 import { type Address, type Logger, repeat, Undo } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
@@ -18,6 +19,8 @@ import type { RegionListener, Transport } from './link/transport.ts';
 import { regionCalls } from './region-calls.ts';
 import type { IdentityControl, Regions } from './region-interfaces.ts';
 import { RegionStore, type RegionStoreParts } from './region-store.ts';
+import { Refills } from './rollback/refills.ts';
+import { Witness } from './rollback/witness.ts';
 
 export interface LinkEndpointParts extends RegionStoreParts {
   readonly transport: Transport;
@@ -36,6 +39,7 @@ export interface LinkEndpointParts extends RegionStoreParts {
 
 export interface LinkEndpoint {
   readonly store: RegionStore;
+  readonly witness: Witness;
   readonly regions: JoinedRegions;
   readonly commands: RegionHandlers;
   readonly controlPlaneCalls: ReturnType<typeof connectControlPlane>;
@@ -49,7 +53,11 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
   const { clock, log } = parts;
   const store = await RegionStore.open(parts);
   await advertise(store, parts.advertisedAddress);
-  const regions = new JoinedRegions({ ...parts, store });
+  const witness = new Witness({ ...parts, store });
+  await witness.refresh();
+  const regions = new JoinedRegions({ ...parts, store, witness });
+  const refills = new Refills({ regions, witness, clock, log });
+  const closing = new AbortController();
   const controlPlaneCalls = connectControlPlane(store, regions, parts.controlPlane);
   const joining = { ...parts, store, regions };
 
@@ -76,9 +84,10 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
     await listen();
   };
   const run = async () => {
-    await store.refresh();
+    await Promise.all([store.refresh(), store.wasJoined && witness.refresh()]);
     await ready();
     if (store.wasJoined) await regions.renewLease();
+    refills.tick();
     const { api, dashboard } = parts.endpoints;
     const isStale = store.self.api !== api || store.self.dashboard !== dashboard;
     if (isStale && (regions.isSender() || store.self.api === ''))
@@ -91,11 +100,14 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
   repeat({ name: 'region link', everyMs: refreshMs, clock, log, run }, worker);
   return {
     store,
+    witness,
     regions,
-    commands: regionCalls({ ...joining, ready }),
+    commands: regionCalls({ ...joining, witness, ready, signal: closing.signal }),
     controlPlaneCalls,
     disconnect: async () => {
       await worker.run();
+      closing.abort();
+      refills.close();
       listener?.close();
       regions.close();
     },

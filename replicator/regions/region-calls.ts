@@ -1,14 +1,15 @@
 /** The calls behind `pileus region`. */
 import { Failure, isFailure, isoSeconds, KeyedLocks, pollUntil } from '#common';
-import type { Progress } from '#wire/operator/protocol';
 import type { RegionArguments, RegionHandlers } from './call-table.ts';
 import { chooseName, withHome, withoutRegions } from './directory.ts';
 import { createInvitation } from './invitations.ts';
 import { type JoiningParts, joinRegion } from './joining.ts';
 import { regionStatuses } from './region-report.ts';
 import type { JoinedRegionStatus, RegionJoined, RegionRemoved } from './region-status.ts';
+import { waitForRegions } from './region-wait.ts';
+import { Verification, type VerificationParts } from './verification.ts';
 
-export interface RegionCallParts extends JoiningParts {
+export interface RegionCallParts extends JoiningParts, VerificationParts {
   /** Resolves when the roles are open and the region port listens. */
   ready(): Promise<void>;
 }
@@ -28,10 +29,11 @@ const joinMsMax = 60_000;
 export function regionCalls(parts: RegionCallParts): RegionHandlers {
   const { store, regions, identity } = parts;
   const locks = new KeyedLocks();
+  const verification = new Verification(parts);
   const own: OperatorCalls = {
     invite: () => createInvitation(store, parts),
     handOverIdentity: (region) => identity.handOver(region),
-    drain: () => wait(parts, { timeoutS: drainSeconds }),
+    drain: () => waitForRegions(parts, { timeoutS: drainSeconds }),
   };
   regions.offer('operator', () => own);
   const at = (region: string): OperatorCalls =>
@@ -48,14 +50,19 @@ export function regionCalls(parts: RegionCallParts): RegionHandlers {
     },
     'region-join': (args) => locks.within('join', () => join(parts, args)),
     'region-wait': async (args, report) => {
-      await wait(parts, args, report);
+      await waitForRegions(parts, args, report);
       return regionStatuses(parts);
+    },
+    'region-verify': async (args, report) => {
+      await parts.ready();
+      return verification.verify(args, report);
     },
     'region-set': async (args) => {
       await set(parts, args, at);
       return status();
     },
-    'region-remove': (args) => remove(parts, args, at),
+    'region-remove': (args, report) =>
+      remove(parts, args, { at, verify: () => verification.requireHandedOver(args.name, report) }),
   };
 }
 
@@ -115,34 +122,6 @@ async function join(
   return { region: store.self.name, identity_home: home, renamed };
 }
 
-async function wait(
-  { store, regions, clock }: RegionCallParts,
-  { name, timeoutS }: RegionArguments<'region-wait'>,
-  report?: (progress: Progress) => void,
-): Promise<void> {
-  if (name !== undefined && store.get(name) === store.self)
-    throw invalid(`${name} is the local region. Name another region, or none to wait for all`);
-  const startedUs = clock.nowUs();
-  let total = 0;
-  let message = '';
-  const polling = { clock, everyMs: pollMs, limitMs: timeoutS * 1000 };
-  const isCaughtUp = await pollUntil(polling, async () => {
-    await regions.lag.poll();
-    const behind = store.peers
-      .filter((peer) => name === undefined || peer.name === name)
-      .map((peer) => ({ ...regions.lag.reportOf(peer), region: peer.name }))
-      .find(({ syncedUntilUs }) => syncedUntilUs <= startedUs);
-    if (behind === undefined) return true;
-    const { region, pendingBytes, syncedUntilUs } = behind;
-    total = Math.max(total, pendingBytes);
-    report?.({ what: `sending to ${region}`, done: total - pendingBytes, total, unit: 'bytes' });
-    const state = regions.isReachable(region) ? 'still behind' : 'unreachable';
-    message = `Region ${region} is ${state} after ${timeoutS} s: it has the writes of ${store.self.name} until ${isoSeconds(syncedUntilUs)}. See pileus region status`;
-    return false;
-  });
-  if (!isCaughtUp) throw new Failure('busy', 'region-behind', message);
-}
-
 async function set(
   parts: RegionCallParts,
   { name, bytesPerSecond, addresses, identityHome, force }: RegionArguments<'region-set'>,
@@ -180,13 +159,15 @@ async function set(
 async function remove(
   { store, regions, clock }: RegionCallParts,
   { name, lost }: RegionArguments<'region-remove'>,
-  at: (region: string) => OperatorCalls,
+  { at, verify }: { at(region: string): OperatorCalls; verify(): Promise<void> },
 ): Promise<RegionRemoved> {
   const entry = store.get(name);
   const by = store.self.name;
   if (entry === store.self)
     throw invalid(`${name} is the local region. Run the command in a region that stays`);
   if (lost !== true) {
+    // The drain comes last, because the region accepts writes while it is being verified.
+    await orRemedy(verify(), 'To remove it without what only it has, add --lost');
     await orRemedy(at(name).drain(), 'To remove it without its unsent writes, add --lost');
     if (store.directory.home.name === name) await at(name).handOverIdentity(by);
   }

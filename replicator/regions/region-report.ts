@@ -4,9 +4,11 @@ import type { RegionEntry } from './directory.ts';
 import type { JoinedRegions } from './joined-regions.ts';
 import type { JoinedRegionStatus, RegionReplicationStatus } from './region-status.ts';
 import type { RegionStore } from './region-store.ts';
+import type { Witness } from './rollback/witness.ts';
 
 export interface ReportParts {
   readonly store: RegionStore;
+  readonly witness: Witness;
   readonly regions: JoinedRegions;
   readonly clock: Clock;
 }
@@ -15,12 +17,14 @@ const resourcesMax = 1_000;
 const meteredResourcesMax = 100;
 /** `status` lists a greater lag as a problem. */
 const lagSecondsMax = 60;
+const unknownLagSeconds = 365 * 86_400;
 
 export function regionStatuses(parts: ReportParts): JoinedRegionStatus[] {
   const { directory, self } = parts.store;
   return directory.regions.map((entry) => {
     const { name, api, dashboard, addresses } = entry;
     const link = parts.regions.isReachable(name) ? 'connected' : 'unreachable';
+    const { atUs, isRefilling } = rollbackOf(parts, entry);
     return {
       name,
       state: entry === self ? 'local' : link,
@@ -28,21 +32,45 @@ export function regionStatuses(parts: ReportParts): JoinedRegionStatus[] {
       api,
       dashboard,
       addresses,
+      rolled_back_at: atUs === undefined ? null : isoSeconds(atUs),
+      refilling: isRefilling,
       replication: entry === self ? null : replicationOf(parts, entry),
     };
   });
 }
 
+function rollbackOf({ store, witness }: ReportParts, entry: RegionEntry) {
+  if (entry.id !== store.self.id) {
+    const { rollbacksAtUs, isRefilling } = witness.pairWith(entry).peer;
+    return { atUs: rollbacksAtUs.at(-1), isRefilling };
+  }
+  const isRefilling = store.peers.some((peer) => witness.pairWith(peer).stage !== 'done');
+  return { atUs: witness.record.rollbacksAtUs.at(-1), isRefilling };
+}
+
 function replicationOf(
-  { store, regions, clock }: ReportParts,
+  { store, witness, regions, clock }: ReportParts,
   entry: RegionEntry,
 ): RegionReplicationStatus {
   const report = regions.lag.reportOf(entry);
   const peer = regions.findPeer(entry.name);
   // Rounded up, so that the lag is never understated.
   const secondsSince = (us: number) => Math.max(0, Math.ceil((clock.nowUs() - us) / 1e5) / 10);
+  const lagOf = (us: number, isUnknown: boolean) => ({
+    lag_seconds: Math.max(secondsSince(us), isUnknown ? unknownLagSeconds : 0),
+    lag_unknown: isUnknown,
+  });
+  const isUnknown = report.unknown !== undefined;
+  const isUnknownForAll = regions.lag.isInDoubt(entry);
+  const verifiedAt = (kind: string) => {
+    const commandedUs = witness.pairWith(entry).verifiedAtUs[kind] ?? 0;
+    const atUs = Math.max(commandedUs, report.verifiedAtUs?.[kind] ?? 0);
+    return [kind, atUs === 0 ? null : isoSeconds(atUs)];
+  };
   return {
-    lag_seconds: secondsSince(report.syncedUntilUs),
+    ...lagOf(report.syncedUntilUs, isUnknown),
+    lag_unknown_reason: report.unknown ?? null,
+    verified_at: Object.fromEntries([...regions.comparisons.keys()].map(verifiedAt)),
     sent_until: isoSeconds(report.syncedUntilUs),
     received_until: isoSeconds(report.receivedUntilUs),
     last_contact: isoSeconds(report.heardAtUs),
@@ -55,10 +83,10 @@ function replicationOf(
     resources: report.resources.slice(0, resourcesMax).map((lag) => ({
       kind: lag.kind,
       name: lag.name,
-      lag_seconds: secondsSince(lag.syncedUntilUs),
+      ...lagOf(lag.syncedUntilUs, isUnknownForAll || lag.unknown !== undefined),
       pending_objects: lag.pendingObjects ?? 0,
       pending_bytes: lag.pendingBytes ?? 0,
-      error: lag.error ?? null,
+      error: lag.error ?? lag.unknown ?? null,
     })),
   };
 }
@@ -66,12 +94,15 @@ function replicationOf(
 export function regionProblems(lines: readonly JoinedRegionStatus[]): string[] {
   return lines.flatMap(({ name, state, identity_home, replication }) => {
     if (replication === null) return [];
-    const { lag_seconds, last_contact, error } = replication;
-    const lag = `replication to it is ${Math.ceil(lag_seconds)} s behind`;
+    const { lag_seconds, lag_unknown_reason: why, last_contact, error } = replication;
+    const lag =
+      why === null
+        ? `replication to it is ${Math.ceil(lag_seconds)} s behind`
+        : `the lag to it is unknown, because ${why}`;
     if (state === 'connected')
       return lag_seconds > lagSecondsMax ? `region ${name}: ${lag}; see pileus region status` : [];
-    const identity = identity_home ? ', and users and projects cannot be changed' : '';
-    return `region ${name} is unreachable since ${last_contact} (${error}); ${lag}${identity}`;
+    const identity = identity_home ? 'users and projects cannot be changed, and ' : '';
+    return `region ${name} is unreachable since ${last_contact} (${error}); ${identity}${lag}`;
   });
 }
 
@@ -79,8 +110,13 @@ const gauges: readonly (readonly [string, string, (line: RegionReplicationStatus
   ['pileus_region_up', '1 while the region answers.', (line) => Number(line.error === null)],
   [
     'pileus_region_lag_seconds',
-    'All writes older than this have reached the region.',
+    'All writes older than this have reached the region. At least a year while it is unknown.',
     (line) => line.lag_seconds,
+  ],
+  [
+    'pileus_region_lag_unknown',
+    '1 while the lag to the region is unknown.',
+    (line) => Number(line.lag_unknown),
   ],
   [
     'pileus_region_pending_objects',
@@ -108,6 +144,30 @@ export function meterRegions(parts: ReportParts, metrics: Metrics): void {
         for (const [region, line] of peers()) this.set({ region }, measure(line));
       },
     });
+  new Gauge({
+    ...common,
+    name: 'pileus_region_rollback_timestamp_seconds',
+    help: 'When the region, which may be the local one, was last found to have been rolled back.',
+    collect() {
+      this.reset();
+      for (const entry of parts.store.directory.regions) {
+        const { atUs } = rollbackOf(parts, entry);
+        if (atUs !== undefined) this.set({ region: entry.name }, atUs / 1e6);
+      }
+    },
+  });
+  new Gauge({
+    name: 'pileus_region_verified_timestamp_seconds',
+    help: 'When all resources of the kind were last shown to be in the region.',
+    labelNames: ['region', 'kind'],
+    registers: [metrics],
+    collect() {
+      this.reset();
+      for (const [region, { verified_at }] of peers())
+        for (const [kind, at] of Object.entries(verified_at))
+          if (at !== null) this.set({ region, kind }, Date.parse(at) / 1000);
+    },
+  });
   new Counter({
     ...common,
     name: 'pileus_region_sent_bytes_total',

@@ -4,6 +4,7 @@ export interface ResourceLag {
   readonly kind: string;
   readonly name: string;
   readonly lag_seconds: number;
+  readonly lag_unknown: boolean;
   readonly pending_objects: number;
   readonly pending_bytes: number;
   readonly error: string | null;
@@ -11,7 +12,12 @@ export interface ResourceLag {
 
 /** Replication from the local region to another. */
 export interface RegionReplicationStatus {
+  /** At least a year while the lag is unknown, for programs that read only this field. */
   readonly lag_seconds: number;
+  readonly lag_unknown: boolean;
+  readonly lag_unknown_reason: string | null;
+  /** By kind, when all of its resources were last shown to be in the other region. */
+  readonly verified_at: Readonly<Record<string, string | null>>;
   /** Everything that the local region acknowledged before this time is in the other one. */
   readonly sent_until: string;
   /** The reverse, as the other region last reported it. */
@@ -25,7 +31,7 @@ export interface RegionReplicationStatus {
   /** Counts only this member's traffic since its start. */
   readonly sent_bytes: number;
   readonly error: string | null;
-  /** Sorted by lag, the greatest first. */
+  /** Sorted by lag: unknown ones first, then the greatest. */
   readonly resources: readonly ResourceLag[];
 }
 
@@ -36,8 +42,34 @@ export interface JoinedRegionStatus {
   readonly api: string;
   readonly dashboard: string;
   readonly addresses: readonly string[];
+  /** When the region was last found to have been rolled back. */
+  readonly rolled_back_at: string | null;
+  readonly refilling: boolean;
   /** Null for the local region. */
   readonly replication: RegionReplicationStatus | null;
+}
+
+export interface VerifiedResource {
+  readonly kind: string;
+  /** `*` if the whole kind failed. */
+  readonly name: string;
+  /** They have been repaired, unless there is an error. */
+  readonly differences: number;
+  readonly error: string | null;
+}
+
+export interface VerifiedRegion {
+  readonly region: string;
+  /** Each of the two regions has everything that the other had when the command began. */
+  readonly verified: boolean;
+  /** Why the regions could not be compared at all. */
+  readonly error: string | null;
+  readonly resources: readonly VerifiedResource[];
+}
+
+export interface RegionsVerified {
+  readonly verified: boolean;
+  readonly regions: readonly VerifiedRegion[];
 }
 
 export interface RegionInvited {

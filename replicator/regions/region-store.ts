@@ -123,7 +123,14 @@ export class RegionStore {
 
   async update(change: (present: RegionRecord) => Partial<RegionRecord>): Promise<void> {
     await this.records.update(recordId, (present = this.record) => {
-      const next = { ...present, ...change(present) };
+      const changed = { ...present, ...change(present) };
+      // A limit ends with its region, so that a replacement of the same name does not inherit it.
+      const idOf = ({ directory }: RegionRecord, region: string) =>
+        directory.regions.find(({ name }) => name === region)?.id;
+      const limits = changed.limits.filter(
+        ({ region }) => idOf(changed, region) === (idOf(present, region) ?? ''),
+      );
+      const next = { ...changed, limits };
       return isDeepStrictEqual(next, present)
         ? undefined
         : { ...next, revision: next.revision + 1 };

@@ -6,6 +6,9 @@ import type {
   JoinedRegionStatus,
   RegionJoined,
   RegionReplicationStatus,
+  RegionsVerified,
+  ResourceLag,
+  VerifiedRegion,
 } from '#replicator/regions/region-status';
 import { renderTable } from '../table.ts';
 
@@ -20,7 +23,7 @@ export function renderRegionList(regions: readonly JoinedRegionStatus[]): string
       name,
       state,
       identity_home ? 'home' : 'replica',
-      replication && renderLag(replication.lag_seconds),
+      replication && renderLag(replication),
       replication && renderLimit(replication),
       api,
       addresses.join(','),
@@ -30,9 +33,12 @@ export function renderRegionList(regions: readonly JoinedRegionStatus[]): string
 
 /** One line for each region, for `status`. */
 export function renderRegionSummary(regions: readonly JoinedRegionStatus[] = []): string[] {
-  return regions.map(({ name, state, identity_home, replication }) => {
-    const lag = replication === null ? '' : `, lag ${renderLag(replication.lag_seconds)}`;
-    return `region ${name}: ${state}${identity_home ? ", identity's home" : ''}${lag}`;
+  return regions.map(({ name, state, identity_home, replication, rolled_back_at, refilling }) => {
+    const lag = replication === null ? '' : `, lag ${renderLag(replication)}`;
+    const rollback = rolled_back_at
+      ? `; found rolled back at ${rolled_back_at}, ${refilling ? 'being refilled' : 'refilled since'}`
+      : '';
+    return `region ${name}: ${state}${identity_home ? ", identity's home" : ''}${lag}${rollback}`;
   });
 }
 
@@ -46,7 +52,9 @@ export function renderRegionStatus(regions: readonly JoinedRegionStatus[]): stri
 }
 
 function renderReplication(line: RegionReplicationStatus): string[] {
-  const { resources } = line;
+  // A running cloud of release 0.3 sends no `verified_at`.
+  const { resources, verified_at = {} } = line;
+  const verified = Object.entries(verified_at).map(([kind, at]) => `${kind} ${at ?? 'never'}`);
   const table = renderTable(
     ['kind', 'name', 'lag', 'objects', 'bytes', 'error'],
     resources
@@ -54,7 +62,7 @@ function renderReplication(line: RegionReplicationStatus): string[] {
       .map((lag) => [
         lag.kind,
         lag.name,
-        renderLag(lag.lag_seconds),
+        renderLag(lag),
         String(lag.pending_objects),
         renderBytes(lag.pending_bytes),
         lag.error,
@@ -64,10 +72,35 @@ function renderReplication(line: RegionReplicationStatus): string[] {
     line.error === null
       ? `link: round trip ${line.round_trip_ms ?? '?'} ms, bandwidth ${renderLimit(line)}`
       : `link: ${line.error}; last contact ${line.last_contact}`,
+    ...(line.lag_unknown ? [`lag: unknown, because ${line.lag_unknown_reason}`] : []),
     `sent: everything until ${line.sent_until}; ${line.pending_objects} objects and ${renderBytes(line.pending_bytes)} pending`,
     `received: everything until ${line.received_until}`,
+    ...(verified.length === 0 ? [] : [`verified: ${verified.join(', ')}`]),
     ...(resources.length === 0 ? [] : table.split('\n')),
     ...(resources.length > resourcesMax ? ['--json lists more.'] : []),
+  ];
+}
+
+export const renderVerified = ({ regions }: RegionsVerified): string =>
+  regions.map((region) => renderVerifiedRegion(region).join('\n  ')).join('\n\n');
+
+function renderVerifiedRegion({ region, verified, error, resources }: VerifiedRegion): string[] {
+  if (error !== null) return [`region ${region}: not verified`, error];
+  const failed = resources.filter((one) => one.error !== null);
+  const repaired = resources.filter((one) => one.error === null && one.differences > 0);
+  const equal = resources.length - failed.length - repaired.length;
+  const counts = `${equal} equal, ${repaired.length} repaired, ${failed.length} failed`;
+  const listed = [...failed, ...repaired];
+  const table = renderTable(
+    ['kind', 'name', 'differences', 'result'],
+    listed
+      .slice(0, resourcesMax)
+      .map((one) => [one.kind, one.name, String(one.differences), one.error ?? 'repaired']),
+  );
+  return [
+    `region ${region}: ${verified ? 'verified' : 'not verified'}; resources: ${counts}`,
+    ...(listed.length === 0 ? [] : table.split('\n')),
+    ...(listed.length > resourcesMax ? ['--json lists more.'] : []),
   ];
 }
 
@@ -84,7 +117,9 @@ export function renderJoined({ region, identity_home, renamed }: RegionJoined): 
 const renderLimit = ({ bandwidth_limit: limit }: RegionReplicationStatus): string =>
   limit === null ? 'unlimited' : `${renderBytes(limit)}/s`;
 
-function renderLag(seconds: number): string {
+function renderLag(lag: Pick<ResourceLag, 'lag_seconds' | 'lag_unknown'>): string {
+  const { lag_seconds: seconds, lag_unknown } = lag;
+  if (lag_unknown) return 'unknown';
   if (seconds < 600) return `${seconds.toFixed(1)} s`;
   return seconds < 36_000 ? `${Math.ceil(seconds / 60)} min` : `${Math.ceil(seconds / 3600)} h`;
 }

@@ -12,7 +12,7 @@ import {
   print,
   repeated,
 } from '../options.ts';
-import { renderJoined, renderRegionList, renderRegionStatus } from './region-text.ts';
+import { renderJoined, renderRegionList, renderRegionStatus, renderVerified } from './region-text.ts';
 
 interface Options extends OutputOptions {
   readonly name?: string;
@@ -40,6 +40,7 @@ export function regionCommand(): Command {
     listCommand(),
     statusCommand(),
     waitCommand(),
+    verifyCommand(),
     setCommand(),
     removeCommand(),
   ]);
@@ -108,6 +109,25 @@ const waitCommand = (): Command =>
       print(options.json === true ? regions : `${name ?? 'Every region'} has caught up.`);
     });
 
+const verifyCommand = (): Command =>
+  cloudCommand(
+    'verify',
+    'compare buckets, volume mirrors and identity with other regions, and repair differences; exit 1 if any remain or a comparison fails',
+  )
+    .argument('[name]', 'compare with this region only')
+    .option('--bucket <name>', 'only this bucket, as NAME or ACCOUNT/NAME')
+    .option('--volume <name>', 'only this volume, by name or ID')
+    .action(
+      async (name: string | undefined, options: Options & { bucket?: string; volume?: string }) => {
+        const line = progressLine();
+        const args = { name, bucket: options.bucket, volume: options.volume };
+        const running = call(folderOf(options), 'region-verify', args, { onProgress: line.show });
+        const result = await running.finally(line.end);
+        print(options.json === true ? result : renderVerified(result));
+        if (!result.verified) process.exitCode = 1;
+      },
+    );
+
 interface SetOptions extends Options {
   readonly bandwidth?: number | 'unlimited';
   readonly identityHome?: boolean;
@@ -139,12 +159,15 @@ const setCommand = (): Command =>
 const removeCommand = (): Command =>
   cloudCommand(
     'remove',
-    'remove another region once it has sent its writes; it continues as a separate cloud',
+    'remove another region once the others are shown to have its data; it continues as a separate cloud',
   )
     .argument('<name>')
     .option('--lost', 'do not wait for it: it is gone for good, with what it had not sent')
     .action(async (name: string, options: Options & { lost?: boolean }) => {
-      const removed = await call(folderOf(options), 'region-remove', { name, lost: options.lost });
+      const line = progressLine();
+      const args = { name, lost: options.lost };
+      const running = call(folderOf(options), 'region-remove', args, { onProgress: line.show });
+      const removed = await running.finally(line.end);
       const loss = options.lost
         ? ` Its replicated data is complete here until ${removed.received_until}; later writes may be missing.`
         : '';

@@ -52,7 +52,7 @@ export class Peer {
   }
 
   async call({ service, method, args }: Invocation, isUrgent: boolean): Promise<unknown> {
-    return this.lane(isUrgent ? 'urgent' : 'bulk').call(`${service}/${method}`, args);
+    return this.connection(isUrgent).call(`${service}/${method}`, args);
   }
 
   /** Does not wait for a dial that is under way; that one closes its own connections. */
@@ -61,9 +61,9 @@ export class Peer {
     this.disconnect('the link was closed');
   }
 
-  private lane(name: 'urgent' | 'bulk'): Connection {
+  connection(isUrgent: boolean): Connection {
     if (this.lanes === undefined) throw regionUnreachable(this.parts.region, this.error);
-    return this.lanes[name];
+    return isUrgent ? this.lanes.urgent : this.lanes.bulk;
   }
 
   private async beat(signal: AbortSignal): Promise<'idle' | 'busy'> {

@@ -70,6 +70,7 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
       'region-join': async (...call) => (await open()).calls['region-join'](...call),
       'region-status': async (...call) => (await find())?.calls['region-status'](...call) ?? [],
       'region-wait': async (...call) => (await existing())['region-wait'](...call),
+      'region-verify': async (...call) => (await existing())['region-verify'](...call),
       'region-set': async (...call) => (await existing())['region-set'](...call),
       'region-remove': async (...call) => (await existing())['region-remove'](...call),
       'to-regions': async (...call) => (await open()).calls['to-regions'](...call),

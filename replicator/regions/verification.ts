@@ -1,0 +1,229 @@
+/** Runs the comparisons of all kinds: here, or in another region on behalf of a command. */
+import {
+  type Clock,
+  Failure,
+  isFailure,
+  messageOf,
+  type Random,
+  randomHex,
+  type Timer,
+  unlessLate,
+} from '#common';
+import type { Progress } from '#wire/operator/protocol';
+import type { RegionArguments } from './call-table.ts';
+import type { JoinedRegions } from './joined-regions.ts';
+import type { ComparisonRequest } from './region-interfaces.ts';
+import type { RegionsVerified, VerifiedRegion, VerifiedResource } from './region-status.ts';
+import type { RegionStore } from './region-store.ts';
+import type { Witness } from './rollback/witness.ts';
+
+export interface ComparingParts {
+  readonly regions: JoinedRegions;
+  readonly witness: Witness;
+  readonly clock: Clock;
+}
+
+export interface VerificationParts extends ComparingParts {
+  readonly store: RegionStore;
+  readonly random: Random;
+  /** Aborts when the link closes. */
+  readonly signal: AbortSignal;
+}
+
+interface Request extends ComparisonRequest {
+  readonly kind?: string | undefined;
+}
+
+type Report = (progress: Progress) => void;
+
+interface Run {
+  readonly signal: AbortSignal;
+  readonly report: Report;
+}
+
+/** A comparison may outlast any call's timeout, so the caller polls. */
+interface VerificationCalls {
+  /** Starts the job unless it is running, and waits briefly for its end. */
+  poll(
+    job: string,
+    request: Request,
+  ): Promise<{ progress?: Progress | undefined; resources?: VerifiedResource[] | undefined }>;
+}
+
+interface Job {
+  readonly ended: Promise<VerifiedResource[]>;
+  readonly stopping: AbortController;
+  progress?: Progress;
+  expiry?: Timer;
+}
+
+const service = 'verification';
+const pollMs = 2_000;
+const abandonedMs = 60_000;
+const jobsMax = 32;
+
+/** Gives the peer whatever it lacks. A kind that fails as a whole is reported with the name `*`. */
+export async function compareWith(
+  { regions, witness, clock }: ComparingParts,
+  { region, kind: only, name }: Request,
+  { signal, report }: Run,
+): Promise<VerifiedResource[]> {
+  const results: VerifiedResource[][] = [];
+  const peer = regions.getRegion(region);
+  await regions.witness(region);
+  const epochs = witness.epochsWith(peer);
+  for (const [kind, compare] of regions.comparisons) {
+    if (only !== undefined && kind !== only) continue;
+    signal.throwIfAborted();
+    const what = `comparing ${kind} data of ${regions.self.name} with ${region}`;
+    const progress = (done: number, total: number) => report({ what, done, total, unit: 'steps' });
+    progress(0, 0);
+    const startedUs = clock.nowUs();
+    const compared = await compare({ region, name }, { signal, progress }).catch(
+      (error: unknown) => [{ name: name ?? '*', differences: 0, error: messageOf(error) }],
+    );
+    signal.throwIfAborted();
+    await regions.witness(region);
+    regions.requireEpochs(peer, epochs);
+    results.push(
+      compared.map(({ name, differences, error = null }) => ({ kind, name, differences, error })),
+    );
+    if (name === undefined && compared.every(({ error }) => error === undefined))
+      await witness.update(peer, ({ verifiedAtUs }) => ({
+        verifiedAtUs: { ...verifiedAtUs, [kind]: startedUs },
+      }));
+  }
+  return results.flat();
+}
+
+export class Verification {
+  private readonly parts: VerificationParts;
+  private readonly jobs = new Map<string, Job>();
+
+  constructor(parts: VerificationParts) {
+    this.parts = parts;
+    parts.regions.offer<VerificationCalls>(service, () => ({
+      poll: (job, request) => this.poll(job, request),
+    }));
+  }
+
+  /** `pileus region verify`. */
+  async verify(args: RegionArguments<'region-verify'>, report: Report): Promise<RegionsVerified> {
+    const { name, bucket, volume } = args;
+    const invalid = (message: string) => new Failure('invalid', 'bad-arguments', message);
+    const { store } = this.parts;
+    if (bucket !== undefined && volume !== undefined)
+      throw invalid('Give --bucket or --volume, not both');
+    if (name !== undefined && store.get(name) === store.self)
+      throw invalid(`${name} is the local region. Name another region, or none to verify all`);
+    if (store.peers.length === 0)
+      throw invalid('This cloud has not joined any region. Begin with pileus region invite');
+    const resource = bucket ?? volume;
+    const kind = resource && (bucket === undefined ? 'volume' : 'bucket');
+    const regions: VerifiedRegion[] = [];
+    for (const region of name === undefined ? store.peers.map((peer) => peer.name) : [name])
+      regions.push(await this.verifyPair({ region, kind, name: resource }, report));
+    if (resource && regions.every((one) => one.verified && one.resources.length === 0)) {
+      const message = `No ${kind} ${resource} is replicated to ${name ?? 'another region'}. See pileus region status`;
+      throw new Failure('missing', 'replica-missing', message);
+    }
+    return { verified: regions.every(({ verified }) => verified), regions };
+  }
+
+  /** Fails unless every other region has all that it shares with the region `name`. */
+  async requireHandedOver(name: string, report: Report): Promise<void> {
+    const { regions } = this.parts.store.directory;
+    for (const { name: region } of regions.filter((one) => one.name !== name)) {
+      const resources = await this.compareAt(name, { region }, report);
+      const failed = resources.find(({ error }) => error !== null);
+      if (failed === undefined) continue;
+      const message = `Region ${region} may lack data of ${name}: the comparison of ${failed.kind} ${failed.name} failed: ${failed.error}`;
+      throw new Failure('busy', 'region-unverified', message);
+    }
+  }
+
+  private async verifyPair(request: Request, report: Report): Promise<VerifiedRegion> {
+    const { regions, signal } = this.parts;
+    const { region } = request;
+    try {
+      const resources = bothDirections([
+        ...(await this.compareAt(region, { ...request, region: regions.self.name }, report)),
+        ...(await compareWith(this.parts, request, { signal, report })),
+      ]);
+      const verified = resources.every(({ error }) => error === null);
+      return { region, verified, error: null, resources };
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      return { region, verified: false, error: error.message, resources: [] };
+    }
+  }
+
+  private async compareAt(at: string, request: Request, report: Report) {
+    const { regions, random } = this.parts;
+    const calls = regions.of<VerificationCalls>(at, service, { urgent: true });
+    const job = randomHex(random, 16);
+    try {
+      for (;;) {
+        const { progress, resources } = await calls.poll(job, request);
+        if (resources !== undefined) return resources;
+        if (progress !== undefined) report(progress);
+      }
+    } catch (error) {
+      if (!isFailure(error) || error.code !== 'no-such-call') throw error;
+      const message = `Region ${at} runs a release that cannot compare its data. Upgrade it`;
+      throw new Failure('busy', 'region-unverified', message, { cause: error });
+    }
+  }
+
+  private async poll(id: string, request: Request): ReturnType<VerificationCalls['poll']> {
+    const { clock } = this.parts;
+    const job = this.jobs.get(id) ?? this.start(id, request);
+    const end = () => {
+      job.expiry?.cancel();
+      job.stopping.abort();
+      this.jobs.delete(id);
+    };
+    job.expiry?.cancel();
+    job.expiry = clock.after(abandonedMs, end);
+    try {
+      const resources = await unlessLate(clock, pollMs, job.ended);
+      if (resources !== undefined) end();
+      return { progress: job.progress, resources };
+    } catch (error) {
+      end();
+      throw error;
+    }
+  }
+
+  private start(id: string, request: Request): Job {
+    if (this.jobs.size >= jobsMax) {
+      const message = `Region ${this.parts.store.self.name} is running ${jobsMax} verifications. Retry when one has ended`;
+      throw new Failure('busy', 'region-unverified', message);
+    }
+    const stopping = new AbortController();
+    const ended = compareWith(this.parts, request, {
+      signal: AbortSignal.any([this.parts.signal, stopping.signal]),
+      report: (progress) => {
+        job.progress = progress;
+      },
+    });
+    const job: Job = { ended, stopping };
+    this.jobs.set(id, job);
+    return job;
+  }
+}
+
+/** Joins the two results of each resource. */
+function bothDirections(resources: readonly VerifiedResource[]): VerifiedResource[] {
+  const joined = new Map<string, VerifiedResource>();
+  for (const resource of resources) {
+    const key = `${resource.kind} ${resource.name}`;
+    const { differences = 0, error = null } = joined.get(key) ?? {};
+    joined.set(key, {
+      ...resource,
+      differences: differences + resource.differences,
+      error: resource.error ?? error,
+    });
+  }
+  return [...joined.values()];
+}
