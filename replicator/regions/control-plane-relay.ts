@@ -45,14 +45,12 @@ export function connectControlPlane(
         epoch: regions.self.epoch,
         isRefilling: regions.isRefilling(),
         home: home.name,
-        peers: regions
-          .list()
-          .map(({ name, id, epoch }) => ({
-            name,
-            id,
-            epoch,
-            isReachable: regions.isReachable(name),
-          })),
+        peers: regions.list().map(({ name, id, epoch }) => ({
+          name,
+          id,
+          epoch,
+          isReachable: regions.isReachable(name),
+        })),
         removedRegions: regions.removed(),
         removed: removed
           .map(({ name }) => name)

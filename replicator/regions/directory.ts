@@ -72,7 +72,9 @@ export function mergeDirectories(own: Directory, other: Directory): Directory {
     compare(own.home.id ?? '', other.home.id ?? '');
   const newest = order > 0 ? other.home : own.home;
   const isJoined = regions.some(({ name, id }) => name === newest.name && id === (newest.id ?? id));
-  const home = isJoined ? newest : homeAt(regions, regions[0]?.name ?? newest.name, newest.term + 1);
+  const home = isJoined
+    ? newest
+    : homeAt(regions, regions[0]?.name ?? newest.name, newest.term + 1);
   return { id: own.id, regions, removed, home };
 }
 
@@ -88,15 +90,16 @@ function homeAt(regions: readonly RegionEntry[], name: string, term: number): Di
 
 /** The joined region that inherits from a removed one, through successors that were removed too. */
 export function successorOf({ regions, removed }: Directory, removal: Removal): RegionEntry {
-  const visited = new Set<Removal>();
-  for (let gone: Removal | undefined = removal; gone !== undefined && !visited.has(gone); ) {
-    visited.add(gone);
-    const { successor, successorId, atUs }: Removal = gone;
-    const matches = ({ id, name }: Removal | RegionEntry) =>
+  let gone = removal;
+  // Concurrent removals may name each other as successors.
+  for (let step = 0; step < removed.length; step++) {
+    const { successor, successorId, atUs } = gone;
+    const matches = ({ id, name }: Removal | RegionEntry): boolean =>
       successorId === undefined ? name === successor : id === successorId;
-    gone = removed.find((later) => matches(later) && (successorId || later.atUs > atUs));
-    const heir = gone === undefined ? regions.find(matches) : undefined;
+    const next = removed.find((one) => matches(one) && (successorId || one.atUs > atUs));
+    const heir = next === undefined ? regions.find(matches) : undefined;
     if (heir !== undefined) return heir;
+    gone = next ?? gone;
   }
   const [oldest] = regions;
   assert(oldest !== undefined, 'a directory has its own region');

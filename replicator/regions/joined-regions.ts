@@ -4,7 +4,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { Value } from 'typebox/value';
 import type { Rows } from '#cluster';
 import { type Clock, Failure, isFailure, type Logger } from '#common';
-import { Directory, mergeDirectories, type RegionEntry, successorOf, withoutRegions } from './directory.ts';
+import {
+  Directory,
+  mergeDirectories,
+  type RegionEntry,
+  successorOf,
+  withoutRegions,
+} from './directory.ts';
 import { LagBoard } from './lag-board.ts';
 import { type Connection, regionUnreachable } from './link/connection.ts';
 import type { CallerAccess } from './link/listener.ts';
@@ -15,6 +21,7 @@ import type {
   CallOptions,
   Comparison,
   Lag,
+  LocalRegion,
   Region,
   Regions,
   RemovedRegion,
@@ -48,7 +55,7 @@ interface Witnessed {
 
 /** What users of the link see of the directory and the witness record. */
 interface Snapshot {
-  readonly self: Region;
+  readonly self: LocalRegion;
   readonly peers: readonly Region[];
   readonly removed: readonly RemovedRegion[];
   readonly isRefilling: boolean;
@@ -95,7 +102,7 @@ export class JoinedRegions implements Regions {
     this.followDirectory();
   }
 
-  get self(): Region {
+  get self(): LocalRegion {
     return this.snapshot.self;
   }
 
@@ -175,6 +182,11 @@ export class JoinedRegions implements Regions {
     return this.peers.get(this.list().find(({ name }) => name === region)?.id ?? '');
   }
 
+  /** Resolves when each peer has checked this region for a rollback, or has failed to answer. */
+  async firstHeartbeats(): Promise<void> {
+    await Promise.all([...this.peers.values()].map((peer) => peer.firstHeartbeat));
+  }
+
   async renewLease(): Promise<void> {
     try {
       await this.lag.renew();
@@ -226,8 +238,9 @@ export class JoinedRegions implements Regions {
   private takeSnapshot(): Snapshot {
     const { store, witness } = this.parts;
     const { self, peers, directory } = store;
+    const { epoch, wentBackToUs } = witness.record;
     return {
-      self: { name: self.name, id: self.id, epoch: witness.record.epoch },
+      self: { name: self.name, id: self.id, epoch, wentBackToUs },
       peers: peers.map(({ name, id }) => ({
         name,
         id,

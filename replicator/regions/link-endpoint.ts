@@ -7,7 +7,7 @@
  *  4. starts the refills that are due, if it is the sender;
  *  5. publishes its API and dashboard URLs, if it is the sender or there are none.
  */
-import { type Address, type Logger, repeat, Undo } from '#common';
+import { type Address, type Logger, repeat, Undo, unlessLate } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import type { RegionHandlers } from './call-table.ts';
 import { type ControlPlanePeer, connectControlPlane } from './control-plane-relay.ts';
@@ -48,6 +48,7 @@ export interface LinkEndpoint {
 }
 
 const refreshMs = 1_000;
+const firstHeartbeatMsMax = 2_000;
 
 export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEndpoint> {
   const { clock, log } = parts;
@@ -96,6 +97,8 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
 
   // The worker repeats a failed first run, and reports it in `status`.
   await run().catch((error: unknown) => log.error({ err: error }, 'cannot open the region link'));
+  // A region that was rolled back should know it before it serves clients.
+  await unlessLate(clock, firstHeartbeatMsMax, regions.firstHeartbeats());
   const worker = new Undo();
   repeat({ name: 'region link', everyMs: refreshMs, clock, log, run }, worker);
   return {

@@ -12,6 +12,14 @@ export interface Region {
   readonly epoch: string;
 }
 
+export interface LocalRegion extends Region {
+  /**
+   * A time by this region's clock at or before the snapshot to which it was last rolled back, or 0.
+   * The peers may never have seen its writes after that time.
+   */
+  readonly wentBackToUs: number;
+}
+
 /** Identify it by `id`: a joined region may have the same name. */
 export interface RemovedRegion extends Omit<Region, 'epoch'> {
   /** The region that becomes the home of the removed region's resources. */
@@ -57,6 +65,8 @@ export interface ComparisonRequest {
   readonly region: string;
   /** One resource, by its name in `Lag` or as an operator would give it. Otherwise all. */
   readonly name?: string | undefined;
+  /** It need find only what a rollback can cause, and may leave out a check of all content. */
+  readonly isRefill?: boolean | undefined;
 }
 
 export interface ComparedResource {
@@ -93,7 +103,7 @@ export interface RegionsView {
 }
 
 export interface Regions {
-  readonly self: Region;
+  readonly self: LocalRegion;
   /** The other regions, in order of joining. */
   list(): readonly Region[];
   removed(): readonly RemovedRegion[];

@@ -65,7 +65,7 @@ const jobsMax = 32;
 /** Gives the peer whatever it lacks. A kind that fails as a whole is reported with the name `*`. */
 export async function compareWith(
   { regions, witness, clock }: ComparingParts,
-  { region, kind: only, name }: Request,
+  { region, kind: only, name, isRefill }: Request,
   { signal, report }: Run,
 ): Promise<VerifiedResource[]> {
   const results: VerifiedResource[][] = [];
@@ -79,7 +79,7 @@ export async function compareWith(
     const progress = (done: number, total: number) => report({ what, done, total, unit: 'steps' });
     progress(0, 0);
     const startedUs = clock.nowUs();
-    const compared = await compare({ region, name }, { signal, progress }).catch(
+    const compared = await compare({ region, name, isRefill }, { signal, progress }).catch(
       (error: unknown) => [{ name: name ?? '*', differences: 0, error: messageOf(error) }],
     );
     signal.throwIfAborted();
@@ -88,7 +88,7 @@ export async function compareWith(
     results.push(
       compared.map(({ name, differences, error = null }) => ({ kind, name, differences, error })),
     );
-    if (name === undefined && compared.every(({ error }) => error === undefined))
+    if (name === undefined && !isRefill && compared.every(({ error }) => error === undefined))
       await witness.update(peer, ({ verifiedAtUs }) => ({
         verifiedAtUs: { ...verifiedAtUs, [kind]: startedUs },
       }));

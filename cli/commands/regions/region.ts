@@ -12,7 +12,12 @@ import {
   print,
   repeated,
 } from '../options.ts';
-import { renderJoined, renderRegionList, renderRegionStatus, renderVerified } from './region-text.ts';
+import {
+  renderJoined,
+  renderRegionList,
+  renderRegionStatus,
+  renderVerified,
+} from './region-text.ts';
 
 interface Options extends OutputOptions {
   readonly name?: string;

@@ -33,6 +33,9 @@ export class Peer {
   roundTripMs: number | undefined;
   /** Why the region is unreachable. */
   error = 'not connected yet';
+  private readonly firstBeat = Promise.withResolvers<void>();
+  /** Resolves when the first heartbeat has succeeded or failed. */
+  readonly firstHeartbeat = this.firstBeat.promise;
   private readonly parts: PeerParts;
   private readonly worker: RunningWorker;
   private lanes: { readonly urgent: Connection; readonly bulk: Connection } | undefined;
@@ -79,6 +82,7 @@ export class Peer {
     } catch (error) {
       this.disconnect(String((isFailure(error) && error.facts.why) || messageOf(error)));
     }
+    this.firstBeat.resolve();
     if (wasReachable === this.isReachable || signal.aborted) return 'idle';
     if (wasReachable) log.warn({ region, reason: this.error }, 'region is unreachable');
     else log.info({ region }, 'region is connected');

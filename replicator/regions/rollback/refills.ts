@@ -118,7 +118,7 @@ export class Refills {
     const run = { signal: round.stopping.signal, report: () => {} };
     let error = '';
     for (const kind of [...round.kinds]) {
-      const resources = await compareWith(this.parts, { region, kind }, run);
+      const resources = await compareWith(this.parts, { region, kind, isRefill: true }, run);
       const failed = resources.find((resource) => resource.error !== null);
       if (failed === undefined) round.kinds.delete(kind);
       else error ||= `${kind} ${failed.name}: ${failed.error}`.slice(0, errorLengthMax);

@@ -31,6 +31,8 @@ const times = Type.Array(Type.Number());
 
 const Pair = Type.Object({
   lineage: Type.Unsafe<Lineage>(Type.Object({ runs: Type.Array(Position), since: Type.Integer() })),
+  /** When the lineage last advanced. */
+  advancedAtUs: Type.Number(),
   stage: Type.Enum(['awaiting', 'forwarding', 'done']),
   /** The peer's positions, highest first. */
   seen: Type.Array(Position),
@@ -48,6 +50,8 @@ export const WitnessRecord = Type.Object({
   revision: Type.Integer(),
   epoch: text,
   rollbacksAtUs: times,
+  /** See `LocalRegion`. */
+  wentBackToUs: Type.Number(),
   /** By `pairKey`. */
   pairs: Type.Record(Type.String(), Pair),
 });
@@ -76,10 +80,17 @@ export interface Hearing {
 
 const rollbacksMax = 3;
 
-export const emptyRecord: WitnessRecord = { revision: 0, epoch: '', rollbacksAtUs: [], pairs: {} };
+export const emptyRecord: WitnessRecord = {
+  revision: 0,
+  epoch: '',
+  rollbacksAtUs: [],
+  wentBackToUs: 0,
+  pairs: {},
+};
 
 const newPair: Pair = {
   lineage: emptyLineage,
+  advancedAtUs: 0,
   stage: 'done',
   seen: [],
   peer: { epoch: '', isRefilling: false, rollbacksAtUs: [] },
@@ -109,8 +120,12 @@ export function testimonyOf(record: WitnessRecord, key: string): Testimony {
   return { pair: key, epoch: record.epoch, isRefilling, ...(head && { head }), seen, refilled };
 }
 
-export const withNextPosition = (record: WitnessRecord, key: string, run: string): WitnessRecord =>
-  withPair(record, key, ({ lineage }) => ({ lineage: advance(lineage, run) }));
+export const withNextPosition = (
+  record: WitnessRecord,
+  key: string,
+  { run, nowUs }: { readonly run: string; readonly nowUs: number },
+): WitnessRecord =>
+  withPair(record, key, ({ lineage }) => ({ lineage: advance(lineage, run), advancedAtUs: nowUs }));
 
 /** Checks this region against a peer's testimony, and stores what the peer says of itself. */
 export function hear(record: WitnessRecord, testimony: Testimony, hearing: Hearing): WitnessRecord {
@@ -130,7 +145,11 @@ function checkOwnLineage(
   const lost = seen.find((position) => !includes(pairOf(record, key).lineage, position));
   if (lost === undefined) return record;
   const rollbacksAtUs = [...record.rollbacksAtUs, nowUs].slice(-rollbacksMax);
-  let next = { ...record, epoch: newEpoch, rollbacksAtUs };
+  // The pair's last position precedes the snapshot. An unfinished refill may reach further back.
+  const isRefilling = keys.some((each) => pairOf(record, each).stage !== 'done');
+  const lastUs = Math.max(1, pairOf(record, key).advancedAtUs);
+  const wentBackToUs = isRefilling ? Math.min(lastUs, record.wentBackToUs) : lastUs;
+  let next = { ...record, epoch: newEpoch, rollbacksAtUs, wentBackToUs };
   // All lineages resume, so that the other peers do not report the same rollback again.
   for (const each of new Set([key, ...keys]))
     next = withPair(next, each, ({ lineage }) => ({

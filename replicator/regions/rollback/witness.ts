@@ -97,7 +97,8 @@ export class Witness {
   /** Stores the peer's position, and a new one of this region. */
   async advance(from: Peer, testimony: unknown): Promise<void> {
     const [key, change] = [this.keyOf(from), this.hearing(from, testimony)];
-    await this.commit((record) => withNextPosition(change(record), key, this.run));
+    const next = { run: this.run, nowUs: this.parts.clock.nowUs() };
+    await this.commit((record) => withNextPosition(change(record), key, next));
   }
 
   update(peer: Peer, change: (pair: Pair, epoch: string) => Partial<Pair>): Promise<void> {

@@ -13,8 +13,8 @@ const takeoverMsMax = 13_000;
 const overlapMsMax = 11_000;
 
 /** These hold at every moment, under any faults. */
-export function checkInvariants(region: SimRegion): void {
-  const { scene, network, receivedUntilUs } = region.world;
+export function checkInvariants(region: SimRegion, all: readonly SimRegion[]): void {
+  const { scene, network } = region.world;
   const { running } = region;
   const nowMs = scene.clock.monotonicMs();
   const senders = running.filter(({ link }) => link.regions.isSender()).length;
@@ -29,7 +29,10 @@ export function checkInvariants(region: SimRegion): void {
     `${region.name} has two senders`,
   );
   for (const member of running) {
-    const { store, regions } = member.link;
+    const { store, regions, witness } = member.link;
+    // Nobody can know of a rollback before the two regions have spoken.
+    const isUnnoticed = ({ rolledBackAtMs: atMs }: SimRegion, noticedAtUs: readonly number[]) =>
+      atMs !== undefined && (noticedAtUs.at(-1) ?? 0) < member.clock.nowUs() - (nowMs - atMs) * 1e3;
     for (const peer of store.peers) {
       scene.check(
         !regions.isReachable(peer.name) || network.silenceMs(member, peer.name) < detectionMsMax,
@@ -37,14 +40,18 @@ export function checkInvariants(region: SimRegion): void {
       );
       const report = regions.lag.reportOf(peer);
       // Replication starts at the join, so no earlier write can be missing.
-      const actualUs = (from: string, to: string) =>
-        Math.max(receivedUntilUs.get(`${from} ${to}`) ?? 0, peer.joinedAtUs, store.self.joinedAtUs);
+      const actualUs = (from: SimRegion, to: SimRegion) =>
+        Math.max(to.writes.completeUntilUs(from.name), peer.joinedAtUs, store.self.joinedAtUs);
+      const other = all.find(({ name }) => name === peer.name);
+      assert(other !== undefined, 'every peer is simulated');
       scene.check(
-        report.syncedUntilUs <= actualUs(region.name, peer.name),
+        report.syncedUntilUs <= actualUs(region, other) ||
+          isUnnoticed(other, witness.pairWith(peer).peer.rollbacksAtUs),
         `${member.address} understates the lag to ${peer.name}`,
       );
       scene.check(
-        report.receivedUntilUs <= actualUs(peer.name, region.name),
+        report.receivedUntilUs <= actualUs(other, region) ||
+          isUnnoticed(region, witness.record.rollbacksAtUs),
         `${member.address} understates the lag from ${peer.name}`,
       );
     }
@@ -76,9 +83,27 @@ export async function checkConverged(
     );
     for (const peer of link.store.peers) {
       scene.check(link.regions.isReachable(peer.name), `${address} cannot reach ${peer.name}`);
-      const lagUs = clock.nowUs() - link.regions.lag.reportOf(peer).syncedUntilUs;
+      const { syncedUntilUs, unknown } = link.regions.lag.reportOf(peer);
+      const lagUs = clock.nowUs() - syncedUntilUs;
+      scene.check(unknown === undefined, `the lag at ${address} stays unknown, because ${unknown}`);
       scene.check(lagUs < 10e6, `the lag from ${address} to ${peer.name} does not recover`);
     }
+  }
+  for (const region of joined) {
+    const epochs = region.running.map(({ link }) => link.regions.self.epoch);
+    const known = joined
+      .flatMap(({ running }) => running)
+      .flatMap(({ link }) => link.regions.list().filter(({ name }) => name === region.name));
+    scene.check(
+      new Set([...epochs, ...known.map(({ epoch }) => epoch)]).size === 1,
+      `the members disagree about the epoch of ${region.name}`,
+    );
+    scene.check(
+      region.rolledBackAtMs !== undefined || region.settledEpoch === epochs[0],
+      `${region.name} has a new epoch without a rollback`,
+    );
+    region.settledEpoch = epochs[0] ?? '';
+    region.rolledBackAtMs = undefined;
   }
   for (const other of others) await checkRefused(other, joined);
 }

@@ -39,7 +39,7 @@ export function healRegion(region: SimRegion): void {
   restartCrashed(region);
 }
 
-function restartCrashed(region: SimRegion): void {
+export function restartCrashed(region: SimRegion): void {
   for (const [index, { clock }] of region.members.entries()) {
     if (clock.isAlive) continue;
     // A restarted holder renews its stored lease once more, which delays a takeover.

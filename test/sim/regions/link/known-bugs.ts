@@ -26,6 +26,24 @@ const bugs: readonly Bug[] = [
     from: "'link/heartbeat', args, silentMsMax",
     to: "'link/heartbeat', args",
   },
+  {
+    name: 'a confirmation is relied on before a later position is witnessed',
+    file: 'replicator/regions/joined-regions.ts',
+    from: 'isUrgent || !this.witnessing.has(connection)',
+    to: 'true',
+  },
+  {
+    name: 'the lag stays known during a refill',
+    file: 'replicator/regions/lag-board.ts',
+    from: 'if (refill !== undefined) {',
+    to: 'if (false) {',
+  },
+  {
+    name: 'a failed comparison ends a refill',
+    file: 'replicator/regions/rollback/refills.ts',
+    from: "if (error !== '') return { error };",
+    to: '',
+  },
 ];
 
 export const regionLinkBugs: readonly Bug[] = bugs.map((bug) => ({ ...bug, only: 'region-link' }));

@@ -1,10 +1,10 @@
 /** An operator who runs one `pileus region` command at a time, and repeats it until it succeeds. */
-import { pollUntil } from '#common';
+import { Failure, pollUntil } from '#common';
 import type { RegionHandlers } from '#replicator/regions/call-table';
 import type { SimulationRun } from '../../failover/scene.ts';
-import type { SimRegion } from './sim-region.ts';
+import type { RunningMember, SimRegion } from './sim-region.ts';
 
-type Command = (commands: RegionHandlers) => Promise<unknown> | unknown;
+type Command = (commands: RegionHandlers, member: RunningMember) => Promise<unknown> | unknown;
 
 const commandMsMax = 300_000;
 const quiet = () => {};
@@ -33,6 +33,27 @@ export class RegionOperator {
       return this.join(scene.pick(outsiders));
     const [region, target] = [scene.pick(joined), scene.pick(joined)];
     return region === target ? this.moveHome(region) : this.remove(region, target);
+  }
+
+  /** After `wait` or `verify`, the peers have all writes, unless they were rolled back since. */
+  async confirm(): Promise<void> {
+    const { scene, joined } = this;
+    const region = scene.pick(joined);
+    const isVerify = scene.random.below(2) === 0;
+    await this.run(region, async (commands, { clock, link }) => {
+      // A region that was rolled back may not know all of its peers yet.
+      const known = link.store.peers.map(({ name }) => name);
+      const [startedUs, startedMs] = [clock.nowUs(), clock.monotonicMs()];
+      if (!isVerify) await commands['region-wait']({ timeoutS: 30 }, quiet);
+      else if (!(await commands['region-verify']({}, quiet)).verified)
+        throw new Failure('busy', 'not-verified', 'The command exits with 1');
+      for (const peer of joined.filter(({ name }) => known.includes(name)))
+        scene.check(
+          peer.writes.completeUntilUs(region.name) >= startedUs ||
+            (peer.rolledBackAtMs ?? 0) >= startedMs,
+          `${isVerify ? 'verify' : 'wait'} succeeds in ${region.name}, but ${peer.name} lacks writes`,
+        );
+    });
   }
 
   /** Neither another region nor a removed one may join with a token that was used. */
@@ -95,11 +116,12 @@ export class RegionOperator {
   private async runOnce(region: SimRegion, command: Command): Promise<string | undefined> {
     const { scene } = this;
     if (region.running.length === 0) return 'no-member';
-    const { link, clock, address } = scene.pick(region.running);
+    const member = scene.pick(region.running);
+    const { link, clock, address } = member;
     let outcome: { readonly code: string | undefined } | undefined;
     scene.operations++;
     void scene
-      .attempt(async () => command(link.commands))
+      .attempt(async () => command(link.commands, member))
       .then((code) => {
         outcome = { code };
       });

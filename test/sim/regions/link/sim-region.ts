@@ -9,16 +9,23 @@ import { MemoryStore } from '../../../../block-gateway/testing/memory-store.ts';
 import type { SimulationRun } from '../../failover/scene.ts';
 import { HostClock } from '../../simulation/host-clock.ts';
 import type { NetworkHost, RegionNetwork } from './network.ts';
+import { ReplicatedWrites } from './replicated-writes.ts';
 
 export interface LinkEnvironment {
   readonly scene: SimulationRun;
   readonly network: RegionNetwork;
-  /** Keyed by `from to`: the time up to which `to` has received the writes of `from`. */
-  readonly receivedUntilUs: Map<string, number>;
+}
+
+/** The disks of all members at one instant. */
+export interface RegionSnapshot {
+  readonly atMs: number;
+  readonly rows: MemoryStore['rows'];
+  readonly writes: ReplicatedWrites;
 }
 
 interface WriteCalls {
-  receive(untilUs: number): Promise<void>;
+  /** Returns whether earlier writes had been missing. */
+  receive(sinceUs: number, untilUs: number): Promise<boolean>;
 }
 
 const salt = Buffer.alloc(32, 1);
@@ -27,7 +34,13 @@ const port = 8096;
 export class SimRegion {
   readonly name: string;
   readonly world: LinkEnvironment;
-  readonly tables: Rows = new MemoryStore().tables;
+  readonly storage = new MemoryStore();
+  readonly tables: Rows = this.storage.tables;
+  writes = new ReplicatedWrites();
+  /** The last rollback, until every member of every region has had time to notice it. */
+  rolledBackAtMs: number | undefined;
+  /** The epoch at the end of the last episode. */
+  settledEpoch = '';
   readonly skew: { us: number };
   readonly members: RegionMember[] = [];
   /** The last crash, restart or loss of quorum. A takeover is timed from here. */
@@ -56,6 +69,19 @@ export class SimRegion {
     const record = await new ControlRecords(this.tables, 'region', RegionRecord).find('self');
     assert(record !== undefined, 'the record was created');
     return record;
+  }
+
+  snapshot(): RegionSnapshot {
+    const atMs = this.world.scene.clock.monotonicMs();
+    return { atMs, rows: new Map(this.storage.rows), writes: this.writes.copy() };
+  }
+
+  /** Stops all members, and replaces their disks. */
+  rollBack({ rows, writes }: RegionSnapshot): void {
+    for (const member of this.members) member.crash();
+    this.storage.rows = new Map(rows);
+    this.writes = writes.copy();
+    this.rolledBackAtMs = this.world.scene.clock.monotonicMs();
   }
 
   start(index: number): Promise<void> {
@@ -119,21 +145,26 @@ export class RegionMember implements NetworkHost {
     while ((await scene.attempt(open)) !== undefined) await clock.sleep(2_000);
   }
 
-  /** A region writes all the time, so a batch is modelled by the time at which it was sent. */
+  /** Like the real senders, it never resends what a peer has confirmed. Only a comparison does. */
   private replicateWrites(regions: Regions): void {
-    const { scene, receivedUntilUs } = this.owner.world;
-    const confirmedUs = new Map<string, number>();
+    const { scene } = this.owner.world;
+    const { writes } = this.owner;
+    const confirmedUs = (id: string) => writes.confirmedUs.get(`${regions.self.id} ${id}`) ?? 0;
     regions.offer<WriteCalls>('writes', (from) => ({
-      receive: async (untilUs) => {
-        const key = `${from.name} ${this.region}`;
-        receivedUntilUs.set(key, Math.max(untilUs, receivedUntilUs.get(key) ?? 0));
-      },
+      receive: async (sinceUs, untilUs) => writes.receive(from.name, sinceUs, untilUs),
     }));
+    regions.addComparison('bucket', async ({ region, name = 'writes' }) => {
+      if (name !== 'writes') return [];
+      await this.clock.sleep(scene.random.below(3_000));
+      if (this.lagSource === 'failing') return [{ name, differences: 0, error: 'it is down' }];
+      const hadGap = await regions.of<WriteCalls>(region, 'writes').receive(0, this.clock.nowUs());
+      return [{ name, differences: Number(hadGap) }];
+    });
     regions.addLag(async () => {
       if (this.lagSource === 'failing') throw new Error('the source is down');
       if (this.lagSource === 'slow') await this.clock.sleep(5_000);
       return regions.list().map(({ name, id }) => {
-        const syncedUntilUs = confirmedUs.get(id) ?? 0;
+        const syncedUntilUs = confirmedUs(id);
         return { region: name, kind: 'bucket', name: 'writes', syncedUntilUs };
       });
     });
@@ -142,8 +173,9 @@ export class RegionMember implements NetworkHost {
       const untilUs = this.clock.nowUs();
       for (const { name, id } of regions.isSender() ? regions.list() : [])
         void scene.attempt(async () => {
-          await regions.of<WriteCalls>(name, 'writes').receive(untilUs);
-          confirmedUs.set(id, untilUs);
+          const key = `${regions.self.id} ${id}`;
+          await regions.of<WriteCalls>(name, 'writes').receive(confirmedUs(id), untilUs);
+          writes.confirmedUs.set(key, Math.max(untilUs, writes.confirmedUs.get(key) ?? 0));
         });
     };
     send();
