@@ -10,6 +10,8 @@ import type {
   ObjectInfo,
   ObjectRef,
 } from './object-service.ts';
+import { regionsOf } from './regions/bucket-regions.ts';
+import { deleteInBackground, isBackground } from './regions/stamps/background-deletions.ts';
 import { replaceUnversioned } from './replace-unversioned.ts';
 import { objectRef } from './rows/tables.ts';
 import { deleteVersion } from './versions/delete-version.ts';
@@ -35,6 +37,8 @@ export async function deleteObject(
       if (versioningOf(now.container) === 'off') return await deleteOnly(context, now, options);
       const makesMarker = options.versionId === undefined && options.leaves === undefined;
       return await context.cache.writing(now.container, () => {
+        if (isBackground(options) && regionsOf(now.container) !== undefined)
+          return deleteInBackground(context, now, options);
         if (!makesMarker) return deleteVersion(context, now, options);
         return options.replicaOf === undefined
           ? putMarker(context, { ...options, ...now })
@@ -47,12 +51,14 @@ export async function deleteObject(
 async function deleteOnly(
   context: ObjectContext,
   target: DeletionTarget,
-  { mode, conditions, onlyIf, versionId }: DeleteOptions,
+  options: DeleteOptions,
 ): Promise<DeleteOutcome> {
+  const { mode, conditions, onlyIf, versionId } = options;
   if (versionId !== undefined && versionId !== 'null') return { existed: false, versionId };
   const ref = objectRef(target.container, target.name);
   const isConditional = conditions !== undefined || onlyIf !== undefined;
-  const request = { ...target, isConditional, ...(mode === undefined ? {} : { mode }) };
+  const background = isBackground(options) ? options : undefined;
+  const request = { ...target, isConditional, background, ...(mode === undefined ? {} : { mode }) };
   const { previous } = await replaceUnversioned(context, request, ref, (live) => {
     if (conditions !== undefined) checkDeletion(conditions, live?.info, false);
     if (onlyIf !== undefined && (live === undefined || !onlyIf(candidateOf(target, live.info))))

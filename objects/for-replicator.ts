@@ -52,6 +52,8 @@ export {
   withRegions,
 } from './regions/bucket-regions.ts';
 export type { ContainerUpdate, Proposal } from './regions/region-hooks.ts';
+export { isBackground, isOutranked, judgementOf } from './regions/stamps/background-deletions.ts';
+export { confirmationOf, isUnconfirmed } from './regions/stamps/confirmations.ts';
 export {
   type Deletion,
   decodeDeletion,
@@ -60,7 +62,9 @@ export {
   recordDeletion,
   type VersionSlot,
 } from './regions/stamps/deletion-records.ts';
+export { withActiveExpiry, withDormantExpiry } from './regions/stamps/dormant-expiry.ts';
 export { writableRegions } from './regions/stamps/local-writes.ts';
+export { mergeRevisions } from './regions/stamps/revisions.ts';
 export {
   compareStamps,
   compareWrites,
@@ -68,10 +72,13 @@ export {
   encodeStamp,
   follows,
   impliedOrder,
+  isBackgroundDeletion,
+  justAfter,
   proposalField,
   type Stamp,
   stampOf,
   withStamp,
+  writtenUs,
 } from './regions/stamps/stamp.ts';
 export { swapRow } from './regions/stamps/swap-row.ts';
 export { deleteRows } from './rows/delete-rows.ts';
@@ -90,7 +97,7 @@ export { typedRow } from './rows/typed-row.ts';
 export { publicVersionId } from './rows/version-block.ts';
 export { containerAt } from './shards/shard-map.ts';
 export { updateObject } from './update-object.ts';
-export { changeVersions, type VersionChange } from './versions/change-versions.ts';
+export { changeVersions, type Decision, type VersionChange } from './versions/change-versions.ts';
 export { type VersionedRef, versionMissing } from './versions/find-version.ts';
 export { insertVersion, reviseVersion } from './versions/insert-version.ts';
 export { isLeftover } from './versions/legacy-versions.ts';

@@ -183,6 +183,8 @@ export interface ReadChoice extends VersionChoice {
 export interface UpdateOptions extends VersionChoice {
   /** Leaves `modifiedUs` unchanged. */
   readonly keepModified?: boolean;
+  /** System fields that the update sets even if they keep their value, for concurrent updates. */
+  readonly sets?: readonly string[];
   /** The update only sets the object lock, which an asynchronous bucket's home decides. */
   readonly changesLock?: boolean;
   /** Lets full devices accept it. For changes that allow a deletion, such as an expiry time. */
@@ -211,6 +213,8 @@ export interface DeleteOptions extends VersionChoice {
    */
   readonly onlyIf?: (facts: DeletionCandidate) => boolean;
   readonly newerCountedMax?: number;
+  /** Set by an asynchronous bucket: see `regions/stamps/confirmations.ts`. */
+  readonly confirmed?: ReadonlySet<string>;
   readonly mode?: WriteMode;
   readonly conditions?: WriteConditions;
   /** Deletes a version despite a lock in governance mode. The caller must be authorized. */

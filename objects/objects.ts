@@ -36,7 +36,7 @@ import type {
   WriteConditions,
 } from './object-service.ts';
 import { regionsOf } from './regions/bucket-regions.ts';
-import { stampField } from './regions/stamps/stamp.ts';
+import { stampFields } from './regions/stamps/stamp.ts';
 import { replaceUnversioned } from './replace-unversioned.ts';
 import { encodeObjectRow, type ObjectRow } from './rows/object-row.ts';
 import { objectRef } from './rows/tables.ts';
@@ -270,8 +270,8 @@ async function writeOnly(
 
 /** Drops the fields that describe how the source's bytes are stored. */
 function ownFields(system: Fields): Fields {
-  const { [borrowedField]: _, [stampField]: __, ...fields } = withoutEncryption(system);
-  return fields;
+  const { [borrowedField]: _, ...fields } = withoutEncryption(system);
+  return Object.fromEntries(Object.entries(fields).filter(([name]) => !stampFields.includes(name)));
 }
 
 async function copyObject(context: ObjectContext, request: CopyObject): Promise<PutOutcome> {

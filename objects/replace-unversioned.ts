@@ -8,13 +8,17 @@ import type { ObjectContext } from './context.ts';
 import { findLive } from './live-rows.ts';
 import type { ObjectRef } from './object-service.ts';
 import { regionsOf } from './regions/bucket-regions.ts';
-import { replaceStamped } from './regions/stamps/local-writes.ts';
+import { replaceStamped, type StampedSwap } from './regions/stamps/local-writes.ts';
 import { decodeContainer, encodeContainer, isDeleting } from './rows/container-row.ts';
 import { decodeRowVersion, type ObjectRow } from './rows/object-row.ts';
 import { containerRef } from './rows/tables.ts';
 import { isStarting } from './versions/versioning.ts';
 
-export interface ReplaceUnversioned extends ObjectRef, WriteOptions, CurrentContainer {
+export interface ReplaceUnversioned
+  extends ObjectRef,
+    WriteOptions,
+    CurrentContainer,
+    Pick<StampedSwap, 'background'> {
   /** The decision depends on the existing object. */
   readonly isConditional?: boolean;
 }

@@ -37,6 +37,7 @@ export async function updateObject(
   {
     versionId,
     keepModified,
+    sets,
     blobs,
     frees = false,
   }: UpdateOptions & { readonly blobs?: ChangedBlobs },
@@ -44,7 +45,11 @@ export async function updateObject(
   checkName(ref.name);
   let info: ObjectInfo | undefined;
   let locked: ObjectInfo | undefined;
-  const decide = (old: ObjectRow, container: ObjectRef['container']): ObjectRow => {
+  const decide = (
+    old: ObjectRow,
+    container: ObjectRef['container'],
+    isCurrent = true,
+  ): ObjectRow => {
     if (isExpired(context, old.info)) throw missing(ref);
     if (blobs !== undefined && !sameBlobs(old.blobs, blobs.from)) throw changedMeanwhile(ref);
     const key = context.encryption.cachedMetadataKey(old.info);
@@ -62,7 +67,13 @@ export async function updateObject(
       ...(id === undefined ? {} : { versionId: id }),
     };
     const after = key === undefined ? info : context.encryption.encryptFields(info, key);
-    const stamped = stampRevision(context, container, { before: old.info, after });
+    const stamped = stampRevision(context, container, {
+      before: old.info,
+      after,
+      decrypted: { before: opened, after: info },
+      sets,
+      isCurrent,
+    });
     return {
       ...old,
       info: blobs === undefined ? stamped : ownBytes(stamped),
@@ -71,8 +82,10 @@ export async function updateObject(
   };
   const write = async ({ container, isPresent }: CurrentContainer) => {
     if (versioningOf(container) !== 'off')
-      return await changeVersion(context, { container, name: ref.name, versionId, frees }, (old) =>
-        decide(old, container),
+      return await changeVersion(
+        context,
+        { container, name: ref.name, versionId, frees },
+        (old, isCurrent) => decide(old, container, isCurrent),
       );
     if (versionId !== undefined && versionId !== 'null')
       throw versionMissing({ ...ref, versionId });

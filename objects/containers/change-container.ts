@@ -62,7 +62,7 @@ async function writeRow(
     (present) => {
       if (present === undefined) throw containerMissing(account, name);
       const container = decodeContainer(account, present);
-      const { setsVersioning = false, ...fields } = change(container);
+      const { setsVersioning = false, isBinding: _, ...fields } = change(container);
       const changed = { ...container, ...fields, modifiedUs: context.clock.latestUs() };
       const [before, after] = [versioningOf(container), versioningOf(changed)];
       const mustSettle = after !== 'off' && (before !== after || setsVersioning);

@@ -61,6 +61,11 @@ export interface ContainerChange {
    * because an earlier attempt may have failed before the fence.
    */
   readonly setsVersioning?: boolean;
+  /**
+   * The request sets who has access, or a rule. An asynchronous bucket's home takes it even if this
+   * region has these settings already, because they may be stale.
+   */
+  readonly isBinding?: boolean;
 }
 
 export interface ListObjects {

@@ -38,6 +38,8 @@ export interface JoinedBuckets extends Pick<ObjectOperations, 'restore'> {
   createBucket(request: CreateContainer): ReturnType<ContainerService['create']>;
   changeBucket(container: Container, change: ContainerUpdate): Promise<Container>;
   deleteBucket(container: Container): Promise<void>;
+  /** For lifecycle rules. Fails if another region may have newer settings. */
+  currentSettings(container: Container): Promise<Container>;
   propose(proposal: Proposal): Promise<PutOutcome>;
   deleteAtHome(ref: ObjectRef, options: DeleteOptions): Promise<DeleteOutcome>;
   lockAtHome: ObjectOperations['update'];

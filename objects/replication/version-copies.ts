@@ -78,6 +78,7 @@ export class VersionCopies {
           const info = stampRevision(context, versions.ref.container, {
             before: present.info,
             after,
+            isCurrent: present.version.order === top?.version.order,
           });
           return { answer: undefined, change: reviseVersion(top, present, info) };
         }

@@ -21,6 +21,7 @@ import { isOutdatedBy } from '../epochs/row-epoch.ts';
 import { isRefusal } from '../failures.ts';
 import type { ObjectRef } from '../object-service.ts';
 import { regionsOf } from '../regions/bucket-regions.ts';
+import { withDormantExpiry } from '../regions/stamps/dormant-expiry.ts';
 import { stampChange } from '../regions/stamps/local-writes.ts';
 import { objectRef, versionRef } from '../rows/tables.ts';
 import { deleteLeftovers, migrate } from './legacy-versions.ts';
@@ -50,8 +51,8 @@ export interface VersionChange {
   readonly replaced?: Buffer;
   /** A new noncurrent version, instead of `replaced`. Readers see it after step 4. */
   readonly inserted?: Entry;
-  /** The change comes from another region and already has its stamps. */
-  readonly isMerge?: true;
+  /** In an asynchronous bucket: the change has its stamps, and its deletions are recorded. */
+  readonly isStamped?: true;
   /** Lets full devices accept the change, because it is part of a deletion. */
   readonly frees?: boolean;
   /** For a new version: the container whose versioning applies, and a last check that throws. */
@@ -125,12 +126,15 @@ async function commit(
   unstamped: VersionChange,
 ): Promise<boolean> {
   const { context, ref } = versions;
-  const needsStamps = regionsOf(ref.container) !== undefined && unstamped.isMerge !== true;
+  const hasCopies = regionsOf(ref.container) !== undefined;
+  const asNoncurrent = (entry: Entry) =>
+    hasCopies ? { ...entry, info: withDormantExpiry(entry.info) } : entry;
+  const needsStamps = hasCopies && unstamped.isStamped !== true;
   const change = needsStamps ? await stampChange(versions, unstamped) : unstamped;
   const { replaced, frees = false, under } = change;
   // Invariant: a head records its whole change, and `pending` holds only one row.
   assert(!(replaced && change.inserted), 'a change writes at most one noncurrent version');
-  const inserted = change.inserted && noncurrentValue(change.inserted);
+  const inserted = change.inserted && noncurrentValue(asNoncurrent(change.inserted));
   const nullAt = nullOrderOf(change.inserted) ?? nullOrderOf(top);
   const leaving = top?.version.order === change.top?.version.order ? undefined : top;
   const deleted = [
@@ -153,7 +157,7 @@ async function commit(
   });
   await Promise.all([
     writePending(versions),
-    isKept && versions.head !== undefined && archive(versions, leaving, frees),
+    isKept && versions.head !== undefined && archive(versions, asNoncurrent(leaving), frees),
   ]);
   // Another process may have written the top entry under a newer versioning state.
   const mayBeBehind = top !== undefined && top.version.isNull !== version.isNull;

@@ -84,13 +84,13 @@ export function versionMissing(ref: VersionedRef): Error {
 export function changeVersion(
   context: ObjectContext,
   ref: ChosenRef & { readonly frees: boolean },
-  decide: (present: ObjectRow) => ObjectRow,
+  decide: (present: ObjectRow, isCurrent: boolean) => ObjectRow,
 ): Promise<void> {
   return changeVersions<void>(context, ref, async (versions, top) => {
     const chosen = ref.versionId === undefined ? undefined : await versions.find(ref.versionId);
     const row = await objectOf(versions, ref, chosen);
-    const next = { ...decide(row), version: row.version, body: row.body };
     const isTop = row.version.order === top?.version.order;
+    const next = { ...decide(row, isTop), version: row.version, body: row.body };
     const change = isTop ? { top: next } : { top, replaced: asReplacement(row, next) };
     return { answer: undefined, change: { ...change, frees: ref.frees } };
   });

@@ -3,7 +3,7 @@ import type { Container, Versioning } from '../containers/container-service.ts';
 import type { Fields } from '../fields.ts';
 
 export const versioningField = 'versioning';
-/** The system field of a delete marker that a lifecycle rule created. */
+/** The system field of a delete marker that a lifecycle rule, or an expiry, created. */
 export const byRuleField = 'by-rule';
 
 /**

@@ -10,18 +10,26 @@ export interface ChangeTarget {
   /** Lets full devices accept the change, because a deletion may depend on it. */
   readonly frees?: boolean;
   readonly changesLock?: boolean;
+  /** As in `UpdateOptions`. */
+  readonly sets?: readonly string[];
 }
 
 /** `change` may run again, and may throw to refuse. */
 export async function changeObject(
   services: S3Services,
-  { container, lookup, frees = false, changesLock = false }: ChangeTarget,
+  { container, lookup, frees = false, changesLock = false, sets = [] }: ChangeTarget,
   change: (present: ObjectInfo) => Readonly<Record<string, string | undefined>>,
 ): Promise<ObjectInfo> {
   const { key, versionId } = lookup;
   return await services.objects.objects.update(
     { container, name: key },
     (present) => ({ ...present, system: withChanges(present.system, change(present)) }),
-    { keepModified: true, frees, changesLock, ...(versionId === undefined ? {} : { versionId }) },
+    {
+      keepModified: true,
+      frees,
+      changesLock,
+      sets,
+      ...(versionId === undefined ? {} : { versionId }),
+    },
   );
 }

@@ -7,13 +7,14 @@ import type { Container } from '../../containers/container-service.ts';
 import { containerChanged } from '../../containers/current-container.ts';
 import type { ObjectContext } from '../../context.ts';
 import { findLive } from '../../live-rows.ts';
-import type { ObjectInfo } from '../../object-service.ts';
+import type { DeleteOptions, ObjectInfo } from '../../object-service.ts';
 import { decodeObjectRow, encodeObjectRow, type ObjectRow } from '../../rows/object-row.ts';
 import { objectRef } from '../../rows/tables.ts';
 import { publicVersionId } from '../../rows/version-block.ts';
 import type { VersionChange } from '../../versions/change-versions.ts';
 import type { NameVersions } from '../../versions/name-versions.ts';
 import { lockFields } from '../../versions/version-lock.ts';
+import type { Entry } from '../../versions/version-rows.ts';
 import {
   type BucketRegions,
   copyOf,
@@ -22,8 +23,18 @@ import {
   isBeingCreated,
   regionsOf,
 } from '../bucket-regions.ts';
+import { checkConfirmed } from './confirmations.ts';
 import { findDeletion, recordDeletion } from './deletion-records.ts';
-import { justAfter, nextStamp, type Stamp, stampOf, withStamp } from './stamp.ts';
+import { withActiveExpiry } from './dormant-expiry.ts';
+import { revise, type Update } from './revisions.ts';
+import {
+  justAfter,
+  justAfterRevision,
+  nextStamp,
+  type Stamp,
+  stampOf,
+  withStamp,
+} from './stamp.ts';
 import { type RowSwap, readUnversioned, swapRow } from './swap-row.ts';
 
 export function writableRegions(container: Container): BucketRegions {
@@ -45,7 +56,7 @@ function timeNow({ clock, regions: { stampedUs } }: ObjectContext): number {
   return stampedUs >= nowUs && stampedUs < nowUs + 1000 ? stampedUs + 2 : nowUs;
 }
 
-function stampNow(
+export function stampNow(
   context: ObjectContext,
   regions: BucketRegions,
   replaced: Stamp | undefined,
@@ -56,21 +67,35 @@ function stampNow(
   // Invariant: the stamp of a version ID never falls, whatever the clock shows.
   const hasFallen = replaced !== undefined && stamp.timeUs < replaced.timeUs;
   assert(!hasFallen, 'a write is stamped after the write that it replaces');
-  return stamp;
+  return stamp.timeUs > nowUs
+    ? { ...stamp, seen: { ...stamp.seen, [regions.self]: nowUs } }
+    : stamp;
+}
+
+export interface StampedSwap extends RowSwap {
+  readonly isConditional?: boolean;
+  /** Set for a deletion by a lifecycle rule or by expiry. */
+  readonly background?: Pick<DeleteOptions, 'confirmed'> | undefined;
 }
 
 /** The equivalent of `replaceUnversioned` for an asynchronous bucket. */
 export async function replaceStamped(
   context: ObjectContext,
-  request: RowSwap & { readonly isConditional?: boolean },
+  request: StampedSwap,
   decide: (live: ObjectRow | undefined) => RowValue | 'delete',
 ): Promise<{ readonly previous: StoredRow | undefined }> {
-  const { container, name, isConditional = false } = request;
+  const { container, name, isConditional = false, background } = request;
   const regions = writableRegions(container);
   const slot = { name, versionId: 'null' };
   const stamped = async (present: StoredRow | undefined) => {
     const next = decide(findLive(context, present));
     if (next === 'delete' && isConditional && present === undefined) return 'keep';
+    if (background !== undefined && present !== undefined) {
+      const { info } = decodeObjectRow(present);
+      if (stampOf(info).revisedUs > 0) checkConfirmed(info, background.confirmed);
+      await recordDeletion(context, regions, { ...slot, stamp: justAfterRevision(stampOf(info)) });
+      return 'delete-again';
+    }
     const replaced = present ? stampOfRow(present) : await findDeletion(context, regions, slot);
     const stamp = stampNow(context, regions, replaced);
     if (next === 'delete') {
@@ -127,9 +152,10 @@ async function putAlone(
 
 /** Stamps the version that a change adds, and records those that it deletes. */
 export async function stampChange(
-  { context, ref }: NameVersions,
+  versions: NameVersions,
   change: VersionChange,
 ): Promise<VersionChange> {
+  const { context, ref, head } = versions;
   const { top, deleted = [], inserted } = change;
   // An entry that was read from a row is not a new version, even if it was changed.
   const added = inserted ?? (top === undefined || 'stored' in top ? undefined : top);
@@ -147,7 +173,10 @@ export async function stampChange(
       stamp,
     });
   }
-  if (added === undefined) return change;
+  if (added === undefined) {
+    const isUncovered = top?.version.kind === 'object' && top.version.order !== head?.version.order;
+    return isUncovered ? { ...change, top: stampUncovered(versions, top) } : change;
+  }
   const slot = { name: ref.name, versionId: publicVersionId(added.version) };
   const isNewId = !added.version.isNull && change.under !== undefined;
   const before = replaced
@@ -165,25 +194,29 @@ export async function stampChange(
   return inserted === undefined ? { ...change, top: entry } : { ...change, inserted: entry };
 }
 
+/**
+ * Making a version current again counts as an update, so that it outranks a rule that still takes
+ * it for noncurrent. As in any bucket, the version has lost its expiry time.
+ */
+function stampUncovered({ context, ref }: NameVersions, entry: Entry): Entry {
+  const before = withActiveExpiry(entry);
+  const { deleteAtS: _, ...after } = before;
+  const info = stampRevision(context, ref.container, { before, after, isCurrent: true });
+  return { ...entry, info };
+}
+
 /** An object's new fields, with the stamp that carries them to the other regions. */
 export function stampRevision(
   { clock }: ObjectContext,
   container: Container,
-  { before, after }: { readonly before: ObjectInfo; readonly after: ObjectInfo },
+  update: Update,
 ): ObjectInfo {
+  const { before, after } = update;
   if (regionsOf(container) === undefined) return after;
   const { self, home } = writableRegions(container);
-  const stamp = stampOf(before);
-  const isLock = lockFields.some((name) => before.system[name] !== after.system[name]);
-  if (isLock && self !== home)
+  if (self !== home && lockFields.some((name) => before.system[name] !== after.system[name]))
     throw deferredFailure(
       `Only the home region of ${container.name} can change the lock of ${before.name}`,
     );
-  const revisedUs = Math.max(clock.latestUs(), stamp.revisedUs + 1);
-  return withStamp(after, {
-    ...stamp,
-    locks: stamp.locks + Number(isLock),
-    revisedUs,
-    reviser: self,
-  });
+  return revise(update, self, clock.latestUs());
 }

@@ -12,11 +12,12 @@ export interface Stamp {
   readonly timeUs: number;
   /** The tag of the copy that took the write. Empty if the bucket had no copies then. */
   readonly origin: string;
-  /** Counts lock changes. Only the home makes them, and they win over other metadata changes. */
+  /** Counts lock changes, which only the home makes. */
   readonly locks: number;
+  /** The last update of the object's fields, or merge of updates (`revisions.ts`). */
   readonly revisedUs: number;
   readonly reviser: string;
-  /** For each other origin, the time of its last write that this one follows. */
+  /** For each other origin, the time of its last write that this one follows. See `writtenUs`. */
   readonly seen: Readonly<Record<string, number>>;
   /** For a conditional write from another copy: its tag, `:` and a random ID. */
   readonly proposal: string;
@@ -26,6 +27,15 @@ export interface Stamp {
 export const stampField = 'stamp';
 /** Stands in for the stamp of a proposed object until the home has written it. */
 export const proposalField = 'proposal';
+/** Which updates changed which registers. Only an updated object has it. */
+export const revisionsField = 'revisions';
+/** See `dormant-expiry.ts`. It is not sent to other regions. */
+export const dormantExpiryField = 'dormant-delete-at';
+/** The system fields that mean nothing in a copy of the object. */
+export const stampFields: readonly string[] = [stampField, revisionsField, dormantExpiryField];
+
+/** The reviser of a background deletion. It sorts before every tag. */
+const background = '!';
 
 const blank: Stamp = {
   timeUs: 0,
@@ -74,15 +84,20 @@ export function stampOf({ system, modifiedUs }: ObjectInfo): Stamp {
 }
 
 export function withStamp(info: ObjectInfo, stamp: Stamp): ObjectInfo {
-  const { [proposalField]: proposal = stamp.proposal, ...system } = info.system;
+  const { [proposalField]: proposal = stamp.proposal, ...fields } = info.system;
+  const system: Record<string, string> = fields;
+  if (stamp.revisedUs === 0 && revisionsField in system) delete system[revisionsField];
   return { ...info, system: { ...system, [stampField]: encodeStamp({ ...stamp, proposal }) } };
 }
 
-const compareText = (a: string, b: string): number => Number(a > b) - Number(a < b);
+export const compareText = (a: string, b: string): number => Number(a > b) - Number(a < b);
+
+/** The origin's clock at the write. `seen` has it if the stamp's time had to be higher. */
+export const writtenUs = ({ seen, origin, timeUs }: Stamp): number => seen[origin] ?? timeUs;
 
 /** 0 when both are of the same write, and so of the same bytes. */
 export const compareWrites = (a: Stamp, b: Stamp): number =>
-  a.timeUs - b.timeUs || compareText(a.origin, b.origin);
+  a.timeUs - b.timeUs || compareText(a.origin, b.origin) || writtenUs(a) - writtenUs(b);
 
 /** A change of metadata never wins over a later write, so it cannot bring back a deleted object. */
 export const compareStamps = (a: Stamp, b: Stamp): number =>
@@ -106,6 +121,16 @@ export function justAfter(replaced: Stamp, origin: string): Stamp {
   const { [origin]: _, ...seen } = { ...replaced.seen, [replaced.origin]: replaced.timeUs };
   return { ...blank, origin, seen, timeUs: replaced.timeUs + 1 };
 }
+
+/** For a background deletion: it wins over no later write, and over no later update of this one. */
+export const justAfterRevision = (judged: Stamp): Stamp => ({
+  ...judged,
+  revisedUs: judged.revisedUs + 1,
+  reviser: background,
+  proposal: '',
+});
+
+export const isBackgroundDeletion = ({ reviser }: Stamp): boolean => reviser === background;
 
 const noOrigin = '0'.repeat(19);
 

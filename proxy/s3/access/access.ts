@@ -8,14 +8,14 @@
  */
 
 import { isFailure } from '#common';
-import type { Container, ObjectInfo } from '#objects';
+import { aclField, type Container, decodeAcl, type ObjectInfo } from '#objects';
 import { isOwnAccount, isOwner } from '../../access/caller.ts';
 import { isAllowedByAcls } from '../../access/swift-acls.ts';
 import type { S3Services } from '../context.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { Caller, S3Request } from '../request/request.ts';
 import { accountNumber } from './account-number.ts';
-import { aclField, decodeAcl, isGranted } from './acl.ts';
+import { isGranted } from './acl.ts';
 import { type AclPermission, type Action, ruleOf } from './actions.ts';
 import { areAclsEnabled, policyConfirmedField, rightsOf } from './bucket-rights.ts';
 import { evaluatePolicy, type Verdict } from './evaluate-policy.ts';

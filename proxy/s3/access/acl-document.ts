@@ -1,5 +1,14 @@
 /** Parses ACLs from canned names, grant headers and XML, and renders them. */
 
+import {
+  type Acl,
+  type Grant,
+  type Grantee,
+  type GroupName,
+  isGroup,
+  type Permission,
+  permissions,
+} from '#objects';
 import { readDocument } from '../body/read-document.ts';
 import type { S3Services } from '../context.ts';
 import { renderOwner } from '../reply/owner-element.ts';
@@ -9,17 +18,7 @@ import { xmlSchemas } from '../xml/documents.ts';
 import { parseXml, type XmlNode } from '../xml/parse.ts';
 import { malformedXml } from '../xml/schema.ts';
 import { element, s3Document, wrap } from '../xml/write.ts';
-import {
-  type Acl,
-  cannedAcl,
-  type Grant,
-  type Grantee,
-  type GroupName,
-  groupUris,
-  isGroup,
-  type Permission,
-  permissions,
-} from './acl.ts';
+import { cannedAcl, groupUris } from './acl.ts';
 
 const grantsMax = 100;
 

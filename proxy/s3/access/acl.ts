@@ -1,67 +1,11 @@
-/** S3 access control lists (ACLs) of buckets and objects. */
-
-export const permissions = ['READ', 'WRITE', 'READ_ACP', 'WRITE_ACP', 'FULL_CONTROL'] as const;
-export type Permission = (typeof permissions)[number];
-
-export type GroupName = 'AllUsers' | 'AuthenticatedUsers' | 'LogDelivery';
+/** Evaluates S3 access control lists (ACLs), and defines the canned ones. */
+import { type Acl, type Grant, type GroupName, type Permission, privateAcl } from '#objects';
 
 export const groupUris: Readonly<Record<GroupName, string>> = {
   AllUsers: 'http://acs.amazonaws.com/groups/global/AllUsers',
   AuthenticatedUsers: 'http://acs.amazonaws.com/groups/global/AuthenticatedUsers',
   LogDelivery: 'http://acs.amazonaws.com/groups/s3/LogDelivery',
 };
-
-export type Grantee =
-  | { readonly id: string; readonly group?: never }
-  | { readonly group: GroupName; readonly id?: never };
-
-export interface Grant {
-  readonly grantee: Grantee;
-  readonly permission: Permission;
-}
-
-export interface Acl {
-  /** Canonical id. */
-  readonly owner: string;
-  readonly grants: readonly Grant[];
-}
-
-export const aclField = 's3-acl';
-
-export function privateAcl(owner: string): Acl {
-  return { owner, grants: [{ grantee: { id: owner }, permission: 'FULL_CONTROL' }] };
-}
-
-/** The stored form: `{"o":owner,"g":[["i"|"g",grantee,permission]…]}`. */
-export function encodeAcl({ owner, grants }: Acl): string {
-  const g = grants.map(({ grantee, permission }) =>
-    grantee.id === undefined ? ['g', grantee.group, permission] : ['i', grantee.id, permission],
-  );
-  return JSON.stringify({ o: owner, g });
-}
-
-/** Text that `encodeAcl` did not write grants nothing. */
-export function decodeAcl(text: string | undefined, owner: string): Acl {
-  if (text === undefined) return privateAcl(owner);
-  const parsed: unknown = JSON.parse(text);
-  if (typeof parsed !== 'object' || parsed === null) return privateAcl(owner);
-  const { o, g }: { o?: unknown; g?: unknown } = parsed;
-  const rows: readonly unknown[] = Array.isArray(g) ? g : [];
-  return { owner: typeof o === 'string' ? o : owner, grants: rows.flatMap(decodeGrant) };
-}
-
-function decodeGrant(row: unknown): readonly Grant[] {
-  if (!Array.isArray(row)) return [];
-  const [kind, who, permission]: unknown[] = row;
-  const known = permissions.find((name) => name === permission);
-  if (typeof who !== 'string' || known === undefined) return [];
-  if (kind === 'i') return [{ grantee: { id: who }, permission: known }];
-  return isGroup(who) ? [{ grantee: { group: who }, permission: known }] : [];
-}
-
-export function isGroup(name: string): name is GroupName {
-  return Object.hasOwn(groupUris, name);
-}
 
 /** `ignorePublic` disregards grants to groups. */
 export function isGranted(

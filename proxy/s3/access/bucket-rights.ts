@@ -1,6 +1,5 @@
 /** A bucket's access settings, parsed once per container row. */
-import type { Container, Fields } from '#objects';
-import { type Acl, aclField, decodeAcl } from './acl.ts';
+import { type Acl, aclField, type Container, decodeAcl, type Fields } from '#objects';
 import { isPublicPolicy } from './evaluate-policy.ts';
 import { ownerId } from './owner-id.ts';
 import { parsePolicy, type Statement } from './policy-document.ts';

@@ -138,7 +138,10 @@ export async function changeSystem(
   return await services.objects.containers.update(
     container.account,
     container.name,
-    (present): ContainerChange => ({ system: withChanges(present.system, changes) }),
+    (present): ContainerChange => ({
+      system: withChanges(present.system, changes),
+      isBinding: true,
+    }),
     options,
   );
 }

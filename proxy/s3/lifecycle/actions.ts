@@ -5,6 +5,7 @@ import {
   type Container,
   type DeletionCandidate,
   type ObjectInfo,
+  regionsOf,
   ruleNoLongerApplies,
   storageClassField,
 } from '#objects';
@@ -31,6 +32,12 @@ export function isConcurrentChange(error: unknown): boolean {
   return isFailure(error) && ['missing', 'conflict', 'denied'].includes(error.kind);
 }
 
+/** A failure of another region must not hold up the rules of other buckets. */
+export function mayBeOfOtherRegion(container: Container, error: unknown): boolean {
+  if (regionsOf(container) === undefined || !isFailure(error)) return false;
+  return error.kind !== 'closed' && error.kind !== 'bug';
+}
+
 /** Deleting the replication configuration releases the versions that have failed. */
 function awaitsReplication(details: DeletionCandidate): boolean {
   if (details.container.system[replicationDocument.field] === undefined) return false;
@@ -40,7 +47,7 @@ function awaitsReplication(details: DeletionCandidate): boolean {
 
 /** False when it is no longer due. */
 export async function expire(
-  { objects, notifier }: LifecycleContext,
+  { objects, notifier, skipped }: LifecycleContext,
   { container, name, ...version }: LifecycleCandidate,
   isDue: (details: DeletionCandidate) => boolean,
   newerCountedMax = 0,
@@ -63,7 +70,9 @@ export async function expire(
     });
     return true;
   } catch (error) {
-    if (!isConcurrentChange(error)) throw error;
+    if (isConcurrentChange(error)) return false;
+    if (!mayBeOfOtherRegion(container, error)) throw error;
+    skipped(`${container.name}/${name}`, error);
     return false;
   }
 }

@@ -17,6 +17,8 @@ export interface LifecycleContext extends LifecycleParts {
   readonly skipped: (what: string, error: unknown) => void;
   /** Transitions copy bodies, so fewer run at once than deletions. */
   readonly transitions: Gate;
+  /** On the monotonic clock. Until then, the links to other regions may still be connecting. */
+  readonly startingUntilMs: number;
 }
 
 export const pageMax = 1_000;

@@ -6,9 +6,10 @@
  */
 
 import { type BackgroundWork, Gate, isFailure, messageOf, type RoundProgress } from '#common';
-import { type Container, type ContainerName, isAtHome, isImporting } from '#objects';
+import { type Container, type ContainerName, isAtHome, isImporting, regionsOf } from '#objects';
 import { documentOf } from '../config/bucket-document.ts';
 import { type LifecycleRule, lifecycleDocument } from '../config/lifecycle.ts';
+import { hasSameRules, mayBeOfOtherRegion } from './actions.ts';
 import { inFlightMax, type LifecycleContext, type LifecycleParts } from './context.ts';
 import { expireObjects } from './expire-objects.ts';
 import { expireUploads } from './expire-uploads.ts';
@@ -21,6 +22,8 @@ const transitionsInFlightMax = 4;
 /** A step goes on to the next bucket until one of these is reached. */
 const stepBucketsMax = 100;
 const stepMsMax = 200;
+const startMs = 30_000;
+const startPollMs = 1_000;
 
 const phases = ['objects', 'versions', 'uploads'] as const;
 type Phase = (typeof phases)[number];
@@ -49,7 +52,8 @@ export function lifecycleWork(parts: LifecycleParts): BackgroundWork {
     inFlightMax: transitionsInFlightMax,
     waitingMax: inFlightMax,
   });
-  const context = { ...parts, skipped, transitions };
+  const startingUntilMs = parts.clock.monotonicMs() + startMs;
+  const context = { ...parts, skipped, transitions, startingUntilMs };
   const estimate = new RoundEstimate(parts.objects, lifecycleDuty);
   let progress: RoundProgress | undefined;
   return {
@@ -100,6 +104,9 @@ async function advance(
   // An import has not copied all its versions yet.
   if (isImporting(container)) return await nextEntry(context, at);
   const active = rules.filter(({ enabled }) => enabled);
+  const verdict = await checkRules(context, { container, rules: active });
+  if (verdict === 'skip') return await nextEntry(context, at);
+  if (verdict === 'retry') return at;
   for (const phase of phases.slice(phases.indexOf(at.phase))) {
     const marker = phase === at.phase ? at.marker : [];
     const more = await runPhase(context, { container, rules: active, marker }, phase).catch(
@@ -115,6 +122,28 @@ async function advance(
     return { ...at, phase, marker: more, pages: at.pages + 1 };
   }
   return await nextEntry(context, at);
+}
+
+/** The rules of an asynchronous bucket may have been changed in another region. */
+async function checkRules(
+  { objects, clock, skipped, startingUntilMs }: LifecycleContext,
+  { container, rules }: Pick<PhasePage, 'container' | 'rules'>,
+): Promise<'apply' | 'retry' | 'skip'> {
+  if (regionsOf(container) === undefined) return 'apply';
+  const hasWork = rules.some(({ abortDays }) => isAtHome(container) || abortDays !== undefined);
+  if (!hasWork) return 'skip';
+  const isStarting = clock.monotonicMs() < startingUntilMs;
+  try {
+    // An API node without a link leaves the bucket to the members.
+    const current = await objects.regions.joined?.currentSettings(container);
+    if (current !== undefined) return hasSameRules(container, current) ? 'apply' : 'retry';
+  } catch (error) {
+    if (!mayBeOfOtherRegion(container, error)) throw error;
+    if (!isStarting) skipped(container.name, error);
+  }
+  if (!isStarting) return 'skip';
+  await clock.sleep(startPollMs);
+  return 'retry';
 }
 
 export interface PhasePage {

@@ -1,6 +1,7 @@
 /** Replicates a version, with its ID, to a local bucket, whose project owns the replica. */
 import type { Clock } from '#common';
 import {
+  aclField,
   type Container,
   encryptionField,
   type Fields,
@@ -17,7 +18,6 @@ import {
   storageClassField,
   tagsField,
 } from '#objects';
-import { aclField } from '../access/acl.ts';
 import { withChanges } from '../config/bucket-document.ts';
 import { defaultLock } from '../config/object-lock.ts';
 import { standardClass, storageClassOf } from '../storage-class.ts';

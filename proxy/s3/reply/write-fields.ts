@@ -1,14 +1,17 @@
 /** Parses a write's metadata, tags, storage class, lock, ACL and redirect. */
 import {
+  aclField,
   type Container,
+  encodeAcl,
   encodeTags,
   type ObjectFields,
   ownerField,
+  privateAcl,
   redirectField,
   tagsField,
 } from '#objects';
 import { mayTagNew, ownerId } from '../access/access.ts';
-import { aclField, encodeAcl, isPublicAcl, privateAcl } from '../access/acl.ts';
+import { isPublicAcl } from '../access/acl.ts';
 import { aclOfHeaders, hasAclHeaders } from '../access/acl-document.ts';
 import { areAclsEnabled, rightsOf } from '../access/bucket-rights.ts';
 import { lockOfWrite } from '../config/object-lock.ts';

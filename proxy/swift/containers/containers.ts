@@ -177,6 +177,9 @@ async function changeContainer(
     metadata: applyChange(present.metadata, change),
     system: fields(present.system),
     setsVersioning: hasVersioningHeader(request.exchange),
+    isBinding: Object.keys(request.exchange.headers).some((name) =>
+      privilegedHeaders.has(name.replace(/^x-remove-/, 'x-')),
+    ),
   }));
 }
 

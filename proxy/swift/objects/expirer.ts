@@ -2,8 +2,9 @@
  * The object expirer, which frees objects past their `X-Delete-At`. Reads already hide them.
  *
  * A write with an expiry first adds a note to the set of the hour when it is due
- * (`stages/expirer.ts`). The worker processes the hours in order, and advances past empty ones.
- * Each deletion is a compare-and-set, so an object that was rewritten meanwhile is kept.
+ * (`stages/expirer.ts`), and so does each region that receives the object. The worker processes the
+ * hours in order, and advances past empty ones. Each deletion is a compare-and-set, so an object
+ * that was rewritten meanwhile is kept.
  *
  * A step handles one page of notes and stores its position, so a round survives a restart. API
  * nodes of earlier releases ignore that position.
@@ -22,7 +23,7 @@ import {
   type StepOutcome,
   startWorker,
 } from '#common';
-import type { ObjectAddress } from '#objects';
+import { expirySet, noteExpiry, type ObjectAddress } from '#objects';
 import { countNotes, finishNote, listNotes, type Note, readNote, writeNote } from '../notes.ts';
 import type { SwiftServices } from '../swift-request.ts';
 
@@ -49,25 +50,14 @@ interface Round {
   error?: unknown;
 }
 
-function hourSet(hour: number): string {
-  return `expiring/${hour}`;
-}
-
-/** Call this before the write. `frees`: the write adds no data, so full devices must accept it. */
-export async function queueExpiry(
-  { objects, clock }: Pick<SwiftServices, 'objects' | 'clock'>,
-  { account, container, object }: ObjectAddress,
+/** `noteExpiry` for a Swift request. */
+export function queueExpiry(
+  { objects: { records }, clock }: Pick<SwiftServices, 'objects' | 'clock'>,
+  address: ObjectAddress,
   deleteAtS: number,
   options: { readonly frees: boolean },
 ): Promise<void> {
-  // The write may compute its expiry a moment later.
-  const dueS = deleteAtS + 1;
-  const key = `${account}/${container}/${object}`;
-  // The worker never returns to an hour that it has left. While the time is not confirmed, its
-  // present hour is one of two.
-  const hourAt = (nowUs: number) => Math.floor(Math.max(dueS, nowUs / 1_000_000) / hourS);
-  for (const hour of new Set([clock.earliestUs(), clock.latestUs()].map(hourAt)))
-    await writeNote(objects, hourSet(hour), { key, value: String(dueS) }, options);
+  return noteExpiry({ records, clock }, address, deleteAtS, options);
 }
 
 /** Undefined where objects do not expire. */
@@ -102,7 +92,7 @@ export class Expirer implements BackgroundWork {
     const { round } = this;
     if (round === undefined) return 'idle';
     const range = { after: round.after, limit: pageMax };
-    const { entries, more } = await listNotes(objects, hourSet(round.hour), range);
+    const { entries, more } = await listNotes(objects, expirySet(round.hour), range);
     const due = entries.filter((note) => this.isDue(note));
     await inParallel(due, inFlightMax, (note) => this.expire(round, note));
     round.notesRead += entries.length;
@@ -140,7 +130,7 @@ export class Expirer implements BackgroundWork {
     const after = isResumed ? saved.slice(saved.indexOf('/') + 1) : '';
     let notesTotal = 0;
     for (let each = hour; each <= Math.min(this.passedHour(), hour + countedHoursMax); each++)
-      notesTotal += await countNotes(objects, hourSet(each));
+      notesTotal += await countNotes(objects, expirySet(each));
     return { firstHour, hour, after, saved, notesRead: 0, notesTotal };
   }
 
@@ -161,7 +151,7 @@ export class Expirer implements BackgroundWork {
   private async leaveHour(round: Round): Promise<void> {
     const { hour } = round;
     if (hour === round.firstHour) {
-      const left = await listNotes(this.services.objects, hourSet(hour), { limit: 1 });
+      const left = await listNotes(this.services.objects, expirySet(hour), { limit: 1 });
       if (left.entries.length === 0) {
         await this.write(firstHourKey, String(hour + 1));
         round.firstHour += 1;
@@ -190,7 +180,7 @@ export class Expirer implements BackgroundWork {
         },
       );
       // The clock may have been set back since the note was due.
-      if (this.isDue(note)) await finishNote(objects, hourSet(round.hour), note);
+      if (this.isDue(note)) await finishNote(objects, expirySet(round.hour), note);
     } catch (error) {
       if (round.error === undefined)
         log.info(
@@ -212,7 +202,11 @@ export class Expirer implements BackgroundWork {
     } catch (error) {
       if (!isFailure(error) || error.code !== 'condition-failed') throw error;
       // A write that failed may have replaced the note of the object's own time.
-      const { deleteAtS } = await objects.head(ref);
+      const { deleteAtS } = await objects.head(ref).catch((cause: unknown) => {
+        if (!isFailure(cause, 'missing')) throw cause;
+        // It has expired here, but not yet by the clock of an asynchronous bucket's home.
+        return { deleteAtS: Math.floor(this.services.clock.latestUs() / 1_000_000) };
+      });
       if (deleteAtS !== undefined)
         await queueExpiry(this.services, noted, deleteAtS, { frees: true });
     }

@@ -12,13 +12,13 @@ import {
 } from '#objects';
 import { defaultPolicy, deleteRows, deletionsOf } from '#objects/for-replicator';
 import type { Region } from '../region-interfaces.ts';
+import { BackgroundDecisions } from './background-decisions.ts';
 import type { AppliedPolicy, BucketCalls, BucketSite, RegionOptions } from './bucket-calls.ts';
 import { cleanupWorkKind, deleteBucket } from './bucket-copies.ts';
 import { type BucketLag, bucketLags, objectStatus } from './bucket-lag.ts';
 import { changeSettings } from './bucket-settings.ts';
 import { applyPolicy, createContainer } from './copies/apply-policy.ts';
 import { BucketProtection } from './copies/bucket-protection.ts';
-
 import { HomeDecisions } from './home-decisions.ts';
 import { regionConsumer } from './region-consumer.ts';
 import { RegionPolicies } from './region-policies.ts';
@@ -54,7 +54,8 @@ export class AsyncBuckets {
     const { context, localContainers: containers } = internals;
     const site = { ...defaults, ...options, context, containers, replication };
     const [shipper, policies] = [new Shipper(site), new RegionPolicies(site)];
-    const home = new HomeDecisions(site, shipper);
+    const background = new BackgroundDecisions(site, shipper);
+    const home = new HomeDecisions(site, shipper, background);
     const merges = new Gate({ name: 'region merges', inFlightMax: 128, waitingMax: 10_000 });
     this.site = site;
     this.policies = policies;
@@ -68,6 +69,7 @@ export class AsyncBuckets {
       createBucket: (request) => createContainer(site, policies, request),
       changeBucket: (container, change) => changeSettings(site, container, change),
       deleteBucket: (container) => deleteBucket(site, container),
+      currentSettings: (container) => background.currentSettings(container),
       propose: (proposal) => home.propose(proposal),
       deleteAtHome: (ref, options) => home.delete(ref, options),
       lockAtHome: (ref, change, options) => home.lock(ref, change, options),

@@ -136,6 +136,27 @@ export async function fetchSettings(
   });
 }
 
+/** Takes the newest settings of those copies that answer. */
+export async function fetchNewestSettings(
+  site: BucketSite,
+  container: Container,
+  copies: readonly RegionCopy[],
+): Promise<{ readonly newest: Container; readonly answered: readonly RegionCopy[] }> {
+  let newest = container;
+  const answered: RegionCopy[] = [];
+  const fetch = async (copy: RegionCopy) => {
+    try {
+      const fetched = (await fetchSettings(site, bucketRef(container), copy.region)) ?? newest;
+      if (compareRevisions(getRegions(fetched), getRegions(newest)) > 0) newest = fetched;
+      answered.push(copy);
+    } catch (error) {
+      if (!isFailure(error) || error.kind === 'bug') throw error;
+    }
+  };
+  await Promise.all(copies.map(fetch));
+  return { newest, answered };
+}
+
 /** Only with the home's confirmation: another copy may have missed the bucket's deletion. */
 async function createCopy(
   site: BucketSite,
@@ -219,16 +240,17 @@ export async function announce(
 
 export async function changeSettings(
   site: BucketSite,
-  container: Container,
+  opened: Container,
   change: ContainerUpdate,
 ): Promise<Container> {
   const requestedOf = (present: Container) => settingsOf({ ...present, ...change(present) });
+  const { setsVersioning = false, isBinding = false } = change(opened);
   // Swift clients PUT the container before each upload, which must not wait for another region.
-  if (
-    change(container).setsVersioning !== true &&
-    isDeepStrictEqual(requestedOf(container), settingsOf(container))
-  )
-    return container;
+  if (!setsVersioning && !isBinding && isDeepStrictEqual(requestedOf(opened), settingsOf(opened)))
+    return opened;
+  // A home that was restored from a snapshot must not overwrite the changes that it has lost.
+  const peers = isAtHome(opened) ? peersOf(getRegions(opened)) : [];
+  const { newest: container } = await fetchNewestSettings(site, opened, peers);
   if (isAtHome(container)) {
     const changed = await updateBucket(site, container, (regions, present) => {
       checkCreated(present);

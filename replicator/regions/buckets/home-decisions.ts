@@ -26,7 +26,11 @@ import {
   deferredFailure,
   deleteObject,
   encodeStamp,
+  findDeletion,
   getRegions,
+  isBackground,
+  isBackgroundDeletion,
+  justAfter,
   type Proposal,
   peersOf,
   proposalField,
@@ -36,6 +40,7 @@ import {
   writableRegions,
   writeRowLocally,
 } from '#objects/for-replicator';
+import type { BackgroundDecisions } from './background-decisions.ts';
 import type { AcceptedWrite, BucketSite, Offer, ProposedWrite } from './bucket-calls.ts';
 import { bucketRef, callHome, homeOf } from './bucket-settings.ts';
 import { mergeOffer } from './shipping/merge-offer.ts';
@@ -51,10 +56,12 @@ const attemptsMax = 10;
 export class HomeDecisions {
   private readonly site: BucketSite;
   private readonly shipper: Shipper;
+  private readonly background: BackgroundDecisions;
 
-  constructor(site: BucketSite, shipper: Shipper) {
+  constructor(site: BucketSite, shipper: Shipper, background: BackgroundDecisions) {
     this.site = site;
     this.shipper = shipper;
+    this.background = background;
   }
 
   async propose(proposal: Proposal): Promise<PutOutcome> {
@@ -115,18 +122,38 @@ export class HomeDecisions {
   }
 
   async delete(ref: ObjectRef, options: DeleteOptions): Promise<DeleteOutcome> {
+    const { site } = this;
     const { container, name } = ref;
     if (options.onlyIf !== undefined && !isAtHome(container)) throw ruleNoLongerApplies();
+    // The home's clock decides an expiry, but a region frees its space also without the home.
+    const { region } = homeOf(getRegions(container));
+    if (isBackground(options) && !isAtHome(container) && !site.link.isReachable(region))
+      return await this.background.delete(ref, options);
     await this.gather(ref);
     if (!isAtHome(container))
-      return await callHome(this.site, container).deleteObject(bucketRef(container), name, options);
+      return await callHome(site, container).deleteObject(bucketRef(container), name, options);
+    if (isBackground(options)) return await this.background.delete(ref, options);
     // The next version becomes current, as in S3.
     const { leaves: _, ...uncovering } = options;
-    return await deleteObject(
-      this.site.context,
+    const { versionId } = options;
+    const outcome = await deleteObject(
+      site.context,
       ref,
-      (options.versionId ?? 'null') === 'null' ? options : uncovering,
+      (versionId ?? 'null') === 'null' ? options : uncovering,
     );
+    if (!outcome.existed && versionId !== undefined) await this.keepDeleted(ref, versionId);
+    return outcome;
+  }
+
+  /** An update elsewhere brings back a version that a rule deleted, unless a client did too. */
+  private async keepDeleted({ container, name }: ObjectRef, versionId: string): Promise<void> {
+    const { context } = this.site;
+    const regions = getRegions(container);
+    const deleted = await findDeletion(context, regions, { name, versionId });
+    if (deleted === undefined || !isBackgroundDeletion(deleted)) return;
+    const stamp = encodeStamp(justAfter(deleted, regions.self));
+    const offer: Offer = { name, versionId, stamp, isDeleted: true };
+    await mergeOffer(context, { container, offer, isStillHeld: async () => true });
   }
 
   async lock(

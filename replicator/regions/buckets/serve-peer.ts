@@ -85,7 +85,9 @@ export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
       const { held } = await readName(context, { container: await containerOf(bucket), name });
       return held.some(
         (ours) =>
-          ours.versionId === versionId && compareWrites(ours.stamp, decodeStamp(stamp)) === 0,
+          ours.row !== undefined &&
+          ours.versionId === versionId &&
+          compareWrites(ours.stamp, decodeStamp(stamp)) === 0,
       );
     },
     compare: async (bucket, range) => compareRange(context, await containerOf(bucket), range),

@@ -9,10 +9,10 @@ const bugs: readonly Bug[] = [
     to: 'leastUs',
   },
   {
-    name: 'a change of tags can undo a lock',
-    file: 'objects/regions/stamps/local-writes.ts',
-    from: 'stamp.locks + Number(isLock)',
-    to: 'stamp.locks',
+    name: 'the later of two updates replaces all fields',
+    file: 'objects/regions/stamps/revisions.ts',
+    from: 'const revisions = {',
+    to: 'const revisions = higher ?? {',
   },
   {
     name: 'a merge ignores deletion records',

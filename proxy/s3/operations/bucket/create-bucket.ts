@@ -1,9 +1,17 @@
 /** CreateBucket: creates a container, and reserves its name across all projects. */
 
 import { isFailure } from '#common';
-import { type CreateContainer, type Fields, keepsLocks, regionsOf } from '#objects';
+import {
+  aclField,
+  type CreateContainer,
+  decodeAcl,
+  encodeAcl,
+  type Fields,
+  keepsLocks,
+  regionsOf,
+} from '#objects';
 import { mayDo, mayInProject, ownerId, signedCaller } from '../../access/access.ts';
-import { aclField, decodeAcl, encodeAcl, isPublicAcl } from '../../access/acl.ts';
+import { isPublicAcl } from '../../access/acl.ts';
 import { aclOfHeaders } from '../../access/acl-document.ts';
 import {
   areAclsEnabled,

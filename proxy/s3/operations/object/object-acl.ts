@@ -1,7 +1,8 @@
 /** GetObjectAcl and PutObjectAcl. */
 
+import { aclField, decodeAcl, encodeAcl } from '#objects';
 import { ownerId } from '../../access/access.ts';
-import { aclField, decodeAcl, encodeAcl, isPublicAcl } from '../../access/acl.ts';
+import { isPublicAcl } from '../../access/acl.ts';
 import { aclOfRequest, renderAcl } from '../../access/acl-document.ts';
 import { areAclsEnabled, rightsOf } from '../../access/bucket-rights.ts';
 import { changeObject } from '../../change-object.ts';
@@ -27,7 +28,7 @@ export const putObjectAcl: Operation = async (request, services) => {
   const acl = await aclOfRequest(request, services, { owner, bucketOwner });
   if (!areAclsEnabled(rights)) throw new S3Failure('AccessControlListNotSupported');
   if (rights.publicAccess.blockPublicAcls && isPublicAcl(acl)) throw new S3Failure('AccessDenied');
-  const changed = await changeObject(services, { container, lookup }, () => ({
+  const changed = await changeObject(services, { container, lookup, sets: [aclField] }, () => ({
     [aclField]: encodeAcl(acl),
   }));
   services.notifier.notify(request, { event: 'ObjectAcl:Put', container, key: request.key });

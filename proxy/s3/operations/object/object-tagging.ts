@@ -13,6 +13,8 @@ import { xmlSchemas } from '../../xml/documents.ts';
 import { parseXml } from '../../xml/parse.ts';
 import { s3Document } from '../../xml/write.ts';
 
+const sets = [tagsField];
+
 export const getObjectTagging: Operation = async (request, services) => {
   const lookup = objectLookupOf(request, 's3:GetObjectTagging', 's3:GetObjectVersionTagging');
   const { object } = await describeStored(lookup, request, services);
@@ -27,7 +29,7 @@ export const putObjectTagging: Operation = async (request, services) => {
   const requestTags = parseTagSet(root, objectTagsMax);
   const tagged = { ...request, requestTags };
   const { container } = await describeStored(lookup, tagged, services);
-  const changed = await changeObject(services, { container, lookup }, (present) => {
+  const changed = await changeObject(services, { container, lookup, sets }, (present) => {
     const action = lookup.versionId === undefined ? lookup.action : lookup.versionAction;
     checkMayDo(tagged, container, action, { key: request.key, info: present });
     return { [tagsField]: requestTags.length === 0 ? undefined : encodeTags(requestTags) };
@@ -39,7 +41,7 @@ export const putObjectTagging: Operation = async (request, services) => {
 export const deleteObjectTagging: Operation = async (request, services) => {
   const lookup = objectLookupOf(request, 's3:DeleteObjectTagging', 's3:DeleteObjectVersionTagging');
   const { container } = await describeStored(lookup, request, services);
-  const changed = await changeObject(services, { container, lookup }, () => ({
+  const changed = await changeObject(services, { container, lookup, sets }, () => ({
     [tagsField]: undefined,
   }));
   services.notifier.notify(request, { event: 'ObjectTagging:Delete', container, key: request.key });

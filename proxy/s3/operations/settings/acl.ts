@@ -1,7 +1,8 @@
 /** GetBucketAcl and PutBucketAcl. */
 
+import { aclField, encodeAcl } from '#objects';
 import { findBucket, mayDo, ownerId } from '../../access/access.ts';
-import { aclField, encodeAcl, isPublicAcl } from '../../access/acl.ts';
+import { isPublicAcl } from '../../access/acl.ts';
 import { aclOfRequest, renderAcl } from '../../access/acl-document.ts';
 import { areAclsEnabled, rightsOf } from '../../access/bucket-rights.ts';
 import { changeSystem } from '../../config/bucket-document.ts';

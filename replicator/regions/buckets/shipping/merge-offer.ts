@@ -9,14 +9,11 @@ import {
   type Container,
   type ObjectContext,
   type ObjectInfo,
-  type ObjectRef,
   receiptPrefix,
   versioningOf,
 } from '#objects';
 import {
   borrowedField,
-  type CurrentContainer,
-  changeVersions,
   compareStamps,
   compareWrites,
   copyOf,
@@ -31,6 +28,8 @@ import {
   getRegions,
   impliedOrder,
   insertVersion,
+  isOutranked,
+  mergeRevisions,
   objectRef,
   recordDeletion,
   reviseVersion,
@@ -40,10 +39,19 @@ import {
   toVersionRow,
   uploadDeadline,
   type VersionRow,
+  withActiveExpiry,
   withCurrentContainer,
+  withDormantExpiry,
 } from '#objects/for-replicator';
 import type { Offer, OfferVerdict } from '../bucket-calls.ts';
 import { keepConflict } from './held-rows.ts';
+import {
+  type MergeTarget,
+  mergeVersions,
+  notingExpiry,
+  recordWithdrawal,
+  withdrawMarkers,
+} from './merge-versions.ts';
 import { type ReceivedBytes, receiveBytes, receiveFields } from './receive-content.ts';
 
 export interface MergeRequest {
@@ -61,7 +69,6 @@ type Plan =
   | { readonly verdict: OfferVerdict }
   | { readonly verdict?: never; readonly next?: Entry; readonly revised?: ObjectInfo };
 
-type Target = ObjectRef & CurrentContainer;
 type Planner = (present: VersionRow | undefined) => Promise<Plan>;
 
 export const isLocalField = (name: string): boolean =>
@@ -101,6 +108,12 @@ async function plan(
   const regions = getRegions(container);
   const stamp = decodeStamp(offer.stamp);
   const ours = present ? stampOf(present.info) : await findDeletion(context, regions, offer);
+  if (
+    present !== undefined &&
+    !offer.isDeleted &&
+    compareWrites(stampOf(present.info), stamp) === 0
+  )
+    return await planRevision(context, merging, present);
   if (ours !== undefined && compareStamps(ours, stamp) >= 0)
     return { verdict: present || offer.isDeleted ? 'held' : { deleted: encodeStamp(ours) } };
   const mayBePurged = present === undefined && stamp.timeUs <= regions.floorUs;
@@ -110,20 +123,33 @@ async function plan(
     await recordDeletion(context, regions, { ...offer, stamp });
     return {};
   }
-  const same = present && compareWrites(stampOf(present.info), stamp) === 0 ? present : undefined;
-  if (offer.meta === undefined) return { verdict: same ? 'fields' : 'body' };
+  if (offer.meta === undefined) return { verdict: 'body' };
   const { info, version } = await receiveFields(context, offer.name, offer.meta);
   assert(version !== undefined, 'an offered row has a version');
-  if (same !== undefined) {
-    const local = Object.entries(same.info.system).filter(([name]) => isLocalField(name));
-    return { revised: { ...info, system: { ...info.system, ...Object.fromEntries(local) } } };
-  }
   const bytes = await merging.bytesOf(info);
   if (bytes === undefined) return { verdict: 'body' };
   // The object may have been deleted everywhere, and its record purged, during the offer.
   if (mayBePurged && !(await merging.isStillHeld())) return { verdict: 'later' };
   await keepLoser(context, container, present, stamp);
   return { next: { info, version, ...bytes } };
+}
+
+/** Both have the write. An update with a lower stamp may still have changed other registers. */
+async function planRevision(
+  context: ObjectContext,
+  { container, offer }: MergeRequest,
+  present: VersionRow,
+): Promise<Plan> {
+  const stamp = decodeStamp(offer.stamp);
+  if (stamp.revisedUs === 0 || compareStamps(stampOf(present.info), stamp) === 0)
+    return { verdict: 'held' };
+  if (offer.meta === undefined) return { verdict: 'fields' };
+  const ours = withActiveExpiry(present);
+  const theirs = (await receiveFields(context, offer.name, offer.meta)).info;
+  const merged = mergeRevisions(ours, theirs, getRegions(container).self);
+  if (merged === ours) return { verdict: 'held' };
+  const local = Object.entries(ours.system).filter(([name]) => isLocalField(name));
+  return { revised: { ...merged, system: { ...merged.system, ...Object.fromEntries(local) } } };
 }
 
 /** The region that took the write keeps the loser. All do if that region has no copy any more. */
@@ -142,7 +168,7 @@ async function keepLoser(
 
 async function mergeUnversioned(
   context: ObjectContext,
-  target: Target,
+  target: MergeTarget,
   offer: Offer,
   planner: Planner,
 ): Promise<OfferVerdict> {
@@ -151,35 +177,49 @@ async function mergeUnversioned(
   if (offer.versionId !== 'null') throw unaware();
   let verdict: OfferVerdict = 'held';
   let written: Entry | undefined;
-  const previous = await swapRow(context, { ...target, needsBody: true }, async (stored) => {
-    const present = stored && toVersionRow(stored);
-    const planned = await planner(present);
-    verdict = planned.verdict ?? 'held';
-    if (planned.verdict !== undefined) return 'keep';
-    written = present && planned.revised ? { ...present, info: planned.revised } : planned.next;
-    if (written === undefined) return 'delete-again';
-    const { version, body = Buffer.alloc(0), ...row } = written;
-    if (version.order !== impliedOrder(row.info)) throw unaware();
-    return { meta: encodeObjectRow(row), bytes: row.info.size, body };
-  });
+  const previous = await notingExpiry(context, target, (willStore) =>
+    swapRow(context, { ...target, needsBody: true }, async (stored) => {
+      const present = stored && toVersionRow(stored);
+      const planned = await planner(present);
+      verdict = planned.verdict ?? 'held';
+      if (planned.verdict !== undefined) return 'keep';
+      written = present && planned.revised ? { ...present, info: planned.revised } : planned.next;
+      if (written === undefined) return 'delete-again';
+      const { version, body = Buffer.alloc(0), ...row } = written;
+      if (version.order !== impliedOrder(row.info)) throw unaware();
+      await willStore(written);
+      return { meta: encodeObjectRow(row), bytes: row.info.size, body };
+    }),
+  );
   discardReplaced(context, objectRef(target.container, target.name), previous, written);
   return verdict;
 }
 
-function mergeVersioned(
+async function mergeVersioned(
   context: ObjectContext,
-  target: Target,
+  target: MergeTarget,
   offer: Offer,
   planner: Planner,
 ): Promise<OfferVerdict> {
-  return changeVersions<OfferVerdict>(context, target, async (versions, top) => {
+  const verdict = await mergeVersions<OfferVerdict>(context, target, async (versions, top) => {
     const present = await versions.find(offer.versionId);
     const planned = await planner(present);
     if (planned.verdict !== undefined) return { answer: planned.verdict };
-    const change =
-      present && planned.revised
-        ? reviseVersion(top, present, planned.revised)
-        : await insertVersion(versions, top, { add: planned.next, remove: present });
-    return change && { answer: 'held', change: { ...change, under: target, isMerge: true } };
+    const { revised, next } = planned;
+    if (present && revised) {
+      const info = present === versions.head ? revised : withDormantExpiry(revised);
+      return { answer: 'held', change: reviseVersion(top, present, info) };
+    }
+    const withdrawal =
+      next && (await isOutranked(versions, next)) && (await recordWithdrawal(versions, next));
+    const change = await insertVersion(versions, top, {
+      add: withdrawal ? undefined : next,
+      remove: present,
+    });
+    return change && { answer: withdrawal ? { deleted: encodeStamp(withdrawal) } : 'held', change };
   });
+  // Also if the update was there already: an earlier merge may have ended before this step.
+  if (verdict === 'held' && !offer.isDeleted && decodeStamp(offer.stamp).revisedUs > 0)
+    await withdrawMarkers(context, target, offer.versionId);
+  return verdict;
 }

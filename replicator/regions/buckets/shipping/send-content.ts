@@ -2,7 +2,12 @@
 import { Buffer } from 'node:buffer';
 import { Gate, giveBack, inParallel } from '#common';
 import { type Container, storageClassField } from '#objects';
-import { encodeObjectRow, type ObjectRow, readBlobs } from '#objects/for-replicator';
+import {
+  encodeObjectRow,
+  type ObjectRow,
+  readBlobs,
+  withActiveExpiry,
+} from '#objects/for-replicator';
 import type { BucketSite, OfferContent } from '../bucket-calls.ts';
 import { bucketRef } from '../bucket-settings.ts';
 import { isLocalField } from './merge-offer.ts';
@@ -23,10 +28,8 @@ const piecesInFlightMax = 6;
 const piecesMax = 160_000;
 const waitingMax = 100_000;
 
-export async function metaOf(
-  { context }: BucketSite,
-  { info, version }: ObjectRow,
-): Promise<Buffer> {
+export async function metaOf({ context }: BucketSite, row: ObjectRow): Promise<Buffer> {
+  const [info, { version }] = [withActiveExpiry(row), row];
   const fields = Object.entries(info.system).filter(([name]) => !isLocalField(name));
   const system = await context.encryption.unwrap(Object.fromEntries(fields));
   const shared = version && {
