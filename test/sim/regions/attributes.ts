@@ -3,6 +3,9 @@
  * model of its own, so a change that undoes the change of another attribute is a violation.
  */
 import {
+  aclField,
+  decodeAcl,
+  encodeAcl,
   type Fields,
   legalHoldField,
   lockModeField,
@@ -10,7 +13,7 @@ import {
   type ObjectInfo,
   tagsField,
 } from '#objects';
-import { aclField, decodeAcl, encodeAcl, isPublicAcl } from '../../../proxy/s3/access/acl.ts';
+import { isPublicAcl } from '../../../proxy/s3/access/acl.ts';
 import { type Client, clientIn, type Operations, put } from './clients.ts';
 import { type Expectation, type Key, keyText, knownSinceMs, refOf } from './history.ts';
 import type { Region } from './region.ts';
@@ -172,7 +175,12 @@ export class Attributes {
     await member.objects.objects.update(
       await refOf(member, key),
       (info) => ({ ...info, system: { ...info.system, ...access.fieldsOf(isStrict) } }),
-      { ...key, keepModified: true, changesLock: access.changesLock },
+      {
+        ...key,
+        keepModified: true,
+        changesLock: access.changesLock,
+        sets: access === acl ? [aclField] : [],
+      },
     );
     change.endMs = world.nowMs;
     // A strict change yields only to one that may have seen it, a lax one to any that it did not.

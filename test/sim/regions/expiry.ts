@@ -55,6 +55,8 @@ export class Expiry {
   };
   private readonly world: RegionsWorld;
   private readonly rounds = new WeakMap<BucketMember, Promise<unknown>>();
+  /** A worker waits for the link only in its first seconds, so each member keeps its own. */
+  private readonly lifecycles = new WeakMap<BucketMember, BackgroundWork>();
   private abandoned: (Key & { readonly dueUs: number })[] = [];
 
   constructor(world: RegionsWorld) {
@@ -94,10 +96,12 @@ export class Expiry {
     const finish = async (work: BackgroundWork) => {
       while ((await work.step(signal)) === 'busy');
     };
+    const lifecycle = this.lifecycles.get(member) ?? lifecycleWork({ ...parts, settings });
+    this.lifecycles.set(member, lifecycle);
     const round =
       this.rounds.get(member) ??
-      Promise.all([lifecycleWork({ ...parts, settings }), new Expirer(parts)].map(finish)).finally(
-        () => this.rounds.delete(member),
+      Promise.all([lifecycle, new Expirer(parts)].map(finish)).finally(() =>
+        this.rounds.delete(member),
       );
     this.rounds.set(member, round);
     return round;
