@@ -1,7 +1,6 @@
 /** Checks of asynchronous buckets after the faults have ended. */
-import { type Container, lockFields, tagsField } from '#objects';
+import { aclField, type Container, lockFields, tagsField } from '#objects';
 import { regionsOf } from '../../../objects/regions/bucket-regions.ts';
-import { aclField } from '../../../proxy/s3/access/acl.ts';
 import { checkCopies, containersOf } from './copies.ts';
 import { expiringPrefix } from './expiry.ts';
 import { type History, isSteady, keyText } from './history.ts';
