@@ -3,6 +3,7 @@ import {
   chooseName,
   type Directory,
   mergeDirectories,
+  successorOf,
   withHome,
   withoutRegions,
 } from './directory.ts';
@@ -33,6 +34,7 @@ test('concurrent changes merge to one directory whose home is a joined region', 
     withoutRegions(three, ['paris'], { by: 'oslo', atUs: 6 }),
     withoutRegions(three, ['oslo'], { by: 'paris', atUs: 7 }),
     { ...three, regions: three.regions.map((one) => ({ ...one, revision: 1, api: 'moved' })) },
+    { ...three, regions: three.regions.map((one) => ({ ...one, revision: 1, api: 'again' })) },
   ];
   for (const one of variants)
     for (const other of variants) {
@@ -43,6 +45,31 @@ test('concurrent changes merge to one directory whose home is a joined region', 
       expect(names).toContain(merged.home.name);
       for (const { name } of one.removed) expect(names).not.toContain(name);
     }
+});
+
+const withReplacement = (directory: Directory, name: string): Directory => ({
+  ...directory,
+  regions: [...directory.regions, { ...entry(name, 9), id: `new ${name}` }],
+});
+
+test.each(['this release', 'release 0.3'])(
+  'a replacement is not the successor that its name was, in removals by %s',
+  (release) => {
+    const first = withoutRegions(three, ['rome'], { by: 'oslo', atUs: 5 });
+    const second = withoutRegions(first, ['paris'], { by: 'oslo', atUs: 6 });
+    const removed = second.removed.map(({ successorId, ...old }) =>
+      release === 'this release' && successorId ? { ...old, successorId } : old,
+    );
+    const replaced = withReplacement({ ...second, removed }, 'paris');
+    expect(removed.map(({ successor }) => successor)).toEqual(['paris', 'oslo']);
+    expect(removed.map((gone) => successorOf(replaced, gone).id)).toEqual(['oslo', 'oslo']);
+  },
+);
+
+test("a replacement does not become identity's home through a late move to its name", () => {
+  const removed = withoutRegions(three, ['rome'], { by: 'paris', atUs: 5 });
+  const merged = mergeDirectories(withReplacement(removed, 'rome'), withHome(three, 'rome'));
+  expect(merged.home.name).toBe('paris');
 });
 
 test('a region gets a free name, and never a reserved one', () => {

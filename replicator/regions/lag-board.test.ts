@@ -63,6 +63,32 @@ test('a source that fails holds the lag back on all members, also under a new se
   expect(two.reportOf(oslo)).toMatchObject(expected);
 });
 
+test('the lag is unknown before a heartbeat, while a source doubts it, and without a sender', async () => {
+  const { one, two, run, clock } = twoMembers();
+  const reasons = () => [one.reportOf(oslo).unknown, two.reportOf(oslo).unknown];
+  let doubt = {};
+  one.add(async () => [
+    { region: 'oslo', kind: 'volume', name: 'v', syncedUntilUs: clock.nowUs(), ...doubt },
+  ]);
+  await run(3, one, two);
+  expect(reasons()).toEqual(Array(2).fill(expect.stringContaining('has not reached oslo')));
+  for (const board of [one, two]) board.noteHeartbeat(oslo.id, 0);
+  await run(2, one, two);
+  expect(reasons()).toEqual([undefined, undefined]);
+
+  const doubtedUs = clock.nowUs();
+  doubt = { unknown: 'it has no primary' };
+  await run(5, one, two);
+  expect(reasons()).toEqual(Array(2).fill('of volume v: it has no primary'));
+  expect(two.reportOf(oslo).syncedUntilUs).toBeLessThanOrEqual(doubtedUs);
+
+  doubt = {};
+  await run(2, one, two);
+  expect(reasons()).toEqual([undefined, undefined]);
+  await run(10);
+  expect(reasons()).toEqual(Array(2).fill(expect.stringContaining('no member')));
+});
+
 test('a result from before a peer joined does not advance the lag to that peer', async () => {
   const peers: (typeof oslo)[] = [];
   const board = new LagBoard({

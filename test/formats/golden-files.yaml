@@ -120,6 +120,9 @@ host-lease:
 region-link:
   test: replicator/regions/golden/region-link.test.ts
   1: replicator/regions/golden/region-link-1.json
+region-witness:
+  test: replicator/regions/golden/region-witness.test.ts
+  1: replicator/regions/golden/region-witness-1.json
 measure-block:
   test: cloud/metering/store/measure-store.test.ts
   1: cloud/metering/store/golden/measure-block-v1-packed.bin
