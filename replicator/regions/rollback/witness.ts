@@ -32,6 +32,8 @@ type Peer = Pick<Region, 'id' | 'name'>;
 type Change = (record: WitnessRecord) => WitnessRecord;
 
 const recordId = 'witness';
+/** Without its pair, a late testimony of a removed region would look like a rollback. */
+const endedPairUs = 86_400e6;
 
 export class Witness {
   /** At most about a second older than the row. */
@@ -160,7 +162,10 @@ export class Witness {
     const { directory, self } = this.parts.store;
     const isEnded = (key: string) =>
       directory.removed.some(({ id }) => key === pairKey(self.id, id) || key.startsWith(`${id} `));
-    const pairs = Object.entries(record.pairs).filter(([key]) => !isEnded(key));
+    const keptSinceUs = this.parts.clock.earliestUs() - endedPairUs;
+    const pairs = Object.entries(record.pairs).filter(
+      ([key, { advancedAtUs }]) => advancedAtUs > keptSinceUs || !isEnded(key),
+    );
     return { ...record, pairs: Object.fromEntries(pairs) };
   }
 
