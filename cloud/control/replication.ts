@@ -30,6 +30,7 @@ interface BucketCopies {
   readonly home: string | null;
   readonly regions: readonly string[];
   readonly leaving: readonly string[];
+  readonly missing?: readonly string[];
 }
 
 export function replicationRoutes(call: OperatorCall, ask: InProcessCall): Route<Caller>[] {
@@ -46,10 +47,13 @@ export function replicationRoutes(call: OperatorCall, ask: InProcessCall): Route
           account: `AUTH_${request.caller?.projectId}`,
           container: request.params.name,
         };
-        const { policy, home, regions, leaving } = (await call(
-          'policy-show',
-          location,
-        )) as BucketCopies;
+        const {
+          policy,
+          home,
+          regions,
+          leaving,
+          missing = [],
+        } = (await call('policy-show', location)) as BucketCopies;
         const resource = { kind: 'bucket', name: `${location.account}/${location.container}` };
         const copies = (await regionLines())
           .filter(({ name }) => regions.includes(name) || leaving.includes(name))
@@ -63,7 +67,7 @@ export function replicationRoutes(call: OperatorCall, ask: InProcessCall): Route
             leaving: leaving.includes(line.name),
           }));
         const rules = (await call('replication-backlog', location)) as Backlog;
-        return { body: { policy, home, copies, rules: backlogView(request, rules) } };
+        return { body: { policy, home, copies, missing, rules: backlogView(request, rules) } };
       },
     }),
     route.get('/v1/replication/volumes/:volume_id', {

@@ -1,4 +1,5 @@
 /** The JSON results of `pileus region`, also used by `status`. Times are ISO 8601. */
+import type { UnderReplicatedSummary } from './protection/protection-status.ts';
 
 export interface ResourceLag {
   readonly kind: string;
@@ -47,6 +48,8 @@ export interface JoinedRegionStatus {
   readonly refilling: boolean;
   /** Null for the local region. */
   readonly replication: RegionReplicationStatus | null;
+  /** Only for the local region. */
+  readonly under_replicated?: UnderReplicatedSummary;
 }
 
 export interface VerifiedResource {
@@ -91,4 +94,5 @@ export interface RegionRemoved {
   readonly region: string;
   readonly identity_home: string;
   readonly received_until: string;
+  readonly under_replicated?: UnderReplicatedSummary;
 }

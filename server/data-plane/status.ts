@@ -77,7 +77,7 @@ export async function openStatus(
         ...clocks(),
         tls?.report() ?? {},
         { notes: await parts.trust.notes() },
-        regions.status() ?? {},
+        await regions.refresh().then(() => regions.status() ?? {}),
       ]),
   });
   return async () => ({

@@ -10,9 +10,14 @@ import type { RingPlan } from '#membership/call-types';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { LossForecast } from '#membership/status/machine-types';
 import type { ImportStatus, ShardState } from '#objects';
-import type { BucketRegionsStatus, ConflictPage } from '#replicator/regions/bucket-status';
+import type {
+  BucketRegionsStatus,
+  ConflictPage,
+  PolicyApplied,
+} from '#replicator/regions/bucket-status';
 import type { RegionPolicy } from '#replicator/regions/buckets/bucket-calls';
 import { regionCallTable } from '#replicator/regions/call-table';
+import { protectionCallTable } from '#replicator/regions/protection/call-table';
 import {
   type ArgumentsOf,
   flag,
@@ -73,6 +78,7 @@ export const callTable = {
   ...membershipCallTable,
   ...failoverCallTable,
   ...regionCallTable,
+  ...protectionCallTable,
   info: takes({}).returns<CloudInfo>(),
   status: takes({}).returns<CloudStatus>(),
   'doubtful-documents': takes({}).returns<readonly answers.InvalidDocumentReport[]>(),
@@ -123,7 +129,7 @@ export const callTable = {
   'policy-add': takes({ name, regions: ids }).returns<RegionPolicy>(),
   'policy-remove': takes({ name }).returns<{ name: string }>(),
   'policy-show': takes(container).returns<BucketRegionsStatus>(),
-  'policy-apply': takes({ ...container, name }).returns<BucketRegionsStatus>(),
+  'policy-apply': takes({ ...container, name }).returns<PolicyApplied>(),
   'conflict-list': takes({ ...container, prefix: optional(text(1_024)) }).returns<ConflictPage>(),
   'conflict-restore': takes({
     ...container,

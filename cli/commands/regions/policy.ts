@@ -2,7 +2,11 @@
 import type { Command } from 'commander';
 import { printable } from '#common/documents/printable';
 import { commandName } from '#common/system/environment';
-import type { BucketRegionsStatus, ConflictPage } from '#replicator/regions/bucket-status';
+import type {
+  BucketRegionsStatus,
+  ConflictPage,
+  PolicyApplied,
+} from '#replicator/regions/bucket-status';
 import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, groupCommand, type OutputOptions, print } from '../options.ts';
 import { renderTable } from '../table.ts';
@@ -33,7 +37,10 @@ export function policyCommand(): Command {
     cloudCommand('list', 'list the policies that include this region').action(
       async (options: Options) => {
         const policies = await call(folderOf(options), 'policy-list', {});
-        const rows = policies.map(({ name, regions }) => [name, regions.join()]);
+        const rows = policies.map(({ name, regions, missing }) => [
+          name,
+          regions.join() + (missing ? ` (${renderMissing(missing)})` : ''),
+        ]);
         const text =
           rows.length === 0
             ? `No policies. Declare one with: ${commandName} policy add`
@@ -54,15 +61,12 @@ export function policyCommand(): Command {
     ofContainer(
       cloudCommand(
         'apply',
-        "give an existing bucket a policy's regions, and erase its other copies",
+        "give an existing bucket and its segments a policy's regions, and erase its other copies",
       ).argument('<name>', 'a policy, or default for the home region alone'),
     ).action(async (name: string, account: string, container: string, options: Options) => {
       const copies = await call(folderOf(options), 'policy-apply', { name, account, container });
-      print(
-        options.json === true
-          ? copies
-          : `${renderCopies(copies)}\nProgress: ${commandName} region status`,
-      );
+      print(options.json === true ? copies : renderApplied(copies));
+      if (copies.segments?.some(({ error }) => error !== null)) process.exitCode = 1;
     }),
     ofContainer(cloudCommand('show', "show a bucket's policy, home and regions")).action(
       async (account: string, container: string, options: Options) => {
@@ -119,10 +123,36 @@ function renderCopies({
   home,
   regions,
   leaving,
+  filling = [],
+  missing = [],
 }: BucketRegionsStatus): string {
   const where = home === null ? 'only in this region' : `home ${home}, in ${regions.join(', ')}`;
-  const leavingNote = leaving.length === 0 ? '' : `; leaving ${leaving.join(', ')}`;
-  return `${account}/${container}: policy ${policy}, ${where}${leavingNote}`;
+  return [
+    `${account}/${container}: policy ${policy}, ${where}`,
+    ...(filling.length === 0 ? [] : [`filling ${filling.join(', ')}`]),
+    ...(leaving.length === 0 ? [] : [`leaving ${leaving.join(', ')}`]),
+    ...(missing.length === 0 ? [] : [`fewer copies than it asked for: ${renderMissing(missing)}`]),
+  ].join('; ');
+}
+
+const renderMissing = (missing: readonly string[]): string =>
+  `${missing.join(' and ')} ${missing.length === 1 ? 'was' : 'were'} removed. See ${commandName} region protect`;
+
+function renderApplied(applied: PolicyApplied): string {
+  const segments = (applied.segments ?? []).map(({ container, error }) =>
+    printable(
+      error === null
+        ? `Included ${container}, for the segments of large objects.`
+        : `Left out ${container}, so other regions cannot serve the large objects with segments in it: ${error}. Then repeat this command.`,
+    ),
+  );
+  const partial = `The bucket is too large to read all manifests now. ${commandName} status lists further segment containers as the copies fill.`;
+  return [
+    renderCopies(applied),
+    ...segments,
+    ...(applied.segments_partial === true ? [partial] : []),
+    `Progress: ${commandName} region status`,
+  ].join('\n');
 }
 
 function renderConflicts({ conflicts, more }: ConflictPage): string {

@@ -11,6 +11,7 @@ import type {
   VerifiedRegion,
 } from '#replicator/regions/region-status';
 import { renderTable } from '../table.ts';
+import { renderUnderReplicated } from './protect.ts';
 
 const noRegions = `This cloud has not joined any region. Begin with: ${commandName} region invite`;
 const resourcesMax = 20;
@@ -46,6 +47,7 @@ export function renderRegionStatus(regions: readonly JoinedRegionStatus[]): stri
   if (regions.length === 0) return noRegions;
   const sections = regions.map((region) => [
     ...renderRegionSummary([region]),
+    ...renderUnderReplicated(region.under_replicated),
     ...(region.replication === null ? [] : renderReplication(region.replication)),
   ]);
   return sections.map((lines) => lines.join('\n  ')).join('\n\n');

@@ -12,6 +12,7 @@ import {
   print,
   repeated,
 } from '../options.ts';
+import { protectCommand, renderUnderReplicated } from './protect.ts';
 import {
   renderJoined,
   renderRegionList,
@@ -48,6 +49,7 @@ export function regionCommand(): Command {
     verifyCommand(),
     setCommand(),
     removeCommand(),
+    protectCommand(),
   ]);
 }
 
@@ -176,11 +178,11 @@ const removeCommand = (): Command =>
       const loss = options.lost
         ? ` Its replicated data is complete here until ${removed.received_until}; later writes may be missing.`
         : '';
-      print(
-        options.json === true
-          ? removed
-          : `Removed region ${name}.${loss} Identity's home is ${removed.identity_home}.`,
-      );
+      const lines = [
+        `Removed region ${name}.${loss} Identity's home is ${removed.identity_home}.`,
+        ...renderUnderReplicated(removed.under_replicated),
+      ];
+      print(options.json === true ? removed : lines.join('\n'));
     });
 
 function rateArgument(text: string): number | 'unlimited' {

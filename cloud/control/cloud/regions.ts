@@ -32,6 +32,18 @@ export function regionRoutes(call: OperatorCall): Route<Caller>[] {
       policy: 'cloud:get',
       handle: async () => ({ body: { regions: await call('region-status') } }),
     }),
+    route.get('/v1/cloud/regions/under-replicated', {
+      policy: 'cloud:get',
+      handle: async ({ query }) => ({
+        body: {
+          resources: await call('region-under-replicated', {
+            kind: query.get('kind') ?? 'bucket',
+            after: query.get('marker') ?? '',
+            limit: Number(query.get('limit') ?? 100),
+          }),
+        },
+      }),
+    }),
     route.patch('/v1/cloud/regions/:name', {
       policy: 'region:update',
       body: RegionChange,

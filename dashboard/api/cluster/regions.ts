@@ -1,5 +1,6 @@
 /** Joined regions, and the replication of buckets and volumes between them. */
 import { Collection } from '../../live/collection.ts';
+import { type PageRequest, pageQuery } from '../../live/use-loaded.ts';
 import { call } from '../http.ts';
 
 const root = '/api/control/v1';
@@ -14,7 +15,31 @@ export interface Backlog {
 
 type LinkState = 'local' | 'connected' | 'unreachable';
 
+export type ProtectedKind = 'bucket' | 'volume';
+
+export interface UnderReplicated {
+  readonly id: string;
+  readonly name: string;
+  readonly policy: string;
+  readonly missing: readonly string[];
+  readonly restoring: boolean;
+  readonly segments_of: string | null;
+  readonly error: string | null;
+}
+
+export async function listUnderReplicated(
+  kind: ProtectedKind,
+  page: PageRequest<UnderReplicated>,
+): Promise<readonly UnderReplicated[]> {
+  const { resources } = await call<{ resources: readonly Omit<UnderReplicated, 'id'>[] }>(
+    `${root}/cloud/regions/under-replicated?kind=${kind}&${pageQuery(page)}`,
+  );
+  return resources.map((one) => ({ ...one, id: one.name }));
+}
+
 export interface JoinedRegion {
+  /** Only the local region has it. */
+  readonly under_replicated?: Readonly<Record<`${ProtectedKind}s`, number>>;
   readonly name: string;
   readonly state: LinkState;
   readonly identity_home: boolean;
@@ -55,6 +80,8 @@ export interface BucketReplication {
   readonly policy: string;
   readonly home: string | null;
   readonly copies: readonly Copy[];
+  /** Removed regions in which it asks for a copy. */
+  readonly missing: readonly string[];
   readonly rules: Backlog & { readonly caught_up: boolean };
 }
 

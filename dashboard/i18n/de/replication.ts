@@ -5,6 +5,18 @@ export const replication: PageWords['replication'] = {
   regions: 'Regionen',
   joinedRegions: 'Verbundene Regionen',
   furthestBehind: 'Größter Rückstand',
+  tooFewCopies: {
+    bucket: 'Buckets mit weniger Kopien als angefordert',
+    volume: 'Datenträger mit weniger Kopien als angefordert',
+  },
+  askedFor: { bucket: 'Speicherrichtlinie', volume: 'Typ' },
+  missingIn: 'Fehlt in',
+  anyRegion: 'Beliebige andere Region',
+  noCopy: 'Keine Kopie',
+  copying: 'Wird kopiert',
+  segmentsOf: (bucket) => `Enthält Segmente von ${bucket}.`,
+  lostCopies: (names) =>
+    `Dieser Bucket hat seine Kopie in ${names} verloren. Ein Betreiber kann sie in einer anderen Region wiederherstellen.`,
   lag: 'Rückstand',
   lagHint:
     'Jeder Schreibvorgang auf replizierte Daten, der älter als der Rückstand ist, hat die andere Region erreicht.',

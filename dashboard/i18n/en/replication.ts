@@ -3,6 +3,18 @@ export const replication = {
   regions: 'Regions',
   joinedRegions: 'Joined regions',
   furthestBehind: 'Furthest behind',
+  tooFewCopies: {
+    bucket: 'Buckets with fewer copies than they asked for',
+    volume: 'Volumes with fewer copies than they asked for',
+  },
+  askedFor: { bucket: 'Storage policy', volume: 'Type' },
+  missingIn: 'Missing in',
+  anyRegion: 'Any other region',
+  noCopy: 'No copy',
+  copying: 'Copying',
+  segmentsOf: (bucket: string) => `Has segments of ${bucket}.`,
+  lostCopies: (names: string) =>
+    `This bucket has lost its copy in ${names}. An operator can restore it in another region.`,
   lag: 'Lag',
   lagHint: 'Writes to replicated data that are older than the lag have reached the other region.',
   pendingObjects: 'Pending objects',

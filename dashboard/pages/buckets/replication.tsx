@@ -40,6 +40,9 @@ export function ReplicationTab({ bucket, info }: BucketProps & { readonly info: 
           title={p.replication.regions}
           hint={`${p.replication.asynchronous(found.policy)} ${p.replication.lagHint}`}
         >
+          {found.missing.length > 0 && (
+            <p class="problem">{p.replication.lostCopies(found.missing.join(', '))}</p>
+          )}
           <Copies copies={found.copies} home={found.home} />
         </Section>
       )}

@@ -12,6 +12,7 @@ import { Incident } from './incident.tsx';
 import { NewMachine } from './new-machine.tsx';
 import { FurthestBehind, JoinedRegions } from './regions.tsx';
 import { LastRingChange, Repair, RingChange } from './ring-change.tsx';
+import { TooFewCopies } from './too-few-copies.tsx';
 import { Topology } from './topology.tsx';
 
 export function Machines() {
@@ -34,6 +35,7 @@ export function Machines() {
           <RingChange change={cloud.ring} />
           <Topology cloud={cloud} />
           <JoinedRegions regions={cloud.joinedRegions} />
+          <TooFewCopies regions={cloud.joinedRegions} />
           <FurthestBehind regions={cloud.joinedRegions} />
           <Devices cloud={cloud} />
           <Disks cloud={cloud} />

@@ -100,12 +100,12 @@ export class RegionPolicies {
     const theirs = (await link.call(region, true).policies()).filter((policy) =>
       joinedOf(policy).includes(link.self().name),
     );
-    for (const { name, regions } of await this.list()) {
-      const current = theirs.find((policy) => policy.name === name);
+    for (const own of await this.list()) {
+      const current = theirs.find(({ name }) => name === own.name);
       const isStale = current
-        ? current.regions.join() !== regions.join()
-        : regions.includes(region);
-      if (isStale) await this.store({ name, regions: [] });
+        ? current.regions.join() !== own.regions.join()
+        : joinedOf(own).includes(region);
+      if (isStale) await this.store({ name: own.name, regions: [] });
     }
     for (const policy of theirs) await this.store(policy);
   }

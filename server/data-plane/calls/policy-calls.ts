@@ -27,17 +27,22 @@ export function policyCalls(
   }: Pick<BucketRegionsStatus, 'account' | 'container'>): Promise<BucketRegionsStatus> => {
     containers.forget(account, container);
     const opened = await containers.open(account, container);
-    const { policy = opened.policy, home, copies = [] } = regionsOf(opened) ?? {};
-    const names = (leaving: boolean) =>
-      copies.filter(({ isLeaving }) => isLeaving === leaving).map(({ region }) => region);
-    const region = copies.find(({ tag }) => tag === home)?.region ?? null;
+    const stored = regionsOf(opened);
+    // A container keeps the name of the policy that it was created with, and has given up since.
+    const isFormer = findBuckets()?.policies.cached.some(({ name }) => name === opened.policy);
+    const live = stored && { ...stored, ...findBuckets()?.protection.withoutLost(stored) };
+    const { copies = [], filling = [], missing = [] } = live ?? {};
+    const names = (isWanted: (copy: (typeof copies)[number]) => boolean) =>
+      copies.filter(isWanted).map(({ region }) => region);
     return {
       account,
       container,
-      policy,
-      home: region,
-      regions: names(false),
-      leaving: names(true),
+      policy: stored?.policy ?? (isFormer ? 'default' : opened.policy),
+      home: stored?.copies.find(({ tag }) => tag === stored.home)?.region ?? null,
+      regions: names(({ isLeaving }) => !isLeaving),
+      leaving: names(({ isLeaving }) => isLeaving),
+      filling: names(({ tag, isLeaving }) => filling.includes(tag) && !isLeaving),
+      missing,
     };
   };
   return {
@@ -49,8 +54,10 @@ export function policyCalls(
     },
     'policy-show': show,
     'policy-apply': async ({ name, ...target }) => {
-      await buckets().setPolicy(await containers.open(target.account, target.container), name);
-      return await show(target);
+      containers.forget(target.account, target.container);
+      const container = await containers.open(target.account, target.container);
+      const { segments, isPartial } = await buckets().setPolicy(container, name);
+      return { ...(await show(target)), segments, segments_partial: isPartial };
     },
     'conflict-list': async ({ account, container: name, prefix = '' }) => {
       const { entries, more } = await buckets().conflicts(

@@ -12,6 +12,8 @@ export interface LazyRegions {
   readonly calls: Handlers<'region-' | 'to-regions' | 'policy-' | 'conflict-'>;
   /** Undefined in a cloud without regions. */
   status(): ReturnType<OpenedRegions['status']> | undefined;
+  /** Updates what `status` says about under-replicated resources. It waits only briefly. */
+  refresh(): Promise<void>;
   /** Opens the link if the region record exists. */
   start(): Promise<void>;
 }
@@ -73,9 +75,13 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
       'region-verify': async (...call) => (await existing())['region-verify'](...call),
       'region-set': async (...call) => (await existing())['region-set'](...call),
       'region-remove': async (...call) => (await existing())['region-remove'](...call),
+      'region-protect': async (...call) => (await existing())['region-protect'](...call),
+      'region-under-replicated': async (...call) =>
+        (await find())?.calls['region-under-replicated'](...call) ?? [],
       'to-regions': async (...call) => (await open()).calls['to-regions'](...call),
     },
     status: () => regions?.status(),
+    refresh: async () => regions?.refresh(),
     start: async () => {
       if (isSupported) await unlessLate(clock, startMsMax, poll());
     },

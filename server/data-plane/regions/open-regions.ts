@@ -16,6 +16,7 @@ import {
 } from '../../interfaces/region-calls.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import { openBuckets } from './open-buckets.ts';
+import { openProtection } from './open-protection.ts';
 import type { RegionContext } from './region-context.ts';
 
 export interface RegionParts extends Omit<RegionContext, 'regions'> {
@@ -30,6 +31,7 @@ export interface OpenedRegions {
     readonly regions: readonly JoinedRegionStatus[];
     readonly problems: readonly string[];
   };
+  refresh(): Promise<void>;
   /** Fails the calls in flight, so that the roles close without waiting for them. */
   disconnect(): Promise<void>;
 }
@@ -61,13 +63,16 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
   const report = { ...link, clock };
   meterRegions(report, metrics);
   const linkCalls: LinkCalls = link.controlPlaneCalls;
+  const { board, calls, withSummary } = openProtection(parts, link, () => buckets);
   return {
-    calls: { ...link.commands, 'to-regions': (call) => invoke(linkCalls, call) },
+    calls: { ...calls, 'to-regions': (call) => invoke(linkCalls, call) },
     buckets: () => buckets,
     status: () => {
       const regions = regionStatuses(report);
-      return { regions, problems: regionProblems(regions) };
+      const problems = [...regionProblems(regions), ...board.problems()];
+      return { regions: withSummary(regions), problems };
     },
+    refresh: () => board.refresh(),
     disconnect: link.disconnect,
   };
 }

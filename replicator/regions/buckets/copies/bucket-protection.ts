@@ -10,7 +10,13 @@ import {
   regionsOf,
   replicationWorkKind,
 } from '#objects';
-import { copyOf, getRegions, peersOf, readContainer } from '#objects/for-replicator';
+import {
+  copyOf,
+  getRegions,
+  peersOf,
+  readContainer,
+  type SharedRegionState,
+} from '#objects/for-replicator';
 import type {
   Protection,
   Replacement,
@@ -112,6 +118,11 @@ export class BucketProtection implements Required<Protection> {
         if (last === undefined) break;
         marker = pathOf(last);
       }
+  }
+
+  /** The copies as they will be once the bucket's upkeep has seen every removal. */
+  withoutLost(regions: SharedRegionState): ReturnType<typeof withoutLost> {
+    return withoutLost(this.site, regions);
   }
 
   /** The sender's background work. */
