@@ -36,3 +36,9 @@ test('stamps, deletion records and copies match the golden file of version 1', (
   expect(regions).toMatchObject({ home: 'paris.a', self: 'paris.a', term: 1, floorUs: 2 });
   expect(withRegions({}, regions)).toEqual(golden.container);
 });
+
+test('missing and filling copies match the golden file of version 1', () => {
+  const regions = regionsOf({ system: golden.underReplicated });
+  expect(regions).toMatchObject({ missing: ['rome'], filling: ['lyon.c'], ownsName: true });
+  expect(withRegions({}, regions)).toEqual(golden.underReplicated);
+});
