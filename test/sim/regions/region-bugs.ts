@@ -15,6 +15,30 @@ const bugs: readonly Bug[] = [
     to: 'const revisions = higher ?? {',
   },
   {
+    name: 'the later of two concurrent changes to access wins',
+    file: 'objects/regions/stamps/revisions.ts',
+    from: 'register.stricter !== undefined && values.length > 1',
+    to: 'false',
+  },
+  {
+    name: "a rule's marker ranks above later versions",
+    file: 'objects/regions/stamps/background-deletions.ts',
+    from: ' - distance)',
+    to: ' - (BigInt(3_600_000_000) << 76n))',
+  },
+  {
+    name: 'a background deletion outranks an update',
+    file: 'objects/regions/stamps/stamp.ts',
+    from: 'revisedUs: judged.revisedUs + 1,',
+    to: 'timeUs: judged.timeUs + 1,',
+  },
+  {
+    name: "a rule's marker is never withdrawn",
+    file: 'objects/regions/stamps/background-deletions.ts',
+    from: 'if (judgement === undefined) return false;',
+    to: 'if (judgement === undefined || versions) return false;',
+  },
+  {
     name: 'a merge ignores deletion records',
     file: 'replicator/regions/buckets/shipping/merge-offer.ts',
     from: 'await findDeletion(context, regions, offer)',

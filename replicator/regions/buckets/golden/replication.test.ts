@@ -1,7 +1,14 @@
 import * as fs from 'node:fs';
 import { expect, test } from 'vitest';
 import { regionsOf } from '#objects';
-import { decodeDeletion, decodeStamp, encodeStamp, withRegions } from '#objects/for-replicator';
+import {
+  decodeDeletion,
+  decodeStamp,
+  encodeStamp,
+  infoOf,
+  mergeRevisions,
+  withRegions,
+} from '#objects/for-replicator';
 import { backlogRow, checkpointRow, scanRow } from '../../../feed/feed-rows.ts';
 
 const golden = JSON.parse(fs.readFileSync(`${import.meta.dirname}/replication-v1.json`, 'utf8'));
@@ -13,6 +20,27 @@ test("the follower's rows match the golden file of version 1", () => {
   expect(String(checkpointRow.encode(checkpoint).meta)).toBe(golden.checkpoint);
   expect(scanRow.decode(row('scan'))).toMatchObject({ epoch: 'e1', after: '0cat' });
   expect(backlogRow.decode(row('backlog'))).toEqual({ sinceUs: 7 });
+});
+
+test('the record of updates matches the golden file of version 1', () => {
+  const body = { size: 0, etag: '', kind: 'plain' } as const;
+  const updated = (system: Record<string, string>) => infoOf('cat', body, { system }, 20);
+  const ours = updated({ stamp: golden.stamp, revisions: golden.revisions, tags: 'a=1' });
+  const theirs = updated({
+    stamp: golden.stamp.replace('1 25', '1 21'),
+    revisions: JSON.stringify({
+      of: { timeUs: 20, locks: 1, revisedUs: 21 },
+      currentUs: 21,
+      changes: { class: [{ by: 'rome.c', us: 21, value: null }] },
+    }),
+    'storage-class': 'GLACIER',
+  });
+  const { system } = mergeRevisions(ours, theirs, 'paris.a');
+  expect(system).toMatchObject({ tags: 'a=1', 'legal-hold': 'ON', 'storage-class': 'GLACIER' });
+  expect(JSON.parse(system.revisions ?? '')).toMatchObject({
+    ...JSON.parse(golden.revisions),
+    of: { revisedUs: 26 },
+  });
 });
 
 test('stamps, deletion records and copies match the golden file of version 1', () => {

@@ -1,0 +1,197 @@
+/** Lifecycle rules and expiry during a cut, step by step, between two simulated regions. */
+// @slow
+import { expect, test } from 'vitest';
+import { type BackgroundWork, defaultsOf, isFailure, messageOf } from '#common';
+import { type DeleteOptions, type ObjectInfo, tagsField } from '#objects';
+import { s3Settings } from '#proxy';
+import { lifecycleDocument } from '../../../proxy/s3/config/lifecycle.ts';
+import { lifecycleWork } from '../../../proxy/s3/lifecycle/worker.ts';
+import { silentNotifier } from '../../../proxy/s3/notify/notifier.ts';
+import { Expirer, queueExpiry } from '../../../proxy/swift/objects/expirer.ts';
+import '../../../cluster/feed/quorum-feed.ts';
+import '../../../replicator/feed/follower-election.ts';
+import { drive } from '../simulation/drive.ts';
+import { settle } from './checks.ts';
+import { heal } from './faults.ts';
+import { account } from './history.ts';
+import type { Region } from './region.ts';
+import { RegionsWorld, silenceMsMax } from './regions-world.ts';
+
+const dayS = 20;
+const rule = (id: string, filter: string, actions: string) =>
+  `<Rule><ID>${id}</ID><Status>Enabled</Status><Filter>${filter}</Filter>${actions}</Rule>`;
+const rules = [
+  rule('a', '<Tag><Key>due</Key><Value>1</Value></Tag>', '<Expiration><Days>1</Days></Expiration>'),
+  rule(
+    'b',
+    '',
+    '<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>' +
+      '<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>' +
+      '<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload>',
+  ),
+].join('');
+
+/** The clients and workers of one region, for the bucket `b`. */
+function siteOf(world: RegionsWorld, region: Region) {
+  const member = region.member(region.sender);
+  const { objects, containers, uploads } = member.objects;
+  const parts = { ...member, log: world.logOf(region.name), notifier: silentNotifier };
+  const settings = { ...defaultsOf(s3Settings), lifecycleDayS: dayS };
+  const lifecycle = lifecycleWork({ ...parts, settings });
+  const open = () => containers.open(account, 'b');
+  const ref = async (name: string) => ({ container: await open(), name });
+  const finish = async (work: BackgroundWork) => {
+    while ((await work.step(new AbortController().signal)) === 'busy');
+  };
+  return {
+    member,
+    lifecycle,
+    work: () => Promise.all([lifecycle, new Expirer(parts)].map(finish)),
+    put: async (name: string, body: string, fields: Partial<ObjectInfo> = {}) => {
+      const address = { account, container: 'b', object: name };
+      if (fields.deleteAtS) await queueExpiry(member, address, fields.deleteAtS, { frees: false });
+      return (await objects.put({ ...(await ref(name)), ...fields, body: Buffer.from(body) })).info;
+    },
+    /** Removes the tags and the expiry time. */
+    spare: async (name: string) =>
+      objects.update(await ref(name), () => ({}), { keepModified: true }),
+    touch: async (name: string) =>
+      objects.update(await ref(name), (info) => ({ ...info, metadata: { at: region.name } }), {
+        keepModified: true,
+      }),
+    delete: async (name: string, options?: DeleteOptions) =>
+      objects.delete(await ref(name), options),
+    head: async (name: string) => objects.head(await ref(name)),
+    startUpload: async () => uploads.create(await ref('upload'), {}),
+    uploads: async () => (await uploads.list(await open(), { limit: 9 })).entries.length,
+    sizes: async () => {
+      const { entries } = await containers.list(await open(), { limit: 99 });
+      return Object.fromEntries(entries.flatMap((one) => (one.name ? [[one.name, one.size]] : [])));
+    },
+  };
+}
+
+type Site = ReturnType<typeof siteOf>;
+
+interface Scene {
+  readonly world: RegionsWorld;
+  /** The home. */
+  readonly paris: Site;
+  readonly oslo: Site;
+  /** An expiry time one lifecycle day from now. */
+  readonly deleteAtS: number;
+  cut(): Promise<void>;
+  reconnect(): Promise<void>;
+  /** Lets a day pass, and runs the workers. */
+  passDay(...sites: Site[]): Promise<void>;
+}
+
+async function inRegions(versioning: string | undefined, run: (scene: Scene) => Promise<void>) {
+  const world = new RegionsWorld({ seed: 1, size: 2, onEvent: undefined });
+  const [home, other] = world.regions;
+  if (home === undefined || other === undefined) throw new RangeError('two regions are needed');
+  for (const region of world.regions) await region.createRecord();
+  const play = async () => {
+    await world.start();
+    const [paris, oslo] = [siteOf(world, home), siteOf(world, other)];
+    await paris.member.buckets.policies.add({ name: 'all', regions: [home.name, other.name] });
+    const system = { [lifecycleDocument.field]: rules, ...(versioning && { versioning }) };
+    await paris.member.objects.containers.create({ account, name: 'b', system, policy: 'all' });
+    await settle(world);
+    await Promise.all([paris.work(), oslo.work()]);
+    await run({
+      world,
+      paris,
+      oslo,
+      deleteAtS: Math.floor(world.time.nowUs() / 1e6) + dayS + 10,
+      cut: async () => {
+        await settle(world);
+        world.cut(home, other);
+        await world.time.sleep(silenceMsMax);
+      },
+      reconnect: async () => {
+        heal(world);
+        await settle(world);
+      },
+      passDay: async (...sites) => {
+        await world.time.sleep(1_000);
+        await world.skip(dayS * 1000 + 5_000);
+        await world.time.sleep(3_000);
+        for (const site of sites) await site.work();
+      },
+    });
+  };
+  await drive(world.time, world, play()).finally(() => world.stop());
+  expect(world.violations).toEqual([]);
+}
+
+const due = { system: { [tagsField]: 'due=1' } };
+
+test.each([undefined, 'enabled', 'suspended'])(
+  'rules and expiry remove no write that they have not seen (versioning: %s)',
+  (versioning) =>
+    inRegions(versioning, async ({ paris, oslo, deleteAtS, cut, reconnect, passDay }) => {
+      for (const name of ['rewritten', 'spared', 'left', 'updated']) {
+        await paris.put(`rule-${name}`, '1', due);
+        await paris.put(`expiry-${name}`, '1', { deleteAtS });
+      }
+      await cut();
+      for (const by of ['rule', 'expiry']) {
+        await oslo.put(`${by}-rewritten`, '22');
+        await oslo.spare(`${by}-spared`);
+        await oslo.spare(`${by}-updated`);
+        await paris.touch(`${by}-updated`);
+      }
+      for (let days = 0; days < 3; days++) await passDay(paris, oslo);
+      expect(await paris.sizes()).toEqual({ 'expiry-updated': 1, 'rule-updated': 1 });
+      expect(messageOf(paris.lifecycle.lastError)).toContain('while region oslo is unreachable');
+      expect(await oslo.sizes()).not.toHaveProperty('expiry-left');
+      await reconnect();
+      await passDay(paris, oslo);
+      await reconnect();
+      for (const site of [paris, oslo]) {
+        expect(await site.sizes()).toEqual({
+          ...{ 'expiry-rewritten': 2, 'expiry-spared': 1, 'expiry-updated': 1 },
+          ...{ 'rule-rewritten': 2, 'rule-spared': 1, 'rule-updated': 1 },
+        });
+        expect((await site.head('expiry-updated')).metadata).toEqual({ at: 'paris' });
+      }
+    }),
+);
+
+test('a version that an update brings back stays deleted or hidden if a client wanted that', () =>
+  inRegions('enabled', async ({ paris, oslo, deleteAtS, cut, reconnect, passDay }) => {
+    await paris.put('hidden', '1');
+    const { versionId = '' } = await paris.put('deleted', '1', due);
+    await paris.put('expiring', '1', { deleteAtS });
+    await cut();
+    await paris.delete('hidden');
+    for (const name of ['hidden', 'deleted', 'expiring']) await oslo.touch(name);
+    for (let days = 0; days < 4; days++) await passDay(paris);
+    await paris.delete('deleted', { versionId });
+    await reconnect();
+    // The update has withdrawn the marker, and the version has its expiry time again.
+    for (const site of [paris, oslo]) expect(await site.sizes()).toEqual({ expiring: 1 });
+    await passDay(paris);
+    await reconnect();
+    for (const site of [paris, oslo]) expect(await site.sizes()).toEqual({});
+  }));
+
+test('a region that is cut off acts on no settings that the home may have changed', () =>
+  inRegions(undefined, async ({ oslo, cut, reconnect, passDay }) => {
+    await oslo.startUpload();
+    await cut();
+    const repeat = (isBinding: boolean) =>
+      oslo.member.objects.containers
+        .update(account, 'b', ({ system }) => ({ system, isBinding }))
+        .then(
+          () => 'accepted',
+          (error: unknown) => isFailure(error) && error.code,
+        );
+    expect([await repeat(false), await repeat(true)]).toEqual(['accepted', 'region-unreachable']);
+    await passDay(oslo);
+    expect(await oslo.uploads()).toBe(1);
+    await reconnect();
+    await oslo.work();
+    expect(await oslo.uploads()).toBe(0);
+  }));
