@@ -22,15 +22,20 @@ test('requests for metrics from other machines need the token', async () => {
   await app.close();
 });
 
-test('health hides the cause of a restart from other machines', async () => {
+test('health hides the cause of a restart, and the names of buckets, from other machines', async () => {
   const lastEnd = 'failed to start: /srv/pileus/policy.yaml is invalid';
-  const problems = [`the control plane is being restarted: it ${lastEnd}`];
+  const problems = [
+    `the control plane is being restarted: it ${lastEnd}`,
+    '1 bucket has fewer copies than it asked for: AUTH_a/secret (none in paris)',
+  ];
+  const bucket = { name: 'AUTH_a/secret', missing: ['paris'], segments_of: null, error: null };
   const status = {
     degraded: true,
     problems,
     failingWork: [],
     services: [],
     processes: [{ lastEnd }],
+    joinedRegions: [{ under_replicated: { resources: [{ ...bucket, kind: 'bucket' }] } }],
     devices: [],
   };
   const app = adminRoutes({
@@ -43,6 +48,7 @@ test('health hides the cause of a restart from other machines', async () => {
   expect(await ask('127.0.0.1')).toEqual(problems);
   expect(await ask('192.0.2.7')).toEqual([
     'the control plane is being restarted: it ended (see `pileus status`)',
+    '1 bucket has fewer copies than it asked for: see `pileus status`',
   ]);
   await app.close();
 });

@@ -19,6 +19,7 @@ import type { CloudStatus } from '#membership/status/cloud-status';
 import { locationOf } from '#membership/status/device-problems';
 import { workProblem } from '#membership/status/failing-work';
 import { downServices, outageText, publicOutageText } from '#membership/status/service-problems';
+import { protectedKinds, renderNames } from '#replicator/regions/protection/protection-text';
 
 export interface AdminParts {
   readonly metrics: Pick<Metrics, 'contentType' | 'metrics'>;
@@ -92,7 +93,7 @@ export function adminRoutes(parts: AdminParts): FastifyInstance {
 }
 
 /**
- * The problems without the values that only operators may see: errors of background work can name
+ * The problems without the values that only operators may see: background work and regions can name
  * buckets and objects, errors of services and processes can name files, and disks have serials.
  */
 function publicProblems(status: CloudStatus): string[] {
@@ -105,6 +106,11 @@ function publicProblems(status: CloudStatus): string[] {
     redactions.set(outageText(line), publicOutageText(line));
   for (const { lastEnd } of processes) if (lastEnd) redactions.set(lastEnd, `ended (${lastError})`);
   for (const device of devices) redactions.set(printable(locationOf(device)), '');
+  for (const { under_replicated: summary, replication } of status.joinedRegions ?? []) {
+    const names = summary ? protectedKinds.map((kind) => renderNames(summary, kind)) : [];
+    for (const text of [...names, replication?.lag_unknown_reason])
+      if (text) redactions.set(text, lastError);
+  }
   return status.problems.map((problem) =>
     [...redactions].reduce((text, [value, shown]) => text.replace(value, () => shown), problem),
   );

@@ -8,6 +8,7 @@ import type {
   UnderReplicatedLine,
   UnderReplicatedSummary,
 } from './protection-status.ts';
+import { protectedKinds, renderNames } from './protection-text.ts';
 
 export interface ProtectionBoardParts {
   readonly store: {
@@ -28,9 +29,7 @@ interface Reading {
   isDone: boolean;
 }
 
-export const protectedKinds: readonly ProtectedKind[] = ['bucket', 'volume'];
 export const summaryResourcesMax = 20;
-const namedMax = 5;
 const freshMs = 1_000;
 
 export const lineOf = (kind: ProtectedKind, one: UnderReplicated): UnderReplicatedLine => ({
@@ -87,17 +86,16 @@ export class ProtectionBoard {
   }
 
   problems(): string[] {
+    const summary = this.summary();
     return protectedKinds.flatMap((kind) => {
-      const { total = 0, resources = [] } = this.pages.get(kind) ?? {};
-      if (resources.length === 0) return [];
-      const lines = resources.map((one) => lineOf(kind, one));
-      const named = lines.slice(0, namedMax).map(describe).join('; ');
-      const rest = total > namedMax ? '; and more, which `pileus region protect --list` lists' : '';
+      const total = summary[`${kind}s`];
+      const lines = summary.resources.filter((line) => line.kind === kind);
+      if (lines.length === 0) return [];
       const subject =
         total === 1
           ? `1 ${kind} has fewer copies than it asked for`
           : `${total} ${kind}s have fewer copies than they asked for`;
-      return `${subject}: ${named}${rest}. Remedy: ${this.remedyFor(lines)}`;
+      return `${subject}: ${renderNames(summary, kind)}. Remedy: ${this.remedyFor(lines)}`;
     });
   }
 
@@ -157,14 +155,4 @@ export class ProtectionBoard {
     this.readings.set(kind, reading);
     return reading.done;
   }
-}
-
-function describe({ name, missing, restoring, segments_of, error }: UnderReplicatedLine): string {
-  const where = missing.length === 0 ? 'another region' : missing.join(' and ');
-  const facts = [
-    ...(segments_of === null ? [] : [`has segments of ${segments_of}`]),
-    restoring ? `being copied to ${where}` : `none in ${where}`,
-    ...(error === null ? [] : [error]),
-  ];
-  return `${name} (${facts.join(', ')})`;
 }

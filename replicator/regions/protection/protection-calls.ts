@@ -23,7 +23,6 @@ import {
   lineOf,
   type ProtectionBoard,
   type ProtectionBoardParts,
-  protectedKinds,
   summaryResourcesMax,
 } from './protection-board.ts';
 import type { Replacement } from './protection-interfaces.ts';
@@ -32,6 +31,7 @@ import type {
   RegionProtection,
   UnderReplicatedLine,
 } from './protection-status.ts';
+import { protectedKinds } from './protection-text.ts';
 
 export interface ProtectionCallParts extends ProtectionBoardParts {
   readonly regions: Pick<

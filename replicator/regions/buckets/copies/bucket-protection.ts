@@ -174,7 +174,7 @@ export class BucketProtection implements Required<Protection> {
     const { added, missing } = replaceMissing(present, before, replacements, how.abandoned);
     const policy = { name, regions: [...present, ...added, ...missing], missing };
     if (missing.length < before.length) await setRegions(site, container, policy);
-    const error = `No region replaces ${missing.join(' and ')}`;
+    const error = `No region without a copy was named to replace ${missing.join(' and ')}`;
     await this.index.note(entry, ({ error: _, ...note }) =>
       missing.length === 0 ? note : { ...note, error },
     );
