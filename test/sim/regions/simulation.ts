@@ -14,7 +14,7 @@ import { Expiry, lifecycleFields } from './expiry.ts';
 import { applyPolicy, faults, heal } from './faults.ts';
 import { account, History, steadyBuckets } from './history.ts';
 import { RegionsWorld } from './regions-world.ts';
-import { believeLags, reportOperations, waitForPeer } from './reports.ts';
+import { believeLags, reportOperations, verifyAfterLostRow, waitForPeer } from './reports.ts';
 
 interface Scene {
   readonly world: RegionsWorld;
@@ -30,7 +30,7 @@ const hourMs = 3_600_000;
 const episodesPerDay = 3;
 const skewsS = [0, 0.3, -2, 600, -86_400, 40 * 86_400];
 /** Left out until the product passes them. */
-const pending = ['attributes', 'rewrite-expiring', 'change-expiring', 'let-expire', 'rollback'];
+const pending = ['rollback', 'verify'];
 
 /** A day stands for three episodes, each of which may skip a month. */
 export async function simulateRegions({
@@ -127,6 +127,8 @@ async function episode(scene: Scene): Promise<void> {
     await storm(scene, 50);
     await recover(scene);
   }
+  if (!without.includes('verify'))
+    await verifyAfterLostRow(clientIn(scene, world.pick(world.regions)));
   const [isPurged, isRolledBack] = [happens('purge', 2), happens('rollback', 2)];
   if (!isPurged) return;
   world.note('deletion records are purged, then old offers arrive');
