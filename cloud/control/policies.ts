@@ -32,6 +32,7 @@ export const controlRules: PolicyRules = {
   'machine:maintenance': 'rule:admin_required',
   'region:list': '',
   'region:update': 'rule:admin_required',
+  'region:verify': 'rule:admin_required',
   'region:remove': 'rule:admin_required',
   'host:add': 'rule:admin_required',
   'host:update': 'rule:admin_required',

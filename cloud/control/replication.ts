@@ -21,6 +21,7 @@ interface RegionLine {
   readonly state: string;
   readonly replication: {
     readonly lag_seconds: number;
+    readonly lag_unknown: boolean;
     readonly resources: readonly (Backlog & { readonly kind: string; readonly name: string })[];
   } | null;
 }
@@ -63,6 +64,7 @@ export function replicationRoutes(call: OperatorCall, ask: InProcessCall): Route
               region: line.name,
               state: line.state,
               lag_seconds: line.replication?.lag_seconds ?? null,
+              lag_unknown: line.replication?.lag_unknown ?? false,
             }),
             leaving: leaving.includes(line.name),
           }));

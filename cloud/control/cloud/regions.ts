@@ -5,6 +5,12 @@ import type { OperatorCall } from './operator-calls.ts';
 
 const route = routesFor<Caller>();
 
+const RegionVerification = closedObject({
+  region: Type.Optional(Type.String()),
+  bucket: Type.Optional(Type.String()),
+  volume: Type.Optional(Type.String()),
+});
+
 const RegionChange = closedObject({
   bandwidth_limit: Type.Optional(Type.Union([Type.Integer(), Type.Null()])),
   identity_home: Type.Optional(Type.Literal(true)),
@@ -52,6 +58,13 @@ export function regionRoutes(call: OperatorCall): Route<Caller>[] {
         const regions = await call('region-set', { name, bytesPerSecond, identityHome, force });
         return { body: { regions } };
       },
+    }),
+    route.post('/v1/cloud/regions/verify', {
+      policy: 'region:verify',
+      body: RegionVerification,
+      handle: async ({ body: { region: name, bucket, volume } }) => ({
+        body: await call('region-verify', { name, bucket, volume }),
+      }),
     }),
     route.delete('/v1/cloud/regions/:name', {
       policy: 'region:remove',

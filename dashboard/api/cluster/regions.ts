@@ -7,6 +7,7 @@ const root = '/api/control/v1';
 
 export interface Backlog {
   readonly lag_seconds?: number | null;
+  readonly lag_unknown?: boolean;
   readonly pending_objects?: number;
   readonly pending_bytes?: number;
   readonly failing?: boolean;
@@ -46,6 +47,7 @@ export interface JoinedRegion {
   readonly replication:
     | (Backlog & {
         readonly round_trip_ms: number | null;
+        readonly lag_unknown_reason?: string | null;
         readonly resources: readonly (Backlog & { readonly kind: string; readonly name: string })[];
       })
     | null;

@@ -17,6 +17,7 @@ export const replication: PageWords['replication'] = {
   segmentsOf: (bucket) => `تحتوي على مقاطع من ${bucket}.`,
   lostCopies: (names) => `فقدت هذه الحاوية نسختها في ${names}. يمكن للمشغّل استعادتها في إقليم آخر.`,
   lag: 'التأخر',
+  lagUnknown: 'غير معروف',
   lagHint: 'كل كتابة على بيانات منسوخة أقدم من مدة التأخر قد وصلت إلى الإقليم الآخر.',
   pendingObjects: 'الكائنات المعلّقة',
   pendingData: 'البيانات المعلّقة',

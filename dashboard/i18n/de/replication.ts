@@ -18,6 +18,7 @@ export const replication: PageWords['replication'] = {
   lostCopies: (names) =>
     `Dieser Bucket hat seine Kopie in ${names} verloren. Ein Betreiber kann sie in einer anderen Region wiederherstellen.`,
   lag: 'Rückstand',
+  lagUnknown: 'Unbekannt',
   lagHint:
     'Jeder Schreibvorgang auf replizierte Daten, der älter als der Rückstand ist, hat die andere Region erreicht.',
   pendingObjects: 'Ausstehende Objekte',

@@ -16,6 +16,7 @@ export const replication = {
   lostCopies: (names: string) =>
     `This bucket has lost its copy in ${names}. An operator can restore it in another region.`,
   lag: 'Lag',
+  lagUnknown: 'Unknown',
   lagHint: 'Writes to replicated data that are older than the lag have reached the other region.',
   pendingObjects: 'Pending objects',
   pendingData: 'Pending data',

@@ -15,11 +15,13 @@ import { p } from '../../i18n/pages.ts';
 export const backlogColumns = <T extends Backlog>(
   hasObjects = true,
 ): readonly (Column<T> | false)[] => [
-  numberColumn(
-    p.replication.lag,
-    (row) => row.lag_seconds,
-    (seconds) => duration(seconds, Math.ceil),
-  ),
+  {
+    ...numberColumn<T>(p.replication.lag, (row) => row.lag_seconds),
+    cell: ({ lag_seconds: seconds, lag_unknown }) =>
+      lag_unknown
+        ? p.replication.lagUnknown
+        : typeof seconds === 'number' && duration(seconds, Math.ceil),
+  },
   hasObjects && numberColumn(p.replication.pendingObjects, (row) => row.pending_objects),
   numberColumn(p.replication.pendingData, (row) => row.pending_bytes || null, size),
 ];

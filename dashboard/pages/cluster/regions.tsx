@@ -20,7 +20,11 @@ export function JoinedRegions({ regions }: RegionsProps) {
     ...region,
     ...replication,
     id: region.name,
-    error: replication?.error ?? replication?.resources.find(({ error }) => error)?.error ?? null,
+    error:
+      replication?.error ??
+      replication?.lag_unknown_reason ??
+      replication?.resources.find(({ error }) => error)?.error ??
+      null,
   }));
   return (
     <Section title={p.replication.joinedRegions} hint={p.replication.lagHint}>
