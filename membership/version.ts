@@ -18,6 +18,7 @@ export const abilities: readonly string[] = [
   'repair',
   'witness',
   'ca-rotation',
+  'shared-iam',
 ];
 
 /** Releases 0.1 to 0.3, and builds before 0.4.0, all report this version. */

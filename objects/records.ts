@@ -19,6 +19,8 @@ export interface Records {
     change: (present: string | undefined) => string | undefined,
     options?: Pick<UpdateOptions, 'frees'>,
   ): Promise<void>;
+  /** Replaces the record whatever it holds, so that concurrent writers do not contend. */
+  put(key: RecordKey, text: string, options?: Pick<UpdateOptions, 'frees'>): Promise<void>;
   count(of: { readonly kind: string; readonly owner: string }): Promise<number>;
   list(
     of: { readonly kind: string; readonly owner: string },
@@ -49,6 +51,9 @@ export function createRecords({ tables }: Pick<ObjectContext, 'tables'>): Record
         return present === undefined ? 'keep' : 'delete';
       };
       await tables.update(refOf(key), decide, options);
+    },
+    put: async (key, text, options) => {
+      await tables.put(refOf(key), jsonRowValue('r', { text }), { ...options, mode: 'strict' });
     },
     count: async (of) => (await tables.totals(table, partitionOf(of))).rows,
     list: async (of, { after, limit }) => {

@@ -1,5 +1,7 @@
 /** What S3 and Swift need from an identity service, which `server/` provides. */
 
+type Grounds = Readonly<Record<string, Readonly<Record<string, number>>>>;
+
 export interface Identity {
   readonly userId: string;
   readonly userName: string;
@@ -25,6 +27,10 @@ export interface Identity {
   readonly expiresMs: number | undefined;
   /** IAM policies as JSON, which replace roles. Absent for Keystone users. */
   readonly policies?: readonly string[];
+  /** What the credentials and each of `policies` rest on, for keys that this caller creates. */
+  readonly grounds?: { readonly ofCredentials: Grounds; readonly ofPolicies: readonly Grounds[] };
+  /** Was appended to the IAM user's or role's name, which another has in this region. */
+  readonly nameSuffix?: string;
   /** The session policy as JSON, which limits all other permissions. */
   readonly sessionPolicy?: string;
   /** For an assumed role: the ARNs of the role and of the session. */

@@ -53,8 +53,6 @@ export interface ObjectListenerOptions {
 /** Shared state of the workers on one address. Only the main thread does background work. */
 export interface ListenerWorkers extends Pick<BalanceParts, 'counts' | 'wasBusy'> {
   readonly threads: ThreadCalls;
-  /** One counter of the changes to IAM users. */
-  readonly iamChanges: Int32Array;
 }
 
 const isMainThread = ({ workers }: ObjectListenerOptions): boolean =>
@@ -69,6 +67,8 @@ export interface S3ListenerOptions extends ObjectListenerOptions {
   readonly secret?: Buffer;
   /** Added to `secret` for session tokens. A new value ends all sessions. */
   readonly sessionKey?: () => string | undefined;
+  /** The process's counter of changes to IAM, which empties the caches of all workers. */
+  readonly iamChanges?: Int32Array;
 }
 
 export interface SwiftListenerOptions extends ObjectListenerOptions {
@@ -116,9 +116,8 @@ export async function createS3Server(input: S3ListenerOptions): Promise<S3Server
     name: 's3',
     refuse: createS3Refusal(random),
     create: (authenticator) => {
-      const { secret, sessionKey } = options;
+      const { secret, sessionKey, iamChanges: changes } = options;
       const { records } = objects;
-      const changes = options.workers?.iamChanges;
       accounts =
         secret &&
         new Accounts({ authenticator, records, secret, sessionKey, clock, random, changes });

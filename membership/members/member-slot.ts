@@ -16,6 +16,8 @@ export interface MemberHooks {
   /** Undefined while this member passes its health check. */
   whyNotServing(): string | undefined;
   runsClusterWork(): boolean;
+  /** Whether all members have the ability. Undefined while one has not reported. */
+  allHave(ability: string): boolean | undefined;
   sharedAddress(): string | undefined;
   shareFiles(): Promise<void>;
   rotatedMembers(): readonly RotatedMachine[];

@@ -14,7 +14,8 @@ import type { OpenedDataPlane } from './data-plane.ts';
 /** S3 and Swift, at their own ports. */
 export function listenForObjects(plane: OpenedDataPlane, opened: Undo): Promise<ObjectApi> {
   const { folder, baseAddress, salt, objects, authenticator, traffic, isPaused } = plane;
-  const served = { objects, authenticator, traffic, isPaused, stored: plane.control.stored };
+  const { iamChanges, control } = plane;
+  const served = { objects, authenticator, traffic, isPaused, iamChanges, stored: control.stored };
   return plane.workers.listen(
     { folder, baseAddress, salt, tls: plane.listenersTls?.tls, served },
     opened,

@@ -18,6 +18,8 @@ export interface Objects {
   readonly imports: LazyImports;
   readonly identity: ObjectIdentity;
   readonly authenticator: Authenticator;
+  readonly iamChanges: Int32Array;
+  projectIds(): Promise<readonly string[]>;
   /** The main thread's traffic, and what has been collected from the other workers. */
   readonly traffic: TrafficCounts;
   /** Resolves when every worker has read the changed copy of identity. */
@@ -42,6 +44,8 @@ export function openObjects(
     imports,
     identity: follower.identity,
     authenticator: follower.authenticator,
+    iamChanges: context.workers?.counters.iamChanges ?? new Int32Array(1),
+    projectIds: follower.projectIds,
     traffic: new TrafficCounts(),
     identityChanged: async () => {
       await Promise.all([workers.identityChanged(), follower.changed()]);

@@ -22,6 +22,7 @@ import { ringControl } from '#membership/members/controller/ring-control';
 import { followJoin } from '#membership/members/joining/join-progress';
 import type { JoinRequest, JoinResponse } from '#membership/members/joining/join-request';
 import { registerLinkMetric } from '#membership/members/liveness/link-report';
+import { watchAbilities } from '#membership/members/member-abilities';
 import { MemberCore } from '#membership/members/member-core';
 import type { ControllerMember } from '#membership/members/member-interfaces';
 import { shareRepair } from '#membership/members/member-repair';
@@ -182,6 +183,7 @@ export class RunningMember {
           ? 'it is in maintenance or being upgraded'
           : core.whyNotServing(),
       runsClusterWork: watchClusterWork(core),
+      allHave: watchAbilities(core),
       sharedAddress: () => this.address.get(),
       shareFiles: shared.shareFiles,
       rotatedMembers: () => this.trust.machines(),

@@ -29,6 +29,7 @@ export function followIdentity(
 ): {
   readonly authenticator: Authenticator;
   readonly identity: ObjectIdentity;
+  projectIds(): Promise<readonly string[]>;
   changed(): Promise<void>;
   forget(): void;
 } {
@@ -47,6 +48,7 @@ export function followIdentity(
   return {
     authenticator: { ...adaptIdentity(follower), isCurrent: () => follower.isCurrent() },
     identity: follower,
+    projectIds: () => follower.projectIds(),
     changed: () => follower.changed(),
     forget: () => follower.forget(),
   };

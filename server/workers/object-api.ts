@@ -95,7 +95,7 @@ export interface ObjectListenerParts extends Omit<ApiParts, 'membership'> {
   readonly tls: ServerTls | undefined;
   readonly served: Pick<
     Parameters<typeof createS3Server>[0],
-    'objects' | 'authenticator' | 'stored' | 'traffic' | 'isPaused'
+    'objects' | 'authenticator' | 'stored' | 'traffic' | 'isPaused' | 'iamChanges'
   >;
 }
 
@@ -110,7 +110,6 @@ export async function listenForObjects(
     address: { ...addressOf(baseAddress, service), isShared: workers !== undefined },
     workers: workers && {
       threads: workers.threads,
-      iamChanges: workers.counters.iamChanges,
       counts: workers.counters[`${service}Connections`],
       wasBusy: watchEventLoop(),
     },
@@ -123,6 +122,7 @@ export async function listenForObjects(
   });
   const s3 = await createS3Server({
     ...listenerOf('s3'),
+    ...(workers && { iamChanges: workers.counters.iamChanges }),
     foreignStores: replicationTargets(folder.path('replication-targets.yaml')),
     s3: settings.s3,
     secret: salt,

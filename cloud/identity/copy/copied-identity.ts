@@ -60,6 +60,10 @@ export class CopiedIdentity implements Facts {
     return findS3Access({ facts: this, sealer: this.sealer }, this.contexts, accessKey);
   }
 
+  projectIds(): string[] {
+    return [...(this.rows.get('project')?.keys() ?? [])];
+  }
+
   hasUnknownKey(token: string): boolean {
     const kid = keyIdOf(token);
     return kid !== undefined && !this.hasKey(kid);

@@ -97,6 +97,10 @@ export class IdentityFollower implements ObjectIdentity {
     );
   }
 
+  async projectIds(): Promise<string[]> {
+    return (await this.lookUp(async (copy) => copy.projectIds())) ?? [];
+  }
+
   onRevoked(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);

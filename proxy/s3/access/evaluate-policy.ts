@@ -9,6 +9,8 @@ export interface PrincipalNames {
   readonly canonicalId: string;
   /** `arn:aws:iam::PROJECT:user/NAME`, and for a session the role's as well. */
   readonly arns: readonly string[];
+  /** A Deny also applies to the name without it, which the principal has in its own region. */
+  readonly nameSuffix?: string | undefined;
 }
 
 export interface PolicyRequest {
@@ -31,6 +33,12 @@ export function evaluatePolicy(
   question: PolicyRequest,
   effort = new MatchBudget(),
 ): Verdict {
+  const { principal } = question;
+  if (
+    principal?.nameSuffix !== undefined &&
+    evaluatePolicy(statements, withoutSuffix(question, principal), effort) === 'deny'
+  )
+    return 'deny';
   let verdict: Verdict = 'silent';
   const evaluation = { ...question, action: question.action.toLowerCase(), effort };
   for (const statement of statements) {
@@ -41,6 +49,16 @@ export function evaluatePolicy(
     verdict = 'allow';
   }
   return verdict;
+}
+
+function withoutSuffix(question: PolicyRequest, principal: PrincipalNames): PolicyRequest {
+  const { nameSuffix = '', arns, ...account } = principal;
+  const strip = (text: string) => text.replaceAll(nameSuffix, '');
+  const context = (key: string) =>
+    key === 'aws:username' || key === 'aws:principalarn'
+      ? question.context(key)?.map(strip)
+      : question.context(key);
+  return { ...question, context, principal: { ...account, arns: arns.map(strip) } };
 }
 
 type Evaluation = PolicyRequest & { readonly effort: MatchBudget };

@@ -16,14 +16,14 @@ export interface AddressedObject {
 export function principalOf(caller: Caller): PrincipalNames {
   const { identity } = caller;
   const accountId = identity.projectId ?? '';
-  const { roleArn, sessionArn } = identity;
+  const { roleArn, sessionArn, nameSuffix } = identity;
   // The caller chooses the session name, so it must not match a user.
   if (roleArn !== undefined && sessionArn !== undefined)
-    return { accountId, canonicalId: accountId, arns: [roleArn, sessionArn] };
+    return { accountId, canonicalId: accountId, arns: [roleArn, sessionArn], nameSuffix };
   const { userName, formerUserName, userPath = '/' } = identity;
   const names = formerUserName === undefined ? [userName] : [formerUserName, userName];
   const arns = names.map((name) => `arn:aws:iam::${accountId}:user${userPath}${name}`);
-  return { accountId, canonicalId: accountId, arns };
+  return { accountId, canonicalId: accountId, arns, nameSuffix };
 }
 
 export type ConditionSource = Pick<

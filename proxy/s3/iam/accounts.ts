@@ -1,35 +1,41 @@
 /** The credentials of IAM users and STS sessions. A session exists only in its token. */
-import { type Static, Type } from 'typebox';
-import { Value } from 'typebox/value';
-import type { Clock, Random } from '#common';
+import { type Clock, randomHex } from '#common';
 import type { Records } from '#objects';
-import type { AccessKey, Authenticator, Identity } from '../../authenticator.ts';
+import {
+  type AccessKey,
+  type Authenticator,
+  accountOf,
+  type Identity,
+} from '../../authenticator.ts';
 import { accountNumber } from '../access/account-number.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import type { AccountKeys } from '../sigv4/find-key.ts';
-import { findPolicyText } from './policy-arns.ts';
+import { mayAssume } from './checks.ts';
+import { managedPolicy } from './managed-policies.ts';
+import { defaultText, findOwnPolicy } from './policy-arns.ts';
 import { SecretCipher } from './secret-cipher.ts';
-import { type Group, IamStore, type Role, type User } from './store.ts';
-
-const SessionDocument = Type.Object({
-  key: Type.String(),
-  secret: Type.String(),
-  untilMs: Type.Number(),
-  /** The access key that requested the session. Deleting it ends the session. */
-  base: Type.String(),
-  role: Type.Optional(
-    Type.Object({ account: Type.String(), name: Type.String(), session: Type.String() }),
-  ),
-  policy: Type.Optional(Type.String()),
-});
-type Session = Static<typeof SessionDocument>;
+import {
+  type Session,
+  type SessionRole,
+  SessionTokens,
+  sessionSecret,
+  type TokenKeys,
+} from './session-tokens.ts';
+import { type Grounds, keystoneGround } from './sharing-records.ts';
+import { type Group, IamStore, type Policy, type Role, type User } from './store.ts';
 
 export interface SessionRequest {
   readonly base: string;
   readonly lifeS: number;
-  readonly role?: { readonly account: string; readonly name: string; readonly session: string };
+  readonly role?: SessionRole;
   readonly policy?: string;
+}
+
+/** A policy in force, and the registers that put it in force. */
+interface Grant {
+  readonly text: string;
+  readonly grounds: Grounds;
 }
 
 export interface SessionKeys {
@@ -39,14 +45,10 @@ export interface SessionKeys {
   readonly untilMs: number;
 }
 
-export interface AccountsOptions {
+export interface AccountsOptions extends TokenKeys {
   readonly authenticator: Pick<Authenticator, 's3Secret' | 'isProjectOpen' | 'onRevoked'>;
   readonly records: Records;
-  readonly secret: Buffer;
-  /** Added to `secret` for session tokens. A new value ends all sessions. */
-  readonly sessionKey?: (() => string | undefined) | undefined;
   readonly clock: Clock;
-  readonly random: Random;
   /** A change counter that the workers of a process share. */
   readonly changes?: Int32Array | undefined;
 }
@@ -58,7 +60,10 @@ const cacheMax = 10_000;
 export class Accounts implements AccountKeys {
   readonly store: IamStore;
   private readonly options: AccountsOptions;
-  private sessions: { readonly key: string; readonly cipher: SecretCipher } | undefined;
+  private readonly tokens: SessionTokens;
+  private issuers:
+    | { readonly keys: ReadonlySet<string>; readonly untilMs: number; readonly change: number }
+    | undefined;
   private readonly secrets: SecretCipher;
   private readonly known = new Map<
     string,
@@ -73,18 +78,9 @@ export class Accounts implements AccountKeys {
     this.options = options;
     this.changes = options.changes ?? new Int32Array(1);
     this.store = new IamStore(options.records);
+    this.tokens = new SessionTokens(options);
     this.secrets = new SecretCipher(options.secret, 'access keys', options.random);
     this.close = options.authenticator.onRevoked(() => this.forget());
-  }
-
-  private get tokens(): SecretCipher {
-    const { secret, sessionKey, random } = this.options;
-    const key = sessionKey?.() ?? '';
-    if (this.sessions?.key !== key) {
-      const both = Buffer.concat([secret, Buffer.from(key)]);
-      this.sessions = { key, cipher: new SecretCipher(both, 'session tokens', random) };
-    }
-    return this.sessions.cipher;
   }
 
   newId(prefix: string): string {
@@ -95,11 +91,19 @@ export class Accounts implements AccountKeys {
   async createKey(
     account: string,
     user: string,
+    grounds: Grounds,
   ): Promise<{ readonly id: string; readonly secret: string }> {
     const id = this.newId('AKIA');
     const secret = this.options.random.bytes(30).toString('base64');
-    await this.store.putKey(id, { account, user, sealed: this.secrets.encrypt(secret) });
+    const key = { account, user, sealed: this.secrets.encrypt(secret) };
+    await this.store.putKey(id, (await this.isShared()) ? { ...key, grounds } : key);
     return { id, secret };
+  }
+
+  /** Called before a change is acknowledged, so that the lag to other regions covers it. */
+  async changed(account: string): Promise<void> {
+    this.forget();
+    await this.store.sharing.noteChange(account, randomHex(this.options.random, 8));
   }
 
   /** A change takes effect immediately in this process, and within seconds in others. */
@@ -127,7 +131,12 @@ export class Accounts implements AccountKeys {
     if (!(await this.isOpen(stored.account))) return undefined;
     const user = await this.store.users.find(stored.account, stored.user);
     if (user?.keys.some(({ id, active }) => id === accessKey && active) !== true) return undefined;
-    return { secret, identity: await this.identityOf(stored.account, user) };
+    const ofCredentials = {
+      ...stored.grounds,
+      ...groundsIn(user, 'deleted', `key/${accessKey}`, `active/${accessKey}`),
+      [`${accessKey} ended`]: user.shared?.seen ?? {},
+    };
+    return { secret, identity: await this.identityOf(stored.account, user, ofCredentials) };
   }
 
   /** Records the account number, so that roles can be found by their ARNs. */
@@ -154,75 +163,142 @@ export class Accounts implements AccountKeys {
   }
 
   /** Issues temporary keys, with a token that contains the whole session. */
-  startSession({ base, lifeS, role, policy }: SessionRequest): SessionKeys {
+  async startSession({ lifeS, ...request }: SessionRequest): Promise<SessionKeys> {
     const untilMs = this.options.clock.latestUs() / 1000 + lifeS * 1000;
-    const session: Session = {
-      key: this.newId('ASIA'),
-      secret: this.options.random.bytes(30).toString('base64'),
-      untilMs,
-      base,
-      ...(role === undefined ? {} : { role }),
-      ...(policy === undefined ? {} : { policy }),
-    };
-    const token = this.tokens.encrypt(JSON.stringify(session));
-    return { accessKey: session.key, secret: session.secret, token, untilMs };
+    const accessKey = this.newId('ASIA');
+    const session = { ...request, key: accessKey, untilMs };
+    const base = (await this.isShared()) ? await this.findBase(request.base) : undefined;
+    if (base !== undefined) {
+      const secret = sessionSecret(base.secret, accessKey);
+      return { accessKey, secret, token: this.tokens.sign(session), untilMs };
+    }
+    if (session.role !== undefined) {
+      const { request: _, ...role } = session.role;
+      session.role = role;
+    }
+    const secret = this.options.random.bytes(30).toString('base64');
+    return { accessKey, secret, token: this.tokens.encrypt({ ...session, secret }), untilMs };
   }
 
   async openSession(accessKey: string, token: string): Promise<AccessKey> {
-    const text = token.length > 16_384 ? undefined : this.tokens.decrypt(token);
-    if (text === undefined) throw new S3Failure('InvalidToken');
-    const session = Value.Parse(SessionDocument, JSON.parse(text));
-    if (session.key !== accessKey) throw new S3Failure('InvalidToken');
+    const issuer = SessionTokens.issuerOf(token);
+    const isTrusted =
+      issuer === undefined ||
+      issuer === this.tokens.publicKey ||
+      (await this.otherIssuers()).has(issuer);
+    const session = isTrusted ? this.tokens.open(token) : undefined;
+    if (session?.key !== accessKey) throw new S3Failure('InvalidToken');
     if (session.untilMs <= this.options.clock.latestUs() / 1000)
       throw new S3Failure('ExpiredToken');
-    const { s3Secret } = this.options.authenticator;
-    const base = (await s3Secret(session.base)) ?? (await this.findUserKey(session.base));
+    const base = await this.findBase(session.base);
     if (base === undefined) throw new S3Failure('InvalidAccessKeyId');
     const identity = await this.sessionIdentity(base.identity, session);
-    return { secret: session.secret, identity };
+    const secret = session.secret ?? sessionSecret(base.secret, accessKey);
+    return { secret, identity };
+  }
+
+  private async findBase(accessKey: string): Promise<AccessKey | undefined> {
+    return (await this.options.authenticator.s3Secret(accessKey)) ?? this.findUserKey(accessKey);
+  }
+
+  private async isShared(): Promise<boolean> {
+    return (await this.otherIssuers()).size > 0;
+  }
+
+  /** The public keys of the regions that share IAM with this one. */
+  private async otherIssuers(): Promise<ReadonlySet<string>> {
+    const nowMs = this.options.clock.monotonicMs();
+    const change = Atomics.load(this.changes, 0);
+    if (this.issuers?.change === change && this.issuers.untilMs > nowMs) return this.issuers.keys;
+    const keys = new Set((await this.store.sharing.issuers()).values());
+    this.issuers = { keys, untilMs: nowMs + cacheMs, change };
+    return keys;
   }
 
   private async sessionIdentity(base: Identity, session: Session): Promise<Identity> {
     const limits = session.policy === undefined ? {} : { sessionPolicy: session.policy };
-    if (session.role === undefined) return { ...base, ...limits };
-    const { account, name, session: sessionName } = session.role;
+    if (session.role === undefined) {
+      const ofCredentials = { [keystoneGround + session.base]: {} };
+      return { grounds: { ofCredentials, ofPolicies: [] }, ...base, ...limits };
+    }
+    const { account, name, session: sessionName, request } = session.role;
     const role = await this.findRole(account, name);
-    if (role === undefined) throw new S3Failure('InvalidToken');
+    // Tokens of earlier releases lack the ID.
+    if (role === undefined || role.id !== (session.role.id ?? role.id))
+      throw new S3Failure('InvalidToken');
+    // The issuing region may not have known of a revocation.
+    if (request !== undefined) {
+      const caller = {
+        identity: base,
+        accessKey: session.base,
+        account: accountOf(base.projectId ?? ''),
+      };
+      const context = (key: string) =>
+        Object.hasOwn(request.context, key) ? request.context[key] : undefined;
+      if (!mayAssume({ caller, context }, request.arn, role.trust))
+        throw new S3Failure('InvalidToken');
+    }
     const project = ownerId(account);
+    const ofCredentials = { ...request?.grounds, ...groundsIn(role, 'deleted', 'trust') };
     return {
       ...anonymousIn(project),
+      ...permissionsOf(role, ofCredentials, await this.grantsOf(account, role)),
       userId: `${role.id}:${sessionName}`,
       userName: sessionName,
-      policies: await this.policiesOf(account, role),
       roleArn: `arn:aws:iam::${project}:role${role.path}${role.name}`,
       sessionArn: `arn:aws:sts::${project}:assumed-role/${role.name}/${sessionName}`,
       ...limits,
     };
   }
 
-  private async identityOf(account: string, user: User): Promise<Identity> {
-    const projectId = ownerId(account);
-    const policies = [...(await this.policiesOf(account, user))];
+  private async identityOf(account: string, user: User, ofCredentials: Grounds): Promise<Identity> {
+    const grants = await this.grantsOf(account, user);
     for (const name of user.groups ?? []) {
       const group = await this.store.groups.find(account, name);
-      if (group !== undefined) policies.push(...(await this.policiesOf(account, group)));
+      if (group !== undefined)
+        grants.push(...(await this.grantsOf(account, group, groundsIn(user, `group/${group.id}`))));
     }
     const { id: userId, name: userName, path: userPath } = user;
-    return { ...anonymousIn(projectId), userId, userName, userPath, policies };
+    const permissions = permissionsOf(user, ofCredentials, grants);
+    return { ...anonymousIn(ownerId(account)), userId, userName, userPath, ...permissions };
   }
 
   /** The inline policies, and the current versions of the attached ones. */
-  private async policiesOf(
+  private async grantsOf(
     account: string,
-    { policies, attached }: User | Group | Role,
-  ): Promise<readonly string[]> {
-    const texts = Object.values(policies);
-    for (const arn of attached) {
-      const text = await findPolicyText(this.store, account, arn);
-      if (text !== undefined) texts.push(text);
+    holder: User | Group | Role,
+    membership?: Grounds,
+  ): Promise<Grant[]> {
+    const grant = (text: string, field: string, more?: Grounds): Grant => ({
+      text,
+      grounds: { ...membership, ...groundsIn(holder, 'deleted', field), ...more },
+    });
+    const grants = Object.entries(holder.policies).map(([name, text]) =>
+      grant(text, `inline/${name}`),
+    );
+    for (const arn of holder.attached) {
+      const managed = managedPolicy(arn);
+      if (managed !== undefined) grants.push(grant(managed, `attached/${arn}`));
+      const own = await findOwnPolicy(this.store, account, arn);
+      if (own === undefined) continue;
+      const ofPolicy = groundsIn(own, 'deleted', 'default');
+      grants.push(grant(defaultText(own), `attached/${own.id}`, ofPolicy));
     }
-    return texts;
+    return grants;
   }
+}
+
+/** The fields are those of `regions/documents.ts`. */
+function groundsIn({ id, shared }: User | Group | Role | Policy, ...fields: string[]): Grounds {
+  return Object.fromEntries(fields.map((field) => [`${id} ${field}`, shared?.seen ?? {}]));
+}
+
+function permissionsOf({ shared }: User | Role, ofCredentials: Grounds, grants: readonly Grant[]) {
+  return {
+    policies: grants.map(({ text }) => text),
+    grounds: { ofCredentials, ofPolicies: grants.map(({ grounds }) => grounds) },
+    ...(shared?.suffix !== undefined && { nameSuffix: shared.suffix }),
+  };
 }
 
 function anonymousIn(projectId: string) {

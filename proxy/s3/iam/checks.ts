@@ -1,13 +1,16 @@
 /** Authorization of IAM and STS actions. */
 
 import { isOwner } from '../../access/caller.ts';
-import { evaluatePolicy } from '../access/evaluate-policy.ts';
+import { evaluatePolicy, namesPrincipal } from '../access/evaluate-policy.ts';
 import { MatchBudget } from '../access/glob.ts';
 import { parsePolicy } from '../access/policy-document.ts';
 import { principalOf, userNameOf } from '../access/request-context.ts';
 import { S3Failure } from '../reply/s3-failure.ts';
 import { IamFailure } from './iam-failure.ts';
 import type { Query } from './query.ts';
+import { type Grounds, keystoneGround } from './sharing-records.ts';
+
+type Requester = Pick<Query, 'caller' | 'context'>;
 
 /** The caller's own policies decide. A caller without any must own the account. */
 function may(query: Query, action: string, resource: string): boolean {
@@ -18,7 +21,7 @@ function may(query: Query, action: string, resource: string): boolean {
   return allowed && !denied;
 }
 
-function verdictsOf({ caller, context }: Query, action: string, resource: string) {
+function verdictsOf({ caller, context }: Requester, action: string, resource: string) {
   const { identity } = caller;
   const principal = principalOf(caller);
   const question = { principal, action, resource, context };
@@ -30,7 +33,17 @@ function verdictsOf({ caller, context }: Query, action: string, resource: string
     isWithinSession: sessionPolicy === undefined || verdictOf(sessionPolicy) === 'allow',
     allowed: verdicts.includes('allow'),
     denied: verdicts.includes('deny'),
+    verdicts,
   };
+}
+
+/** The caller's credentials, and those of its policies that allow the action. */
+export function groundsOf(query: Query, action: string, resource: string): Grounds {
+  const { identity, accessKey } = query.caller;
+  if (identity.grounds === undefined) return { [keystoneGround + accessKey]: {} };
+  const { verdicts } = verdictsOf(query, action, resource);
+  const allowing = identity.grounds.ofPolicies.filter((_, at) => verdicts[at] === 'allow');
+  return Object.assign({}, identity.grounds.ofCredentials, ...allowing);
 }
 
 export async function checkMayManage(query: Query, action: string): Promise<void> {
@@ -62,11 +75,37 @@ async function resourceOf({ accounts, caller, find }: Query, action: string): Pr
 }
 
 /** An IAM user needs an Allow of its own, unless the trust policy names it. A Deny always wins. */
-export function mayAssume(query: Query, roleArn: string, isNamed: boolean): boolean {
+export function mayAssume(query: Requester, roleArn: string, trustPolicy: string): boolean {
+  const trust = trustOf(query, trustPolicy);
+  if (trust === 'no') return false;
   const { policies, sessionPolicy } = query.caller.identity;
   if (policies === undefined && sessionPolicy === undefined) return true;
   const verdicts = verdictsOf(query, 'sts:AssumeRole', roleArn);
-  return verdicts.isWithinSession && !verdicts.denied && (verdicts.allowed || isNamed);
+  return verdicts.isWithinSession && !verdicts.denied && (verdicts.allowed || trust === 'by-name');
+}
+
+/** Evaluates the trust policy. `by-name`: it names the caller, not just its project or `*`. */
+function trustOf({ caller, context }: Requester, trust: string): 'no' | 'yes' | 'by-name' {
+  try {
+    const principal = principalOf(caller);
+    const question = {
+      principal,
+      action: 'sts:AssumeRole',
+      resource: '*',
+      context,
+    };
+    const statements = parsePolicy(trust, { trust: true });
+    if (evaluatePolicy(statements, question) !== 'allow') return 'no';
+    const named = statements.filter(
+      ({ principals }) =>
+        principals?.inverted === false &&
+        principals.aws.some((arn) => namesPrincipal(arn, principal)),
+    );
+    return evaluatePolicy(named, question) === 'allow' ? 'by-name' : 'yes';
+  } catch (error) {
+    if (error instanceof S3Failure) return 'no';
+    throw error;
+  }
 }
 
 export function checkPolicy(text: string, bounds: { readonly trust?: boolean } = {}): void {

@@ -1,8 +1,7 @@
 /** Stores a project's users, groups, roles or policies by case-insensitive name. */
-import type { Static, TSchema } from 'typebox';
-import { Value } from 'typebox/value';
 import type { Page, Records } from '#objects';
 import { IamFailure } from './iam-failure.ts';
+import type { Sharing, SharingRecords } from './sharing-records.ts';
 
 const pageRows = 1_000;
 
@@ -12,12 +11,19 @@ export interface PageOptions {
   readonly limit: number;
 }
 
-export interface EntityStoreOptions<S extends TSchema> {
+interface Entity {
+  readonly id: string;
+  readonly revision?: number;
+  readonly shared?: Sharing;
+}
+
+export interface EntityStoreOptions<E extends Entity> {
   readonly records: Records;
+  readonly sharing: SharingRecords;
   readonly kind: string;
   /** The entity's name in error messages. */
   readonly word: string;
-  readonly schema: S;
+  check(value: unknown): E;
 }
 
 /** `next` is the marker of the following page. */
@@ -25,43 +31,41 @@ export interface EntityPage<E> extends Page<E> {
   readonly next?: string;
 }
 
-export class EntityStore<S extends TSchema> {
-  private readonly options: EntityStoreOptions<S>;
+export class EntityStore<E extends Entity> {
+  private readonly options: EntityStoreOptions<E>;
 
-  constructor(options: EntityStoreOptions<S>) {
+  constructor(options: EntityStoreOptions<E>) {
     this.options = options;
   }
 
-  async find(account: string, name: string): Promise<Static<S> | undefined> {
-    return this.parse(await this.options.records.find(await this.recordKey(account, name)));
+  async find(account: string, name: string): Promise<E | undefined> {
+    const text = await this.options.records.find(await this.recordKey(account, name));
+    return text === undefined ? undefined : this.parse(text);
   }
 
-  async get(account: string, name: string): Promise<Static<S>> {
+  async get(account: string, name: string): Promise<E> {
     return (await this.find(account, name)) ?? this.missing(name);
   }
 
-  async list(owner: string, options: PageOptions): Promise<EntityPage<Static<S>>> {
+  async list(owner: string, options: PageOptions): Promise<EntityPage<E>> {
     const page = await this.options.records.list({ kind: this.options.kind, owner }, options);
     const next = page.more ? page.entries.at(-1)?.name : undefined;
-    const entries = page.entries.flatMap(({ text }) => this.parse(text) ?? []);
+    const entries = page.entries.map(({ text }) => this.parse(text));
     return { entries, more: page.more, ...(next === undefined ? {} : { next }) };
   }
 
-  async *all(owner: string): AsyncGenerator<Static<S>, void, undefined> {
+  async *all(owner: string): AsyncGenerator<E, void, undefined> {
     let after: string | undefined;
     for (;;) {
       const options = { limit: pageRows, ...(after === undefined ? {} : { after }) };
       const page = await this.options.records.list({ kind: this.options.kind, owner }, options);
-      for (const { text } of page.entries) {
-        const entity = this.parse(text);
-        if (entity !== undefined) yield entity;
-      }
+      for (const { text } of page.entries) yield this.parse(text);
       after = page.entries.at(-1)?.name;
       if (!page.more || after === undefined) return;
     }
   }
 
-  async create(account: string, name: string, entity: Static<S>): Promise<void> {
+  async create(account: string, name: string, entity: E): Promise<void> {
     await this.update(account, name, (present) => {
       if (present === undefined) return entity;
       throw new IamFailure(
@@ -72,33 +76,51 @@ export class EntityStore<S extends TSchema> {
   }
 
   /** Atomically; `next` may throw to refuse. */
-  async change(
-    account: string,
-    name: string,
-    next: (present: Static<S>) => Static<S>,
-  ): Promise<void> {
+  async change(account: string, name: string, next: (present: E) => E): Promise<void> {
     await this.update(account, name, (present) =>
       present === undefined ? this.missing(name) : next(present),
     );
   }
 
-  /** `check` may throw to prevent the deletion. */
-  async remove(account: string, name: string, check: (present: Static<S>) => void): Promise<void> {
-    await this.update(account, name, (present) => {
-      if (present === undefined) return this.missing(name);
-      check(present);
-      return undefined;
-    });
+  /** `check` may throw to prevent the deletion. That of a shared entity is noted first. */
+  async remove(account: string, name: string, check: (present: E) => void): Promise<void> {
+    const { sharing } = this.options;
+    let noted: string | undefined;
+    for (;;) {
+      let unnoted: string | undefined;
+      await this.update(account, name, (present) => {
+        if (present === undefined) return this.missing(name);
+        check(present);
+        unnoted = present.shared === undefined || present.id === noted ? undefined : present.id;
+        if (present.id !== noted) noted = undefined;
+        return unnoted === undefined ? undefined : present;
+      });
+      if (unnoted === undefined) break;
+      noted = unnoted;
+      await sharing.noteDeletion(account, noted, 'begun');
+    }
+    if (noted !== undefined) await sharing.noteDeletion(account, noted, 'done');
+  }
+
+  /** Ends a rename. In a joined region the sharing of IAM may have removed the record already. */
+  async removeFormer(account: string, name: string, id: string): Promise<void> {
+    await this.update(account, name, (present) => (present?.id === id ? undefined : present));
+  }
+
+  parse(text: string): E {
+    return this.options.check(JSON.parse(text));
   }
 
   private async update(
     account: string,
     name: string,
-    next: (present: Static<S> | undefined) => Static<S> | undefined,
+    next: (present: E | undefined) => E | undefined,
   ): Promise<void> {
     await this.options.records.update(await this.recordKey(account, name), (text) => {
-      const entity = next(this.parse(text));
-      return entity === undefined ? undefined : JSON.stringify(entity);
+      const present = text === undefined ? undefined : this.parse(text);
+      const entity = next(present);
+      if (entity === present) return text;
+      return entity && JSON.stringify({ ...entity, revision: (present?.revision ?? 0) + 1 });
     });
   }
 
@@ -117,9 +139,5 @@ export class EntityStore<S extends TSchema> {
     if (lower !== name && (await records.find({ kind, owner, name })) !== undefined)
       return { kind, owner, name };
     return { kind, owner, name: lower };
-  }
-
-  private parse(text: string | undefined): Static<S> | undefined {
-    return text === undefined ? undefined : Value.Parse(this.options.schema, JSON.parse(text));
   }
 }

@@ -38,15 +38,16 @@ async function rename(query: Query, name: string, next: string): Promise<void> {
   const { account } = query.caller;
   const { users, groups } = query.accounts.store;
   const isSame = name.toLowerCase() === next.toLowerCase();
+  const group = await getGroup(query, name);
   if (isSame) await changeGroup(query, name, (present) => ({ ...present, name: next }));
-  else await groups.create(account, next, { ...(await getGroup(query, name)), name: next });
+  else await groups.create(account, next, { ...group, name: next });
   for await (const user of users.all(account))
     if (user.groups?.includes(name) === true)
       await users.change(account, user.name, (present) => ({
         ...present,
         groups: (present.groups ?? []).map((each) => (each === name ? next : each)),
       }));
-  if (!isSame) await groups.remove(account, name, () => undefined);
+  if (!isSame) await groups.removeFormer(account, name, group.id);
 }
 
 /** Membership is stored with users, so this filters a page of users. */

@@ -128,7 +128,7 @@ export function guarded(
       async (query) => {
         await checkMayManage(query, name);
         const inner = await action(query);
-        if (!/^(Get|List)/.test(name)) query.accounts.forget();
+        if (!/^(Get|List)/.test(name)) await query.accounts.changed(query.caller.account);
         return inner;
       },
     ]),

@@ -14,7 +14,7 @@ export function nameOfArn(arn: string): string {
   return arn.slice(arn.lastIndexOf('/') + 1);
 }
 
-async function findOwnPolicy(
+export async function findOwnPolicy(
   store: IamStore,
   account: string,
   arn: string,
@@ -33,7 +33,11 @@ export async function findPolicyText(
   const managed = managedPolicy(arn);
   if (managed !== undefined) return managed;
   const own = await findOwnPolicy(store, account, arn);
-  return own && (own.versions.find(({ number }) => number === own.used)?.text ?? '');
+  return own && defaultText(own);
+}
+
+export function defaultText({ versions, used }: Policy): string {
+  return versions.find(({ number }) => number === used)?.text ?? '';
 }
 
 export async function getOwnPolicy({ accounts, caller }: Query, arn: string): Promise<Policy> {

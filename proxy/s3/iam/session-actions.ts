@@ -1,14 +1,11 @@
 /** STS: GetCallerIdentity, GetSessionToken and AssumeRole. */
 
 import { accountNumber, arnWithAccountNumber, withProjectId } from '../access/account-number.ts';
-import { evaluatePolicy, namesPrincipal } from '../access/evaluate-policy.ts';
 import { ownerId } from '../access/owner-id.ts';
-import { parsePolicy } from '../access/policy-document.ts';
 import { principalOf } from '../access/request-context.ts';
-import { S3Failure } from '../reply/s3-failure.ts';
 import { element, wrap } from '../xml/write.ts';
 import type { SessionKeys } from './accounts.ts';
-import { checkPolicy, mayAssume, timeText } from './checks.ts';
+import { checkPolicy, groundsOf, mayAssume, timeText } from './checks.ts';
 import { IamFailure } from './iam-failure.ts';
 import type { Action, Query } from './query.ts';
 
@@ -22,11 +19,11 @@ export const sessionActions: Readonly<Record<string, Action>> = {
       element('Account', accountNumber(ownerId(caller.account)))
     );
   },
-  GetSessionToken: (query) => {
+  GetSessionToken: async (query) => {
     if (query.caller.identity.roleArn !== undefined)
       throw new IamFailure('AccessDenied', 'Cannot call GetSessionToken with session credentials.');
     const lifeS = lifeOf(query, { min: 900, max: 129_600, otherwise: 43_200 });
-    return renderKeys(query.accounts.startSession({ base: query.caller.accessKey, lifeS }));
+    return renderKeys(await query.accounts.startSession({ base: query.caller.accessKey, lifeS }));
   },
   AssumeRole: assumeRole,
 };
@@ -62,22 +59,26 @@ async function assumeRole(query: Query): Promise<string> {
   const name = path.slice(path.lastIndexOf('/') + 1);
   const account = `AUTH_${project}`;
   const role = project === '' ? undefined : await accounts.findRole(account, name);
+  const roleArn = withProjectId(arn, [project]);
+  const consulted = new Map<string, string[]>();
+  const context = (key: string) => {
+    const values = query.context(key);
+    if (values !== undefined) consulted.set(key, [...values]);
+    return values;
+  };
   // The response must not reveal whether another project's role exists.
-  const trust = role === undefined ? 'no' : trustOf(query, role.trust);
-  if (
-    role === undefined ||
-    trust === 'no' ||
-    !mayAssume(query, withProjectId(arn, [project]), trust === 'by-name')
-  )
+  if (role === undefined || !mayAssume({ caller, context }, roleArn, role.trust))
     throw new IamFailure(
       'AccessDenied',
       `User: ${principalOf(caller).arns[0]} is not authorized to perform: sts:AssumeRole on resource: ${arn}`,
     );
   const lifeS = lifeOf(query, { min: 900, max: role.maxSessionS, otherwise: 3_600 });
-  const keys = accounts.startSession({
+  const grounds = groundsOf(query, 'sts:AssumeRole', roleArn);
+  const request = { arn: roleArn, context: Object.fromEntries(consulted), grounds };
+  const keys = await accounts.startSession({
     base: caller.accessKey,
     lifeS,
-    role: { account, name: role.name, session },
+    role: { account, name: role.name, id: role.id, session, request },
     ...(policy === undefined ? {} : { policy }),
   });
   const who =
@@ -87,30 +88,6 @@ async function assumeRole(query: Query): Promise<string> {
       arnWithAccountNumber(`arn:aws:sts::${project}:assumed-role/${role.name}/${session}`),
     );
   return renderKeys(keys) + wrap('AssumedRoleUser', who);
-}
-
-/** Evaluates the trust policy. `by-name`: it names the caller, not just its project or `*`. */
-function trustOf({ caller, context }: Query, trust: string): 'no' | 'yes' | 'by-name' {
-  try {
-    const principal = principalOf(caller);
-    const question = {
-      principal,
-      action: 'sts:AssumeRole',
-      resource: '*',
-      context,
-    };
-    const statements = parsePolicy(trust, { trust: true });
-    if (evaluatePolicy(statements, question) !== 'allow') return 'no';
-    const named = statements.filter(
-      ({ principals }) =>
-        principals?.inverted === false &&
-        principals.aws.some((arn) => namesPrincipal(arn, principal)),
-    );
-    return evaluatePolicy(named, question) === 'allow' ? 'by-name' : 'yes';
-  } catch (error) {
-    if (error instanceof S3Failure) return 'no';
-    throw error;
-  }
 }
 
 function renderKeys({ accessKey, secret, token, untilMs }: SessionKeys): string {

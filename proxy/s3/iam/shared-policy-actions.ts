@@ -190,7 +190,9 @@ const actions: Readonly<Record<string, Action>> = {
           `A managed policy can have up to ${versionsMax} versions. Before you create a new version, you must delete an existing one.`,
         );
       const number = present.last + 1;
-      created = { ...created, number };
+      // Joined regions identify a version by this time.
+      const laterMs = present.versions.map((version) => version.createdMs + 1);
+      created = { ...created, number, createdMs: Math.max(query.nowMs, ...laterMs) };
       const used = isUsed ? number : present.used;
       const versions = [...present.versions, created];
       return { ...present, versions, used, last: number, updatedMs: query.nowMs };

@@ -1,8 +1,9 @@
 /** Users, groups, roles and policies of a project, and users' access keys. */
-import { type Static, Type } from 'typebox';
+import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Records } from '#objects';
 import { EntityStore } from './entity-store.ts';
+import { Grounds, Sharing, SharingRecords } from './sharing-records.ts';
 
 const Texts = Type.Record(Type.String(), Type.String());
 
@@ -11,6 +12,9 @@ const common = {
   id: Type.String(),
   path: Type.String(),
   createdMs: Type.Number(),
+  /** Counts the changes by requests, so that a compare-and-set notices one that was undone. */
+  revision: Type.Optional(Type.Number()),
+  shared: Type.Optional(Sharing),
 };
 
 const holder = {
@@ -61,32 +65,33 @@ const KeyDocument = Type.Object({
   account: Type.String(),
   user: Type.String(),
   sealed: Type.String(),
+  /** What authorized the key's creation, until its origin is in a register. */
+  grounds: Type.Optional(Grounds),
 });
 export type StoredKey = Static<typeof KeyDocument>;
 
 export class IamStore {
-  readonly users: EntityStore<typeof UserDocument>;
-  readonly groups: EntityStore<typeof GroupDocument>;
-  readonly roles: EntityStore<typeof RoleDocument>;
-  readonly policies: EntityStore<typeof PolicyDocument>;
+  readonly users: EntityStore<User>;
+  readonly groups: EntityStore<Group>;
+  readonly roles: EntityStore<Role>;
+  readonly policies: EntityStore<Policy>;
+  readonly sharing: SharingRecords;
   private readonly records: Records;
 
   constructor(records: Records) {
     this.records = records;
-    this.users = new EntityStore({ records, kind: 'iam-user', word: 'User', schema: UserDocument });
-    this.groups = new EntityStore({
+    this.sharing = new SharingRecords(records);
+    const optionsOf = <S extends TSchema>(word: string, schema: S) => ({
       records,
-      kind: 'iam-group',
-      word: 'Group',
-      schema: GroupDocument,
+      sharing: this.sharing,
+      kind: `iam-${word.toLowerCase()}`,
+      word,
+      check: (value: unknown) => Value.Parse(schema, value),
     });
-    this.roles = new EntityStore({ records, kind: 'iam-role', word: 'Role', schema: RoleDocument });
-    this.policies = new EntityStore({
-      records,
-      kind: 'iam-policy',
-      word: 'Policy',
-      schema: PolicyDocument,
-    });
+    this.users = new EntityStore(optionsOf('User', UserDocument));
+    this.groups = new EntityStore(optionsOf('Group', GroupDocument));
+    this.roles = new EntityStore(optionsOf('Role', RoleDocument));
+    this.policies = new EntityStore(optionsOf('Policy', PolicyDocument));
   }
 
   async noteNumber(number: string, project: string): Promise<void> {
@@ -112,9 +117,16 @@ export class IamStore {
     await this.records.update(accessKeyRecord(accessKey), () => key && JSON.stringify(key));
   }
 
-  async renameKey(accessKey: string, user: string): Promise<void> {
-    const key = await this.findKey(accessKey);
-    if (key !== undefined) await this.putKey(accessKey, { ...key, user });
+  /** Has no effect on a deleted key. */
+  async changeKey(accessKey: string, next: (present: StoredKey) => StoredKey): Promise<void> {
+    await this.records.update(
+      accessKeyRecord(accessKey),
+      (text) => text && JSON.stringify(next(Value.Parse(KeyDocument, JSON.parse(text)))),
+    );
+  }
+
+  renameKey(accessKey: string, user: string): Promise<void> {
+    return this.changeKey(accessKey, (key) => ({ ...key, user }));
   }
 }
 

@@ -4,7 +4,7 @@ import { arnWithAccountNumber } from '../access/account-number.ts';
 import { ownerId } from '../access/owner-id.ts';
 import { userNameOf } from '../access/request-context.ts';
 import { element, optionalElement, wrap } from '../xml/write.ts';
-import { checkName, pathOf, timeText } from './checks.ts';
+import { checkName, groundsOf, pathOf, timeText } from './checks.ts';
 import { IamFailure } from './iam-failure.ts';
 import { listEntities } from './list-entities.ts';
 import { guarded, policyActions } from './policy-actions.ts';
@@ -76,7 +76,7 @@ async function rename(query: Query, name: string, next: string): Promise<void> {
   }
   await accounts.store.users.create(caller.account, next, { ...user, name: next });
   for (const { id } of user.keys) await accounts.store.renameKey(id, next);
-  await accounts.store.users.remove(caller.account, name, () => undefined);
+  await accounts.store.users.removeFormer(caller.account, name, user.id);
 }
 
 const own: Readonly<Record<string, Action>> = {
@@ -136,8 +136,10 @@ const own: Readonly<Record<string, Action>> = {
   },
   CreateAccessKey: async (query) => {
     const { accounts, caller, nowMs } = query;
-    const { name } = await getUser(query, nameOf(query));
-    const { id, secret } = await accounts.createKey(caller.account, name);
+    const user = await getUser(query, nameOf(query));
+    const { name } = user;
+    const grounds = groundsOf(query, 'iam:CreateAccessKey', arnOf(query, user));
+    const { id, secret } = await accounts.createKey(caller.account, name, grounds);
     const key = { id, createdMs: nowMs, active: true };
     await changeUser(query, name, (present) => {
       if (present.keys.length >= keysMax)
@@ -146,6 +148,10 @@ const own: Readonly<Record<string, Action>> = {
           `Cannot exceed quota for AccessKeysPerUser: ${keysMax}`,
         );
       return { ...present, keys: [...present.keys, key] };
+    }).catch(async (error: unknown) => {
+      // After any other error the user may have the key.
+      if (error instanceof IamFailure) await accounts.store.putKey(id, undefined);
+      throw error;
     });
     return wrap('AccessKey', renderKey(name, key, secret));
   },

@@ -8,6 +8,7 @@ import { tlsTransport } from '#replicator/regions/link/tls-transport';
 import { openLinkEndpoint } from '#replicator/regions/link-endpoint';
 import { meterRegions, regionProblems, regionStatuses } from '#replicator/regions/region-report';
 import type { JoinedRegionStatus } from '#replicator/regions/region-status';
+import type { RegionStore } from '#replicator/regions/region-store';
 import {
   controlService,
   type IdentityControl,
@@ -16,10 +17,11 @@ import {
 } from '../../interfaces/region-calls.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import { openBuckets } from './open-buckets.ts';
+import { type IamParts, openIam } from './open-iam.ts';
 import { openProtection } from './open-protection.ts';
 import type { RegionContext } from './region-context.ts';
 
-export interface RegionParts extends Omit<RegionContext, 'regions'> {
+export interface RegionParts extends Omit<RegionContext, 'regions'>, IamParts {
   readonly baseAddress: BaseAddress;
 }
 
@@ -41,6 +43,8 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
   const { clock, random, log, metrics } = context;
   const address = advertisedAddress(parts);
   let buckets: AsyncBuckets | undefined;
+  let store: RegionStore | undefined;
+  const identityHome = () => store?.directory.home.name;
   const link = await openLinkEndpoint({
     tables: cluster.tables,
     salt,
@@ -58,8 +62,10 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
       async (regions) => {
         buckets = await openBuckets({ ...parts, regions }, opened);
       },
+      async (regions) => openIam({ ...parts, regions }, identityHome, opened),
     ],
   });
+  store = link.store;
   const report = { ...link, clock };
   meterRegions(report, metrics);
   const linkCalls: LinkCalls = link.controlPlaneCalls;

@@ -1,0 +1,100 @@
+/** The records through which requests and the sharing of IAM between regions inform each other. */
+import { type Static, Type } from 'typebox';
+import type { Records } from '#objects';
+
+/** For each actor, the time of its latest write that is known. */
+export const Vector = Type.Record(Type.String(), Type.Number());
+export type Vector = Static<typeof Vector>;
+
+/** The registers that authorized a request, each with the writes that were in force. */
+export const Grounds = Type.Record(Type.String(), Vector);
+export type Grounds = Static<typeof Grounds>;
+
+/** In the document of an entity that is shared. Requests preserve it. */
+export const Sharing = Type.Object({
+  /** A field whose value has another hash was changed by a request. */
+  hashes: Type.Record(Type.String(), Type.String()),
+  seen: Vector,
+  /** The actor and time of changes that may not be in the registers yet. */
+  pending: Type.Optional(Type.Record(Type.String(), Type.Tuple([Type.String(), Type.Number()]))),
+  /** What was appended to the name, because another entity has it in this region. */
+  suffix: Type.Optional(Type.String()),
+});
+export type Sharing = Static<typeof Sharing>;
+
+/** Begins the name of a ground that is a Keystone user's access key, and not a register. */
+export const keystoneGround = 'keystone ';
+
+const pageRows = 1_000;
+const lastChange = { kind: 'iam-change', owner: '', name: 'last' };
+const discovery = { kind: 'iam-change', owner: '', name: 'discovered' };
+const accounts = { kind: 'iam-account', owner: '' };
+const issuers = { kind: 'iam-issuer', owner: '' };
+const deletionsOf = (owner: string) => ({ kind: 'iam-deletion', owner });
+
+export async function listAll(
+  records: Records,
+  of: { readonly kind: string; readonly owner: string },
+): Promise<Map<string, string>> {
+  const all = new Map<string, string>();
+  for (let after: string | undefined; ; ) {
+    const page = await records.list(of, { limit: pageRows, ...(after !== undefined && { after }) });
+    for (const { name, text } of page.entries) all.set(name, text);
+    after = page.entries.at(-1)?.name;
+    if (!page.more || after === undefined) return all;
+  }
+}
+
+export class SharingRecords {
+  private readonly records: Records;
+
+  constructor(records: Records) {
+    this.records = records;
+  }
+
+  /** `token` is new each time. A reader that finds the last token unchanged has missed nothing. */
+  async noteChange(account: string, token: string): Promise<void> {
+    await this.records.put({ ...accounts, name: account }, token, { frees: true });
+    await this.records.put(lastChange, token, { frees: true });
+  }
+
+  lastChange(): Promise<string | undefined> {
+    return this.records.find(lastChange);
+  }
+
+  /** The accounts that use IAM, each with the token of its last change. */
+  accounts(): Promise<Map<string, string>> {
+    return listAll(this.records, accounts);
+  }
+
+  /** Whether `accounts` includes those that only an earlier release has changed. */
+  async isDiscovered(): Promise<boolean> {
+    return (await this.records.find(discovery)) !== undefined;
+  }
+
+  noteDiscovered(): Promise<void> {
+    return this.records.put(discovery, '');
+  }
+
+  /** The absence of a document alone proves no deletion: a listing can miss a renamed one. */
+  noteDeletion(account: string, id: string, step: 'begun' | 'done'): Promise<void> {
+    return this.records.put({ ...deletionsOf(account), name: id }, step, { frees: true });
+  }
+
+  deletions(account: string): Promise<Map<string, string>> {
+    return listAll(this.records, deletionsOf(account));
+  }
+
+  dropDeletion(account: string, id: string): Promise<void> {
+    return this.records.update({ ...deletionsOf(account), name: id }, () => undefined);
+  }
+
+  /** The public keys that sign the sessions of other regions, by region ID. */
+  issuers(): Promise<Map<string, string>> {
+    return listAll(this.records, issuers);
+  }
+
+  setIssuer(regionId: string, publicKey: string | undefined): Promise<void> {
+    return this.records.update({ ...issuers, name: regionId }, () => publicKey, { frees: true });
+  }
+}

@@ -1,0 +1,61 @@
+/** Shares S3's IAM over the link between regions. */
+import type { Undo } from '#common';
+import { followSecret, sessionKeyFile } from '#membership/folder/replaceable-secret';
+import { type IamCalls, SharedIam } from '#proxy/shared-iam';
+import type { Objects } from '../objects.ts';
+import type { DataPlaneParts } from '../parts.ts';
+import type { RegionContext } from './region-context.ts';
+
+export type IamParts = Pick<Objects, 'authenticator' | 'projectIds' | 'iamChanges'> &
+  Pick<DataPlaneParts, 'members' | 'membership'>;
+
+const service = 'iam';
+const resource = 's3';
+/** After this long, a member that has not been heard from no longer holds up the sharing. */
+const silentMsMax = 15_000;
+
+/** `identityHome` gives undefined until the link has opened. */
+export function openIam(
+  parts: RegionContext & IamParts,
+  identityHome: () => string | undefined,
+  opened: Undo,
+): void {
+  const { regions, members, membership, context } = parts;
+  const { clock, random, log } = context;
+  const openedMs = clock.monotonicMs();
+  const iam = new SharedIam({
+    link: regions,
+    call: (region, urgent) => regions.of<IamCalls>(region, service, { urgent }),
+    records: parts.objects.records,
+    authenticator: parts.authenticator,
+    projectIds: parts.projectIds,
+    secret: parts.salt,
+    sessionKey: followSecret(parts.folder, sessionKeyFile, clock),
+    identityHome: () => identityHome() ?? '',
+    isUpgraded: () => {
+      const hooks = members?.hooks();
+      if (identityHome() === undefined) return undefined;
+      if (hooks === undefined) return membership.isMember ? undefined : true;
+      const hasWaited = clock.monotonicMs() - openedMs > silentMsMax;
+      return hooks.allHave('shared-iam') ?? (hasWaited || undefined);
+    },
+    forget: () => void Atomics.add(parts.iamChanges, 0, 1),
+    clock,
+    random,
+    log,
+  });
+  const unfollow = regions.follow(() => {
+    iam.follow().catch((error: unknown) => {
+      log.warn({ err: error }, 'cannot follow the regions for IAM; retrying');
+    });
+  });
+  opened.add(() => {
+    unfollow();
+    return iam.close();
+  });
+  regions.offer(service, (from) => iam.calls(from));
+  regions.addLag(async () => iam.lags().map((lag) => ({ ...lag, kind: service, name: resource })));
+  regions.addComparison(service, async ({ region, name = resource }, run) =>
+    name === resource ? [{ name, ...(await iam.compare(region, run)) }] : [],
+  );
+}
