@@ -123,6 +123,9 @@ region-link:
 region-witness:
   test: replicator/regions/golden/region-witness.test.ts
   1: replicator/regions/golden/region-witness-1.json
+shared-iam:
+  test: proxy/s3/iam/regions/golden/shared-iam.test.ts
+  1: proxy/s3/iam/regions/golden/shared-iam-1.json
 measure-block:
   test: cloud/metering/store/measure-store.test.ts
   1: cloud/metering/store/golden/measure-block-v1-packed.bin

@@ -96,6 +96,8 @@ export class TestRegion {
   readonly secret: Buffer;
   accounts!: Accounts;
   iam!: SharedIam;
+  /** The sender, and another member that also answers calls. */
+  private members: SharedIam[] = [];
   private readonly world: IamRegions;
   private process = { isAlive: false };
 
@@ -135,43 +137,46 @@ export class TestRegion {
         const callee = peer(to);
         if (!process.isAlive || callee === undefined || !isReachable(to)) throw unreachable();
         if (callee.isOld) throw new Failure('busy', 'no-such-call', 'No such call');
-        const call = callee.iam.calls(this)[method];
+        const call = (callee.members[random.below(2)] ?? callee.iam).calls(this)[method];
         const result = structuredClone(await Reflect.apply(call, undefined, structuredClone(args)));
         world.sentLength += JSON.stringify([args, result]).length;
         if (!isReachable(to)) throw unreachable();
         return result;
       };
     this.accounts = accounts;
-    this.iam = new SharedIam({
-      ...shared,
-      log: silentLogger,
-      records: memoryRecords(rows, async () => {
-        await pause();
-        if (!process.isAlive) throw unreachable();
-      }),
-      link: {
-        self: this,
-        list: () =>
-          world.regions.includes(this) ? world.regions.filter((one) => one !== this) : [],
-        removed: () => (world.regions.includes(this) ? world.removed : []),
-        isReachable,
-        isSender: () => !this.isOld,
-        witness: async () => {},
-      },
-      call: (to) => ({
-        greet: send(to, 'greet'),
-        merge: send(to, 'merge'),
-        fetch: send(to, 'fetch'),
-      }),
-      identityHome: () => world.regions[0]?.name ?? '',
-      projectIds: async () => ['blue', 'red'],
-      isUpgraded: () => true,
-      forget: () => accounts.forget(),
-    });
+    const open = (isSender: boolean) =>
+      new SharedIam({
+        ...shared,
+        log: silentLogger,
+        records: memoryRecords(rows, async () => {
+          await pause();
+          if (!process.isAlive) throw unreachable();
+        }),
+        link: {
+          self: this,
+          list: () =>
+            world.regions.includes(this) ? world.regions.filter((one) => one !== this) : [],
+          removed: () => (world.regions.includes(this) ? world.removed : []),
+          isReachable,
+          isSender: () => isSender && !this.isOld,
+          witness: async () => {},
+        },
+        call: (to) => ({
+          greet: send(to, 'greet'),
+          merge: send(to, 'merge'),
+          fetch: send(to, 'fetch'),
+        }),
+        identityHome: () => world.regions[0]?.name ?? '',
+        projectIds: async () => ['blue', 'red'],
+        isUpgraded: () => true,
+        forget: () => accounts.forget(),
+      });
+    this.iam = open(true);
+    this.members = [this.iam, open(false)];
   }
 
   kill(): void {
-    if (this.process.isAlive) this.world.closing.push(this.iam.close());
+    if (this.process.isAlive) this.world.closing.push(...this.members.map((one) => one.close()));
     this.process.isAlive = false;
   }
 
@@ -248,8 +253,8 @@ export class IamRegions {
     this.random = seededRandom(seed);
   }
 
-  join(name: string): TestRegion {
-    const region = new TestRegion(this, name);
+  join(name: string, secret?: Buffer): TestRegion {
+    const region = new TestRegion(this, name, secret);
     this.regions.push(region);
     return region;
   }
