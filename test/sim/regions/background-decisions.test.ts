@@ -64,6 +64,8 @@ function siteOf(world: RegionsWorld, region: Region) {
     head: async (name: string) => objects.head(await ref(name)),
     startUpload: async () => uploads.create(await ref('upload'), {}),
     uploads: async () => (await uploads.list(await open(), { limit: 9 })).entries.length,
+    versions: async () =>
+      (await containers.listVersions(await open(), { limit: 99 })).entries.length,
     sizes: async () => {
       const { entries } = await containers.list(await open(), { limit: 99 });
       return Object.fromEntries(entries.flatMap((one) => (one.name ? [[one.name, one.size]] : [])));
@@ -147,7 +149,7 @@ test.each([undefined, 'enabled', 'suspended'])(
       expect(messageOf(paris.lifecycle.lastError)).toContain('while region oslo is unreachable');
       expect(await oslo.sizes()).not.toHaveProperty('expiry-left');
       await reconnect();
-      await passDay(paris, oslo);
+      for (let days = 0; days < 3; days++) await passDay(paris, oslo);
       await reconnect();
       for (const site of [paris, oslo]) {
         expect(await site.sizes()).toEqual({
@@ -155,6 +157,7 @@ test.each([undefined, 'enabled', 'suspended'])(
           ...{ 'rule-rewritten': 2, 'rule-spared': 1, 'rule-updated': 1 },
         });
         expect((await site.head('expiry-updated')).metadata).toEqual({ at: 'paris' });
+        expect(await site.versions()).toBe(6);
       }
     }),
 );
