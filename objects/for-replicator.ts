@@ -104,6 +104,7 @@ export { isLeftover } from './versions/legacy-versions.ts';
 export { listVersions } from './versions/list-versions.ts';
 export { NameVersions } from './versions/name-versions.ts';
 export {
+  applyPendingChange,
   type Entry,
   entryWithoutBody,
   toVersionRow,

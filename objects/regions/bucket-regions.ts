@@ -34,6 +34,10 @@ const SharedRegionState = Type.Object({
   filling: Type.Optional(Type.Array(Type.String())),
   /** Whether the bucket has its name in the global registry. Its copies must do the same. */
   ownsName: Type.Optional(Type.Boolean()),
+  /** When the home last changed each of the most recently changed settings. */
+  changedUs: Type.Optional(Type.Record(Type.String(), Type.Number())),
+  /** The ID of the ordinary container that became the bucket, if there was one. */
+  containerId: Type.Optional(Type.String()),
 });
 export type SharedRegionState = Static<typeof SharedRegionState>;
 
@@ -43,18 +47,31 @@ const LocalRegionState = Type.Object({
   floorUs: Type.Number(),
   /** This copy is leaving, and the home has received all its data. */
   isDrained: Type.Boolean(),
+  /** By region ID, the epochs of the copies that were then shown to have everything. */
+  drainedTo: Type.Optional(Type.Record(Type.String(), Type.String())),
+  /** By tag, until when that copy's writes had arrived here when the floor last rose. */
+  receivedUs: Type.Optional(Type.Record(Type.String(), Type.Number())),
+  /** The region's epoch when the copy was created, or took its peers' settings after a rollback. */
+  epoch: Type.Optional(Type.String()),
 });
 export type LocalRegionState = Static<typeof LocalRegionState>;
 
 export type BucketRegions = SharedRegionState & LocalRegionState;
+
+type Unsplit = SharedRegionState & Partial<LocalRegionState>;
 
 export const sharedField = 'regions';
 export const localField = 'regions-local';
 
 const parsed = new WeakMap<Fields, BucketRegions>();
 
+function split({ self, floorUs, isDrained, drainedTo, receivedUs, epoch, ...shared }: Unsplit) {
+  return { shared, local: { self, floorUs, isDrained, drainedTo, receivedUs, epoch } };
+}
+
+/** A member of release 0.3 moves the local fields that it does not know here. They are dropped. */
 export const sharedOf = (system: Fields): SharedRegionState =>
-  checked(SharedRegionState, JSON.parse(system[sharedField] ?? 'null'));
+  split(checked(SharedRegionState, JSON.parse(system[sharedField] ?? 'null'))).shared;
 
 /** Undefined for a container that has no copies. */
 export function regionsOf({ system }: Pick<Container, 'system'>): BucketRegions | undefined {
@@ -79,12 +96,8 @@ export function getRegions(container: Container): BucketRegions {
 export function withRegions(system: Fields, regions: BucketRegions | undefined): Fields {
   const { [sharedField]: _, [localField]: __, ...rest } = system;
   if (regions === undefined) return rest;
-  const { self, floorUs, isDrained, ...shared } = regions;
-  return {
-    ...rest,
-    [sharedField]: JSON.stringify(shared),
-    [localField]: JSON.stringify({ self, floorUs, isDrained }),
-  };
+  const { shared, local } = split(regions);
+  return { ...rest, [sharedField]: JSON.stringify(shared), [localField]: JSON.stringify(local) };
 }
 
 /** Rules that change or export a bucket's objects run only in its home region. */

@@ -20,9 +20,9 @@ export interface FeedDestination {
   /**
    * Brings the destination up to date with one name; must be idempotent. A failed name is retried
    * without delaying others. A failure with the fact `retryAfterMs` pauses the whole destination,
-   * and one with `isDeferred` is not reported.
+   * and one with `isDeferred` is not reported. Names from a scan always come through the backlog.
    */
-  send?(name: string, signal: AbortSignal): Promise<void>;
+  send?(name: string, signal: AbortSignal, isFromBacklog: boolean): Promise<void>;
   /** Like `send`, for the container's own row. */
   sendSettings?(signal: AbortSignal): Promise<void>;
   /** Lists names that may be missing at the destination. The first position is empty. */

@@ -185,12 +185,12 @@ export class Job {
   }
 
   /** Never rejects. */
-  private send(name: string, done: () => Promise<unknown>): Promise<void> {
+  private send(name: string, done: () => Promise<unknown>, isFromBacklog = false): Promise<void> {
     const { destination, stopped } = this;
     const sent = this.attempt(name, async () => {
       await (name === settingsName
         ? destination.sendSettings?.(stopped.signal)
-        : destination.send?.(name, stopped.signal));
+        : destination.send?.(name, stopped.signal, isFromBacklog));
       await done();
     }).then(() => {
       this.sending.delete(name);
@@ -222,7 +222,7 @@ export class Job {
   private async sendRow(row: StoredRow): Promise<void> {
     const startedUs = this.context.clock.latestUs();
     this.fromBacklog += 1;
-    await this.send(row.sort, () => this.backlog.remove(row, startedUs));
+    await this.send(row.sort, () => this.backlog.remove(row, startedUs), true);
     this.fromBacklog -= 1;
     this.onSent?.();
   }

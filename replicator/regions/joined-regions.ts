@@ -59,6 +59,7 @@ interface Snapshot {
   readonly peers: readonly Region[];
   readonly removed: readonly RemovedRegion[];
   readonly isRefilling: boolean;
+  readonly isStale: boolean;
 }
 
 const silentMsMax = 5_000;
@@ -125,6 +126,10 @@ export class JoinedRegions implements Regions {
 
   isRefilling(): boolean {
     return this.snapshot.isRefilling;
+  }
+
+  isStale(): boolean {
+    return this.snapshot.isStale;
   }
 
   /** The second exchange gives the peer the position that this region reached in the first. */
@@ -251,6 +256,7 @@ export class JoinedRegions implements Regions {
         successor: successorOf(directory, gone).name,
       })),
       isRefilling: witness.awaited.length > 0,
+      isStale: peers.some((peer) => witness.pairWith(peer).stage !== 'done'),
     };
   }
 

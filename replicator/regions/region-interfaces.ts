@@ -120,6 +120,11 @@ export interface Regions {
    */
   isRefilling(): boolean;
   /**
+   * Like `isRefilling`, but until this region's own comparisons have succeeded too. Until then it
+   * may have data that the peers have deleted. `follow` reports a change.
+   */
+  isStale(): boolean;
+  /**
    * Once this resolves, a rollback of either region to before the call changes its epoch. Calls
    * that are not urgent do this for the called region before they return.
    */

@@ -27,6 +27,7 @@ export function shareRegions(
     peers: link.peers(),
     removed: link.removed(),
     reachable: link.peers().flatMap(({ name }) => (link.isReachable(name) ? name : [])),
+    isStale: link.isStale(),
   });
   const inOrder = new KeyedLocks();
   return (isLinked) =>
@@ -54,6 +55,7 @@ export function followRegions(
         peers: () => next.peers,
         removed: () => next.removed,
         isReachable: (region) => next.reachable.includes(region),
+        isStale: () => next.isStale,
         call: (region, urgent) =>
           callsThrough((name, values) => callRegion(region, urgent, name, values)),
       };

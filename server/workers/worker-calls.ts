@@ -37,6 +37,7 @@ export interface RegionsState {
   readonly peers: ReturnType<RegionLink['peers']>;
   readonly removed: ReturnType<RegionLink['removed']>;
   readonly reachable: readonly string[];
+  readonly isStale: boolean;
 }
 
 export interface WorkerCalls {

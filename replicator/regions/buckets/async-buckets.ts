@@ -17,6 +17,7 @@ import type { AppliedPolicy, BucketCalls, BucketSite, RegionOptions } from './bu
 import { cleanupWorkKind, deleteBucket } from './bucket-copies.ts';
 import { type BucketLag, bucketLags, objectStatus } from './bucket-lag.ts';
 import { changeSettings } from './bucket-settings.ts';
+import { Comparisons } from './comparison/comparisons.ts';
 import { applyPolicy, createContainer } from './copies/apply-policy.ts';
 import { BucketProtection } from './copies/bucket-protection.ts';
 import { HomeDecisions } from './home-decisions.ts';
@@ -43,6 +44,7 @@ const sweepPolls = 600;
 export class AsyncBuckets {
   readonly policies: RegionPolicies;
   readonly protection: BucketProtection;
+  readonly comparisons: Comparisons;
   private readonly site: BucketSite;
   private readonly parts: ServePeerParts;
   private readonly workers: readonly RunningWorker[];
@@ -59,6 +61,7 @@ export class AsyncBuckets {
     const merges = new Gate({ name: 'region merges', inFlightMax: 128, waitingMax: 10_000 });
     this.site = site;
     this.policies = policies;
+    this.comparisons = new Comparisons(site, shipper);
     this.protection = new BucketProtection({ site, policies, accounts });
     this.parts = { site, shipper, home, policies, merges };
     const { pollMs } = site;
@@ -96,21 +99,24 @@ export class AsyncBuckets {
     return servePeer(this.parts, from);
   }
 
-  /** Call when the sender or the regions change. A removal restarts every bucket's upkeep. */
+  /** Call when the sender or the regions change. A removal or rollback restarts all upkeep. */
   update(isSender: boolean): Promise<void> {
-    const { site } = this;
+    const { site, comparisons } = this;
+    const upkeep = { site, shipper: this.parts.shipper, comparisons };
     return this.changes.within('', async () => {
-      const regions = [site.link.self(), ...site.link.removed()].map(({ id }) => id).join();
+      const { link } = site;
+      const epochs = [link.self(), ...link.peers()].flatMap(({ epoch }) => epoch || []);
+      const regions = [...[link.self(), ...link.removed()].map(({ id }) => id), ...epochs].join();
       if (isSender && this.sending?.regions === regions) return;
       await this.sending?.stop();
       this.sending = isSender
-        ? { regions, stop: site.replication.register(regionConsumer(site, this.parts.shipper)) }
+        ? { regions, stop: site.replication.register(regionConsumer(upkeep)) }
         : undefined;
     });
   }
 
   lags(): Promise<readonly BucketLag[]> {
-    return bucketLags(this.site);
+    return bucketLags(this.site, this.comparisons.log);
   }
 
   /**
@@ -157,6 +163,8 @@ export class AsyncBuckets {
     const { context } = this.site;
     const workIndex = createWorkIndex(context);
     await expireHeldRows(context, signal);
+    const followed = (await this.site.replication.localProgress())?.containers;
+    if (followed !== undefined) await this.comparisons.log.retain(followed);
     for await (const entry of indexedContainers(workIndex, cleanupWorkKind)) {
       const records = deletionsOf({ self: entry.name });
       await deleteRows(context.tables, records, { signal });

@@ -21,7 +21,7 @@ import {
   type RegionCopy,
 } from '#objects/for-replicator';
 import type { BucketSite } from './bucket-calls.ts';
-import { bucketRef, fetchNewestSettings, homeOf } from './bucket-settings.ts';
+import { bucketRef, checkRecovered, fetchNewestSettings, homeOf } from './bucket-settings.ts';
 import { readName } from './shipping/name-state.ts';
 import type { Shipper } from './shipping/shipper.ts';
 
@@ -50,6 +50,7 @@ export class BackgroundDecisions {
    * was restored from a snapshot. So a home goes on during a cut, unless it has started since.
    */
   async currentSettings(container: Container): Promise<Container> {
+    checkRecovered(this.site, container);
     const regions = getRegions(container);
     const atHome = isAtHome(container);
     const peers = atHome ? peersOf(regions) : [homeOf(regions)];
@@ -64,6 +65,8 @@ export class BackgroundDecisions {
 
   /** Decides in this region, and has the copies confirm the name if the decision needs that. */
   async delete(ref: ObjectRef, options: DeleteOptions): Promise<DeleteOutcome> {
+    if (this.site.link.isStale())
+      throw deferredFailure(`Object ${ref.name} cannot expire until this region is refilled`);
     const key = `${ref.container.id}/${ref.name}`;
     let confirmed = this.confirmed.get(key) ?? new Set<string>();
     for (let confirmations = 0; ; confirmations++) {

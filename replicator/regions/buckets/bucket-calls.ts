@@ -10,13 +10,15 @@ import type {
   WriteConditions,
 } from '#objects';
 import type { VersionSlot } from '#objects/for-replicator';
-import type { Region, RemovedRegion } from '../region-interfaces.ts';
+import type { LocalRegion, Region, RemovedRegion } from '../region-interfaces.ts';
 
 export interface RegionLink {
-  self(): Region;
+  self(): LocalRegion;
   peers(): readonly Region[];
   removed(): readonly RemovedRegion[];
   isReachable(region: string): boolean;
+  /** This region was rolled back, and its comparisons with the peers have not all succeeded. */
+  isStale(): boolean;
   /** Urgent calls are small, and a client waits for them. */
   call(region: string, urgent: boolean): BucketCalls;
 }
@@ -98,6 +100,40 @@ export interface RowRange {
   readonly digest: string;
 }
 
+export interface GroupedRange {
+  readonly from: string;
+  /** Exclusive. */
+  readonly until: string;
+  /** For each group of names, its character and its digest. */
+  readonly groups: string;
+}
+
+export interface RangeAnswer {
+  /** The characters of the groups that differ. */
+  readonly differing: string;
+  /** The digests of the callee's names in those groups. */
+  readonly digests: string;
+  /** Where the callee stopped, if it has too many rows in the range. */
+  readonly next: string | undefined;
+}
+
+export interface EndedCopy {
+  readonly tag: string;
+  readonly ageUs: number;
+}
+
+/** What a region knows of a bucket. */
+export interface CopyReport {
+  /** Also those of a home that has not recovered from a rollback. */
+  readonly settings: BucketSettings | undefined;
+  readonly ended: readonly EndedCopy[];
+  readonly floorUs: number;
+  /** The caller has all that the callee acknowledged before this time by its clock. 0 if unknown. */
+  readonly sentUntilUs: number;
+  /** The time since `sentUntilUs`. */
+  readonly lagUs: number;
+}
+
 export interface ProposedWrite extends OfferContent {
   readonly name: string;
   readonly id: string;
@@ -135,11 +171,17 @@ export interface BucketCalls {
   staged(bucket: BucketRef, transfer: string): Promise<readonly number[]>;
   stage(bucket: BucketRef, piece: Piece): Promise<void>;
   holds(bucket: BucketRef, offer: Offer): Promise<boolean>;
-  /** The keys and stamps in a range; undefined if they have this digest. */
+  /** Whether the callee once had the version, and has purged the record of its deletion. */
+  hasPurged(bucket: BucketRef, offer: Offer): Promise<boolean>;
+  compareNames(bucket: BucketRef, range: GroupedRange): Promise<RangeAnswer>;
+  /** Unlike the other calls about a bucket, it fetches no settings and needs no copy. */
+  report(bucket: BucketRef): Promise<CopyReport>;
+  /** For release 0.3: the keys and stamps in a range; undefined if they have this digest. */
   compare(bucket: BucketRef, range: RowRange): Promise<readonly string[] | undefined>;
   /** Sends one name to the caller. */
   flush(bucket: BucketRef, name: string): Promise<void>;
-  settings(container: ContainerName): Promise<BucketSettings | undefined>;
+  /** Fails while the callee may have lost the bucket `uid`, or its newest settings, by a rollback. */
+  settings(container: ContainerName, uid?: string): Promise<BucketSettings | undefined>;
   isNameFree(container: ContainerName, isGlobal: boolean): Promise<boolean>;
   isEmpty(bucket: BucketRef): Promise<boolean>;
   /** Makes the callee fetch the settings from the bucket's home. */

@@ -15,6 +15,7 @@ import { objectFailure } from '#objects/failures';
 import {
   type BucketRegions,
   checkCreated,
+  copyOf,
   countContainer,
   defaultPolicy,
   getRegions,
@@ -40,6 +41,7 @@ import {
 import { createCopies, isCopyRefused, newCopy, planCopies } from './copies/add-copies.ts';
 import { UnderReplicatedIndex, withoutLost } from './copies/missing-copies.ts';
 import { joinedOf } from './region-policies.ts';
+import { everyCopy, recordEnd } from './rollback/ended-copies.ts';
 
 /** The work index of former copies whose deletion records are still to be removed. */
 export const cleanupWorkKind = 'region-cleanup';
@@ -67,6 +69,7 @@ function newRegions(
     self: self.tag,
     floorUs: 0,
     isDrained: false,
+    epoch: site.link.self().epoch,
   };
 }
 
@@ -209,7 +212,8 @@ async function stampWrites(
   const container = await site.containers.update(account, name, (present) => {
     if (isImporting(present))
       throw importRefused(`Container ${name} is being imported. Wait until the import has ended`);
-    return { system: withRegions(present.system, regionsOf(present) ?? fresh) };
+    const regions = regionsOf(present) ?? { ...fresh, containerId: present.id };
+    return { system: withRegions(present.system, regions) };
   });
   await waitForStaleWriters(site, container);
   return container;
@@ -292,6 +296,9 @@ export async function endCopy(site: BucketSite, container: Container): Promise<v
       return await detach(site, container);
     if (!isFailure(error, 'missing')) throw error;
   }
+  const regions = getRegions(container);
+  if (regions.isClosing && copyOf(regions, regions.self) !== undefined)
+    await recordEnd(site.context, { uid: regions.uid, tag: everyCopy });
   await cleanUpLater(site, container);
 }
 

@@ -11,6 +11,7 @@ import {
 import { getRegions, peersOf, type RegionCopy, stampOf } from '#objects/for-replicator';
 import type { Lag } from '../region-interfaces.ts';
 import type { BucketSite } from './bucket-calls.ts';
+import type { ComparisonLog } from './comparison/comparison-log.ts';
 
 export interface BucketLag extends Omit<Lag, 'kind'> {
   /** `ACCOUNT/CONTAINER`, or `*` for buckets that the follower has not read yet. */
@@ -37,11 +38,10 @@ export const throughUsOf = (
     ? (jobOf(progress, container, peer) ?? progress).throughUs
     : 0;
 
-export async function bucketLags({
-  context,
-  link,
-  replication,
-}: BucketSite): Promise<readonly BucketLag[]> {
+export async function bucketLags(
+  { context, link, replication }: BucketSite,
+  comparisons: ComparisonLog,
+): Promise<readonly BucketLag[]> {
   const progress = await replication.progress();
   const { containers, behind, throughUs } = progress;
   if (
@@ -49,9 +49,20 @@ export async function bucketLags({
     (await createWorkIndex(context).list(replicationWorkKind, undefined, 1)).entries.length === 0
   )
     return [];
+  await comparisons.refresh();
   const lags = (containers ?? []).flatMap((container) => {
     const regions = regionsOf(container);
-    return (regions ? peersOf(regions) : []).map((peer) => lagOf(progress, container, peer));
+    return (regions ? peersOf(regions) : []).map((to) => {
+      const lag = lagOf(progress, container, to);
+      const { verifiedAtUs, failure } = comparisons.cached({ container, to });
+      return {
+        ...lag,
+        ...(verifiedAtUs !== undefined && { verifiedAtUs }),
+        ...(failure && {
+          unknown: `its last comparison failed, and is being repeated: ${failure.reason}`,
+        }),
+      };
+    });
   });
   const unread = containers === undefined ? behind.map((job) => job.throughUs) : [];
   const syncedUntilUs = progress.consumers.includes(consumerName)

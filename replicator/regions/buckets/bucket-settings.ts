@@ -34,7 +34,9 @@ import {
   withRegions,
 } from '#objects/for-replicator';
 import type { Region } from '../region-interfaces.ts';
-import type { BucketCalls, BucketRef, BucketSettings, BucketSite } from './bucket-calls.ts';
+import type { BucketCalls, BucketRef, BucketSettings, BucketSite, Offer } from './bucket-calls.ts';
+import { listEnded } from './rollback/ended-copies.ts';
+import { changedKeys, copiesKey, mergeSettings, nextRevision } from './rollback/merge-settings.ts';
 
 /** These workers find buckets in the work index, and drop those without rules. */
 const ruleWorkKinds = ['lifecycle', 'inventory'];
@@ -65,6 +67,48 @@ export const callHome = ({ link }: BucketSite, container: Container, urgent = tr
 
 export const isLost = ({ link }: BucketSite, { regionId }: RegionCopy): boolean =>
   link.removed().some(({ id }) => id === regionId);
+
+export const epochOf = ({ link }: BucketSite, { regionId }: RegionCopy): string =>
+  link.peers().find(({ id }) => id === regionId)?.epoch ?? '';
+
+/** Undefined if the peer runs a release that lacks the call. */
+export const ifKnown = <T>(call: Promise<T>): Promise<T | undefined> =>
+  call.catch((error: unknown) => {
+    if (isFailure(error) && error.code === 'no-such-call') return undefined;
+    throw error;
+  });
+
+/** The region was rolled back, and this copy has not taken its peers' settings since. */
+export function isUnrecovered({ link }: BucketSite, container: Container): boolean {
+  const regions = link.isStale() ? regionsOf(container) : undefined;
+  return regions !== undefined && regions.epoch !== link.self().epoch;
+}
+
+export function checkRecovered(site: BucketSite, container: Container): void {
+  if (isUnrecovered(site, container)) throw rolledBack(site, container);
+}
+
+export const rolledBack = ({ link }: BucketSite, { name }: ContainerName): Error =>
+  deferredFailure(
+    `Region ${link.self().name} was rolled back, and needs the settings of container ${name} from its other regions. Retry the request`,
+  );
+
+/** This region lacks the bucket, and may have had it before a rollback. */
+export const mayHaveLost = async ({ context, link }: BucketSite, uid: string): Promise<boolean> =>
+  link.isStale() && (await listEnded(context, uid)).length === 0;
+
+/** For `mergeOffer`. Only a `null` version can be replaced by a write that never saw it. */
+export const doubtfulAfterUs = ({ link }: BucketSite, { versionId }: Offer): number | undefined =>
+  link.isStale() && versionId === 'null' ? link.self().wentBackToUs : undefined;
+
+/** Undefined unless the settings are of this bucket, and not of another with its name. */
+export const settingsOfBucket = (
+  { uid }: BucketRef,
+  settings: BucketSettings | undefined,
+): BucketSettings | undefined =>
+  settings?.system[sharedField] !== undefined && sharedOf(settings.system).uid === uid
+    ? settings
+    : undefined;
 
 export const nameTaken = (name: string, region: string): Error =>
   objectFailure(
@@ -111,29 +155,66 @@ export async function openForPeer(
 /** Undefined if that region does not have the bucket. */
 export async function fetchSettings(
   site: BucketSite,
-  { account, name, uid }: BucketRef,
+  bucket: BucketRef,
   region: string,
 ): Promise<Container | undefined> {
+  const { account, name, uid } = bucket;
   const named = { account, name };
-  const settings = await site.link.call(region, true).settings(named);
-  const shared =
-    settings?.system[sharedField] === undefined ? undefined : sharedOf(settings.system);
-  if (settings === undefined || shared?.uid !== uid) return undefined;
+  const settings = settingsOfBucket(
+    bucket,
+    await site.link.call(region, true).settings(named, uid),
+  );
+  if (settings === undefined) return undefined;
+  const present = await readContainer(site.context, named);
   const container =
-    (await readContainer(site.context, named)) ??
-    (await createCopy(site, { ...named, ...settings }, region));
+    present === undefined
+      ? await createCopy(site, { ...named, ...settings }, region)
+      : await reattach(site, present, settings);
   const regions = regionsOf(container);
   if (regions?.uid !== uid) throw nameTaken(name, site.link.self().name);
-  if (compareRevisions(regions, shared) >= 0) return container;
-  return await updateBucket(site, container, (ours) => {
-    if (compareRevisions(ours, shared) >= 0) return {};
+  if (compareRevisions(regions, sharedOf(settings.system)) >= 0) return container;
+  return await adoptSettings(site, container, settings);
+}
+
+/** Takes a peer's settings if they are newer. After a rollback, they merge with this copy's. */
+export function adoptSettings(
+  site: BucketSite,
+  container: Container,
+  settings: BucketSettings,
+): Promise<Container> {
+  const theirs = { ...settings, shared: sharedOf(settings.system) };
+  return updateBucket(site, container, (ours, present) => {
+    const merges = isUnrecovered(site, present);
+    if (!merges && compareRevisions(ours, theirs.shared) >= 0) return {};
+    const { metadata, system, shared } = merges
+      ? mergeSettings({ ...present, shared: sharedOf(present.system) }, theirs)
+      : theirs;
     const isDrained =
       ours.isDrained && (ours.term === shared.term || copyOf(shared, ours.self) === undefined);
-    return {
-      metadata: settings.metadata,
-      system: withRegions(settings.system, { ...ours, ...shared, isDrained }),
-    };
+    return { metadata, system: withRegions(system, { ...ours, ...shared, isDrained }) };
   });
+}
+
+/** A rollback may have taken the home back to when the bucket was an ordinary container. */
+async function reattach(
+  site: BucketSite,
+  container: Container,
+  settings: BucketSettings,
+): Promise<Container> {
+  const theirs = { ...settings, shared: sharedOf(settings.system) };
+  const { containerId, uid, home } = theirs.shared;
+  const isSame = regionsOf(container) === undefined && container.id === containerId;
+  if (!isSame || !(await mayHaveLost(site, uid))) return container;
+  await site.replication.follow(containerNameOf(container));
+  const attached = await site.containers.update(container.account, container.name, (present) => {
+    if (present.id !== containerId || regionsOf(present) !== undefined) return {};
+    const before = { ...theirs.shared, term: 0, revision: -1, changedUs: {} };
+    const { metadata, system, shared } = mergeSettings({ ...present, shared: before }, theirs);
+    const local = { self: home, floorUs: 0, isDrained: false };
+    return { metadata, system: withRegions(system, { ...shared, ...local }) };
+  });
+  await waitForStaleWriters(site, attached);
+  return attached;
 }
 
 /** Takes the newest settings of those copies that answer. */
@@ -157,7 +238,10 @@ export async function fetchNewestSettings(
   return { newest, answered };
 }
 
-/** Only with the home's confirmation: another copy may have missed the bucket's deletion. */
+/**
+ * Only with the home's confirmation: another copy may have missed the bucket's deletion. A home
+ * that has lost the bucket by a rollback takes it from any copy.
+ */
 async function createCopy(
   site: BucketSite,
   bucket: ContainerName & BucketSettings,
@@ -166,7 +250,8 @@ async function createCopy(
   const shared = sharedOf(bucket.system);
   const self = shared.copies.find(({ regionId }) => regionId === site.link.self().id);
   const home = homeOf(shared);
-  if (self === undefined || (home.region !== region && !isLost(site, home)))
+  const isRestored = self === home && (await mayHaveLost(site, shared.uid));
+  if (self === undefined || (home.region !== region && !isLost(site, home) && !isRestored))
     throw deferredFailure(`Region ${site.link.self().name} has no copy of ${bucket.name}`);
   await site.replication.follow(bucket);
   const system = withRegions(bucket.system, {
@@ -174,6 +259,7 @@ async function createCopy(
     self: self.tag,
     floorUs: 0,
     isDrained: false,
+    ...(!isRestored && { epoch: site.link.self().epoch }),
   });
   const registry = {
     globalName: shared.ownsName === true,
@@ -222,10 +308,11 @@ export const reviseRegions = (
   container: Container,
   change: (regions: BucketRegions) => Partial<SharedRegionState>,
 ): Promise<Container> =>
-  changeRegions(site, container, (regions) => ({
-    ...change(regions),
-    revision: regions.revision + 1,
-  }));
+  changeRegions(site, container, (regions) => {
+    checkRecovered(site, container);
+    const nowUs = site.context.clock.latestUs();
+    return { ...change(regions), ...nextRevision(regions, [copiesKey], nowUs) };
+  });
 
 /** Notifies the peers at once. Failures are only returned, because each peer's job retries. */
 export async function announce(
@@ -245,6 +332,7 @@ export async function changeSettings(
 ): Promise<Container> {
   const requestedOf = (present: Container) => settingsOf({ ...present, ...change(present) });
   const { setsVersioning = false, isBinding = false } = change(opened);
+  if (isAtHome(opened)) checkRecovered(site, opened);
   // Swift clients PUT the container before each upload, which must not wait for another region.
   if (!setsVersioning && !isBinding && isDeepStrictEqual(requestedOf(opened), settingsOf(opened)))
     return opened;
@@ -254,13 +342,13 @@ export async function changeSettings(
   if (isAtHome(container)) {
     const changed = await updateBucket(site, container, (regions, present) => {
       checkCreated(present);
+      checkRecovered(site, present);
       const requested = change(present);
+      const keys = changedKeys(present, { ...present, ...requested });
+      const revision = nextRevision(regions, keys, site.context.clock.latestUs());
       return {
         ...requested,
-        system: withRegions(requested.system ?? present.system, {
-          ...regions,
-          revision: regions.revision + 1,
-        }),
+        system: withRegions(requested.system ?? present.system, { ...regions, ...revision }),
       };
     });
     await announce(site, changed);

@@ -1,57 +1,57 @@
 /** Completes changes of a bucket's copies when its row changes. `deferredFailure` retries. */
-import { inParallel, isRecent, pollUntil } from '#common';
+import { isRecent } from '#common';
 import { type Container, isAtHome, regionsOf } from '#objects';
 import {
   type BucketRegions,
   copyOf,
   deferredFailure,
-  discardReplaced,
   getRegions,
   isBeingCreated,
-  objectRef,
-  objectTable,
   peersOf,
   type RegionCopy,
   readContainer,
-  versionTable,
 } from '#objects/for-replicator';
 import type { BucketSite } from './bucket-calls.ts';
 import { detach, endCopy, finishCreation } from './bucket-copies.ts';
-import { throughUsOf } from './bucket-lag.ts';
 import {
   announce,
   bucketRef,
-  callHome,
   changeRegions,
+  checkRecovered,
   fetchSettings,
   homeOf,
   indexRuleWork,
   isLost,
   reviseRegions,
-  waitForStaleWriters,
 } from './bucket-settings.ts';
+import type { Comparisons } from './comparison/comparisons.ts';
 import { UnderReplicatedIndex, withoutLost } from './copies/missing-copies.ts';
-import { scanDifferences } from './shipping/compare-copies.ts';
+import { drain, erase } from './erase-copy.ts';
+import { recoverCopy } from './rollback/recover-copy.ts';
 import type { Shipper } from './shipping/shipper.ts';
 
 /** A creation, deletion or policy change without progress for this long was interrupted. */
 const abandonedPolls = 30;
-const catchUpPolls = 60;
-const inFlightMax = 32;
 
-interface Upkeep {
+export interface UpkeepParts {
   readonly site: BucketSite;
   readonly shipper: Shipper;
+  readonly comparisons: Comparisons;
+}
+
+export interface Upkeep extends UpkeepParts {
   readonly signal: AbortSignal;
 }
 
 export async function reconcileBucket(upkeep: Upkeep, known: Container): Promise<void> {
   const { site } = upkeep;
-  const container = await readContainer(site.context, known);
+  const stored = await readContainer(site.context, known);
+  const container = stored && (await recoverCopy(site, stored, upkeep.signal));
   const regions = container && regionsOf(container);
   if (container === undefined || regions === undefined) return;
   const self = copyOf(regions, regions.self);
   if (self === undefined && regions.isDrained) return await erase(upkeep, container);
+  checkRecovered(site, container);
   // This region was removed. It keeps its data, including unsent writes.
   if (self?.regionId !== site.link.self().id || isLost(site, self))
     return await detach(site, container);
@@ -130,54 +130,4 @@ async function inherit(site: BucketSite, container: Container): Promise<void> {
     return { ...left, home: self, term: term + 1, copies, awaited, isClosing: false };
   });
   await announce(site, inherited);
-}
-
-/** Waits for the job, then compares everything, because erasing a copy must not rely on clocks. */
-async function drain({ site, shipper, signal }: Upkeep, container: Container): Promise<void> {
-  const { clock } = site.context;
-  const regions = getRegions(container);
-  const to = homeOf(regions);
-  await waitForStaleWriters(site, container);
-  const sinceUs = clock.latestUs();
-  const polling = { clock, signal, everyMs: site.pollMs, limitMs: catchUpPolls * site.pollMs };
-  const hasCaughtUp = async () =>
-    throughUsOf(await site.replication.progress(), container, to) > sinceUs;
-  if (!(await pollUntil(polling, hasCaughtUp))) throw deferredFailure('The home has not caught up');
-  for (let position: string | undefined = ''; position !== undefined; ) {
-    signal.throwIfAborted();
-    const { names, next } = await scanDifferences(site, { container, to }, position);
-    await inParallel(names, inFlightMax, (name) =>
-      shipper.ship({ container, name, to, signal, isForced: true }),
-    );
-    position = next;
-  }
-  const isLeaving = copyOf(regions, regions.self)?.isLeaving === true;
-  if (isLeaving)
-    await changeRegions(site, container, ({ term }) => ({ isDrained: term === regions.term }));
-  await callHome(site, container).drained(bucketRef(container), isLeaving);
-}
-
-/** Deletes the rows of a copy that has left. No deletion is recorded, and none is shipped. */
-async function erase({ site, signal }: Upkeep, container: Container): Promise<void> {
-  const { context } = site;
-  await waitForStaleWriters(site, container);
-  for (const table of [versionTable, objectTable])
-    for (let marker: string | undefined = ''; marker !== undefined; ) {
-      signal.throwIfAborted();
-      const page = await context.tables.list({
-        table,
-        partition: container.id,
-        marker,
-        limit: 1_000,
-      });
-      const keys: readonly string[] = page.entries.flatMap(({ row }) => row?.sort ?? []);
-      await inParallel(keys, inFlightMax, async (sort) => {
-        const ref = { ...objectRef(container, sort), table };
-        const { previous } = await context.tables.update(ref, () => 'delete', { wasRead: true });
-        if (table === objectTable) discardReplaced(context, ref, previous);
-      });
-      marker = page.more ? keys.at(-1) : undefined;
-    }
-  await site.containers.delete(container.account, container.name);
-  await endCopy(site, container);
 }

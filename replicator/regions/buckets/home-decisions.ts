@@ -42,7 +42,7 @@ import {
 } from '#objects/for-replicator';
 import type { BackgroundDecisions } from './background-decisions.ts';
 import type { AcceptedWrite, BucketSite, Offer, ProposedWrite } from './bucket-calls.ts';
-import { bucketRef, callHome, homeOf } from './bucket-settings.ts';
+import { bucketRef, callHome, checkRecovered, homeOf } from './bucket-settings.ts';
 import { mergeOffer } from './shipping/merge-offer.ts';
 import { endTransfer, receiveBytes, receiveFields } from './shipping/receive-content.ts';
 import { metaOf } from './shipping/send-content.ts';
@@ -226,21 +226,28 @@ export class HomeDecisions {
     });
   }
 
-  /** Step 1. A new home also queries the surviving regions until they have sent everything. */
+  /**
+   * Step 1. A new home also queries the surviving regions until they have sent everything. One that
+   * was rolled back queries all, and learns from its offers what they have deleted.
+   */
   private async gather({ container, name }: ObjectRef, fromAll = false): Promise<void> {
+    const { link } = this.site;
+    const offersAll = link.isStale();
+    const ship = (to: RegionCopy) =>
+      this.shipper.ship({ container, name, to, isForced: true, offersAll });
     checkName(name);
     const regions = writableRegions(container);
     if (!isAtHome(container)) {
-      await this.shipper.ship({ container, name, to: homeOf(regions), isForced: true });
+      await ship(homeOf(regions));
       return;
     }
+    checkRecovered(this.site, container);
     const peers = peersOf(regions).filter(
-      ({ tag }) => fromAll || (regions.term > 0 && regions.awaited.includes(tag)),
+      ({ tag }) => fromAll || offersAll || (regions.term > 0 && regions.awaited.includes(tag)),
     );
+    if (offersAll) await Promise.all(peers.map(ship));
     await Promise.all(
-      peers.map(({ region }) =>
-        this.site.link.call(region, true).flush(bucketRef(container), name),
-      ),
+      peers.map(({ region }) => link.call(region, true).flush(bucketRef(container), name)),
     );
   }
 }

@@ -1,21 +1,22 @@
 /** Asynchronous buckets as a feed consumer: one job per peer's copy, and one for upkeep. */
 import { Failure, isFailure } from '#common';
 import { type Container, type FeedConsumer, type FeedDestination, regionsOf } from '#objects';
-import { copyOf, getRegions, peersOf, type RegionCopy } from '#objects/for-replicator';
-import type { BucketSite } from './bucket-calls.ts';
+import { copyOf, getRegions, peersOf } from '#objects/for-replicator';
 import { consumerName } from './bucket-lag.ts';
 import { bucketRef } from './bucket-settings.ts';
-import { reconcileBucket } from './bucket-upkeep.ts';
+import { reconcileBucket, type UpkeepParts } from './bucket-upkeep.ts';
+import type { CopyPair } from './comparison/compare-names.ts';
 import { noteSegments } from './copies/segment-containers.ts';
-import { scanDifferences } from './shipping/compare-copies.ts';
+
 import { purgeAfterMs, purgeDeletions } from './shipping/purge-deletions.ts';
-import type { Shipper } from './shipping/shipper.ts';
 
 /** About 1,000 objects a second at a round trip of 100 ms. */
 const inFlightMax = 256;
 const auditMs = 86_400_000;
+/** After a comparison has failed. */
+const reauditMs = 60_000;
 
-export function regionConsumer(site: BucketSite, shipper: Shipper): FeedConsumer {
+export function regionConsumer(parts: UpkeepParts): FeedConsumer {
   return {
     name: consumerName,
     remedy: 'see `pileus region status` here, and `pileus status` in the other region',
@@ -23,19 +24,12 @@ export function regionConsumer(site: BucketSite, shipper: Shipper): FeedConsumer
       const regions = regionsOf(container);
       if (regions === undefined) return [];
       const peers = copyOf(regions, regions.self) === undefined ? [] : peersOf(regions);
-      return [
-        upkeepOf(site, shipper, container),
-        ...peers.map((to) => peerOf(site, shipper, { container, to })),
-      ];
+      return [upkeepOf(parts, container), ...peers.map((to) => peerOf(parts, { container, to }))];
     },
   };
 }
 
-function peerOf(
-  site: BucketSite,
-  shipper: Shipper,
-  job: { readonly container: Container; readonly to: RegionCopy },
-): FeedDestination {
+function peerOf({ site, shipper, comparisons }: UpkeepParts, job: CopyPair): FeedDestination {
   const { link, pollMs } = site;
   const { container, to } = job;
   const pausing = <T>(work: Promise<T>) =>
@@ -49,24 +43,28 @@ function peerOf(
   return {
     key: to.tag,
     inFlightMax,
-    auditMs,
-    send: async (name, signal) => {
-      const [newest] = await pausing(shipper.ship({ container, name, to, signal }));
+    get auditMs() {
+      return comparisons.log.cached(job).failure === undefined ? auditMs : reauditMs;
+    },
+    send: async (name, signal, offersAll) => {
+      const [newest] = await pausing(shipper.ship({ container, name, to, signal, offersAll }));
       await noteSegments(site, container, newest?.row);
     },
     sendSettings: async () => {
-      await pausing(link.call(to.region, true).merge(bucketRef(container), [], 'forced'));
+      // Not urgent, so that a rollback to before this revision is noticed.
+      await pausing(link.call(to.region, false).merge(bucketRef(container), [], 'forced'));
     },
-    scan: (after) => pausing(scanDifferences(site, job, after)),
+    scan: (after) => pausing(comparisons.audit(job, after)),
   };
 }
 
-function upkeepOf(site: BucketSite, shipper: Shipper, container: Container): FeedDestination {
+function upkeepOf(parts: UpkeepParts, container: Container): FeedDestination {
+  const { site } = parts;
   return {
     key: getRegions(container).self,
     inFlightMax: 1,
     auditMs: purgeAfterMs,
-    sendSettings: (signal) => reconcileBucket({ site, shipper, signal }, container),
+    sendSettings: (signal) => reconcileBucket({ ...parts, signal }, container),
     scan: async (after) => ({ names: [], next: await purgeDeletions(site, container, after) }),
   };
 }

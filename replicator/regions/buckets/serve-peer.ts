@@ -25,15 +25,23 @@ import { deleteAtHome, isEmptyHere } from './bucket-copies.ts';
 import {
   bucketRef,
   changeSettings,
+  checkRecovered,
+  doubtfulAfterUs,
+  mayHaveLost,
   openForPeer,
   reviseRegions,
+  rolledBack,
   settingsOf,
 } from './bucket-settings.ts';
 import { refreshFromHome } from './bucket-upkeep.ts';
+import { answerRange } from './comparison/compare-names.ts';
+import { compareRange } from './comparison/compare-rows.ts';
 import { applyPolicy } from './copies/apply-policy.ts';
 import type { HomeDecisions } from './home-decisions.ts';
 import type { RegionPolicies } from './region-policies.ts';
-import { compareRange } from './shipping/compare-copies.ts';
+import { recordEnd } from './rollback/ended-copies.ts';
+import { hasPurged } from './rollback/purged-deletions.ts';
+import { reportCopy } from './rollback/report-copy.ts';
 import { mergeOffer } from './shipping/merge-offer.ts';
 import { readName } from './shipping/name-state.ts';
 import { endTransfer, stagedPieces, stagePiece } from './shipping/receive-content.ts';
@@ -90,13 +98,22 @@ export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
           compareWrites(ours.stamp, decodeStamp(stamp)) === 0,
       );
     },
+    hasPurged: async (bucket, offer) => hasPurged(context, await containerOf(bucket), offer),
+    compareNames: async (bucket, range) => answerRange(context, await containerOf(bucket), range),
+    report: (bucket) => reportCopy(site, bucket, from),
     compare: async (bucket, range) => compareRange(context, await containerOf(bucket), range),
     flush: async (bucket, name) => {
       await shipper.ship({ ...(await open(bucket)), name, isForced: true });
     },
-    settings: async (named) => {
+    settings: async (named, uid) => {
       const container = await readContainer(context, named);
-      return container && regionsOf(container) && settingsOf(container);
+      const regions = container && regionsOf(container);
+      // The caller would take a missing bucket for a deleted one, and stale settings for new ones.
+      const isMissing = regions === undefined || (uid ?? regions.uid) !== regions.uid;
+      if (isMissing && (await mayHaveLost(site, uid ?? ''))) throw rolledBack(site, named);
+      if (container === undefined || regions === undefined) return undefined;
+      if (isAtHome(container)) checkRecovered(site, container);
+      return settingsOf(container);
     },
     isNameFree: async ({ account, name }, isGlobal) => {
       site.containers.forget(account, name);
@@ -120,11 +137,12 @@ export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
 
 /** One object's failure is its verdict, so that the others of its batch succeed. */
 async function receive(
-  { context, link }: BucketSite,
+  site: BucketSite,
   { container, to }: Opened,
   offer: Offer,
   mode: MergeMode,
 ): Promise<OfferVerdict> {
+  const { context, link } = site;
   const { name, versionId, stamp } = offer;
   const isStillHeld = () =>
     link.call(to.region, true).holds(bucketRef(container), { name, versionId, stamp });
@@ -135,6 +153,7 @@ async function receive(
       offer,
       isStillHeld,
       isConfirmation: mode === 'confirm',
+      wentBackToUs: doubtfulAfterUs(site, offer),
     });
     await endTransfer(context, container, offer.transfer);
     if (verdict !== 'body' || mode === 'forced') return verdict;
@@ -180,6 +199,8 @@ function answerAtHome({ site, home }: ServePeerParts, from: Region): Pick<Bucket
     deleteBucket: async (bucket) => deleteAtHome(site, (await open(bucket)).container),
     drained: async (bucket, isLeaving) => {
       const { container, to } = await open(bucket);
+      // Only the caller may know which of this region's objects were deleted since its snapshot.
+      if (site.link.isStale()) throw deferredFailure('The home is being refilled');
       await reviseRegions(site, container, (regions) => {
         if (regions.term !== bucket.term || copyOf(regions, to.tag)?.isLeaving !== isLeaving)
           throw deferredFailure('The copies have changed');
@@ -189,6 +210,7 @@ function answerAtHome({ site, home }: ServePeerParts, from: Region): Pick<Bucket
           copies: regions.copies.filter(({ tag }) => !isLeaving || tag !== to.tag),
         };
       });
+      if (isLeaving) await recordEnd(site.context, { uid: bucket.uid, tag: to.tag });
     },
   };
 }

@@ -17,6 +17,7 @@ export async function openBuckets(
     peers: () => regions.list(),
     removed: () => regions.removed(),
     isReachable: (region) => regions.isReachable(region),
+    isStale: () => regions.isStale(),
     call: (region, urgent) => regions.of<BucketCalls>(region, service, { urgent }),
   };
   const buckets = new AsyncBuckets(objects, {
@@ -35,6 +36,7 @@ export async function openBuckets(
   await share(true);
   regions.offer(service, (from) => buckets.calls(from));
   regions.addLag(async () => (await buckets.lags()).map((lag) => ({ ...lag, kind: 'bucket' })));
+  regions.addComparison('bucket', buckets.comparisons.compare);
   await buckets.update(regions.isSender());
   return buckets;
 }

@@ -22,6 +22,25 @@ const port = 8096;
 const none = async () => [];
 const done = async () => {};
 
+export const withoutControlPlane = {
+  endpoints: { api: '', dashboard: '' },
+  identity: {
+    beginJoin: async () => Buffer.alloc(0),
+    completeJoin: done,
+    endJoin: done,
+    isFollowing: async () => true,
+    admit: none,
+    handOver: done,
+  },
+  controlPlane: {
+    answer: done,
+    identityLag: none,
+    volumeLag: none,
+    compareIdentity: none,
+    compareVolumes: none,
+  },
+};
+
 export function openLinkHost(parts: LinkHostParts): Promise<LinkEndpoint> {
   const { region, index, clock, network } = parts;
   const host = `${region}-${index}`;
@@ -32,21 +51,6 @@ export function openLinkHost(parts: LinkHostParts): Promise<LinkEndpoint> {
     member: address,
     listenAddress: { host, port },
     advertisedAddress: address,
-    endpoints: { api: '', dashboard: '' },
-    identity: {
-      beginJoin: async () => Buffer.alloc(0),
-      completeJoin: done,
-      endJoin: done,
-      isFollowing: async () => true,
-      admit: none,
-      handOver: done,
-    },
-    controlPlane: {
-      answer: done,
-      identityLag: none,
-      volumeLag: none,
-      compareIdentity: none,
-      compareVolumes: none,
-    },
+    ...withoutControlPlane,
   });
 }

@@ -187,6 +187,7 @@ export class Region {
         peers: () => regions.list(),
         removed: () => regions.removed(),
         isReachable: (region) => regions.isReachable(region),
+        isStale: () => regions.isStale(),
         call: (region, urgent) => regions.of<BucketCalls>(region, 'buckets', { urgent }),
       },
       pieceBytes: 1_000,
@@ -195,6 +196,7 @@ export class Region {
     regions.follow(() => void buckets.update(regions.isSender()));
     regions.offer('buckets', (from) => this.around.observe(from, this, buckets.calls(from)));
     regions.addLag(async () => (await buckets.lags()).map((lag) => ({ ...lag, kind: 'bucket' })));
+    regions.addComparison('bucket', buckets.comparisons.compare);
     void buckets.update(regions.isSender());
     return buckets;
   }

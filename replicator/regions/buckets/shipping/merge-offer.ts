@@ -42,6 +42,7 @@ import {
   withActiveExpiry,
   withCurrentContainer,
   withDormantExpiry,
+  writtenUs,
 } from '#objects/for-replicator';
 import type { Offer, OfferVerdict } from '../bucket-calls.ts';
 import { keepConflict } from './held-rows.ts';
@@ -60,6 +61,8 @@ export interface MergeRequest {
   /** Checks with the sender that it still has the offered version. */
   readonly isStillHeld: () => Promise<boolean>;
   readonly isConfirmation?: boolean;
+  /** After a rollback, the winner may follow a lost write in place of an own one of a later time. */
+  readonly wentBackToUs?: number | undefined;
   /** Set if this region has already stored the bytes. */
   readonly bytes?: ReceivedBytes;
 }
@@ -119,7 +122,7 @@ async function plan(
   const mayBePurged = present === undefined && stamp.timeUs <= regions.floorUs;
   if (offer.isDeleted) {
     if (mayBePurged && ours === undefined && merging.isConfirmation) return { verdict: 'held' };
-    await keepLoser(context, container, present, stamp);
+    await keepLoser(context, merging, present, stamp);
     await recordDeletion(context, regions, { ...offer, stamp });
     return {};
   }
@@ -130,7 +133,7 @@ async function plan(
   if (bytes === undefined) return { verdict: 'body' };
   // The object may have been deleted everywhere, and its record purged, during the offer.
   if (mayBePurged && !(await merging.isStillHeld())) return { verdict: 'later' };
-  await keepLoser(context, container, present, stamp);
+  await keepLoser(context, merging, present, stamp);
   return { next: { info, version, ...bytes } };
 }
 
@@ -155,14 +158,15 @@ async function planRevision(
 /** The region that took the write keeps the loser. All do if that region has no copy any more. */
 async function keepLoser(
   context: ObjectContext,
-  container: Container,
+  { container, wentBackToUs = Number.POSITIVE_INFINITY }: MergeRequest,
   loser: VersionRow | undefined,
   winner: Stamp,
 ): Promise<void> {
   if (loser?.version.kind !== 'object') return;
   const [regions, stamp] = [getRegions(container), stampOf(loser.info)];
   const isOurs = stamp.origin === regions.self || copyOf(regions, stamp.origin) === undefined;
-  if (isOurs && !follows(winner, stamp))
+  const mayBeUnseen = stamp.origin === regions.self && writtenUs(stamp) > wentBackToUs;
+  if (mayBeUnseen || (isOurs && !follows(winner, stamp)))
     await keepConflict(context, { container, name: loser.info.name }, loser);
 }
 

@@ -48,7 +48,7 @@ export async function readName(context: ObjectContext, ref: ObjectRef): Promise<
   return { held: [...byId.values()], isIrregular };
 }
 
-const heldOf = (row: VersionRow): StampedVersion => ({
+export const heldOf = (row: VersionRow): StampedVersion => ({
   name: row.info.name,
   versionId: publicVersionId(row.version),
   stamp: stampOf(row.info),

@@ -1,10 +1,11 @@
 /**
  * Purges deletion records, a page at a time.
  *
- * 1. Choose records that were shipped to all peers at least an hour ago.
+ * 1. Choose records that are an hour older than the lag to and from every peer.
  * 2. Have every peer confirm each, under the same list of copies.
  * 3. Raise the bucket's floor to their times. New writes are stamped above it, and an offer below
- *    it is checked with its sender.
+ *    it is checked with its sender. With it, store how far each peer's writes have arrived
+ *    (`../rollback/purged-deletions.ts`).
  * 4. Once all API nodes know the floor, delete the records that have not changed.
  */
 
@@ -23,7 +24,7 @@ import {
 import { sameVersion } from '#wire';
 import type { BucketSite } from '../bucket-calls.ts';
 import { throughUsOf } from '../bucket-lag.ts';
-import { bucketRef, changeRegions, waitForStaleWriters } from '../bucket-settings.ts';
+import { bucketRef, changeRegions, ifKnown, waitForStaleWriters } from '../bucket-settings.ts';
 import { offersMax } from './offer-batches.ts';
 import { offerOf } from './shipper.ts';
 
@@ -39,10 +40,15 @@ export async function purgeDeletions(
 ): Promise<string | undefined> {
   const { tables, clock } = site.context;
   const regions = getRegions(container);
-  if (!peersOf(regions).every(({ region }) => site.link.isReachable(region))) return undefined;
+  const [{ link }, peers] = [site, peersOf(regions)];
+  if (link.isStale() || !peers.every(({ region }) => link.isReachable(region))) return undefined;
   const progress = await site.replication.progress();
-  const shipped = peersOf(regions).map((peer) => throughUsOf(progress, container, peer));
-  const beforeUs = Math.min(clock.earliestUs(), ...shipped) - purgeAfterMs * 1000;
+  const shipped = peers.map((peer) => throughUsOf(progress, container, peer));
+  const reports = await Promise.all(
+    peers.map(({ region }) => ifKnown(link.call(region, true).report(bucketRef(container)))),
+  );
+  const lagUs = Math.max(0, ...reports.map((report) => report?.lagUs ?? 0));
+  const beforeUs = Math.min(clock.earliestUs() - lagUs, ...shipped) - purgeAfterMs * 1000;
   const page = await tables.list({ ...deletionsOf(regions), marker, limit: pageRows });
   const rows = page.entries.flatMap(({ row }) => row ?? []);
   const timeOf = (row: StoredRow) => decodeDeletion(row).stamp.timeUs;
@@ -50,9 +56,14 @@ export async function purgeDeletions(
   const confirmed: StoredRow[] = [];
   for (let at = 0; at < due.length; at += offersMax)
     confirmed.push(...(await confirm(site, container, due.slice(at, at + offersMax))));
-  if (confirmed.length > 0) {
+  // A copy that was added or refilled never had the records that its peers had purged by then.
+  const floors = container.createdUs < beforeUs ? reports.map((one) => one?.floorUs ?? 0) : [];
+  const leastUs = Math.max(0, ...floors, ...confirmed.map(timeOf));
+  if (confirmed.length > 0 || leastUs > regions.floorUs) {
+    const received = peers.map(({ tag }, at) => [tag, reports[at]?.sentUntilUs ?? 0]);
     await changeRegions(site, container, ({ floorUs }) => ({
-      floorUs: Math.max(floorUs, ...confirmed.map(timeOf)),
+      floorUs: Math.max(floorUs, leastUs),
+      receivedUs: Object.fromEntries(received),
     }));
     await waitForStaleWriters(site, container);
   }

@@ -16,9 +16,11 @@ import {
   NameVersions,
   type RegionCopy,
   withStamp,
+  writtenUs,
 } from '#objects/for-replicator';
 import type { BucketSite, Offer, OfferVerdict } from '../bucket-calls.ts';
-import { bucketRef } from '../bucket-settings.ts';
+import { bucketRef, doubtfulAfterUs, epochOf } from '../bucket-settings.ts';
+import { dropVersion, isPurgedElsewhere } from '../rollback/purged-deletions.ts';
 import { mergeOffer } from './merge-offer.ts';
 import { readName, type StampedVersion } from './name-state.ts';
 import { makeNewestCurrent } from './newest-is-current.ts';
@@ -29,6 +31,10 @@ export interface Shipment extends ObjectRef {
   readonly to: RegionCopy;
   /** A client waits for it. */
   readonly isForced?: boolean;
+  /** Also offers what the peer wrote or has confirmed, because it may have lost that. */
+  readonly offersAll?: boolean;
+  /** The peer must take the bytes from this region, even if it can reach their origin. */
+  readonly isRepair?: boolean;
   /** The ID of a proposal that is left out. */
   readonly except?: string;
   readonly signal?: AbortSignal;
@@ -67,8 +73,11 @@ export class Shipper {
     const first = await readName(context, shipment);
     if (first.isIrregular) await makeNewestCurrent(context, shipment);
     const { held } = first.isIrregular ? await readName(context, shipment) : first;
+    // A client must not wait for the refill of a peer that has lost its own writes.
+    const mayLackOwn = shipment.offersAll || (shipment.isForced && epochOf(this.site, to) !== '');
     const [newest, ...others] = held.filter(
-      ({ stamp }) => (stamp.reviser || stamp.origin) !== to.tag && stamp.proposal !== except,
+      ({ stamp }) =>
+        (mayLackOwn || (stamp.reviser || stamp.origin) !== to.tag) && stamp.proposal !== except,
     );
     const errors: unknown[] = [];
     const send = (one: StampedVersion) =>
@@ -80,15 +89,18 @@ export class Shipper {
   }
 
   private async shipOnce(shipment: Shipment, held: StampedVersion): Promise<void> {
+    const { container, to, offersAll = false } = shipment;
     const key =
       held.versionId === 'null'
         ? undefined
-        : hash('md5', JSON.stringify([shipment.to.tag, offerOf(held)]), 'base64');
-    if (key !== undefined && this.known.get(key)) return;
+        : hash('md5', JSON.stringify([to.tag, epochOf(this.site, to), offerOf(held)]), 'base64');
+    if (key !== undefined && !offersAll && this.known.get(key)) return;
     shipment.signal?.throwIfAborted();
     const verdict = await this.negotiate(shipment, held);
-    const { region } = shipment.to;
-    if (verdict === 'held') {
+    const { region } = to;
+    if (verdict === 'purged') {
+      await dropVersion(this.site, container, offerOf(held));
+    } else if (verdict === 'held') {
       if (key !== undefined) this.known.set(key, true);
     } else if (typeof verdict !== 'object') {
       throw deferredFailure(
@@ -103,9 +115,10 @@ export class Shipper {
     } else {
       const offer: Offer = { ...offerOf(held), stamp: verdict.deleted, isDeleted: true };
       await mergeOffer(this.site.context, {
-        container: shipment.container,
+        container,
         offer,
         isStillHeld: async () => true,
+        wentBackToUs: doubtfulAfterUs(this.site, offer),
       });
     }
   }
@@ -113,14 +126,17 @@ export class Shipper {
   private async negotiate(
     shipment: Shipment,
     held: StampedVersion,
-  ): Promise<OfferVerdict | undefined> {
-    const { container, to, signal, isForced = false } = shipment;
-    const { context } = this.site;
+  ): Promise<OfferVerdict | 'purged' | undefined> {
+    const { container, to, signal, isForced = false, isRepair = false } = shipment;
+    const { context, link } = this.site;
+
     const { stamp } = held;
     const offer = (content?: Partial<Offer>) =>
       this.offer(shipment, { ...offerOf(held), ...content });
     if (held.row === undefined) return await offer();
     const isRecent =
+      !link.isStale() &&
+      !isRepair &&
       stamp.origin === getRegions(container).self &&
       Math.abs(context.clock.nowUs() - stamp.timeUs) < recentUs;
     const isProposer = isRecent && !isForced && stamp.proposal.startsWith(`${to.tag}:`);
@@ -129,6 +145,8 @@ export class Shipper {
     const row = { ...held.row, info: withStamp(held.row.info, stamp) };
     if (needed === 'fields') return await offer({ meta: await metaOf(this.site, row) });
     if (needed !== 'body' || isProposer) return needed;
+    if (link.isStale() && (await isPurgedElsewhere(this.site, container, offerOf(held))))
+      return 'purged';
     if (row.body === undefined && row.stored.bodyLength > 0) {
       row.body = (
         await (await NameVersions.read(context, shipment, true)).at(row.version.order)
@@ -137,18 +155,19 @@ export class Shipper {
     }
     const transfer = hash(
       'sha256',
-      JSON.stringify([held.name, held.versionId, stamp.timeUs, stamp.origin]),
+      JSON.stringify([held.name, held.versionId, stamp.timeUs, stamp.origin, writtenUs(stamp)]),
     );
     return await this.content.send({ container, region: to.region, row, transfer, signal }, offer);
   }
 
   private async offer(
-    { container, to, isForced = false }: Shipment,
+    { container, to: { region }, isForced = false, isRepair = false }: Shipment,
     offer: Offer,
   ): Promise<OfferVerdict | undefined> {
     const isSmall = (offer.body?.length ?? 0) <= urgentBytesMax && offer.transfer === undefined;
-    if (isSmall && !isForced) return await this.batches.send(container, to.region, offer);
-    const peer = this.site.link.call(to.region, isSmall);
-    return (await peer.merge(bucketRef(container), [offer], isForced ? 'forced' : 'background'))[0];
+    const mode = isForced || isRepair ? 'forced' : 'background';
+    if (isSmall && !isForced) return await this.batches.send({ container, region, mode }, offer);
+    const peer = this.site.link.call(region, isSmall);
+    return (await peer.merge(bucketRef(container), [offer], mode))[0];
   }
 }

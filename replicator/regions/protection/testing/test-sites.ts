@@ -102,7 +102,7 @@ export class TestSite {
       peers: regions.list,
       removed: () => all.directory.removed,
       isReachable: regions.isReachable,
-      isRefilling: () => false,
+      isStale: () => false,
       call: (region: string) => regions.of<BucketCalls>(region, 'buckets'),
     };
     this.openBuckets = () =>

@@ -1,4 +1,4 @@
-/** Finds the names in which a peer's copy differs, by digests of pages of keys and stamps. */
+/** Compares with a region of release 0.3, by digests of pages of each table. */
 import { hash } from 'node:crypto';
 import type { StoredRow } from '#cluster';
 import type { Container, ObjectContext, ScanPage } from '#objects';
@@ -23,7 +23,7 @@ const lineOf = (row: StoredRow): string =>
   hash('md5', `${row.sort}\0${encodeStamp(stampOf(decodeObjectRow(row).info))}`, 'base64url');
 const digestOf = (lines: readonly string[]): string => hash('md5', lines.join());
 
-export async function scanDifferences(
+export async function scanRows(
   { context, link }: BucketSite,
   { container, to }: { readonly container: Container; readonly to: RegionCopy },
   position: string,

@@ -1,0 +1,130 @@
+/**
+ * Reads a copy in the order of its names, and hashes what each name would offer. The hash does not
+ * depend on which row holds a version, so it is equal in regions that have converged.
+ */
+import { hash } from 'node:crypto';
+import type { StoredRow } from '#cluster';
+import { compareUtf8 } from '#common';
+import type { Container, ObjectContext } from '#objects';
+import {
+  applyPendingChange,
+  decodeDeletion,
+  decodeRowVersion,
+  deletionsOf,
+  getRegions,
+  isLeftover,
+  objectTable,
+  toVersionRow,
+  versionTable,
+} from '#objects/for-replicator';
+import { heldOf, readName, type StampedVersion } from '../shipping/name-state.ts';
+import { offerOf } from '../shipping/shipper.ts';
+
+export interface NameDigest {
+  readonly name: string;
+  readonly digest: string;
+}
+
+export interface NameRange {
+  readonly from: string;
+  /** Exclusive. Undefined stands for the end of the bucket. */
+  readonly until?: string | undefined;
+}
+
+export interface DigestPage {
+  readonly names: readonly NameDigest[];
+  /** Where the rest of the range begins. */
+  readonly next: string | undefined;
+}
+
+type NameRows = [heads: StoredRow[], versions: StoredRow[], deletions: StoredRow[]];
+
+/** In base64url, so 66 bits. */
+export const digestLength = 11;
+const windowRows = 1_000;
+/** The head of a name behind a delete marker is a tombstone, and they may be most of the table. */
+const skippedMax = 4 * windowRows;
+
+export const digestOf = (text: string): string =>
+  hash('sha256', text, 'base64url').slice(0, digestLength);
+
+/** The least key above a name and all its versions. */
+export const afterName = (name: string): string => `${name}\u0001`;
+
+const nameOf = (sort: string): string => sort.split('\0', 1)[0] ?? sort;
+
+/** Reads at most `windows` times 1,000 rows of each table, or all versions of that many names. */
+export async function readDigests(
+  context: ObjectContext,
+  container: Container,
+  { from, until, windows }: NameRange & { readonly windows: number },
+): Promise<DigestPage> {
+  const names: NameDigest[] = [];
+  let next: string | undefined = from;
+  for (let window = 0; window < windows && next !== undefined; window++) {
+    const page: DigestPage = await readWindow(context, container, { from: next, until });
+    names.push(...page.names);
+    next = page.next === until ? undefined : page.next;
+  }
+  return { names, next };
+}
+
+/** Heads are read first, so a version that moves to the version table meanwhile is not missed. */
+async function readWindow(
+  context: ObjectContext,
+  container: Container,
+  { from, until }: NameRange,
+): Promise<DigestPage> {
+  const scopes = [
+    { table: objectTable, partition: container.id },
+    { table: versionTable, partition: container.id },
+    deletionsOf(getRegions(container)),
+  ];
+  const byName = new Map<string, NameRows>();
+  let next: string | undefined;
+  for (const [at, scope] of scopes.entries()) {
+    const endMarker = next ?? until;
+    if (endMarker === from) break;
+    const range = { from, ...(endMarker !== undefined && { endMarker }) };
+    const page = await context.tables.list({ ...scope, ...range, limit: windowRows, skippedMax });
+    const rows = page.entries.flatMap(({ row }) => row ?? []);
+    if (page.more) next = nameOf(page.stoppedAfter ?? rows.at(-1)?.sort ?? from);
+    for (const row of rows) {
+      const name = nameOf(row.sort);
+      const ofName = byName.get(name) ?? [[], [], []];
+      byName.set(name, ofName);
+      ofName[at]?.push(row);
+    }
+  }
+  if (next === from) {
+    // This name's rows alone fill a window.
+    const { held } = await readName(context, { container, name: from });
+    return { names: digestsOf(from, held), next: afterName(from) };
+  }
+  const end = next;
+  const whole = [...byName].filter(([name]) => end === undefined || compareUtf8(name, end) < 0);
+  whole.sort(([one], [other]) => compareUtf8(one, other));
+  return { names: whole.flatMap(([name, rows]) => digestsOf(name, heldIn(rows))), next };
+}
+
+/** What `readName` would return, from rows that have been read already. */
+function heldIn([[stored], versions, deletions]: NameRows): readonly StampedVersion[] {
+  const head = stored && toVersionRow(stored);
+  if (head !== undefined && decodeRowVersion(head.stored) === undefined) return [heldOf(head)];
+  const rows = [head, ...versions.map((row) => applyPendingChange(head, row))].flatMap((row) =>
+    row === undefined ||
+    ['none', 'absence'].includes(row.version.kind) ||
+    isLeftover(row.version, head?.version, false)
+      ? []
+      : [heldOf(row)],
+  );
+  const byId = new Map<string, StampedVersion>();
+  for (const held of [...rows, ...deletions.map(decodeDeletion)])
+    if (!byId.has(held.versionId)) byId.set(held.versionId, held);
+  return [...byId.values()];
+}
+
+function digestsOf(name: string, held: readonly StampedVersion[]): NameDigest[] {
+  const lines = held.map((one) => JSON.stringify(offerOf(one)));
+  return lines.length === 0 ? [] : [{ name, digest: digestOf(lines.sort().join()) }];
+}

@@ -1,0 +1,30 @@
+/**
+ * Records of deleted buckets, and of copies that have left. They are never purged: a region that
+ * is rolled back needs them to tell a copy that has ended from one that its peers have lost.
+ */
+import { createRecords, type ObjectContext } from '#objects';
+import type { EndedCopy } from '../bucket-calls.ts';
+
+/** Stands for all tags of a deleted bucket. */
+export const everyCopy = '*';
+
+const kind = 'region-ended';
+const listedMax = 1_000;
+
+export function recordEnd(
+  context: ObjectContext,
+  { uid, tag }: { readonly uid: string; readonly tag: string },
+  atUs = context.clock.latestUs(),
+): Promise<void> {
+  const key = { kind, owner: uid, name: tag };
+  return createRecords(context).update(key, (text) => text ?? String(atUs), { frees: true });
+}
+
+export async function listEnded(context: ObjectContext, uid: string): Promise<EndedCopy[]> {
+  const { entries } = await createRecords(context).list({ kind, owner: uid }, { limit: listedMax });
+  const nowUs = context.clock.latestUs();
+  return entries.map(({ name: tag, text }) => ({ tag, ageUs: nowUs - Number(text) }));
+}
+
+export const findEnd = (ended: readonly EndedCopy[], tag: string): EndedCopy | undefined =>
+  ended.find((one) => one.tag === tag) ?? ended.find((one) => one.tag === everyCopy);

@@ -1,0 +1,236 @@
+/** What a region has after it was restored from a snapshot, in chosen cases. */
+// @slow
+// These modules load lazily otherwise, which would take real time.
+import '../../../cluster/feed/quorum-feed.ts';
+import '../../../replicator/feed/follower-election.ts';
+import { expect, test } from 'vitest';
+import { regionsOf, withVersioning } from '#objects';
+import { drive } from '../simulation/drive.ts';
+import { settle } from './checks.ts';
+import { containersOf } from './copies.ts';
+import { heal } from './faults.ts';
+import { account } from './history.ts';
+import type { Region } from './region.ts';
+import { RegionsWorld, silenceMsMax } from './regions-world.ts';
+
+const hourMs = 3_600_000;
+
+class Site {
+  readonly region: Region;
+  private readonly world: RegionsWorld;
+
+  constructor(world: RegionsWorld, index: number) {
+    const region = world.regions[index];
+    if (region === undefined) throw new RangeError(`there is no region ${index}`);
+    this.world = world;
+    this.region = region;
+  }
+
+  get member() {
+    return this.region.member(0);
+  }
+
+  open(bucket: string) {
+    this.member.objects.containers.forget();
+    return this.member.objects.containers.open(account, bucket);
+  }
+
+  async create(name: string, policy = 'all', system = {}): Promise<void> {
+    await this.member.objects.containers.create({ account, name, policy, system });
+  }
+
+  async put(bucket: string, name: string, conditions?: { ifNoneMatch: string[] }) {
+    const ref = { container: await this.open(bucket), name, ...(conditions && { conditions }) };
+    return (await this.member.objects.objects.put({ ...ref, body: Buffer.from(name) })).info;
+  }
+
+  async delete(bucket: string, name: string, options = {}): Promise<void> {
+    await this.member.objects.objects.delete({ container: await this.open(bucket), name }, options);
+  }
+
+  async setMetadata(bucket: string, fields: Record<string, string>): Promise<void> {
+    await this.member.objects.containers.update(account, bucket, ({ metadata }) => ({
+      metadata: { ...metadata, ...fields },
+    }));
+  }
+
+  async apply(bucket: string, policy: string): Promise<void> {
+    await this.member.buckets.setPolicy(await this.open(bucket), policy);
+  }
+
+  /** The name of each version, by bucket. */
+  async contents(): Promise<Record<string, unknown[]>> {
+    const { containers } = this.member.objects;
+    const contents: Record<string, unknown[]> = {};
+    for (const container of await containersOf(this.region)) {
+      const { entries } = await containers.listVersions(container, { limit: 100 });
+      contents[container.name] = entries.map(({ name }) => name);
+    }
+    return contents;
+  }
+
+  async snapshot(): Promise<void> {
+    await settle(this.world);
+    this.region.takeSnapshot();
+  }
+
+  /** The region starts cut off, so it does not notice the rollback until `reconnect`. */
+  async rollBack(): Promise<void> {
+    const { world, region } = this;
+    await settle(world);
+    region.stop();
+    for (const other of world.regions) world.cut(region, other);
+    await world.time.sleep(silenceMsMax);
+    await region.restore(world.pick(region.snapshots));
+  }
+
+  async reconnect(): Promise<void> {
+    heal(this.world);
+    await this.world.time.sleep(30_000);
+    await settle(this.world);
+  }
+}
+
+async function scenario(
+  size: number,
+  play: (paris: Site, oslo: Site, world: RegionsWorld) => Promise<void>,
+): Promise<void> {
+  const world = new RegionsWorld({ seed: 1, size, onEvent: undefined });
+  for (const region of world.regions) await region.createRecord();
+  const run = async () => {
+    await world.start();
+    const paris = new Site(world, 0);
+    const regions = world.regions.map(({ name }) => name);
+    await paris.member.buckets.policies.add({ name: 'all', regions });
+    await play(paris, new Site(world, 1), world);
+  };
+  await drive(world.time, world, run()).finally(() => world.stop());
+  expect(world.violations).toEqual([]);
+}
+
+async function purge(world: RegionsWorld): Promise<void> {
+  for (let round = 0; round < 3; round++) {
+    await settle(world);
+    await world.skip(2 * hourMs);
+  }
+  await settle(world);
+}
+
+test('purged deletions stay deleted and new writes survive, although the clock is slow', () =>
+  scenario(3, async (paris, oslo, world) => {
+    oslo.region.setSkew(40 * 24 * hourMs * 1000);
+    await paris.create('plain');
+    await paris.create('versioned', 'all', withVersioning({}, 'enabled'));
+    await paris.put('plain', 'deleted-own');
+    await oslo.put('plain', 'deleted-foreign');
+    const { versionId } = await paris.put('versioned', 'a');
+    await paris.snapshot();
+    for (const name of ['deleted-own', 'deleted-foreign']) await oslo.delete('plain', name);
+    await oslo.delete('versioned', 'a', { versionId });
+    await paris.put('plain', 'lost');
+    await purge(world);
+    const records = (await oslo.region.rows()).filter(({ key }) => key.table === 'object-deletion');
+    expect(records.filter(({ deleted }) => !deleted)).toEqual([]);
+    await paris.rollBack();
+    await paris.put('plain', 'new');
+    await paris.put('versioned', 'a');
+    await paris.reconnect();
+    for (const site of [paris, oslo, new Site(world, 2)])
+      expect(await site.contents()).toEqual({ plain: ['lost', 'new'], versioned: ['a'] });
+  }));
+
+test.each([
+  ['the home', true],
+  ['another region', false],
+])('%s gets the buckets that exist now', (_, isHome) =>
+  scenario(2, async (paris, oslo) => {
+    const restored = isHome ? paris : oslo;
+    const ending = ['deleted', 'written', 'reused'];
+    for (const name of [...ending, 'left']) await paris.create(name);
+    await paris.create('converted', 'default');
+    for (const name of [...ending, 'left', 'converted']) await paris.put(name, 'old');
+    await restored.snapshot();
+    for (const name of ending) {
+      await paris.delete(name, 'old');
+      await paris.member.objects.containers.delete(account, name);
+    }
+    await paris.apply('left', 'default');
+    await paris.apply('converted', 'all');
+    for (const name of ['created', 'reused']) await paris.create(name);
+    for (const name of ['created', 'reused', 'converted']) await restored.put(name, 'lost');
+    await restored.rollBack();
+    await restored.put('written', 'new');
+    await restored.reconnect();
+    const shared = { created: ['lost'], reused: ['lost'], converted: ['lost', 'old'] };
+    const written = { written: ['new'] };
+    expect(await paris.contents()).toEqual({ ...shared, left: ['old'], ...(isHome && written) });
+    expect(await oslo.contents()).toEqual({ ...shared, ...(!isHome && written) });
+    expect(regionsOf(await restored.open('written'))).toBeUndefined();
+  }),
+);
+
+test('a home merges its lost settings with later ones of the same revision', () =>
+  scenario(2, async (paris, oslo) => {
+    await paris.create('b');
+    await paris.snapshot();
+    await paris.setMetadata('b', { lost: '1', both: 'lost' });
+    await paris.rollBack();
+    await paris.setMetadata('b', { later: '1', both: 'later' });
+    await paris.reconnect();
+    for (const site of [paris, oslo])
+      expect((await site.open('b')).metadata).toEqual({ lost: '1', later: '1', both: 'later' });
+  }));
+
+test('a home decides nothing without the peer that has its lost writes', () =>
+  scenario(3, async (paris, oslo, world) => {
+    await paris.create('b');
+    await paris.snapshot();
+    await paris.put('b', 'lock', { ifNoneMatch: ['*'] });
+    await paris.rollBack();
+    heal(world);
+    world.cut(paris.region, new Site(world, 2).region);
+    await world.time.sleep(30_000);
+    const pending = { code: 'region-pending' };
+    await expect(paris.put('b', 'free', { ifNoneMatch: ['*'] })).rejects.toMatchObject(pending);
+    await expect(paris.setMetadata('b', { a: '1' })).rejects.toMatchObject(pending);
+    expect(await paris.contents()).toEqual({ b: ['lock'] });
+    await paris.reconnect();
+    await expect(oslo.put('b', 'lock', { ifNoneMatch: ['*'] })).rejects.toMatchObject({
+      code: 'condition-failed',
+    });
+  }));
+
+test('a copy is erased only after the home has regained what it wrote itself', () =>
+  scenario(2, async (paris, oslo) => {
+    await paris.create('b');
+    await paris.snapshot();
+    await paris.put('b', 'lost');
+    await paris.rollBack();
+    await paris.apply('b', 'default');
+    await paris.reconnect();
+    expect([await paris.contents(), await oslo.contents()]).toEqual([{ b: ['lost'] }, {}]);
+  }));
+
+test('the daily comparison restores a row that its writer has lost, and shows a failure', () =>
+  scenario(2, async (paris, oslo, world) => {
+    await paris.create('b');
+    await paris.put('b', 'lost');
+    await settle(world);
+    const { tables } = paris.member.objects.internals.context;
+    const row = { table: 'object', partition: (await paris.open('b')).id, sort: 'lost' };
+    await tables.delete(row);
+    await world.skip(25 * hourMs);
+    await settle(world);
+    expect(await paris.contents()).toEqual({ b: ['lost'] });
+
+    const damaged = { ...row, sort: 'damaged' };
+    await tables.put(damaged, { meta: Buffer.from('no row'), bytes: 0, body: Buffer.alloc(0) });
+    const { buckets } = oslo.region.member(oslo.region.sender);
+    const run = { signal: new AbortController().signal, progress: () => {} };
+    await oslo.put('b', 'a');
+    const [result] = await buckets.comparisons.compare({ region: 'paris', name: 'b' }, run);
+    expect(result?.error).toContain('cannot be decoded');
+    expect((await buckets.lags())[0]?.unknown).toContain('cannot be decoded');
+    await tables.delete(damaged);
+    await settle(world);
+  }));
