@@ -12,7 +12,9 @@ const comparedFields = [tagsField, aclField, ...lockFields];
 
 async function unsettled(world: RegionsWorld, sinceUs: number): Promise<string | undefined> {
   for (const region of world.regions) {
-    const lags = await region.member(region.sender).buckets.lags();
+    const { link, buckets } = region.member(region.sender);
+    if (link.regions.isStale()) return `${region.name} is not refilled`;
+    const lags = await buckets.lags();
     const behind = lags.find(
       ({ syncedUntilUs, pendingObjects, unknown }) =>
         syncedUntilUs - region.skew.us < sinceUs || pendingObjects > 0 || unknown !== undefined,
