@@ -5,7 +5,7 @@ import type { Undo } from '#common';
 import { onceSuccessful } from '#common/work/once-successful';
 import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
 import type { DataPlane } from '../interfaces/plane-interfaces.ts';
-import type { LinkCalls, PeerCalls } from '../interfaces/region-calls.ts';
+import type { LinkCalls, PeerCalls, ProjectCalls } from '../interfaces/region-calls.ts';
 import type { Handlers } from '../operator/call-table.ts';
 import { dispatch } from '../operator/dispatch.ts';
 
@@ -59,8 +59,10 @@ export async function openRegionCalls(
     compareIdentity: async () => [],
     compareVolumes: async () => [],
   };
+  const projects: ProjectCalls = { listIds: () => identity.projectIds() };
+  const services: Readonly<Record<string, object>> = { peer, projects };
   return {
     'to-control-plane': async (call) =>
-      invoke(call.service === 'peer' ? peer : (await replication()).control, call),
+      invoke(services[call.service] ?? (await replication()).control, call),
   };
 }

@@ -25,6 +25,11 @@ export interface LinkCalls {
 /** The control plane's service `peer`, which answers `callPeer`. */
 export type PeerCalls = ControlPlanePeer;
 
+/** The control plane's service `projects`. */
+export interface ProjectCalls {
+  listIds(): Promise<readonly string[]>;
+}
+
 export const controlService = <Calls extends object>(
   control: ControlPlane,
   service: string,

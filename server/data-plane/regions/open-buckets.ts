@@ -1,7 +1,9 @@
 /** Runs asynchronous buckets over the link between regions. */
 import type { Undo } from '#common';
+import { accountOf } from '#proxy/authenticator';
 import { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
 import type { BucketCalls, RegionLink } from '#replicator/regions/buckets/bucket-calls';
+import { controlService, type ProjectCalls } from '../../interfaces/region-calls.ts';
 import { shareRegions } from '../../workers/region-workers.ts';
 import type { RegionContext } from './region-context.ts';
 
@@ -23,6 +25,8 @@ export async function openBuckets(
   const buckets = new AsyncBuckets(objects, {
     link,
     stored: (account) => control.stored(account),
+    accountNames: async () =>
+      (await controlService<ProjectCalls>(control, 'projects').listIds()).map(accountOf),
   });
   const share = shareRegions(link, context);
   const unfollow = regions.follow(() => {
@@ -36,7 +40,10 @@ export async function openBuckets(
   await share(true);
   regions.offer(service, (from) => buckets.calls(from));
   regions.addLag(async () => (await buckets.lags()).map((lag) => ({ ...lag, kind: 'bucket' })));
-  regions.addComparison('bucket', buckets.comparisons.compare);
+  regions.addComparison('bucket', async (request, run) => {
+    if (regions.isStale()) await buckets.policies.refill(request.region);
+    return await buckets.comparisons.compare(request, run);
+  });
   await buckets.update(regions.isSender());
   return buckets;
 }

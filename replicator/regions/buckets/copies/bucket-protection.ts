@@ -127,6 +127,7 @@ export class BucketProtection implements Required<Protection> {
 
   /** The sender's background work. */
   async step(signal: AbortSignal): Promise<void> {
+    if (this.site.link.isStale()) return;
     const progress = await this.site.replication.localProgress();
     if (progress !== undefined) await this.finishFills(progress);
     await this.findFormerCopies(signal);
