@@ -1,4 +1,4 @@
-/** Asynchronous buckets as a feed consumer: one job per peer's copy, and one for upkeep. */
+/** Asynchronous buckets as a feed consumer: a job per peer's copy, for upkeep, and for expiry. */
 import { Failure, isFailure } from '#common';
 import { type Container, type FeedConsumer, type FeedDestination, regionsOf } from '#objects';
 import { copyOf, getRegions, peersOf } from '#objects/for-replicator';
@@ -7,7 +7,7 @@ import { bucketRef } from './bucket-settings.ts';
 import { reconcileBucket, type UpkeepParts } from './bucket-upkeep.ts';
 import type { CopyPair } from './comparison/compare-names.ts';
 import { noteSegments } from './copies/segment-containers.ts';
-
+import { noteExpiries } from './shipping/note-expiries.ts';
 import { purgeAfterMs, purgeDeletions } from './shipping/purge-deletions.ts';
 
 /** About 1,000 objects a second at a round trip of 100 ms. */
@@ -24,7 +24,11 @@ export function regionConsumer(parts: UpkeepParts): FeedConsumer {
       const regions = regionsOf(container);
       if (regions === undefined) return [];
       const peers = copyOf(regions, regions.self) === undefined ? [] : peersOf(regions);
-      return [upkeepOf(parts, container), ...peers.map((to) => peerOf(parts, { container, to }))];
+      return [
+        upkeepOf(parts, container),
+        expiryOf(parts, container),
+        ...peers.map((to) => peerOf(parts, { container, to })),
+      ];
     },
   };
 }
@@ -66,5 +70,17 @@ function upkeepOf(parts: UpkeepParts, container: Container): FeedDestination {
     auditMs: purgeAfterMs,
     sendSettings: (signal) => reconcileBucket({ ...parts, signal }, container),
     scan: async (after) => ({ names: [], next: await purgeDeletions(site, container, after) }),
+  };
+}
+
+/** Has no audit, so it scans once, and again only after a gap in the feed. */
+function expiryOf({ site }: UpkeepParts, container: Container): FeedDestination {
+  return {
+    key: 'expiry',
+    inFlightMax: 1,
+    scan: async (after) => ({
+      names: [],
+      next: await noteExpiries(site.context, container, after),
+    }),
   };
 }

@@ -198,3 +198,15 @@ test('a region that is cut off acts on no settings that the home may have change
     await oslo.work();
     expect(await oslo.uploads()).toBe(0);
   }));
+
+test('an expiry that nobody has noted is found when a bucket is first followed', () =>
+  inRegions(undefined, async ({ paris, deleteAtS, reconnect, passDay }) => {
+    const { containers, objects } = paris.member.objects;
+    const { container } = await containers.create({ account, name: 'old' });
+    await objects.put({ container, name: 'k', body: Buffer.from('1'), deleteAtS });
+    await paris.member.buckets.setPolicy(container, 'all');
+    await reconnect();
+    await passDay(paris);
+    const { entries } = await containers.list(await containers.open(account, 'old'), { limit: 9 });
+    expect(entries).toEqual([]);
+  }));
