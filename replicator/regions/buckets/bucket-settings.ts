@@ -37,6 +37,7 @@ import type { Region } from '../region-interfaces.ts';
 import type { BucketCalls, BucketRef, BucketSettings, BucketSite, Offer } from './bucket-calls.ts';
 import { listEnded } from './rollback/ended-copies.ts';
 import { changedKeys, copiesKey, mergeSettings, nextRevision } from './rollback/merge-settings.ts';
+import type { Doubts } from './shipping/merge-offer.ts';
 
 /** These workers find buckets in the work index, and drop those without rules. */
 const ruleWorkKinds = ['lifecycle', 'inventory'];
@@ -97,9 +98,12 @@ export const rolledBack = ({ link }: BucketSite, { name }: ContainerName): Error
 export const mayHaveLost = async ({ context, link }: BucketSite, uid: string): Promise<boolean> =>
   link.isStale() && (await listEnded(context, uid)).length === 0;
 
-/** For `mergeOffer`. Only a `null` version can be replaced by a write that never saw it. */
-export const doubtfulAfterUs = ({ link }: BucketSite, { versionId }: Offer): number | undefined =>
-  link.isStale() && versionId === 'null' ? link.self().wentBackToUs : undefined;
+/** What a rollback adds to the losers that the merge of this offer keeps as conflicts. */
+export const doubtsOf = ({ link }: BucketSite, { versionId, isDeleted }: Offer): Doubts => ({
+  // Only a `null` version can be replaced by a write that never saw it.
+  ...(link.isStale() && versionId === 'null' && { wentBackToUs: link.self().wentBackToUs }),
+  keepsLocked: isDeleted === true && link.peers().some(({ epoch }) => epoch !== ''),
+});
 
 /** Undefined unless the settings are of this bucket, and not of another with its name. */
 export const settingsOfBucket = (

@@ -26,7 +26,7 @@ import {
   bucketRef,
   changeSettings,
   checkRecovered,
-  doubtfulAfterUs,
+  doubtsOf,
   mayHaveLost,
   openForPeer,
   reviseRegions,
@@ -153,7 +153,7 @@ async function receive(
       offer,
       isStillHeld,
       isConfirmation: mode === 'confirm',
-      wentBackToUs: doubtfulAfterUs(site, offer),
+      ...doubtsOf(site, offer),
     });
     await endTransfer(context, container, offer.transfer);
     if (verdict !== 'body' || mode === 'forced') return verdict;

@@ -4,7 +4,7 @@
 import '../../../cluster/feed/quorum-feed.ts';
 import '../../../replicator/feed/follower-election.ts';
 import { expect, test } from 'vitest';
-import { regionsOf, withVersioning } from '#objects';
+import { legalHoldField, regionsOf, withVersioning } from '#objects';
 import { drive } from '../simulation/drive.ts';
 import { settle } from './checks.ts';
 import { containersOf } from './copies.ts';
@@ -198,6 +198,24 @@ test('a home decides nothing without the peer that has its lost writes', () =>
     await expect(oslo.put('b', 'lock', { ifNoneMatch: ['*'] })).rejects.toMatchObject({
       code: 'condition-failed',
     });
+  }));
+
+test('a locked version that the home deletes before it has noticed is kept as a conflict', () =>
+  scenario(2, async (paris, oslo) => {
+    await paris.create('b', 'all', withVersioning({}, 'enabled'));
+    const { versionId = '' } = await paris.put('b', 'held');
+    await paris.snapshot();
+    await paris.member.objects.objects.update(
+      { container: await paris.open('b'), name: 'held' },
+      (info) => ({ ...info, system: { ...info.system, [legalHoldField]: 'ON' } }),
+      { versionId, changesLock: true },
+    );
+    await paris.rollBack();
+    await paris.delete('b', 'held', { versionId });
+    await paris.reconnect();
+    const page = { prefix: '', limit: 10 };
+    const { entries } = await oslo.member.buckets.conflicts({ account, name: 'b' }, page);
+    expect(entries).toMatchObject([{ object: 'held' }]);
   }));
 
 test('a copy is erased only after the home has regained what it wrote itself', () =>

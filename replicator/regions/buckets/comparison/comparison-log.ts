@@ -47,7 +47,9 @@ export const reasonOf = (error: unknown): string =>
 
 /** A lost link or work in progress only postpones a comparison. */
 export const isPostponed = (error: unknown): boolean =>
-  isFailure(error) && (error.code === 'region-unreachable' || error.facts.isDeferred === true);
+  isFailure(error) &&
+  (['region-unreachable', 'region-rolled-back'].includes(error.code) ||
+    error.facts.isDeferred === true);
 
 export class ComparisonLog {
   private readonly context: ObjectContext;

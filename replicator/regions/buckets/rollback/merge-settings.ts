@@ -22,6 +22,7 @@ type ChangeTimes = Readonly<Record<string, number>>;
 
 /** The key of the list of copies among the change times. */
 export const copiesKey = 'copies';
+/** For metadata and system fields each. */
 const changesMax = 32;
 
 export function changedKeys(
@@ -94,15 +95,18 @@ const fieldsOf = (part: Part, ...all: readonly Pick<RevisedSettings, Part>[]): s
     (field) => part === 'metadata' || ![sharedField, localField].includes(field),
   );
 
-const latestOf = (times: ChangeTimes): ChangeTimes =>
-  Object.fromEntries(
-    Object.entries(times)
-      .sort(([, one], [, other]) => other - one)
-      .slice(0, changesMax),
-  );
+const partOf = (key: string): string => key.charAt(0);
+
+const latestOf = (times: ChangeTimes): ChangeTimes => {
+  const latestFirst = Object.entries(times).sort(([, one], [, other]) => other - one);
+  const parts = Map.groupBy(latestFirst, ([key]) => partOf(key));
+  return Object.fromEntries([...parts.values()].flatMap((part) => part.slice(0, changesMax)));
+};
 
 /** Once the list is full, a key that it lacks may have changed as late as its oldest entry. */
 function timeOf({ shared: { changedUs = {} } }: RevisedSettings, key: string): number {
-  const times = Object.values(changedUs);
+  const times = Object.entries(changedUs).flatMap(([one, us]) =>
+    partOf(one) === partOf(key) ? us : [],
+  );
   return changedUs[key] ?? (times.length < changesMax ? 0 : Math.min(...times));
 }

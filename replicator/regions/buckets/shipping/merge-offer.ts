@@ -7,6 +7,7 @@ import { Buffer } from 'node:buffer';
 import { assert } from '#common';
 import {
   type Container,
+  isLocked,
   type ObjectContext,
   type ObjectInfo,
   receiptPrefix,
@@ -55,14 +56,21 @@ import {
 } from './merge-versions.ts';
 import { type ReceivedBytes, receiveBytes, receiveFields } from './receive-content.ts';
 
-export interface MergeRequest {
+/** After a rollback, a winner may seem to follow a version that it has not seen. */
+export interface Doubts {
+  /** Own writes after this time may have the stamp of a lost write, or a lower one. */
+  readonly wentBackToUs?: number;
+  /** A home that has lost a lock may have deleted the version before it noticed. */
+  readonly keepsLocked?: boolean;
+}
+
+export interface MergeRequest extends Doubts {
   readonly container: Container;
   readonly offer: Offer;
   /** Checks with the sender that it still has the offered version. */
   readonly isStillHeld: () => Promise<boolean>;
   readonly isConfirmation?: boolean;
-  /** After a rollback, the winner may follow a lost write in place of an own one of a later time. */
-  readonly wentBackToUs?: number | undefined;
+
   /** Set if this region has already stored the bytes. */
   readonly bytes?: ReceivedBytes;
 }
@@ -158,14 +166,16 @@ async function planRevision(
 /** The region that took the write keeps the loser. All do if that region has no copy any more. */
 async function keepLoser(
   context: ObjectContext,
-  { container, wentBackToUs = Number.POSITIVE_INFINITY }: MergeRequest,
+  { container, wentBackToUs = Number.POSITIVE_INFINITY, keepsLocked = false }: MergeRequest,
   loser: VersionRow | undefined,
   winner: Stamp,
 ): Promise<void> {
   if (loser?.version.kind !== 'object') return;
   const [regions, stamp] = [getRegions(container), stampOf(loser.info)];
   const isOurs = stamp.origin === regions.self || copyOf(regions, stamp.origin) === undefined;
-  const mayBeUnseen = stamp.origin === regions.self && writtenUs(stamp) > wentBackToUs;
+  const mayBeUnseen =
+    (stamp.origin === regions.self && writtenUs(stamp) > wentBackToUs) ||
+    (keepsLocked && isLocked(loser.info, context.clock, true));
   if (mayBeUnseen || (isOurs && !follows(winner, stamp)))
     await keepConflict(context, { container, name: loser.info.name }, loser);
 }

@@ -19,7 +19,7 @@ import {
   writtenUs,
 } from '#objects/for-replicator';
 import type { BucketSite, Offer, OfferVerdict } from '../bucket-calls.ts';
-import { bucketRef, doubtfulAfterUs, epochOf } from '../bucket-settings.ts';
+import { bucketRef, doubtsOf, epochOf } from '../bucket-settings.ts';
 import { dropVersion, isPurgedElsewhere } from '../rollback/purged-deletions.ts';
 import { mergeOffer } from './merge-offer.ts';
 import { readName, type StampedVersion } from './name-state.ts';
@@ -118,7 +118,7 @@ export class Shipper {
         container,
         offer,
         isStillHeld: async () => true,
-        wentBackToUs: doubtfulAfterUs(this.site, offer),
+        ...doubtsOf(this.site, offer),
       });
     }
   }
