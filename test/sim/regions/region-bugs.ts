@@ -80,6 +80,24 @@ const bugs: readonly Bug[] = [
     from: 'if (pass.hasGap) this.epoch =',
     to: 'if (pass.hasGap) this.epoch ||=',
   },
+  {
+    name: 'a comparison skips what the peer wrote itself',
+    file: 'replicator/regions/buckets/shipping/shipper.ts',
+    from: 'const mayLackOwn = shipment.offersAll ||',
+    to: 'const mayLackOwn =',
+  },
+  {
+    name: 'a rollback revives purged deletions',
+    file: 'replicator/regions/buckets/rollback/purged-deletions.ts',
+    from: 'return answers.includes(true);',
+    to: 'return false;',
+  },
+  {
+    name: 'a restored home takes a lost bucket for a deleted one',
+    file: 'replicator/regions/buckets/bucket-settings.ts',
+    from: '(await listEnded(context, uid)).length === 0',
+    to: 'false',
+  },
 ];
 
 export const regionBugs: readonly Bug[] = bugs.map((bug) => ({ ...bug, only: 'regions' }));

@@ -10,6 +10,7 @@ import {
   withRegions,
 } from '#objects/for-replicator';
 import { backlogRow, checkpointRow, scanRow } from '../../../feed/feed-rows.ts';
+import { parseEntry } from '../comparison/comparison-log.ts';
 
 const golden = JSON.parse(fs.readFileSync(`${import.meta.dirname}/replication-v1.json`, 'utf8'));
 const row = (name: string) => ({ sort: 'cat\0null', meta: Buffer.from(golden[name]) });
@@ -69,4 +70,13 @@ test('missing and filling copies match the golden file of version 1', () => {
   const regions = regionsOf({ system: golden.underReplicated });
   expect(regions).toMatchObject({ missing: ['rome'], filling: ['lyon.c'], ownsName: true });
   expect(withRegions({}, regions)).toEqual(golden.underReplicated);
+});
+
+test('the state of comparisons and rollbacks matches the golden file of version 1', () => {
+  expect(JSON.stringify(parseEntry(golden.comparison))).toBe(golden.comparison);
+  const regions = regionsOf({ system: golden.recovered });
+  expect(regions).toMatchObject({ epoch: 'e2', receivedUs: { 'paris.a': 7 }, containerId: 'c' });
+  expect(withRegions({}, regions)).toEqual(golden.recovered);
+  const moved = { ...golden.container, regions: JSON.stringify(regions) };
+  expect(regionsOf({ system: moved })).not.toHaveProperty('epoch');
 });
