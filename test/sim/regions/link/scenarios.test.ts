@@ -97,6 +97,17 @@ test('the lag is unknown in both regions from a rollback until the refill has su
       expect(await lineOf(region, 'paris')).toMatchObject(refilled);
   }));
 
+test('a rollback of a single confirmed call is noticed', () =>
+  play(async ({ paris, oslo }) => {
+    const { regions } = memberOf(oslo).link;
+    memberOf(paris).link.regions.offer('probe', () => ({ store: async () => {} }));
+    const snapshot = paris.snapshot();
+    await regions.of<{ store(): Promise<void> }>('paris', 'probe').store();
+    paris.rollBack(snapshot);
+    await paris.start(0);
+    expect(memberOf(paris).link.regions.isRefilling()).toBe(true);
+  }));
+
 test('a region is not current for any peer until all peers have refilled it', () =>
   play(async (scenario) => {
     const { paris, oslo, rome, network } = scenario;
