@@ -7,7 +7,7 @@ import { IamFailure } from './iam-failure.ts';
 import { listEntities, pageOf } from './list-entities.ts';
 import { guarded, policyActions } from './policy-actions.ts';
 import type { Action, Query } from './query.ts';
-import type { Group } from './store.ts';
+import { type Group, referentOf, withReferent } from './store.ts';
 import { renderUser } from './user-actions.ts';
 
 const groupsMax = 10;
@@ -43,10 +43,11 @@ async function rename(query: Query, name: string, next: string): Promise<void> {
   else await groups.create(account, next, { ...group, name: next });
   for await (const user of users.all(account))
     if (user.groups?.includes(name) === true)
-      await users.change(account, user.name, (present) => ({
-        ...present,
-        groups: (present.groups ?? []).map((each) => (each === name ? next : each)),
-      }));
+      await users.change(account, user.name, (present) => {
+        if ((referentOf(present, name) ?? group.id) !== group.id) return present;
+        const names = (present.groups ?? []).map((each) => (each === name ? next : each));
+        return withReferent({ ...present, groups: names }, next, group.id);
+      });
   if (!isSame) await groups.removeFormer(account, name, group.id);
 }
 
@@ -79,11 +80,10 @@ async function changeMembership(
 ): Promise<string> {
   const { accounts, caller } = query;
   const user = query.get('UserName');
-  const { name: group } = await getGroup(query, query.get('GroupName'));
-  await accounts.store.users.change(caller.account, user, (present) => ({
-    ...present,
-    groups: next(present.groups ?? [], group),
-  }));
+  const { name: group, id } = await getGroup(query, query.get('GroupName'));
+  await accounts.store.users.change(caller.account, user, (present) =>
+    withReferent({ ...present, groups: next(present.groups ?? [], group) }, group, id),
+  );
   return '';
 }
 

@@ -3,13 +3,12 @@ import { arnWithAccountNumber } from '../access/account-number.ts';
 import { element, wrap } from '../xml/write.ts';
 import { checkMayManage, checkName, checkPolicy } from './checks.ts';
 import { IamFailure } from './iam-failure.ts';
-import { findPolicyText, nameOfArn, noSuchPolicy } from './policy-arns.ts';
+import { managedPolicy } from './managed-policies.ts';
+import { getOwnPolicy, nameOfArn } from './policy-arns.ts';
 import type { Action, Query } from './query.ts';
+import { type Group, withReferent } from './store.ts';
 
-interface HasPolicies {
-  readonly policies: Readonly<Record<string, string>>;
-  readonly attached: readonly string[];
-}
+type HasPolicies = Pick<Group, 'policies' | 'attached' | 'referents'>;
 
 export interface PolicyHolder<T extends HasPolicies> {
   readonly word: 'User' | 'Group' | 'Role';
@@ -37,13 +36,14 @@ export function policyActions<T extends HasPolicies>(
   };
   const attach = async (
     query: Query,
-    next: (arns: readonly string[], arn: string) => readonly string[],
+    next: (arns: readonly string[], arn: string) => string[],
+    id?: string,
   ) => {
     const arn = query.get('PolicyArn');
-    await holder.change(query, nameOf(query), (present) => ({
-      ...present,
-      attached: next(present.attached, arn),
-    }));
+    await holder.change(query, nameOf(query), (present) => {
+      const changed = { ...present, attached: next(present.attached, arn) };
+      return id === undefined ? changed : withReferent(changed, arn, id);
+    });
     return '';
   };
   const actions: Readonly<Record<string, Action>> = {
@@ -85,11 +85,10 @@ export function policyActions<T extends HasPolicies>(
       return '';
     },
     [`Attach${word}Policy`]: async (query) => {
-      const { accounts, caller } = query;
       const policyArn = query.get('PolicyArn');
-      const text = await findPolicyText(accounts.store, caller.account, policyArn);
-      if (text === undefined) throw noSuchPolicy(policyArn);
-      return attach(query, (arns, arn) => {
+      const isOwn = managedPolicy(policyArn) === undefined;
+      const id = isOwn ? (await getOwnPolicy(query, policyArn)).id : undefined;
+      const add = (arns: readonly string[], arn: string) => {
         const next = [...arns.filter((each) => each !== arn), arn];
         if (next.length > attachedMax)
           throw new IamFailure(
@@ -97,7 +96,8 @@ export function policyActions<T extends HasPolicies>(
             `An IAM user, group or role can have at most ${attachedMax} attached policies. Detach one first.`,
           );
         return next;
-      });
+      };
+      return attach(query, add, id);
     },
     [`Detach${word}Policy`]: (query) =>
       attach(query, (arns, arn) => {

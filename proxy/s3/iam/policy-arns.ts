@@ -2,7 +2,6 @@
 
 import { ownerId } from '../access/owner-id.ts';
 import { IamFailure } from './iam-failure.ts';
-import { managedPolicy } from './managed-policies.ts';
 import type { Query } from './query.ts';
 import type { IamStore, Policy } from './store.ts';
 
@@ -24,18 +23,6 @@ export async function findOwnPolicy(
   return policy !== undefined && policyArn(account, policy) === arn ? policy : undefined;
 }
 
-/** The text of the default version; undefined if there is no such policy. */
-export async function findPolicyText(
-  store: IamStore,
-  account: string,
-  arn: string,
-): Promise<string | undefined> {
-  const managed = managedPolicy(arn);
-  if (managed !== undefined) return managed;
-  const own = await findOwnPolicy(store, account, arn);
-  return own && defaultText(own);
-}
-
 export function defaultText({ versions, used }: Policy): string {
   return versions.find(({ number }) => number === used)?.text ?? '';
 }
@@ -46,6 +33,6 @@ export async function getOwnPolicy({ accounts, caller }: Query, arn: string): Pr
   return policy;
 }
 
-export function noSuchPolicy(arn: string): IamFailure {
+function noSuchPolicy(arn: string): IamFailure {
   return new IamFailure('NoSuchEntity', `Policy ${arn} does not exist or is not attachable.`);
 }

@@ -11,16 +11,15 @@ export const Grounds = Type.Record(Type.String(), Vector);
 export type Grounds = Static<typeof Grounds>;
 
 /** In the document of an entity that is shared. Requests preserve it. */
-export const Sharing = Type.Object({
+export interface Sharing {
   /** A field whose value has another hash was changed by a request. */
-  hashes: Type.Record(Type.String(), Type.String()),
-  seen: Vector,
+  readonly hashes: Readonly<Record<string, string>>;
+  readonly seen: Vector;
   /** The actor and time of changes that may not be in the registers yet. */
-  pending: Type.Optional(Type.Record(Type.String(), Type.Tuple([Type.String(), Type.Number()]))),
+  readonly pending?: Readonly<Record<string, readonly [actor: string, atUs: number]>>;
   /** What was appended to the name, because another entity has it in this region. */
-  suffix: Type.Optional(Type.String()),
-});
-export type Sharing = Static<typeof Sharing>;
+  readonly suffix?: string;
+}
 
 /** Begins the name of a ground that is a Keystone user's access key, and not a register. */
 export const keystoneGround = 'keystone ';

@@ -3,7 +3,7 @@ import { type Static, type TSchema, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import type { Records } from '#objects';
 import { EntityStore } from './entity-store.ts';
-import { Grounds, Sharing, SharingRecords } from './sharing-records.ts';
+import { Grounds, type Sharing, SharingRecords } from './sharing-records.ts';
 
 const Texts = Type.Record(Type.String(), Type.String());
 
@@ -14,7 +14,8 @@ const common = {
   createdMs: Type.Number(),
   /** Counts the changes by requests, so that a compare-and-set notices one that was undone. */
   revision: Type.Optional(Type.Number()),
-  shared: Type.Optional(Sharing),
+  /** Not checked, because every request of a role's session reads it. */
+  shared: Type.Optional(Type.Unsafe<Sharing>(Type.Unknown())),
 };
 
 const holder = {
@@ -22,6 +23,8 @@ const holder = {
   policies: Texts,
   /** The ARNs of managed policies. */
   attached: Type.Array(Type.String()),
+  /** The IDs that group names and policy ARNs meant when added. Another region may rename them. */
+  referents: Type.Optional(Texts),
 };
 
 const UserDocument = Type.Object({
@@ -69,6 +72,20 @@ const KeyDocument = Type.Object({
   grounds: Type.Optional(Grounds),
 });
 export type StoredKey = Static<typeof KeyDocument>;
+
+/** Records the ID that a reference means, and forgets those of references that are gone. */
+export function withReferent<T extends Pick<User, 'attached' | 'groups' | 'referents'>>(
+  holder: T,
+  reference: string,
+  id: string,
+): T {
+  const present = [...holder.attached, ...(holder.groups ?? [])];
+  const all = Object.entries({ ...holder.referents, [reference]: id });
+  return { ...holder, referents: Object.fromEntries(all.filter(([to]) => present.includes(to))) };
+}
+
+export const referentOf = ({ referents = {} }: Pick<User, 'referents'>, reference: string) =>
+  Object.hasOwn(referents, reference) ? referents[reference] : undefined;
 
 export class IamStore {
   readonly users: EntityStore<User>;

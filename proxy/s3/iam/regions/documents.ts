@@ -3,7 +3,7 @@ import type { Records } from '#objects';
 import { managedPolicy } from '../managed-policies.ts';
 import { policyArn } from '../policy-arns.ts';
 import { listAll } from '../sharing-records.ts';
-import type { Group, IamStore, Policy, Role, User } from '../store.ts';
+import { type Group, type IamStore, type Policy, type Role, referentOf, type User } from '../store.ts';
 import { shortHash } from './registers.ts';
 
 export type Document = User | Role | Group | Policy;
@@ -47,6 +47,7 @@ export const referenceTo = (account: string, kind: Kind, { name, path }: Documen
 
 export type Resolve = (reference: string) => string | undefined;
 
+/** For references whose ID is not in their document, such as those of earlier releases. */
 export function resolverOf(account: string, all: readonly Stored[]): Resolve {
   const ids = new Map<string, string>();
   for (const { kind, row, document } of all) {
@@ -64,8 +65,10 @@ export function fieldsOf(document: Document, resolve: Resolve): Map<string, unkn
   const { createdMs, name, path } = document;
   const fields = new Map<string, unknown>(Object.entries({ entity: createdMs, name, path }));
   const refer = (prefix: string, references: readonly string[] = []) => {
-    for (const id of references.flatMap((reference) => resolve(reference) ?? []))
-      fields.set(`${prefix}/${id}`, true);
+    for (const to of references) {
+      const id = ('attached' in document ? referentOf(document, to) : undefined) ?? resolve(to);
+      if (id !== undefined) fields.set(`${prefix}/${id}`, true);
+    }
   };
   if ('description' in document) fields.set('description', document.description);
   if ('tags' in document)

@@ -40,9 +40,8 @@ export class DocumentWriter {
   private readonly entities: ReadonlyMap<string, Entity>;
   private readonly places: readonly Place[];
   private readonly suffixed: readonly Place[];
-  /** How documents refer to groups and policies, by ID, and the reverse. */
+  /** How documents refer to groups and policies, by ID. */
   private readonly references = new Map<string, string>();
-  private readonly referents = new Map<string, string>();
   private readonly unwritten = new Set<string>();
 
   constructor(site: IamSite, account: string, registers: StoredRegisters, collected: Collected) {
@@ -85,19 +84,24 @@ export class DocumentWriter {
     }
     const current = this.unwritten.has(entity.id) ? (stored ?? own[0])?.document : document;
     if (current === undefined || (kind !== 'group' && kind !== 'policy')) return;
-    const reference = referenceTo(account, kind, current);
-    this.references.set(entity.id, reference);
-    this.referents.set(reference, entity.id);
+    this.references.set(entity.id, referenceTo(account, kind, current));
   }
 
   private documentAt({ entity, name, stored }: Place): Document {
-    const content = entity.document({
+    const referents = new Map<string, string>();
+    const fields = entity.document({
       name,
-      referenceTo: (id) => this.references.get(id),
+      referenceTo: (id) => {
+        const reference = this.references.get(id);
+        if (reference !== undefined) referents.set(reference, id);
+        return reference;
+      },
       find: (id) => this.entities.get(id),
       localize: (text) => this.localize(text, entity.creation.region),
     });
-    const hashes = hashesOf(fieldsOf(content, (to) => this.referents.get(to) ?? to));
+    const content = { ...fields, referents: Object.fromEntries(referents) };
+    // The other references are the ARNs of AWS managed policies.
+    const hashes = hashesOf(fieldsOf(content, (arn) => arn));
     const suffix = name.slice(entity.name.length);
     const shared = { hashes, seen: entity.seen, ...(suffix !== '' && { suffix }) };
     return { ...content, shared, revision: stored?.document.revision ?? 0 };
