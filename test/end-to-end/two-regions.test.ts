@@ -7,6 +7,7 @@ import { TestCloud } from '../support/cloud.ts';
 import { LoopbackMember } from '../support/loopback-member.ts';
 import { VolumeApi } from '../support/volume-api.ts';
 import { amazonS3, readObject } from './amazon-sdk.ts';
+import { callIam, type Keys } from './iam-client.ts';
 import { bytesOf, md5, mib } from './test-data.ts';
 
 interface Region {
@@ -60,6 +61,27 @@ test('a key that is created in one region works in both', async () => {
   parisS3 = amazonS3(paris.cloud.info.endpoints.s3, keys);
   osloS3 = amazonS3(oslo.cloud.info.endpoints.s3, keys);
   for (const s3 of [parisS3, osloS3]) expect((await s3.listBuckets({})).Buckets ?? []).toEqual([]);
+});
+
+test('an IAM key and its session work in both regions, until one deletes the key', async () => {
+  const iam = ({ cloud }: Region, keys: Keys, form: Record<string, string>) =>
+    callIam(cloud.info.endpoints.s3, keys, form);
+  const owner = paris.cloud.info.s3;
+  await iam(paris, owner, { Action: 'CreateUser', UserName: 'app' });
+  const { keys } = await iam(paris, owner, { Action: 'CreateAccessKey', UserName: 'app' });
+  await replicate(paris);
+  const { keys: session } = await iam(paris, keys, { Action: 'GetSessionToken' });
+  const statuses = (region: Region) =>
+    Promise.all(
+      [keys, session].map(
+        async (one) => (await iam(region, one, { Action: 'GetCallerIdentity' })).status,
+      ),
+    );
+  expect(await statuses(oslo)).toEqual([200, 200]);
+  const deletion = { Action: 'DeleteAccessKey', UserName: 'app', AccessKeyId: keys.access_key };
+  await iam(paris, owner, deletion);
+  await replicate(paris);
+  expect(await statuses(oslo)).toEqual([403, 403]);
 });
 
 test('writes and deletions in a replicated bucket reach the other region', async () => {

@@ -3,7 +3,14 @@ import type { Records } from '#objects';
 import { managedPolicy } from '../managed-policies.ts';
 import { policyArn } from '../policy-arns.ts';
 import { listAll } from '../sharing-records.ts';
-import { type Group, type IamStore, type Policy, type Role, referentOf, type User } from '../store.ts';
+import {
+  type Group,
+  type IamStore,
+  type Policy,
+  type Role,
+  referentOf,
+  type User,
+} from '../store.ts';
 import { shortHash } from './registers.ts';
 
 export type Document = User | Role | Group | Policy;

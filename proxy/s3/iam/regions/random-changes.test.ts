@@ -8,6 +8,7 @@
  * - If they differ and a region that was cut off took it away, it is false.
  * - A deletion of a key or an entity is final, and ends the facts about it.
  */
+// @slow
 import { expect, test } from 'vitest';
 import { seedsOf } from '#common/testing/cases';
 import { IamFailure } from '../iam-failure.ts';
@@ -166,7 +167,7 @@ async function changeAtRandom({ random }: IamRegions, region: TestRegion, model:
   }
 }
 
-test.each(seedsOf({ usual: 3, all: 100 }))('regions agree with the model, seed %i', (seed) =>
+test.each(seedsOf({ usual: 4, all: 100 }))('regions agree with the model, seed %i', (seed) =>
   withRegions(seed, async (world) => {
     const { random, clock } = world;
     const model = new Model();
