@@ -57,6 +57,7 @@ export async function openFailover(
     };
   });
   member.addJoinStep(joinStep({ clock, problems, pending: () => failover.pendingItems() }));
+  member.onCaRotation(async (rotation) => (await modes.mode().replaceCa?.(rotation)) ?? true);
   member.addCalls<typeof failoverCallTable>({
     'failover-status': () => failover.status(),
     'failover-switchover': ({ to }) => failover.switchover(to),

@@ -14,7 +14,13 @@ export type FailoverContext = Pick<
   'settings' | 'clock' | 'random' | 'log' | 'metrics'
 >;
 
-type Hooks = 'addStatus' | 'addCalls' | 'addToControlPlane' | 'addJoinStep' | 'onJoin';
+type Hooks =
+  | 'addStatus'
+  | 'addCalls'
+  | 'addToControlPlane'
+  | 'addJoinStep'
+  | 'onJoin'
+  | 'onCaRotation';
 
 export interface FailoverMember
   extends Pick<MemberContext, 'folder' | 'only' | 'salt' | 'peers' | Hooks> {

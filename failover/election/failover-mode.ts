@@ -59,6 +59,8 @@ export interface FailoverMode {
   handOver(to: string): Promise<void>;
   /** On the controller: writes the database as a SQLite file. */
   exportTo?(path: string): Promise<void>;
+  /** On the controller: true once the database's own CA is the one of that rotation. */
+  replaceCa?(rotation: number): Promise<boolean>;
   /** Makes this member the controller. Absent where the database holds the election. */
   takeOver?(): Promise<void>;
   /** With `takeOver`: whether a controller that is still away has been replaced. */

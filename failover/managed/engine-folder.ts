@@ -42,6 +42,11 @@ export class EngineFolder {
     return ifThere(() => fs.readFileSync(this.path('generation'), 'utf8'));
   }
 
+  /** The CA with which the daemons were last started. */
+  get ca(): string | undefined {
+    return ifThere(() => fs.readFileSync(this.path('ca.pem'), 'utf8'));
+  }
+
   /** A base backup writes `pg_control` last. */
   get hasDatabase(): boolean {
     return fs.existsSync(this.path('db', 'data', 'global', 'pg_control'));

@@ -40,6 +40,7 @@ const missedProbesMax = 3;
 
 interface Prepared {
   readonly generation: string;
+  readonly ca: string;
   readonly programs: FailoverPrograms;
   readonly address: string;
   readonly client: EngineClient;
@@ -83,6 +84,12 @@ export class DatabaseEngines {
 
   isPreparedFor({ generation }: Pick<ManagedDatabasePlan, 'generation'>): boolean {
     return this.prepared?.generation === generation;
+  }
+
+  /** Also true before the first start, because the postmaster may outlive an earlier process. */
+  hasReplacedCa({ generation, authority }: ManagedDatabasePlan): boolean {
+    const ca = this.prepared?.ca ?? this.files.ca;
+    return ca !== undefined && ca !== authority.certificate && this.files.generation === generation;
   }
 
   get client(): EngineClient {
@@ -191,7 +198,7 @@ export class DatabaseEngines {
     files.write('member.key', key);
     files.write('member.pem', certificate);
     const client = new EngineClient({ ca: authority.certificate, cert: certificate, key }, clock);
-    return { generation, programs, address, client };
+    return { generation, ca: authority.certificate, programs, address, client };
   }
 
   private async ensurePatroni(

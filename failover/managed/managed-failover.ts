@@ -21,6 +21,7 @@ import {
   type ModeStatus,
 } from '../election/failover-mode.ts';
 import { waitFor } from '../election/wait-for.ts';
+import { publishNewCa } from './ca-replacement.ts';
 import { withCopier } from './copier.ts';
 import type { PatroniNodeState } from './engine-client.ts';
 import { DatabaseEngines } from './engines.ts';
@@ -50,6 +51,8 @@ export class ManagedFailover implements FailoverMode {
     inFlightMax: 1,
     waitingMax: 4,
   });
+  /** The reconciler writes back the plan that it has read, which would undo a new CA. */
+  private readonly planLock = new Gate({ name: 'database plan', inFlightMax: 1, waitingMax: 4 });
   private reconciler: PlanReconciler;
   private node: PatroniNodeState | undefined;
   private failure:
@@ -89,7 +92,7 @@ export class ManagedFailover implements FailoverMode {
       this.enginesLock.within(() => this.supervise(signal)),
     );
     every(500, 'controller-election', async () => plans.current() && this.candidate.step());
-    every(1_000, 'database-cluster', () => this.reconcile());
+    every(1_000, 'database-cluster', () => this.planLock.within(() => this.reconcile()));
   }
 
   get databaseUrl(): string {
@@ -133,6 +136,17 @@ export class ManagedFailover implements FailoverMode {
     return withCopier(this.member, async (send) => {
       await send({ migrate: { path } });
       await send({ copy: { source: { url: this.databaseUrl }, target: { path } } });
+    });
+  }
+
+  replaceCa(rotation: number): Promise<boolean> {
+    return this.planLock.within(async () => {
+      const plan = this.runningPlan();
+      if (plan === undefined || this.plans.isUnpublished || !this.member.leadership.isLeading())
+        return false;
+      if (plan.rotation === rotation) return !this.engines.hasReplacedCa(plan);
+      await publishNewCa(this.member, plan, rotation);
+      return false;
     });
   }
 
@@ -248,6 +262,9 @@ export class ManagedFailover implements FailoverMode {
         ? leadership.controlPlane().isListening && peers.list().length > 1
         : plans.hasRestoredFile;
     try {
+      // etcd reads its CA only at startup, and a restart ends the connections that it admitted.
+      if (plan && engines.hasReplacedCa(plan))
+        await this.candidate.whilePaused(() => engines.stop());
       if (mustCreate) await createFromSqlite(this, signal);
       else if (plan && isMember && (await retireRolledBackData(this.member, engines, plan)))
         await engines.apply(plan, plans.isUnpublished, signal);

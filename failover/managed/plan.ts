@@ -29,6 +29,8 @@ const ManagedDatabasePlan = Type.Object({
    * signs for storage nodes and compute hosts.
    */
   authority: Type.Object({ certificate: Type.String(), key: Type.String() }),
+  /** The number of the last rotation of the cluster's CA that has replaced `authority`. */
+  rotation: Type.Optional(Type.Integer()),
   /** IDs of the members that run PostgreSQL. */
   replicas: Type.Array(Type.String()),
   etcd: Type.Array(EtcdMember),

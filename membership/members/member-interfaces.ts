@@ -173,6 +173,11 @@ export interface MemberContext {
   onJoin(check: (applicant: JoiningMember) => Promise<void>): void;
   /** Runs on the controller before a removal and after the drain. A failure refuses it. */
   onRemove(check: (member: Member) => Promise<void>): void;
+  /**
+   * Runs on the controller once all machines have dropped the old CA, and before the token keys are
+   * replaced. It is repeated, also by the next controller, until it returns true.
+   */
+  onCaRotation(replaceOwnCa: (rotation: number) => Promise<boolean>): void;
   /** `pileus join` waits and shows the text, while `pending` returns one. */
   addJoinStep(pending: () => Promise<string | undefined>): void;
 }

@@ -21,6 +21,8 @@ export interface MemberHooks {
   sharedAddress(): string | undefined;
   shareFiles(): Promise<void>;
   rotatedMembers(): readonly RotatedMachine[];
+  /** See `MemberContext.onCaRotation`. */
+  replaceRoleCas(rotation: number): Promise<boolean>;
   secureContext(): SecureContext;
   take(socket: TLSSocket): void;
 }

@@ -62,14 +62,16 @@ async function openCluster(clock: Clock = new SkippingClock()) {
       },
     },
   ];
-  const identity = { isDown: false, replaced: 0 };
+  const identity = { isDown: false, hasOldCa: false, replaced: 0 };
   const replaceTokenKeys = async () => {
     if (identity.isDown) throw new Error('no database');
     identity.replaced++;
   };
+  const replaceRoleCas = async () => !identity.hasOldCa;
   const shareFiles = async () => {};
   const parts = { folder, context, isController: () => true, shareFiles, replaceTokenKeys };
-  const controller = () => new CaRotation({ ...parts, machines: async () => machines });
+  const controller = () =>
+    new CaRotation({ ...parts, replaceRoleCas, machines: async () => machines });
   return { folder, nodeFolder, files, context, ensure, own, tls, node, identity, call, controller };
 }
 
@@ -117,6 +119,17 @@ test('a rotation ends only when the keys of tokens and sessions are replaced', a
   expect([rotation.isRunning, identity.replaced]).toEqual([false, 1]);
   await context.clock.sleep(1_000);
   expect(sessionKey()).toMatch(/^[0-9a-f]{64}$/);
+});
+
+test('the token keys are replaced only after the CA of the database', async () => {
+  const { identity, controller } = await openCluster();
+  identity.hasOldCa = true;
+  await controller().start({});
+  for (let round = 0; round < 4; round++) await controller().advance();
+  expect([(await controller().report()).phase, identity.replaced]).toEqual(['drop', 0]);
+  identity.hasOldCa = false;
+  await controller().advance();
+  expect([controller().isRunning, identity.replaced]).toEqual([false, 1]);
 });
 
 test('a machine of an older release prevents a rotation', async () => {

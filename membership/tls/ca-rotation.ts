@@ -6,7 +6,8 @@
  *  2. `issue`: every machine gets a new key and a certificate of the new CA.
  *  3. `drop`: only the new CA is trusted, and the connections from before are closed.
  *
- * Then the keys of tokens and S3 sessions are replaced, since no old certificate can fetch them.
+ * Then the managed database gets a new CA, and last the keys of tokens and S3 sessions are
+ * replaced. In this order, no old certificate can fetch a new key.
  *
  * The state is one shared file and every step is idempotent, so any controller can continue.
  */
@@ -42,6 +43,8 @@ export interface RotationParts {
   machines(): Promise<readonly RotatedMachine[]>;
   /** Stores the changed files on a majority of the members. */
   shareFiles(): Promise<void>;
+  /** Replaces the managed database's CA. False while that is in progress. */
+  replaceRoleCas(rotation: number): Promise<boolean>;
   replaceTokenKeys(): Promise<void>;
 }
 
@@ -169,8 +172,15 @@ export class CaRotation {
   private async replaceSessionKeys(generation: number): Promise<boolean> {
     const { folder, context } = this.parts;
     if (this.rekeyedAt !== generation) {
-      this.tokenKeysError = await this.parts.replaceTokenKeys().then(() => undefined, messageOf);
-      if (this.tokenKeysError !== undefined || !this.parts.isController()) return false;
+      try {
+        const isReady = await this.parts.replaceRoleCas(generation);
+        if (isReady) await this.parts.replaceTokenKeys();
+        this.tokenKeysError = undefined;
+        if (!isReady || !this.parts.isController()) return false;
+      } catch (error) {
+        this.tokenKeysError = messageOf(error);
+        return false;
+      }
       writePrivate(folder.path('secrets', sessionKeyFile), `${randomHex(context.random, 32)}\n`);
       this.rekeyedAt = generation;
     }

@@ -5,7 +5,7 @@ import type { CaReport } from '../call-types.ts';
 const phaseTexts = {
   trust: 'phase 1 of 3, all machines learn to trust the new CA',
   issue: 'phase 2 of 3, all machines get new keys and certificates',
-  drop: 'phase 3 of 3, all machines drop the old CA and its connections',
+  drop: 'phase 3 of 3, all machines drop the old CA and its connections, and a managed database restarts with a new CA',
 };
 
 /** Undefined while no rotation runs. */
@@ -25,10 +25,9 @@ export function describeRotation(report: CaReport): string | undefined {
 /** What a removed member's files still give access to after a rotation, and what helps. */
 export const remainingExposure: readonly { readonly secret: string; readonly remedy: string }[] = [
   {
-    secret:
-      "the CAs of the managed database and OVN, if the cluster has them. The database's gives it all accounts and the new token keys",
+    secret: "OVN's CA, if the cluster has one, with which it can change all virtual networks",
     remedy:
-      'Pileus cannot replace these. Erase its data folder, or block the machine from all ports of the cluster',
+      'Pileus cannot replace it. Erase its data folder, or block the machine from all ports of the cluster',
   },
   {
     secret: "this region's key, with which it can change the accounts of joined regions",

@@ -45,6 +45,7 @@ export function openCertificates(
     context,
     isController,
     shareFiles: async () => members?.hooks()?.shareFiles(),
+    replaceRoleCas: async (number) => members?.hooks()?.replaceRoleCas(number) ?? true,
     replaceTokenKeys: async () => {
       await parts.control.call('user-replace-token-keys', {}, () => undefined);
     },

@@ -115,6 +115,7 @@ export class RunningMember {
   private readonly roles = new Undo();
   private readonly added = {
     joinSteps: [] as (() => Promise<string | undefined>)[],
+    caSteps: [] as ((rotation: number) => Promise<boolean>)[],
     controlParts: [] as (() => Partial<ControllerMember>)[],
   };
   private hasRoles = false;
@@ -187,6 +188,10 @@ export class RunningMember {
       sharedAddress: () => this.address.get(),
       shareFiles: shared.shareFiles,
       rotatedMembers: () => this.trust.machines(),
+      replaceRoleCas: async (rotation) => {
+        for (const step of this.added.caSteps) if (!(await step(rotation))) return false;
+        return this.hasRoles;
+      },
       secureContext: () => transport.certificate.secureContext,
       take: (socket) => transport.accept(socket, core.mesh),
     };
@@ -326,6 +331,7 @@ export class RunningMember {
       addToControlPlane: (part) => added.controlParts.push(part),
       onJoin: (check) => joinChecks.push(check),
       onRemove: (check) => reconciler.removalChecks.push(check),
+      onCaRotation: (step) => added.caSteps.push(step),
       addJoinStep: (pending) => added.joinSteps.push(pending),
     };
   }
