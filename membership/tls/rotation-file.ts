@@ -68,3 +68,8 @@ export function findRotation(folder: DataFolder): Rotation | undefined {
 export function saveRotation(folder: DataFolder, rotation: Rotation): void {
   writePrivate(folder.path('secrets', rotationFile), encodeRotation(rotation));
 }
+
+export function completedRotations(folder: DataFolder): number {
+  const rotation = findRotation(folder);
+  return rotation === undefined ? 0 : rotation.generation - Number(rotation.phase !== 'done');
+}

@@ -25,11 +25,6 @@ export function describeRotation(report: CaReport): string | undefined {
 /** What a removed member's files still give access to after a rotation, and what helps. */
 export const remainingExposure: readonly { readonly secret: string; readonly remedy: string }[] = [
   {
-    secret: "OVN's CA, if the cluster has one, with which it can change all virtual networks",
-    remedy:
-      'Pileus cannot replace it. Erase its data folder, or block the machine from all ports of the cluster',
-  },
-  {
     secret: "this region's key, with which it can change the accounts of joined regions",
     remedy: 'Pileus cannot replace it. Block the machine from the other regions too',
   },

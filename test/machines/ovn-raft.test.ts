@@ -33,11 +33,17 @@ async function destroy(name: string): Promise<void> {
 }
 
 /** Runs a controller until exactly these members form both clusters. */
-async function converge(self: string, term: number, voters: readonly string[]): Promise<void> {
+async function converge(
+  self: string,
+  term: number,
+  voters: readonly string[],
+  rotations = 0,
+): Promise<void> {
   const cluster = new RaftCluster({
     ...common,
     self,
     term,
+    caRotations: () => rotations,
     members: async () =>
       [...members.keys()].map((name) => ({ name, ip: `${subnet}.${name}`, portBase: 23_900 })),
     session: (name) => ({
@@ -123,6 +129,29 @@ test('a wiped member joins again, and a removed one is replaced', async () => {
   add('4');
   await converge('2', 2, ['1', '2', '4']);
   expect(await nbctl('4', 'ls-list')).toContain('(new)');
+});
+
+test("after a rotation of the cluster's CA, the old certificates are refused", async () => {
+  const kept = join(root, 'kept');
+  fs.cpSync(join(root, '1'), kept, {
+    recursive: true,
+    filter: (path) => /\/1$|\.(pem|key)$/.test(path),
+  });
+  const admits = (name: string, client: string) =>
+    succeeds('ovsdb-client', [
+      ...['-p', join(client, 'server.key'), '-c', join(client, 'server.pem')],
+      ...['-C', join(root, name, 'authority.pem'), '--timeout=5'],
+      ...['list-dbs', `ssl:${subnet}.${name}:23912`],
+    ]);
+  const voters = ['1', '2', '4'];
+  expect(await admits('4', kept)).toBe(true);
+  await converge('2', 2, voters, 1);
+  for (const name of voters)
+    expect([await admits(name, kept), await admits(name, join(root, '1'))]).toEqual([false, true]);
+  expect(await nbctl('4', 'ls-list')).toContain('(new)');
+  const { plan } = (await members.get('1')?.state()) ?? {};
+  await converge('2', 2, voters, 1);
+  expect((await members.get('1')?.state())?.plan).toEqual(plan);
 });
 
 test('the survivor of a lost majority rebuilds the clusters', async () => {

@@ -68,6 +68,7 @@ async function rotate({ holdBefore, without, ...options }: RotateOptions): Promi
   if (!isDone) return;
   print('The old CA and its certificates are refused.');
   print('All tokens, dashboard sessions and S3 sessions have ended: users must log in again.');
+  print("If the cluster has virtual networks, OVN's databases get a new CA within a minute.");
   print('A removed member still holds:');
   for (const { secret, remedy } of remainingExposure) print(`- ${secret}: ${remedy}`);
 }

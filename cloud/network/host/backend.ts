@@ -61,7 +61,7 @@ export interface BackendOptions {
   readonly folder: string;
   readonly hosts: readonly HostPlan[];
   /** Set on the controller of a cluster, where all hosts are in other processes. */
-  readonly cluster?: Pick<MemberCentralParts, 'term' | 'self' | 'members'>;
+  readonly cluster?: Pick<MemberCentralParts, 'term' | 'self' | 'members' | 'caRotations'>;
   readonly up: PortStatusWatch;
   /** Checks privileges and programs. Idempotent; fails `missing`, `denied` or `conflict`. */
   prepare(): Promise<void>;

@@ -96,16 +96,22 @@ export class SouthAccess {
     this.issued.clear();
   }
 
+  async replaceCa(): Promise<void> {
+    this.adopt(await this.newCa());
+  }
+
+  private newCa(): Promise<CertificateAndKey> {
+    const { clock, random } = this.parts;
+    return createCa({ cluster: 'southbound', clock, random });
+  }
+
   private write(name: string, { key, certificate }: CertificateAndKey): void {
     fs.writeFileSync(this.path(name, 'key'), key, { mode: 0o600, flush: true });
     fs.writeFileSync(this.path(name, 'pem'), certificate, { mode: 0o600, flush: true });
   }
 
   authorityOf(): Promise<CertificateAndKey> {
-    const { clock, random } = this.parts;
-    this.ca ??= this.loadOrCreate(files.authority, () =>
-      createCa({ cluster: 'southbound', clock, random }),
-    );
+    this.ca ??= this.loadOrCreate(files.authority, () => this.newCa());
     return this.ca;
   }
 

@@ -27,6 +27,7 @@ import {
   uplinkOf,
 } from '#membership/hosts/registry';
 import type { BaseAddress } from '#membership/ports';
+import { completedRotations } from '#membership/tls/rotation-file';
 import { guestPortsOf } from '../../host/guest-ports.ts';
 import type { ServerContext } from '../../process/context.ts';
 import { meterNetworks } from '../calls/network-calls.ts';
@@ -78,7 +79,7 @@ export async function openNetworks(
   }
   if (settings.backend === 'none') return networks;
   if (memberHosts === undefined) await connect(networks, parts, context, opened);
-  else await connectMembers(networks, memberHosts, parts.folder.path('run', 'net'));
+  else await connectMembers(networks, memberHosts, parts.folder);
   return networks;
 }
 
@@ -86,8 +87,10 @@ export async function openNetworks(
 async function connectMembers(
   networks: Networks,
   hosts: MemberHosts,
-  folder: string,
+  data: DataFolder,
 ): Promise<void> {
+  const folder = data.path('run', 'net');
+  const caRotations = () => completedRotations(data);
   const { self, term } = hosts.controller;
   const members = async () => {
     const addresses = [];
@@ -104,7 +107,7 @@ async function connectMembers(
     folder,
     net: systemNet,
     hosts: [],
-    cluster: { term, members, self: (await hosts.ensure(self.id)).name },
+    cluster: { term, members, caRotations, self: (await hosts.ensure(self.id)).name },
     prepare: () => prepareNetworkHost(folder),
   });
 }

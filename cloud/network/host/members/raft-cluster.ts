@@ -9,6 +9,8 @@
  *  3. The leaders kick stale servers.
  *  4. A cluster that elects no leader, although a majority of the voters answers, is rebuilt. The
  *     reconciler then restores its rows from the model.
+ *  5. After a rotation of the cluster's CA they are rebuilt with a new CA of their own, since a
+ *     removed member has the key of the old one.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { type Clock, Failure, type Logger, messageOf } from '#common';
@@ -35,6 +37,8 @@ export interface RaftClusterParts {
   /** The host name of the controller's member. */
   readonly self: string;
   members(): Promise<readonly Voter[]>;
+  /** The completed rotations of the cluster's CA. */
+  caRotations(): number;
   /** Undefined while that member is not connected. */
   session(name: string): Pick<RpcClient, 'call'> | undefined;
 }
@@ -85,7 +89,8 @@ export class RaftCluster {
       .flatMap(({ voters }) => voters);
     const voters = planVoters({ members, reachable, controller: self, present });
     if (newest === undefined) {
-      if (members.length < 3 || states.size > members.length / 2) await this.create(voters, 1);
+      if (members.length < 3 || states.size > members.length / 2)
+        await this.create(voters, undefined);
       return;
     }
     const plan = { ...newest, voters };
@@ -100,8 +105,14 @@ export class RaftCluster {
       members.some((one) => isDeepStrictEqual(one, voter)),
     );
     const isMajorityRemoved = left.length <= newest.voters.length / 2;
-    if (this.isBroken(isLeaderless) || (isLeaderless && isMajorityRemoved))
-      return await this.create(voters, plan.serial + 1);
+    if (this.isBroken(isLeaderless) || (isLeaderless && isMajorityRemoved)) {
+      this.parts.log.warn('the OVN databases have no leader; rebuilding their clusters');
+      return await this.create(voters, plan);
+    }
+    if (this.isReady && this.parts.caRotations() > (plan.caRotations ?? 0)) {
+      this.parts.log.info("rebuilding the OVN databases' clusters with a new CA");
+      return await this.create(voters, plan);
+    }
     // A voter that has moved would discard the files that the rebuild copies.
     if (isMajorityRemoved && !hasLeaders) return;
     const settled = await Promise.all(
@@ -134,13 +145,20 @@ export class RaftCluster {
     return nowMs - (this.leaderlessSinceMs ?? nowMs) >= brokenMs;
   }
 
-  private async create(voters: Voter[], serial: number): Promise<void> {
-    const { self, term, log } = this.parts;
-    if (serial > 1) log.warn('the OVN databases have no leader; rebuilding their clusters');
+  private async create(voters: Voter[], former: RaftPlan | undefined): Promise<void> {
+    const { self, term } = this.parts;
+    const caRotations = Math.max(this.parts.caRotations(), former?.caRotations ?? 0);
+    const replacesCa = caRotations > (former?.caRotations ?? 0);
+    const plan = {
+      term,
+      serial: (former?.serial ?? 0) + 1,
+      voters,
+      ...(caRotations > 0 && { caRotations }),
+    };
     const create = this.hasCopied ? 'empty' : 'copy';
     this.hasCopied = true;
     this.leaderlessSinceMs = undefined;
-    await this.apply(self, { plan: { term, serial, voters }, create });
+    await this.apply(self, { plan, create, ...(replacesCa && { replacesCa }) });
   }
 
   /** Returns whether both databases have a leader. */

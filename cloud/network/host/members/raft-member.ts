@@ -37,6 +37,8 @@ export const RaftChange = Type.Object({
   plan: RaftPlan,
   /** Start the clusters here, with the rows of the present files or with none. */
   create: Type.Optional(Type.Enum(['copy', 'empty'])),
+  /** With `create`: the clusters get a new CA. */
+  replacesCa: Type.Optional(Type.Boolean()),
   /** Discard the present files, and join the clusters that have this CA. */
   join: Type.Optional(RaftCa),
 });
@@ -76,7 +78,7 @@ export class RaftMember {
     return this.central.access.authorityOf();
   }
 
-  async apply({ plan, create, join: authority }: RaftChange): Promise<void> {
+  async apply({ plan, create, replacesCa, join: authority }: RaftChange): Promise<void> {
     const { central, parts } = this;
     const before = this.storedPlan();
     const self = this.voterIn(plan);
@@ -89,6 +91,7 @@ export class RaftMember {
       fs.rmSync(this.planFile, { force: true });
       await central.stop();
       if (authority !== undefined) central.access.adopt(authority);
+      if (replacesCa === true) await central.access.replaceCa();
       if (create !== 'copy')
         for (const database of databases) fs.rmSync(this.fileOf(database), { force: true });
     } else if (JSON.stringify(before) !== JSON.stringify(plan)) await daemons.at(-1)?.stop();

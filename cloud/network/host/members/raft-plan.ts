@@ -18,6 +18,8 @@ export const RaftPlan = Type.Object({
   term: Type.Integer(),
   serial: Type.Integer(),
   voters: Type.Array(Voter),
+  /** How often the cluster's CA had been rotated when the databases got theirs. */
+  caRotations: Type.Optional(Type.Integer()),
 });
 export type RaftPlan = Static<typeof RaftPlan>;
 
