@@ -1,6 +1,6 @@
 /** The calls behind `node list` and `node remove`, extended to members. */
 
-import { Failure } from '#common';
+import { Failure, pollUntil } from '#common';
 import { advice } from '../../advice/advice.ts';
 import type { MembershipHandlers, MembershipResult, NodeListEntry } from '../../call-table.ts';
 import { surveyDamage } from '../../disks/loss-recovery.ts';
@@ -76,6 +76,9 @@ function lineOf(
   };
 }
 
+/** The members notice at different moments that one was powered off. */
+const verdictMs = 8_000;
+
 /**
  * A live member is drained first. A dead one loses its vote and its name at once, and its replicas
  * are rebuilt on the others.
@@ -93,7 +96,10 @@ async function removeMember(
       `is the controller. Remedy: ${advice('remove-controller', { machine: name, other })}`,
     );
   }
-  const isDrained = state !== 'joining' && stateIn(core.mesh.verdict(), name) !== 'down';
+  const isDown = () => state === 'joining' || stateIn(core.mesh.verdict(), name) === 'down';
+  const polling = { clock: core.clock, everyMs: 250, limitMs: verdictMs };
+  await pollUntil(polling, () => isDown() || core.mesh.isReachable(name));
+  const isDrained = !isDown();
   if (isDrained && !core.mesh.isReachable(name))
     throw refuse(
       'is running, but the controller cannot reach it to drain it. Repair the links that `pileus status` names, or power it off first',
