@@ -1,4 +1,4 @@
-/** Computes documents from registers. Of conflicting values about access, the stricter wins. Pure. */
+/** Computes documents from registers. Of conflicting values about access, the stricter wins. */
 import { managedPolicy } from '../managed-policies.ts';
 import type { Vector } from '../sharing-records.ts';
 import type { Policy } from '../store.ts';

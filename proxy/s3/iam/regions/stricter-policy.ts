@@ -1,4 +1,4 @@
-/** Resolves concurrent changes of one policy: the result allows nothing that one of them refuses. */
+/** Merges concurrent changes of one policy: the result allows nothing that either refuses. */
 import { isObject, policyBytesMax } from '../../access/policy-document.ts';
 
 type Statement = Readonly<Record<string, unknown>>;
