@@ -6,6 +6,7 @@ import { requireHead } from '../points.ts';
 import type { VolumesOfGateway } from '../volumes.ts';
 import { type BackupSource, changesOf, isChangedSince } from './backup.ts';
 import type { ChangedRange } from './changed-ranges.ts';
+import { type ChunkDigests, digestChunks, rangesOfChunks } from './chunk-digests.ts';
 
 export interface ChangeBatch {
   /** Pairs of offset and length in bytes, ascending. A negative length is a range of zeros. */
@@ -30,6 +31,13 @@ export interface ChangesRequest {
 
 export interface MirrorCalls {
   changes(volume: string, request: ChangesRequest): AsyncIterable<ReadBatch>;
+  /** The digests of the snapshot's data from `offset`, up to `end` or the size of a window. */
+  digests(
+    volume: string,
+    request: { readonly snapshot: string; readonly offset: number; readonly end: number },
+  ): Promise<ChunkDigests>;
+  /** Reads the chunks at these offsets of `digests`, which ascend. */
+  chunks(volume: string, snapshot: string, offsets: readonly number[]): AsyncIterable<ReadBatch>;
   /** Resolves when the batch is flushed. */
   applyChanges(volume: string, batch: ChangeBatch): Promise<void>;
   isChangedSince(volume: string, snapshot: string): Promise<boolean>;
@@ -56,6 +64,18 @@ export function mirrorCalls(volumes: VolumesOfGateway): MirrorCalls {
     async *changes(id, request) {
       yield* readChanges(await sourceOf(id), request);
     },
+    async digests(id, { snapshot, ...range }) {
+      const { volume, release } = await volumes.openReadOnly(id, { snapshot });
+      return digestChunks(volume, range).finally(release);
+    },
+    async *chunks(id, snapshot, offsets) {
+      const { volume, release } = await volumes.openReadOnly(id, { snapshot });
+      try {
+        yield* readBatches(volume, () => inBatches(rangesOfChunks(volume, offsets), 0));
+      } finally {
+        await release();
+      }
+    },
     applyChanges: (id, batch) => applyChanges(volumes, id, batch),
     isChangedSince: async (id, snapshot) => isChangedSince(await sourceOf(id), snapshot),
     findContentTag: async (id) => {
@@ -75,24 +95,28 @@ async function* readChanges(
   try {
     const before = since === undefined ? undefined : await source.open(since);
     try {
-      const batches = () => inBatches(changesOf(source, now, before), fromOffset);
-      let remainingBytes = 0;
-      for await (const ranges of batches()) remainingBytes += dataBytesOf(ranges);
-      for await (const ranges of batches()) {
-        const data = await read(now.volume, ranges);
-        remainingBytes -= data.length;
-        const extents = ranges.flatMap(({ offset, length, hole }) => [
-          offset,
-          hole ? -length : length,
-        ]);
-        const end = Math.max(...ranges.map(({ offset, length }) => offset + length));
-        yield { extents, data, end, remainingBytes };
-      }
+      yield* readBatches(now.volume, () => inBatches(changesOf(source, now, before), fromOffset));
     } finally {
       await before?.release();
     }
   } finally {
     await now.release();
+  }
+}
+
+/** `batches` is called twice: first to count the bytes. */
+async function* readBatches(
+  point: ReadOnlyVolume,
+  batches: () => AsyncIterable<ChangedRange[]>,
+): AsyncIterable<ReadBatch> {
+  let remainingBytes = 0;
+  for await (const ranges of batches()) remainingBytes += dataBytesOf(ranges);
+  for await (const ranges of batches()) {
+    const data = await read(point, ranges);
+    remainingBytes -= data.length;
+    const extents = ranges.flatMap(({ offset, length, hole }) => [offset, hole ? -length : length]);
+    const end = Math.max(...ranges.map(({ offset, length }) => offset + length));
+    yield { extents, data, end, remainingBytes };
   }
 }
 
@@ -142,8 +166,10 @@ async function applyChanges(
   try {
     for (let index = 0, at = 0; index < extents.length; index += 2) {
       const [offset = 0, length = 0] = extents.slice(index, index + 2);
-      for (let done = 0; done < -length; done += zeroBytesMax)
-        await volume.zero(offset + done, Math.min(zeroBytesMax, -length - done));
+      // The last chunk of a volume may reach beyond its end.
+      const zeroBytes = Math.min(-length, volume.sizeBytes - offset);
+      for (let done = 0; done < zeroBytes; done += zeroBytesMax)
+        await volume.zero(offset + done, Math.min(zeroBytesMax, zeroBytes - done));
       if (length <= 0) continue;
       await volume.write(offset, data, at, length);
       at += length;
