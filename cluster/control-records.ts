@@ -17,6 +17,7 @@ export type RecordKind =
   | 'volume-key'
   | 'operator-key'
   | 'backup'
+  | 'volume-mirror'
   | 'database-log'
   | 'region';
 

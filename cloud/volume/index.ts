@@ -11,6 +11,7 @@ export type {
 } from './engine.ts';
 export { volumeMigrations } from './migrations/index.ts';
 export type { MirrorLink, MirrorPeer, VolumeMirrors } from './mirrors/mirror-link.ts';
+export { mirrorRecord } from './mirrors/mirror-record.ts';
 export { type BackupCatalog, cataloguedBackup } from './recovery/backup-catalog.ts';
 export type { VolumeRecovery } from './recovery/volume-recovery.ts';
 export { volumeSettings } from './settings.ts';

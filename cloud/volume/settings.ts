@@ -81,6 +81,13 @@ export const volumeSettings = declareSettings({
     max: 86_400_000,
     about: 'Time between two updates of a volume mirror in another region.',
   },
+  mirrorVerifyDays: {
+    type: 'integer',
+    default: 30,
+    min: 1,
+    max: 3_650,
+    about: "Days between two comparisons of a volume's content with its mirror.",
+  },
   volumeGigabytesMax: quota('GiB of one volume', -1, 1_000_000_000),
 });
 

@@ -181,8 +181,16 @@ export type DisabledServiceRow = {
 export type MirrorRow = {
   readonly id: string;
   readonly role: 'primary' | 'demoting' | 'yielding' | 'secondary' | 'promoting' | 'ended';
-  /** The region of the other end. */
+  /** The region of the other end. Empty while the volume's type allows none of the joined ones. */
   readonly peer: string;
+  /** Null in the rows of release 0.3, until their first use. */
+  readonly peer_id: string | null;
+  /** The removed region whose copy `peer` replaces, until the new copy is complete. */
+  readonly replaces: string | null;
+  /** See `Lineage.forkOrder`. */
+  readonly fork_order: number;
+  /** That of the row's record in the store. */
+  readonly revision: number;
   /** The volume was created in this region. */
   readonly is_origin: number;
   /** Raised by each failover. */
@@ -196,6 +204,11 @@ export type MirrorRow = {
   readonly next_pin: string | null;
   readonly next_at_us: number;
   readonly next_offset: number;
+  /** When the last complete comparison of the content began, or 0. */
+  readonly verified_at_us: number;
+  /** When the current comparison began, or 0, and the offset that it has reached. */
+  readonly scan_at_us: number;
+  readonly scan_offset: number;
 };
 
 export type VolumeTables = {

@@ -6,6 +6,7 @@ import { addBackupVolumes } from './0003-backup-volumes.ts';
 import { addStatusOverrides } from './0004-said-statuses.ts';
 import { addBackupProjects } from './0005-backup-places.ts';
 import { createMirrors } from './0006-mirrors.ts';
+import { addMirrorChecks } from './0007-mirror-checks.ts';
 
 export const volumeMigrations: ModuleMigrations = {
   room: 'volume',
@@ -16,5 +17,6 @@ export const volumeMigrations: ModuleMigrations = {
     { number: 4, name: 'said-statuses', apply: addStatusOverrides },
     { number: 5, name: 'backup-places', apply: addBackupProjects },
     { number: 6, name: 'mirrors', apply: createMirrors },
+    { number: 7, name: 'mirror-checks', apply: addMirrorChecks },
   ],
 };

@@ -5,13 +5,16 @@
  */
 import { findRow, updateRows } from '#cloud/state';
 import { type Failure, isFailure, isoSeconds, retry } from '#common';
+import { commandName } from '#common/system/environment';
 import { volumeFailure } from '../failures.ts';
 import { addUserMessage } from '../status/messages.ts';
 import type { MirrorRow } from '../tables.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
+import { isStored } from './lineage.ts';
 import type { Failover } from './mirror-link.ts';
 import { type ListedMirror, listMirrors } from './mirror-list.ts';
-import { isSending, type MirrorStore } from './mirror-store.ts';
+import { findPeer, idsOf, isSending } from './mirror-roles.ts';
+import type { MirrorStore } from './mirror-store.ts';
 
 const busyRetries = { firstMs: 50, maxMs: 3_200, attemptsMax: 8 };
 
@@ -21,25 +24,31 @@ const invalidTarget = (why: string): Failure =>
 const unreachable = (region: string, remedy: string): Failure =>
   volumeFailure('unavailable', { why: `Region ${region} is unreachable. ${remedy}.` });
 
-const idsOf = (rows: readonly MirrorRow[]): string[] => rows.map(({ id }) => id);
-
 export async function failOver(store: MirrorStore, request: Failover): Promise<void> {
-  const { self, peers } = await store.link.view();
+  const view = await store.link.view();
+  const { self } = view;
   const { incoming, outgoing } = planFailover(await listMirrors(store.core), request, self);
-  for (const { peer } of outgoing)
-    if (!peers.some(({ name, isReachable }) => name === peer && isReachable))
-      throw unreachable(peer, 'Retry when it is back');
-  for (const [peer, rows] of Map.groupBy(incoming, (row) => row.peer)) {
+  for (const row of outgoing) {
+    const peer = findPeer(view, row);
+    if (peer === undefined)
+      throw invalidTarget(
+        `region ${row.peer} was removed. Join a replacement, and run ${commandName} region protect`,
+      );
+    if (!peer.isReachable) throw unreachable(peer.name, 'Retry when it is back');
+  }
+  for (const [peer, rows] of Map.groupBy(incoming, (row) => findPeer(view, row)?.name)) {
     let forced = idsOf(rows);
     try {
-      forced = await whileBusy(store, () =>
-        store.link.peer(peer, true).handOver(idsOf(rows), request.allowsAttached),
-      );
+      // A removed region cannot hand over, and its namesake has no say.
+      if (peer !== undefined)
+        forced = await whileBusy(store, () =>
+          store.link.peer(peer, true).handOver(idsOf(rows), request.allowsAttached),
+        );
     } catch (error) {
       if (!isFailure(error, 'unreachable') && !isFailure(error, 'busy')) throw error;
       if (request.backendId === 'default')
         throw unreachable(
-          peer,
+          peer ?? '',
           `Retry when it is back, or force the failover with the backend ID ${self}`,
         );
     }
@@ -69,9 +78,8 @@ function planFailover(
   self: string,
 ): { readonly incoming: readonly MirrorRow[]; readonly outgoing: readonly MirrorRow[] } {
   const chosen = all
-    .filter(
-      ({ row, isWanted }) => isWanted && row.role !== 'ended' && (peer ?? row.peer) === row.peer,
-    )
+    .filter(({ row, isWanted }) => isWanted && row.role !== 'ended' && row.peer !== '')
+    .filter(({ row }) => (peer ?? row.peer) === row.peer)
     .filter((mirror) => groupId === undefined || mirror.groupId === groupId);
   const rows = chosen.map(({ row }) => row);
   if (rows.length === 0)
@@ -106,23 +114,26 @@ function planFailover(
 }
 
 /** Marks the primaries; the worker does the rest. Returns the volumes that have no primary here. */
-export function handOver(
+export async function handOver(
   store: MirrorStore,
   { to, ids, allowsAttached }: { to: string; ids: readonly string[]; allowsAttached: boolean },
 ): Promise<string[]> {
-  return store.locked(ids, (rows) =>
-    store.core.change(async (transaction) => {
+  const view = await store.link.view();
+  return store.locked(ids, async (rows) => {
+    const withoutData = new Set<string>();
+    for (const { id } of rows) if (!(await isStored(store.core, id))) withoutData.add(id);
+    return store.change(async (transaction, save) => {
       const others = new Set(ids);
-      for (const row of rows.filter((one) => one.peer === to && isSending(one))) {
+      for (const row of rows.filter((one) => findPeer(view, one)?.name === to && isSending(one))) {
         const { id } = row;
         const volume = await findRow(transaction, 'volume', { id });
         if (volume === undefined) continue;
+        const isDeleting =
+          volume.operation_id !== null &&
+          ['volume.delete', 'volume.discard'].includes(volume.operation_kind ?? '');
+        if (isDeleting) others.delete(id);
+        if (isDeleting || withoutData.has(id)) continue;
         others.delete(id);
-        if (
-          ['volume.delete', 'volume.discard'].includes(volume.operation_kind ?? '') &&
-          volume.operation_id !== null
-        )
-          continue;
         if (
           !allowsAttached &&
           (await findRow(transaction, 'volume_attachment', { volume_id: id })) !== undefined
@@ -130,14 +141,15 @@ export function handOver(
           throw volumeFailure('invalid-volume', {
             why: `Volume ${id} is attached. Detach it, or set allow_attached_volume to cut its clients off.`,
           });
-        await store.save(transaction, { ...row, role: 'demoting' });
+        await save({ ...row, role: 'demoting' });
       }
       return [...others];
-    }),
-  );
+    });
+  });
 }
 
-async function force(store: MirrorStore, rows: readonly MirrorRow[]): Promise<void> {
+/** Requires the locks. */
+export async function force(store: MirrorStore, rows: readonly MirrorRow[]): Promise<void> {
   const { core } = store;
   // Cancels an interrupted planned failover. The other region may already have the next term.
   const interrupted = rows.filter(({ role }) => role === 'demoting' || role === 'yielding');

@@ -1,9 +1,10 @@
 /** Lists the mirrored volumes, and the groups that are replicated together. */
-import { findRow } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import type { MirrorRow } from '../tables.ts';
+import type { RegionView } from './mirror-link.ts';
+import { newMirror } from './mirror-roles.ts';
 import { isReplicated, targetOf } from './mirror-rules.ts';
-import { type MirrorStore, noTransfer } from './mirror-store.ts';
+import type { MirrorStore } from './mirror-store.ts';
 
 export interface ListedMirror {
   readonly row: MirrorRow;
@@ -15,6 +16,26 @@ export interface ListedMirror {
   readonly syncedUntilUs: number;
   /** Undefined if the volume is deleted. */
   readonly specsJson: string | undefined;
+  readonly typeName: string | null;
+  readonly name: string | null;
+}
+
+export const keyOf = ({ row, groupId, isWanted }: ListedMirror): string =>
+  [isWanted ? (groupId ?? row.id) : `ending ${row.id}`, row.role, row.peer, row.peer_id].join(' ');
+
+/** The mirrors that are worked on together. */
+export const setsOf = (mirrors: readonly ListedMirror[]): Map<string, ListedMirror[]> =>
+  Map.groupBy(mirrors, keyOf);
+
+/** First adds the mirrors of new volumes, and corrects the rows of a restored database. */
+export async function listCurrentMirrors(
+  store: MirrorStore,
+  view: RegionView,
+): Promise<ListedMirror[]> {
+  await addMirrors(store, view);
+  const mirrors = await listMirrors(store.core);
+  const isStale = await store.reconcileAll(mirrors.map(({ row }) => row.id));
+  return isStale ? listMirrors(store.core) : mirrors;
 }
 
 /** The oldest volume first. */
@@ -26,15 +47,18 @@ export async function listMirrors({ db }: VolumeCore): Promise<ListedMirror[]> {
     .leftJoin('volume_group', 'volume_group.id', 'volume.group_id')
     .selectAll('volume_mirror')
     .select(['volume.type_id as typeId', 'volume.group_id as groupId', 'specs_json', 'replication'])
-    .select('volume.created_at_us as createdUs')
+    .select(['volume.created_at_us as createdUs', 'volume.name', 'volume_type.name as typeName'])
     .orderBy('volume.created_at_us')
     .orderBy('volume_mirror.id')
     .execute();
-  return joined.map(({ typeId, groupId, createdUs, specs_json, replication, ...row }) => {
+  return joined.map((columns) => {
+    const { typeId, groupId, createdUs, specs_json, replication, name, typeName, ...row } = columns;
     // A failover must not end the mirror because this region's type of that name has other specs.
     const keepsType = typeId === row.type_id || isReplicated({ specs_json: specs_json ?? '{}' });
     return {
       row,
+      name,
+      typeName,
       groupId: replication === 'enabled' ? (groupId ?? undefined) : undefined,
       isWanted: keepsType && replication !== 'disabled',
       syncedUntilUs: row.pin === null ? (createdUs ?? row.pin_at_us) : row.pin_at_us,
@@ -43,14 +67,17 @@ export async function listMirrors({ db }: VolumeCore): Promise<ListedMirror[]> {
   });
 }
 
-/** Creates a mirror for each volume of a replicated type that has none. */
-export async function addMirrors(store: MirrorStore, targets: readonly string[]): Promise<void> {
+/** Creates a mirror for each volume of a replicated type that has none, even without a peer. */
+async function addMirrors(store: MirrorStore, { peers }: RegionView): Promise<void> {
   const { core } = store;
   for (const type of (await core.db.selectFrom('volume_type').selectAll().execute()).filter(
     isReplicated,
   )) {
-    const peer = targetOf(type, targets);
-    if (peer === undefined) continue;
+    const target = targetOf(
+      type,
+      peers.map(({ name }) => name),
+    );
+    const peer = peers.find(({ name }) => name === target);
     const volumes = await core.db
       .selectFrom('volume')
       .leftJoin('volume_group', 'volume_group.id', 'volume.group_id')
@@ -59,19 +86,21 @@ export async function addMirrors(store: MirrorStore, targets: readonly string[])
       .where('volume.made', '=', 1)
       .where('volume.id', 'not in', core.db.selectFrom('volume_mirror').select('id'))
       .execute();
-    for (const { id, created_at_us } of volumes.filter(
-      (volume) => volume.replication !== 'disabled',
-    ))
-      await core.change(async (transaction) => {
-        if ((await findRow(transaction, 'volume_mirror', { id })) !== undefined) return;
-        const first = {
-          role: 'primary',
-          term: 1,
-          is_origin: 1,
-          pin: null,
-          pin_at_us: created_at_us,
-        } as const;
-        await store.save(transaction, { ...noTransfer, ...first, id, peer, type_id: type.id });
-      });
+    const wanted = volumes.filter(({ replication }) => replication !== 'disabled');
+    await store.reconcileAll(wanted.map(({ id }) => id));
+    for (const { id, created_at_us } of wanted.filter(({ id }) => store.isReconciled(id))) {
+      const first: MirrorRow = {
+        ...newMirror,
+        id,
+        role: 'primary',
+        term: 1,
+        is_origin: 1,
+        pin_at_us: created_at_us,
+        peer: peer?.name ?? '',
+        peer_id: peer?.id ?? '',
+        type_id: type.id,
+      };
+      await store.locked([id], async (rows) => rows.length > 0 || store.update([first], {}));
+    }
   }
 }

@@ -6,6 +6,7 @@ import { volumeFailure } from '../failures.ts';
 import { parseMap } from '../fields.ts';
 import { isTrue, regionSpec } from '../specs.ts';
 import type { TypeRow, VolumeRow } from '../tables.ts';
+import type { MirrorDifference } from './mirror-link.ts';
 
 export const pinPrefix = 'mirror-';
 
@@ -47,6 +48,13 @@ export function refuseMirror(volume: Pick<VolumeRow, 'id' | 'mirror_of'> | undef
 
 export async function refuseMirrorById(db: Db | Tx, id: string): Promise<void> {
   refuseMirror(await findRow(db, 'volume', { id }, ['id', 'mirror_of']));
+}
+
+export async function findMirrorDifference(
+  core: VolumeCore,
+  id: string,
+): Promise<MirrorDifference | undefined> {
+  return core.regions?.isJoined() ? (await core.mirrors()).findDifference(id) : undefined;
 }
 
 /** The mirror's snapshots in the engine, including one that is being taken. */

@@ -1,7 +1,7 @@
 /** Describes a volume to another region, and creates its rows there. Types match by name. */
 
 import { findRow, insertRows, updateRows } from '#cloud/state';
-import type { Tx, VolumeCore } from '../core.ts';
+import type { Db, Tx, VolumeCore } from '../core.ts';
 import { parseList, parseMap } from '../fields.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
 import { requireType } from '../rows.ts';
@@ -9,7 +9,15 @@ import { regionSpec } from '../specs.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
 import { requireVolumeRow } from '../workflows/create-volume.ts';
-import type { OfferedVolume } from './mirror-link.ts';
+import type { VolumeDescription } from './mirror-link.ts';
+
+interface Offer {
+  /** Undefined for this region's own record, from which a restored database gets the volume. */
+  readonly from: string | undefined;
+  readonly offered: VolumeDescription & { readonly sizeBytes: number };
+}
+
+const recordedBytesMax = 32 * 1024;
 
 const idle = {
   made: 1,
@@ -19,10 +27,7 @@ const idle = {
   said_status: null,
 };
 
-export async function describeVolume(
-  { db }: VolumeCore,
-  id: string,
-): Promise<Pick<OfferedVolume, 'row' | 'type' | 'qos' | 'group'>> {
+export async function describeVolume(db: Db | Tx, id: string): Promise<VolumeDescription> {
   const row = await requireVolumeRow({ db }, id);
   const type = await requireType(db, row.type_id);
   const qos =
@@ -35,19 +40,37 @@ export async function describeVolume(
   return { row, type, qos, group: group && groupType && { row: group, type: groupType } };
 }
 
+/** The description for the mirror's record, without what changes often. Null if it is deleted. */
+export async function recordedVolume(transaction: Tx, id: string): Promise<string | null> {
+  if ((await findRow(transaction, 'volume', { id }, ['id'])) === undefined) return null;
+  const { row, group, ...rest } = await describeVolume(transaction, id);
+  const render = (omitted: Partial<VolumeRow>) =>
+    JSON.stringify({
+      ...rest,
+      row: { ...row, ...idle, ...omitted, replication_status: null, mirror_of: null },
+      group: group && { ...group, row: { ...group.row, ...idle } },
+    });
+  const whole = render({});
+  if (Buffer.byteLength(whole) <= recordedBytesMax) return whole;
+  const short = render({ metadata_json: '{}', image_metadata_json: '{}' });
+  return Buffer.byteLength(short) <= recordedBytesMax ? short : null;
+}
+
 /** Creates or updates the volume's row. It counts against the quota, but may exceed it. */
 export async function saveOffered(
   core: VolumeCore,
   transaction: Tx,
-  { from, offered }: { readonly from: string; readonly offered: OfferedVolume },
+  { from, offered }: Offer,
 ): Promise<VolumeRow> {
   const { id, project_id: projectId, user_id: userId } = offered.row;
   const before = await findRow(transaction, 'volume', { id });
   const typeId = await ensureType(core, transaction, { from, offered });
-  const newKeyId = offered.row.encryption_key_id === null ? null : core.newId();
+  const keyId = offered.row.encryption_key_id;
+  const newKeyId = keyId === null || from === undefined ? keyId : core.newId();
   const row: VolumeRow = {
     ...offered.row,
-    ...idle,
+    // In a restored database, a held operation keeps its volume.
+    ...(from === undefined ? before : idle),
     type_id: typeId,
     zone: core.settings.zone,
     size_gib: Math.max(Math.ceil(offered.sizeBytes / 2 ** 30), before?.size_gib ?? 0),
@@ -78,7 +101,7 @@ export async function saveOffered(
 async function ensureType(
   core: VolumeCore,
   transaction: Tx,
-  { from, offered: { type, qos, row } }: { readonly from: string; readonly offered: OfferedVolume },
+  { from, offered: { type, qos, row } }: Offer,
 ): Promise<string> {
   const existing = await findRow(transaction, 'volume_type', { name: type.name }, ['id']);
   if (existing !== undefined) return existing.id;
@@ -89,7 +112,10 @@ async function ensureType(
     if (known === undefined) await insertRows(transaction, 'volume_qos', { ...qos, id: qosId });
   }
   const specs = parseMap(type.specs_json);
-  const reversed = specs[regionSpec] === undefined ? specs : { ...specs, [regionSpec]: from };
+  const reversed =
+    specs[regionSpec] === undefined || from === undefined
+      ? specs
+      : { ...specs, [regionSpec]: from };
   const id = core.newId();
   await insertRows(transaction, 'volume_type', {
     ...type,
@@ -113,7 +139,7 @@ async function ensureGroup(
     offered: { group },
     typeId,
     before,
-  }: { offered: OfferedVolume; typeId: string; before: VolumeRow | undefined },
+  }: { offered: VolumeDescription; typeId: string; before: VolumeRow | undefined },
 ): Promise<string | null> {
   const id = group?.row.id ?? before?.group_id ?? null;
   const existing = id === null ? undefined : await findRow(transaction, 'volume_group', { id });

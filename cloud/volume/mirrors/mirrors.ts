@@ -1,67 +1,59 @@
-/** Runs the volume mirrors (decision 71). All state is in `volume_mirror`, so restarts resume. */
-import { updateRows } from '#cloud/state';
-import { messageOf, pollUntil, type RunningWorker, startWorker, unlessLate } from '#common';
+/** The volume mirrors (decisions 71 and 116). All state is in `volume_mirror`, so restarts resume. */
+import { pollUntil } from '#common';
 import type { VolumeCore } from '../core.ts';
+import { describeEnds } from './check-primary.ts';
+import { lostWritesProblems } from './divergence.ts';
 import { failOver, handOver } from './failover.ts';
+import { findShortfall, restoreMirrors } from './lost-peers.ts';
+import { MirrorJobs } from './mirror-jobs.ts';
 import type {
+  ComparedVolume,
   Failover,
+  MirrorComparison,
+  MirrorDifference,
   MirrorLag,
   MirrorLink,
   MirrorPeer,
-  RegionView,
+  Replacement,
+  SingleVolumePage,
   VolumeMirrors,
 } from './mirror-link.ts';
-import { addMirrors, type ListedMirror, listMirrors } from './mirror-list.ts';
-import { targetOf } from './mirror-rules.ts';
-import { isSending, isUsable, MirrorStore, noTransfer } from './mirror-store.ts';
+import { listCurrentMirrors } from './mirror-list.ts';
+import { findPeer, isSending, isUsable } from './mirror-roles.ts';
+import { MirrorStore } from './mirror-store.ts';
 import { Receiver } from './receiver.ts';
-import { Sender } from './sender.ts';
-
-/** The work on one volume, or on the volumes of one group. */
-interface Job {
-  readonly sender: Sender;
-  dueMs: number;
-  failure?: { readonly message: string; readonly sinceMs: number } | undefined;
-}
-
-const roundsMax = 16;
-/** First copies may take hours, and must leave room for the other volumes' rounds. */
-const firstCopiesMax = 4;
-/** After so many intervals without success, `replication_status` is `error`. */
-const failedIntervalsMax = 6;
-const closeMsMax = 2_000;
-
-const keyOf = ({ row, groupId, isWanted }: ListedMirror): string =>
-  [isWanted ? (groupId ?? row.id) : `ending ${row.id}`, row.role, row.peer].join(' ');
+import { isOutOfStep } from './reconcile.ts';
 
 export class Mirrors implements VolumeMirrors {
   private readonly store: MirrorStore;
-  private readonly worker: RunningWorker;
-  private readonly jobs = new Map<string, Job>();
-  private readonly running = new Map<readonly ListedMirror[], Promise<void>>();
+  private readonly jobs: MirrorJobs;
+  private readonly closing = new AbortController();
 
   constructor(core: VolumeCore, link: MirrorLink) {
     this.store = new MirrorStore(core, link);
-    const idleMs = Math.min(1_000, core.settings.mirrorIntervalMs / 10);
-    this.worker = startWorker(
-      { name: 'volume mirrors', step: (signal) => this.schedule(signal) },
-      { clock: core.clock, log: core.log, restRatio: 0, idleMs },
-    );
+    this.jobs = new MirrorJobs(this.store);
   }
 
   peer(from: string): MirrorPeer {
-    const receiver = new Receiver(this.store, from);
+    const { store } = this;
+    const receiver = new Receiver(store, from);
     return {
       begin: (pin, volume) => receiver.begin(pin, volume),
       write: (batch) => receiver.write(batch),
       commit: (commit) => receiver.commit(commit),
-      remove: (id, term) => receiver.remove(id, term),
-      handOver: (ids, allowsAttached) => handOver(this.store, { to: from, ids, allowsAttached }),
+      compare: (window) => receiver.compare(window),
+      remove: (id, term, lineage) => receiver.remove(id, term, lineage),
+      handOver: (ids, allowsAttached) => handOver(store, { to: from, ids, allowsAttached }),
+      describe: (ids) => {
+        // The caller is no primary, so a secondary here must ask too.
+        for (const id of ids) store.heardMs.delete(id);
+        return describeEnds(store, { from, ids });
+      },
     };
   }
 
   async failOver(request: Failover): Promise<void> {
-    await this.list(await this.store.link.view());
+    await this.list();
     await failOver(this.store, request);
   }
 
@@ -72,142 +64,99 @@ export class Mirrors implements VolumeMirrors {
   }
 
   async lag(): Promise<MirrorLag[]> {
-    const mirrors = await this.list(await this.store.link.view());
-    return mirrors
-      .filter(({ row }) => isSending(row))
-      .map((mirror) => {
-        const { id, peer } = mirror.row;
-        const job = this.jobs.get(keyOf(mirror));
-        const pendingBytes = job?.sender.pendingBytes.get(id) ?? 0;
-        return {
-          region: peer,
-          name: id,
-          syncedUntilUs: mirror.syncedUntilUs,
-          pendingBytes,
-          ...(job?.failure && { error: job.failure.message }),
-        };
-      });
+    const { view, mirrors } = await this.list();
+    return mirrors.flatMap((mirror) => {
+      const { row, syncedUntilUs } = mirror;
+      const unknown = this.store.faults.find(row.id, ['updates', 'base', 'content']);
+      if (findPeer(view, row) === undefined || (!isSending(row) && unknown === undefined))
+        return [];
+      const { pendingBytes, error = unknown } = this.jobs.progressOf(mirror);
+      return {
+        region: row.peer,
+        name: row.id,
+        syncedUntilUs,
+        pendingBytes,
+        ...(error !== undefined && { error }),
+        ...(unknown !== undefined && { unknown }),
+        ...(row.verified_at_us !== 0 && { verifiedAtUs: row.verified_at_us }),
+      };
+    });
   }
 
-  /** A round that waits for a slow link is abandoned, and resumes at the next start. */
-  async close(): Promise<void> {
-    await this.worker.stop();
-    await unlessLate(this.store.core.clock, closeMsMax, Promise.all(this.running.values()));
-  }
-
-  private async list({ peers }: RegionView): Promise<ListedMirror[]> {
-    await addMirrors(
-      this.store,
-      peers.map(({ name }) => name),
-    );
-    return listMirrors(this.store.core);
-  }
-
-  private async schedule(signal: AbortSignal): Promise<'idle'> {
-    const { core, link } = this.store;
-    // Read first: the rows of a round that ends during the listing would be stale.
-    const busy = new Set([...this.running.keys()].flat().map(({ row }) => row.id));
-    const view = await link.view();
-    const sets = Map.groupBy(
-      (await this.list(view)).filter((mirror) => needsWork(mirror, view)),
-      keyOf,
-    );
-    for (const key of this.jobs.keys()) if (!sets.has(key)) this.jobs.delete(key);
-    for (const key of sets.keys())
-      if (!this.jobs.has(key))
-        this.jobs.set(key, { sender: new Sender(this.store, signal), dueMs: 0 });
-    const due = [...this.jobs].filter(([, job]) => job.dueMs <= core.clock.monotonicMs());
-    const isFirstCopy = (set: readonly ListedMirror[]) => set.some(({ row }) => row.pin === null);
-    for (const [key, job] of due.sort(([, one], [, other]) => one.dueMs - other.dueMs)) {
-      const set = sets.get(key) ?? [];
-      if (set.some(({ row }) => busy.has(row.id))) continue;
-      if (isFirstCopy(set) && [...this.running.keys()].filter(isFirstCopy).length >= firstCopiesMax)
-        continue;
-      const polling = { clock: core.clock, everyMs: 20, limitMs: Infinity, signal };
-      await pollUntil(polling, () => this.running.size < roundsMax);
-      this.running.set(
-        set,
-        this.run(job, set, view).finally(() => this.running.delete(set)),
-      );
-    }
-    return 'idle';
-  }
-
-  private async run(job: Job, set: readonly ListedMirror[], view: RegionView): Promise<void> {
-    const { clock, log, settings } = this.store.core;
-    const intervalMs = settings.mirrorIntervalMs;
-    const startedMs = clock.monotonicMs();
+  async compare({ region, name, isRefill }: MirrorComparison): Promise<ComparedVolume[]> {
+    const { verifier } = this.jobs;
+    const listCompared = async () => {
+      const { view, mirrors } = await this.list();
+      return mirrors
+        .filter(({ row }) => row.role !== 'ended' && findPeer(view, row)?.name === region)
+        .filter((mirror) => mirror.isWanted || !isSending(mirror.row))
+        .filter((mirror) => name === undefined || [mirror.row.id, mirror.name].includes(name))
+        .map(({ row }) => row.id);
+    };
+    const demands = (await listCompared()).map((id) => verifier.demand(id, isRefill !== true));
+    const { clock } = this.store.core;
+    const { signal } = this.closing;
     try {
-      const hasChanged = await this.work(job, set, view);
-      // The longer pause lets the gateway close an unused volume, whose rounds then need no pin.
-      job.dueMs = hasChanged ? startedMs + intervalMs : clock.monotonicMs() + 1.1 * intervalMs;
-      job.failure = undefined;
-    } catch (error) {
-      const volumes = set.map(({ row }) => row.id);
-      if (job.failure === undefined)
-        log.warn({ volumes, reason: messageOf(error) }, 'cannot update a volume mirror; retrying');
-      job.failure = { message: messageOf(error), sinceMs: job.failure?.sinceMs ?? startedMs };
-      job.dueMs = clock.monotonicMs() + Math.min(2_000, intervalMs / 5);
-      if (startedMs - job.failure.sinceMs > failedIntervalsMax * intervalMs)
-        await this.markFailed(volumes).catch((cause: unknown) =>
-          log.error({ err: cause, volumes }, 'cannot record the failure of a volume mirror'),
-        );
+      await pollUntil({ clock, everyMs: this.jobs.tickMs, limitMs: Infinity, signal }, async () => {
+        if (demands.every(({ stage }) => stage === 'done')) return true;
+        if (!(await this.store.link.view()).peers.some((peer) => peer.name === region))
+          verifier.settle(demands, `Region ${region} was removed`);
+        // A mirror that has ended meanwhile has nothing to compare.
+        const remaining = new Set(await listCompared());
+        verifier.settle(demands.filter(({ id }) => !remaining.has(id)));
+        return false;
+      });
+    } finally {
+      verifier.settle(demands, 'The comparison was interrupted. Repeat it');
     }
+    return demands.map(({ id, differences, error }) => ({
+      name: id,
+      differences,
+      ...(error !== undefined && { error }),
+    }));
   }
 
-  private async markFailed(ids: readonly string[]): Promise<void> {
-    for (const id of ids)
-      for (const replication_status of ['enabling', 'enabled'])
-        await updateRows(
-          this.store.core.db,
-          'volume',
-          { id, replication_status },
-          { replication_status: 'error' },
-        );
+  async listUnderReplicated(after: string, limit: number): Promise<SingleVolumePage> {
+    const { view, mirrors } = await this.list();
+    const all = mirrors.flatMap((mirror) => {
+      const shortfall = findShortfall(mirror, view);
+      if (shortfall === undefined) return [];
+      const error = shortfall.error ?? this.jobs.progressOf(mirror).error;
+      return { ...shortfall, ...(error !== undefined && { error }) };
+    });
+    const rest = all.filter(({ name }) => name > after);
+    const resources = rest.sort((one, other) => (one.name < other.name ? -1 : 1)).slice(0, limit);
+    return { total: all.length, resources };
   }
 
-  /** Returns whether data was sent. */
-  private async work(job: Job, set: readonly ListedMirror[], view: RegionView): Promise<boolean> {
+  async protect(replacements: readonly Replacement[]): Promise<void> {
+    await this.list();
+    await restoreMirrors(this.store, replacements);
+  }
+
+  async findDifference(id: string): Promise<MirrorDifference | undefined> {
     const { store } = this;
-    const rows = set.map(({ row }) => row);
-    const ids = rows.map(({ id }) => id);
-    const [first] = set;
-    if (first === undefined) return false;
-    const { role } = first.row;
-    const peer = view.peers.find(({ name }) => name === first.row.peer);
-    const locked = (work: (current: typeof rows) => Promise<unknown>) =>
-      store.locked(ids, (current) => work(current.filter((row) => row.role === role)));
-    if (role === 'promoting') await locked((current) => store.promote(current));
-    else if (role === 'secondary')
-      await new Receiver(store, first.row.peer).remove(first.row.id, first.row.term);
-    else if (!first.isWanted) {
-      if (await store.core.operations.restore.holdsDeletions()) return false;
-      const isRemoved =
-        role === 'ended' ||
-        peer === undefined ||
-        (await store.link.peer(peer.name, true).remove(first.row.id, first.row.term));
-      if (isRemoved || first.specsJson === undefined)
-        await locked((current) => Promise.all(current.map(({ id }) => store.forget(id))));
-    } else if (peer === undefined) {
-      const target = targetOf(
-        { specs_json: first.specsJson ?? '{}' },
-        view.peers.map(({ name }) => name),
-      );
-      if (target === undefined || role !== 'primary')
-        throw new Error(`Region ${first.row.peer} is not joined`);
-      await locked((current) =>
-        store.update(current, { ...noTransfer, peer: target, is_origin: 1, pin: null }),
-      );
-    } else if (peer.isReachable) return job.sender.round(rows);
-    // No pin is taken meanwhile, so a range that is written many times crosses the link once.
-    else throw new Error(`Region ${peer.name} is unreachable`);
-    return false;
+    const record = store.isReconciled(id) ? undefined : await store.link.records.find(id);
+    if (record !== undefined && isOutOfStep((await store.find([id]))[0], record))
+      return {
+        detail: `has another state of its mirror with region ${record.peer} in the store`,
+        repair: () => store.locked([id], async ([row]) => `its role is now ${row?.role ?? 'none'}`),
+      };
+    const fault = store.faults.find(id);
+    return fault === undefined ? undefined : { detail: `is not replicated: ${fault}` };
   }
-}
 
-function needsWork({ row, isWanted }: ListedMirror, { peers }: RegionView): boolean {
-  // An incomplete first copy from a removed region is of no use.
-  if (row.role === 'secondary')
-    return row.pin === null && !peers.some(({ name }) => name === row.peer);
-  return row.role === 'ended' ? !isWanted : row.role !== 'yielding';
+  problems(): Promise<string[]> {
+    return lostWritesProblems(this.store.core);
+  }
+
+  async close(): Promise<void> {
+    this.closing.abort();
+    await this.jobs.close();
+  }
+
+  private async list() {
+    const view = await this.store.link.view();
+    return { view, mirrors: await listCurrentMirrors(this.store, view) };
+  }
 }

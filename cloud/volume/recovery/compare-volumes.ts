@@ -10,6 +10,7 @@ import {
 import { updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
+import { findMirrorDifference } from '../mirrors/mirror-rules.ts';
 import { countExisting, snapshotAmounts, volumeAmounts } from '../quotas.ts';
 import { findRow } from '../rows.ts';
 import { volumeStatus } from '../status/status.ts';
@@ -46,6 +47,8 @@ export async function* compareVolumes(comparison: Comparison): Differences {
 
 async function* compareVolume(comparison: Comparison, id: string): Differences {
   const { core, store } = comparison;
+  const mirror = await findMirrorDifference(core, id);
+  if (mirror !== undefined) yield { ...mirror, resource: 'volume', id, kind: 'changed' };
   const before = await findRow(core.db, 'volume', id);
   const current = await unlessMissing(store.get(id));
   const stored = current?.state === 'ready' ? current : undefined;

@@ -1,9 +1,10 @@
 /**
  * Stored volumes that no service has a row for. Such a volume may be a server's or an operator's
- * disk, so it is never adopted automatically.
+ * disk, so it is adopted automatically only if the store has its mirror's record.
  */
 import type { Adoption, Difference } from '#cloud/operations';
 import { Failure } from '#common';
+import { findMirrorDifference } from '../mirrors/mirror-rules.ts';
 import { countExisting, volumeAmounts } from '../quotas.ts';
 import { blankVolumeColumns, findRow, newRowColumns } from '../rows.ts';
 import { typeAllowsMultiattach } from '../specs.ts';
@@ -34,6 +35,7 @@ export async function findUnknownVolume(
     projectId,
     kind: 'unknown',
     detail: `${quotedNamePrefix(name === id ? null : name)}(${gibOf(sizeBytes)} GiB) is in the store but not in the database${attached}`,
+    repair: (await findMirrorDifference(comparison.core, id))?.repair,
     adopt: isUsable ? (adoption) => adoptVolume(comparison, stored, adoption) : undefined,
     delete: () => deleteVolume(comparison, stored),
   };

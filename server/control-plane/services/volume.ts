@@ -10,6 +10,7 @@ import { systemClock } from '#common';
 import { readBackupTargets } from '#common/http/s3-targets';
 import { volumeCalls } from '../calls/volume-calls.ts';
 import { backupCatalog } from '../recovery/backup-catalog.ts';
+import { mirrorRecords } from '../recovery/mirror-records.ts';
 import { serviceLink } from '../regions.ts';
 import { openBlockStorage } from '../volumes/block-storage.ts';
 import type { OpenService, OtherServices } from './service.ts';
@@ -33,6 +34,7 @@ export const open: OpenService<'volume'> = async (parts) => {
       regions: {
         ...serviceLink<MirrorPeer>(data, 'mirrors'),
         engine: gateway.volumes,
+        records: mirrorRecords(data.tables),
         isJoined: core.identity.isJoined,
       },
     },
@@ -46,6 +48,9 @@ export const open: OpenService<'volume'> = async (parts) => {
   const { identity, admin } = core;
   return {
     provides: blockStorage,
+    status: async () => ({
+      problems: identity.isJoined() ? await (await blockStorage.mirrors()).problems() : [],
+    }),
     apis: { '/volume': blockStorage.service },
     calls: volumeCalls({
       gateway,

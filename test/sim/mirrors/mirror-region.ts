@@ -1,9 +1,11 @@
 /** One region's volume API over a real gateway, with fault injection between regions. */
+import * as fs from 'node:fs';
 import { expect } from 'vitest';
 import { mirrorCalls, type VolumesOfGateway, volumeExports } from '#block-gateway';
-import type { MirrorLink, VolumeEngine } from '#cloud/volume';
+import type { MirrorLink, VolumeEngine, VolumeMirrors } from '#cloud/volume';
 import { Failure } from '#common';
 import { invoke, remoteCalls } from '#replicator/regions/link/remote-calls';
+import { mirrorRecords } from '#server/control-plane/recovery/mirror-records';
 import { MemoryStore } from '../../../block-gateway/testing/memory-store.ts';
 import { testKeys } from '../../../block-gateway/testing/volumes-fixture.ts';
 import {
@@ -18,9 +20,20 @@ import { startSimulatedCloud } from '../volume-service/simulated-cloud.ts';
 const pollMs = 50;
 const reachMsMax = 20_000;
 
+export interface MachineSnapshot {
+  readonly database: Buffer;
+  readonly store: MemoryStore;
+  readonly keys: readonly string[];
+}
+
 export class MirrorNetwork {
   readonly scheduler: Scheduler;
+  /** The joined regions. */
   readonly regions = new Map<string, MirrorRegion>();
+  /** Including those that were lost. */
+  readonly started: MirrorRegion[] = [];
+  /** The calls that no region has, as if it ran release 0.3. */
+  lacking: readonly string[] = [];
   isCut = false;
   /** Data bytes of all batches. */
   sentBytes = 0;
@@ -43,34 +56,70 @@ export class MirrorNetwork {
 
 export class MirrorRegion {
   readonly name: string;
-  readonly store: MemoryStore;
-  readonly volumes: VolumesOfGateway;
+  readonly id: string;
   readonly remains = newVolumeTestStorage();
-  private readonly gateway: VolumeEngine;
   private readonly network: MirrorNetwork;
+  private storage: Storage;
   private running: VolumeCloud | undefined;
 
-  private constructor(
-    name: string,
-    network: MirrorNetwork,
-    storage: { store: MemoryStore; volumes: VolumesOfGateway; gateway: VolumeEngine },
-  ) {
+  private constructor(name: string, network: MirrorNetwork, storage: Storage) {
     this.name = name;
+    this.id = `region-${network.started.push(this)}`;
     this.network = network;
-    this.store = storage.store;
-    this.volumes = storage.volumes;
-    this.gateway = storage.gateway;
+    this.storage = storage;
   }
 
   static async start(name: string, network: MirrorNetwork): Promise<MirrorRegion> {
-    const store = new MemoryStore();
-    const region = new MirrorRegion(name, network, {
-      store,
-      ...(await gatewayOver(store, testKeys, network.scheduler)),
-    });
+    const region = new MirrorRegion(name, network, await storageOver(new MemoryStore(), network));
     await region.restart();
     network.regions.set(name, region);
     return region;
+  }
+
+  get store(): MemoryStore {
+    return this.storage.store;
+  }
+
+  get volumes(): VolumesOfGateway {
+    return this.storage.volumes;
+  }
+
+  mirrors(): Promise<VolumeMirrors> {
+    return this.cloud.mirrors();
+  }
+
+  /** A cold copy of the database and the store. */
+  async snapshot(): Promise<MachineSnapshot> {
+    await this.stop();
+    await this.volumes.close();
+    const database = fs.readFileSync(this.remains.database.path);
+    const snapshot = { database, store: this.store.survivors(), keys: [...this.remains.keys] };
+    await this.rollBack(snapshot);
+    return snapshot;
+  }
+
+  async rollBack(snapshot: MachineSnapshot): Promise<void> {
+    if (this.running !== undefined) {
+      await this.stop();
+      await this.volumes.close();
+    }
+    this.storage = await storageOver(snapshot.store.survivors(), this.network);
+    await this.restoreDatabase(snapshot);
+  }
+
+  /** Leaves the store as it is. */
+  async restoreDatabase({ database, keys }: MachineSnapshot): Promise<void> {
+    await this.stop();
+    fs.writeFileSync(this.remains.database.path, database);
+    this.remains.keys.clear();
+    for (const key of keys) this.remains.keys.add(key);
+    await this.restart();
+  }
+
+  /** As after `pileus region remove --lost`. */
+  async lose(): Promise<void> {
+    await this.stop();
+    this.network.regions.delete(this.name);
   }
 
   get cloud(): VolumeCloud {
@@ -81,7 +130,7 @@ export class MirrorRegion {
   async restart(): Promise<void> {
     await this.stop();
     const { scheduler } = this.network;
-    const life = { gateway: this.gateway, remains: this.remains, regions: this.link() };
+    const life = { gateway: this.storage.gateway, remains: this.remains, regions: this.link() };
     this.running = await startSimulatedCloud(scheduler, {
       ...life,
       settings: { mirrorIntervalMs: 100 },
@@ -138,7 +187,8 @@ export class MirrorRegion {
   }
 
   async syncedUntilUs(): Promise<number> {
-    return Math.min(...(await (await this.cloud.mirrors()).lag()).map((lag) => lag.syncedUntilUs));
+    const lags = await (await this.mirrors()).lag();
+    return Math.min(...lags.map((lag) => (lag.unknown === undefined ? lag.syncedUntilUs : 0)));
   }
 
   async synced(): Promise<void> {
@@ -161,7 +211,10 @@ export class MirrorRegion {
   async stop(): Promise<void> {
     const { running } = this;
     this.running = undefined;
-    await running?.close();
+    if (running === undefined) return;
+    await running.close();
+    // Closing moves the write-ahead log into the file.
+    await this.network.scheduler.paused(() => running.state.close());
   }
 
   async remove(): Promise<void> {
@@ -181,27 +234,36 @@ export class MirrorRegion {
         listAttachments: (id) => volumes.listAttachments(id),
         reconnect: (id) => volumes.reconnect(id),
       },
+      records: mirrorRecords(this.store.tables),
       isJoined: () => true,
       view: async () => ({
         self,
-        peers: [...network.regions.keys()]
-          .filter((name) => name !== self)
-          .map((name) => ({ name, isReachable: !network.isCut })),
+        peers: [...network.regions.values()]
+          .filter(({ name }) => name !== self)
+          .map(({ name, id }) => ({ name, id, isReachable: !network.isCut })),
       }),
       peer: (name) =>
         remoteCalls('mirrors', async (call) => {
           cross(call.method);
           if (call.method === 'write')
             network.sentBytes += (call.args[0] as { data: Buffer }).data.length;
-          const result = await invoke(
-            (await network.regions.get(name)?.cloud.mirrors())?.peer(self),
-            call,
-          );
+          const calls = (await network.regions.get(name)?.mirrors())?.peer(self);
+          const result = await invoke(network.lacking.includes(call.method) ? {} : calls, call);
           cross(call.method);
           return result;
         }),
     };
   }
+}
+
+interface Storage {
+  readonly store: MemoryStore;
+  readonly volumes: VolumesOfGateway;
+  readonly gateway: VolumeEngine;
+}
+
+async function storageOver(store: MemoryStore, { scheduler }: MirrorNetwork): Promise<Storage> {
+  return { store, ...(await gatewayOver(store, testKeys, scheduler)) };
 }
 
 const unreachable = () => new Failure('unreachable', 'region-unreachable', 'The link is cut');

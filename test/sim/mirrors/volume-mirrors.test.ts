@@ -6,10 +6,9 @@
 import { expect, test } from 'vitest';
 import { Failure, seededRandom } from '#common';
 import { casesOf } from '#common/testing/cases';
-import { Scheduler } from '../volume-service/scheduler.ts';
-import { MirrorNetwork, MirrorRegion } from './mirror-region.ts';
+import type { MirrorNetwork, MirrorRegion } from './mirror-region.ts';
+import { createVolume, failOver, filled, seed, withTwoRegions } from './mirror-scene.ts';
 
-const seed = Number(process.env.PILEUS_TEST_SEED ?? 1);
 const rounds = Number(process.env.PILEUS_TEST_ROUNDS ?? casesOf({ usual: 2, all: 4 }));
 const [mib, gib] = [2 ** 20, 2 ** 30];
 
@@ -21,30 +20,14 @@ let typeId: string;
 /** Declares a test with two new regions, on virtual time. */
 function scenario(title: string, run: () => Promise<void>): void {
   test(title, () =>
-    Scheduler.run(seed, async (scheduler) => {
-      network = new MirrorNetwork(scheduler);
-      paris = await MirrorRegion.start('paris', network);
-      oslo = await MirrorRegion.start('oslo', network);
-      try {
-        const extra_specs = { replication_enabled: '<is> True' };
-        const volume_type = { name: 'mirrored', extra_specs };
-        typeId = (await paris.ok('POST', '/types', { volume_type })).volume_type.id;
-        await run();
-      } finally {
-        network.isCut = true;
-        for (const region of [paris, oslo]) await region.remove();
-      }
+    withTwoRegions((scene) => {
+      ({ network, paris, oslo, typeId } = scene);
+      return run();
     }),
   );
 }
 
-const filled = (word: number, bytes = 4096) =>
-  Buffer.from(new Uint32Array(bytes / 4).fill(word).buffer);
-const create = async (more: object = {}): Promise<string> =>
-  (await paris.ok('POST', '/volumes', { volume: { size: 1, volume_type: 'mirrored', ...more } }))
-    .volume.id;
-const failOver = (at: MirrorRegion, backend_id: string | null) =>
-  at.call('PUT', '/os-services/failover_host', { host: 'here@pileus', backend_id });
+const create = (more: object = {}): Promise<string> => createVolume(paris, more);
 const usedGib = async (at: MirrorRegion) =>
   (await at.ok('GET', '/limits')).limits.absolute.totalGigabytesUsed;
 

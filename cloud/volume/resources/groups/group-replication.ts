@@ -124,6 +124,7 @@ async function peersOf({ db }: VolumeCore, group: GroupRow): Promise<string[]> {
     .select('peer')
     .distinct()
     .where('group_id', '=', group.id)
+    .where('peer', '<>', '')
     .execute();
   return rows.map(({ peer }) => peer);
 }

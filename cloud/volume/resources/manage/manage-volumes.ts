@@ -5,6 +5,7 @@ import { callerOf, projectOf, type Request, type VolumeCaller } from '../../call
 import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { refuseWithoutTarget } from '../../mirrors/mirror-rules.ts';
 import { insertVolume } from '../../quotas.ts';
 import {
   blankVolumeColumns,
@@ -69,6 +70,7 @@ async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Pro
     throw volumeFailure('refused', {
       why: 'Invalid volume type: Managing to an encrypted volume type is not supported.',
     });
+  await refuseWithoutTarget(core, type);
   const zone = spec.availability_zone || core.settings.zone;
   if (zone !== core.settings.zone)
     throw volumeFailure('invalid-input', { why: `Availability zone '${zone}' is invalid.` });

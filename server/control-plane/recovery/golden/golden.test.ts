@@ -1,4 +1,4 @@
-/** The control records that a restore relies on, as 88e80482 wrote them. */
+/** The control records that a restore relies on. Release 88e80482 wrote all but the mirror's. */
 import { expect, test } from 'vitest';
 import type { RestoreState } from '#cloud/operations';
 import { Generation } from '#cloud/recovery/generation';
@@ -6,6 +6,7 @@ import { StoredProjects } from '#cloud/recovery/stored-projects';
 import { table } from '#cluster/control-records';
 import { MemoryStore } from '../../../../block-gateway/testing/memory-store.ts';
 import { backupCatalog } from '../backup-catalog.ts';
+import { mirrorRecords } from '../mirror-records.ts';
 import golden from './control-records-1.json' with { type: 'json' };
 
 const { tables } = new MemoryStore();
@@ -32,5 +33,14 @@ test('reads project and volume backup records of version 1', async () => {
     container: 'backups',
     parent_id: null,
     size_gib: 1,
+  });
+});
+
+test("reads a volume mirror's record of version 1", async () => {
+  expect(await mirrorRecords(tables).find('v1')).toMatchObject({
+    role: 'primary',
+    peer_id: 'r2',
+    term: 2,
+    revision: 1_700_000_000_000_003,
   });
 });
