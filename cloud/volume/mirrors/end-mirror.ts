@@ -1,12 +1,14 @@
 /** Ends a mirror at its receiving end. All functions require the mirror's lock. */
+import { unlessMissing } from '#cloud/operations';
 import { deleteRows, findRow } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import type { MirrorRow } from '../tables.ts';
-import { removeData, removeRows } from '../workflows/delete-volume.ts';
+import { backupPinsOf, removeData, removeRows } from '../workflows/delete-volume.ts';
 import { keepLostWrites } from './divergence.ts';
 import { covers, isStored } from './lineage.ts';
 import type { Lineage } from './mirror-link.ts';
 import { noTransfer, resetting } from './mirror-roles.ts';
+import { isMirrorPin } from './mirror-rules.ts';
 import type { MirrorStore } from './mirror-store.ts';
 
 /**
@@ -39,11 +41,15 @@ export async function endMirror(
   await store.dropPins(id, []);
 }
 
-export async function isNeeded({ db }: VolumeCore, volume_id: string): Promise<boolean> {
+export async function isNeeded(core: VolumeCore, volume_id: string): Promise<boolean> {
   const user =
-    (await findRow(db, 'volume_snapshot', { volume_id })) ??
-    (await findRow(db, 'volume_attachment', { volume_id }));
-  return user !== undefined;
+    (await findRow(core.db, 'volume_snapshot', { volume_id })) ??
+    (await findRow(core.db, 'volume_attachment', { volume_id }));
+  if (user !== undefined) return true;
+  // A restored database may not have the rows of all snapshots yet.
+  const stored = (await unlessMissing(core.engine.listSnapshots(volume_id))) ?? [];
+  const pins = await backupPinsOf(core, volume_id);
+  return stored.some(({ id }) => !isMirrorPin(id) && !pins.includes(id));
 }
 
 /** Deletes the data and the rows, and leaves the record. */
