@@ -2,7 +2,14 @@
 import { Buffer } from 'node:buffer';
 import type { StoredRow } from '#cluster';
 import { isFailure } from '#common';
-import type { ContainerName, ObjectContext, ObjectRef, Page } from '#objects';
+import {
+  type ContainerName,
+  createRecords,
+  noteExpiry,
+  type ObjectContext,
+  type ObjectRef,
+  type Page,
+} from '#objects';
 import { objectFailure } from '#objects/failures';
 import {
   borrowedField,
@@ -96,6 +103,11 @@ export async function restoreConflict(
   const row = decodeObjectRow(stored);
   const target = { container: ref.container, name: as, conditions: { ifNoneMatch: ['*'] } };
   const code = context.coding.codeFor(ref.container.policy, row.info.system);
+  if (row.info.deleteAtS !== undefined) {
+    const address = { account: ref.container.account, container: ref.container.name, object: as };
+    const parts = { records: createRecords(context), clock: context.clock };
+    await noteExpiry(parts, address, row.info.deleteAtS);
+  }
   await rewriteBlobs(context, row.blobs, code, (blobs) =>
     writeRow(
       context,
