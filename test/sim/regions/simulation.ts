@@ -29,8 +29,6 @@ interface Scene {
 const hourMs = 3_600_000;
 const episodesPerDay = 3;
 const skewsS = [0, 0.3, -2, 600, -86_400, 40 * 86_400];
-/** Left out until the product passes them. */
-const pending = ['rollback', 'verify'];
 
 /** A day stands for three episodes, each of which may skip a month. */
 export async function simulateRegions({
@@ -47,7 +45,7 @@ export async function simulateRegions({
     attributes: new Attributes(world),
     expiry: new Expiry(world),
     plan,
-    without: [...without, ...pending.filter((kind) => !without.includes(`+${kind}`))],
+    without,
   };
   const run = async () => {
     await prepare(scene);
@@ -111,8 +109,9 @@ async function episode(scene: Scene): Promise<void> {
     await world.skip(30 * 24 * hourMs);
     await storm(scene, 70);
   }
-  for (let times = 0; times < 2; times++)
-    if (happens('rollback', 3)) await stormAfterRollback(scene);
+  // Every seed has a rollback, however short it is.
+  if (happens('rollback', world.rollbacks === 0 ? 1 : 3)) await stormAfterRollback(scene);
+  if (happens('rollback', 3)) await stormAfterRollback(scene);
   const isLost =
     happens('lost-region', 4) && world.regions.length === world.size && world.spares.length > 0;
   const lost = isLost ? await loseRegion(world, history) : undefined;
