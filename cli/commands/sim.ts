@@ -55,7 +55,7 @@ export function simCommand(): Command {
     )
     .option(
       '--only <parts>',
-      'comma-separated list of cluster, quorums, rollbacks, failover, leases, members, member-record, objects, volumes, gateways, regions, region-link, rebuilds (default: all but rebuilds)',
+      'comma-separated list of cluster, quorums, rollbacks, failover, leases, members, member-record, objects, volumes, gateways, regions, region-link, region-identity, rebuilds (default: all but rebuilds)',
     )
     .option(
       '--without <kinds>',

@@ -4,10 +4,9 @@
  */
 import Type, { type Static } from 'typebox';
 import Value from 'typebox/value';
-import type { Contexts } from './contexts.ts';
-import type { IdentityCore } from './core.ts';
-import type { ScopeInfo } from './rules/context.ts';
-import type { TokenScope } from './tokens/claims.ts';
+import type { ContextQuery, Resolver, ScopeInfo } from './rules/context.ts';
+import { credentialVersionOf, type TokenScope } from './tokens/claims.ts';
+import type { Revocations } from './tokens/revocations.ts';
 import type { TokenInfo } from './tokens/signed-tokens.ts';
 
 const AuthorizationSchema = Type.Object({
@@ -20,6 +19,8 @@ const AuthorizationSchema = Type.Object({
   ]),
   auditIds: Type.Tuple([Type.String(), Type.String()]),
   issuedAtUs: Type.Number(),
+  cutoffUs: Type.Optional(Type.Number()),
+  accessKeyHash: Type.Optional(Type.String()),
   applicationCredentialId: Type.Optional(Type.String()),
   trustId: Type.Optional(Type.String()),
   federated: Type.Optional(
@@ -39,19 +40,28 @@ export type AuthorizationSnapshot = Static<typeof AuthorizationSchema>;
 export const parseAuthorizationSnapshot = (text: string): AuthorizationSnapshot =>
   Value.Parse(AuthorizationSchema, JSON.parse(text));
 
-export function authorizationSnapshotOf(info: TokenInfo): string {
+export const authorizationSnapshotOf = (info: TokenInfo): string =>
+  JSON.stringify(authorizationOf(info));
+
+export function authorizationOf(info: TokenInfo): AuthorizationSnapshot {
   const { user, auditIds, issuedAtUs, applicationCredential, trust, federated, roles } = info;
-  const authorization: AuthorizationSnapshot = {
+  return {
     userId: user.id,
     scope: scopeOf(info.scope),
     auditIds: [...auditIds],
     issuedAtUs,
+    ...credentialVersionOf(info),
     ...(applicationCredential && { applicationCredentialId: applicationCredential.id }),
     ...(trust && { trustId: trust.id }),
     ...(federated && { federated: { ...federated, groupIds: [...federated.groupIds] } }),
     roleIds: roles.map(({ id }) => id),
   };
-  return JSON.stringify(authorization);
+}
+
+/** Who acted, and with which credential. */
+export function queryOf(authorization: AuthorizationSnapshot): ContextQuery {
+  const { auditIds: _a, issuedAtUs: _i, roleIds: _r, asMember: _m, ...query } = authorization;
+  return query;
 }
 
 export function limitDelegation(delegation: string, bound: string): string {
@@ -74,13 +84,12 @@ function scopeOf(scope: ScopeInfo): TokenScope {
 }
 
 /** Whether the user and the scope are still valid, with every role of the snapshot. */
-export async function isStillAuthorized(
-  core: IdentityCore,
-  contexts: Contexts,
-  text: string,
+export async function isAuthorized(
+  { revocations }: { readonly revocations: Revocations },
+  contexts: Resolver,
+  authorization: AuthorizationSnapshot,
 ): Promise<boolean> {
-  const authorization = parseAuthorizationSnapshot(text);
-  if (core.revocations.covers(authorization)) return false;
+  if (revocations.covers(authorization)) return false;
   const context = await contexts.resolve(authorization);
   const held = new Set(context?.roles.map(({ id }) => id));
   return context !== undefined && authorization.roleIds.every((id) => held.has(id));

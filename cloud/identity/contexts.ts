@@ -56,5 +56,7 @@ function keyOf(question: ContextQuery): string {
     where,
     question.applicationCredentialId ?? '',
     question.trustId ?? '',
+    question.cutoffUs,
+    question.accessKeyHash,
   ]);
 }

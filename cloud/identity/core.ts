@@ -6,6 +6,7 @@
  * returns only when it is in force in this node's data plane too.
  */
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Transaction } from 'kysely';
 import { findRow, type State } from '#cloud/state';
 import {
@@ -18,6 +19,7 @@ import {
   type Timer,
 } from '#common';
 import { AtRestCipher } from './at-rest-cipher.ts';
+import type { AuthorizationSnapshot } from './authorization-snapshot.ts';
 import { type CopyTarget, Publisher } from './copy/publisher.ts';
 import type { Facts } from './facts/facts.ts';
 import { factsIn, storedEpoch, trimChanges } from './facts/stored-facts.ts';
@@ -71,6 +73,8 @@ export class IdentityCore {
   readonly notify: (transaction: Tx, event: IdentityEvent) => Promise<void>;
   readonly formerNames = new FormerNames();
   readonly state: State;
+  /** Whose request is running. The home region checks and records it with each change. */
+  readonly caller = new AsyncLocalStorage<AuthorizationSnapshot | undefined>();
   /** Set in a joined region, where the home region commits each change. */
   replicate: IdentityCore['commit'] | undefined;
   /** The home region has not stored `ownUrls` yet, so they override the stored URLs. */

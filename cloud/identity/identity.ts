@@ -4,9 +4,10 @@ import { type Account, type AccountSummary, Accounts, type NewAccount } from './
 import { Authenticator, type IssuedToken } from './authenticate/authenticator.ts';
 import {
   authorizationSnapshotOf,
-  isStillAuthorized,
+  isAuthorized,
   limitDelegation,
   memberDelegation,
+  parseAuthorizationSnapshot,
   userOfDelegation,
 } from './authorization-snapshot.ts';
 import {
@@ -22,6 +23,7 @@ import { identityFailure } from './failures.ts';
 import { FederatedLogIns } from './federation/federated-log-in.ts';
 import { OpenIdProviders, type SignOnTokens } from './federation/openid.ts';
 import { findProject, type ProjectOwner, projectIds } from './project-owners.ts';
+import { discardNotes } from './regions/history.ts';
 import type { RegionLink } from './regions/region-link.ts';
 import type { IdentityReplication } from './regions/replication.ts';
 import { mayRequest, type ServiceRequest } from './rules/access-rules.ts';
@@ -95,8 +97,10 @@ export interface Identity {
   onRevoked(listener: () => void): () => void;
   /** In a joined region, `replicate` must be called before any change. */
   isJoined(): boolean;
-  /** Starts sharing identity with other regions. Call it once. */
-  replicate(link: RegionLink): Promise<IdentityReplication>;
+  /** Starts sharing identity. Call it once. `isRestored`: the first start after a restore. */
+  replicate(link: RegionLink, isRestored?: boolean): Promise<IdentityReplication>;
+  /** For `status`: changes that joined regions have recently discarded. */
+  notes(): Promise<string[]>;
   close(): Promise<void>;
 }
 
@@ -158,7 +162,8 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     setPassword: (userName, password) => accounts.setPassword(userName, password),
     hasPassword: (userName, password) => accounts.hasPassword(userName, password),
     removeUser: (userName) => accounts.remove(userName),
-    isStillAuthorized: (authorization) => isStillAuthorized(core, contexts, current(authorization)),
+    isStillAuthorized: (authorization) =>
+      isAuthorized(core, contexts, parseAuthorizationSnapshot(current(authorization))),
     signOn: (signedOn) => providers.signOn(signedOn),
     endLogIn: async (token) => {
       const auditChainId = (await core.keyring.verify(token))?.auditIds[1];
@@ -169,12 +174,14 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
     replaceTokenKeys: () => core.change((transaction) => core.keyring.replace(transaction)),
     onRevoked: (listener) => core.onChanged(listener),
     isJoined: () => core.formerNames.isJoined,
-    replicate: async (link) =>
-      (await import('./regions/replication.ts')).IdentityReplication.open(
+    replicate: async (link, isRestored = false) =>
+      (await import('./regions/replication.ts')).IdentityReplication.open({
         core,
         link,
-        () => catalog,
-      ),
+        isRestored,
+        catalog: () => catalog,
+      }),
+    notes: async () => (core.formerNames.isJoined ? discardNotes(core) : []),
     close: () => core.close(),
   };
 }

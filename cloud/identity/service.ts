@@ -9,6 +9,7 @@ import {
 } from '#cloud/api';
 import { Failure } from '#common';
 import type { Authenticator } from './authenticate/authenticator.ts';
+import { authorizationOf } from './authorization-snapshot.ts';
 import { callerFrom, type IdentityCaller } from './caller.ts';
 import type { Contexts } from './contexts.ts';
 import type { IdentityCore } from './core.ts';
@@ -94,6 +95,16 @@ export function identityRoutes(parts: IdentityParts): Route<IdentityCaller>[] {
   ];
 }
 
+const withCaller = (core: IdentityCore, route: Route<IdentityCaller>): Route<IdentityCaller> => ({
+  ...route,
+  handle: (request) =>
+    core.replicate === undefined || route.policy === 'public'
+      ? route.handle(request)
+      : core.caller.run(request.caller && authorizationOf(request.caller.info), () =>
+          route.handle(request),
+        ),
+});
+
 /** `overrides` replace individual default rules, like Keystone's policy file. */
 export function identityService(parts: IdentityParts, overrides: PolicyRules): MountableService {
   for (const rule of Object.keys(overrides)) {
@@ -111,7 +122,7 @@ export function identityService(parts: IdentityParts, overrides: PolicyRules): M
       body: ({ status, message, title }) => ({ error: { code: status, message, title } }),
     },
     policy: new Policy({ ...identityRules, ...overrides }),
-    routes: identityRoutes(parts),
+    routes: identityRoutes(parts).map((route) => withCaller(parts.core, route)),
     headers: { Vary: 'X-Auth-Token' },
     authenticate: async (token, line) => {
       const info = await parts.tokens.validate(token);

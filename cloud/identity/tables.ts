@@ -153,7 +153,10 @@ export type RevocationRow = {
   forget_at_us: number;
 };
 
-/** The last revocation of all of a user's tokens; kept because delegations never expire. */
+/**
+ * The last revocation of all of a user's tokens. It is the version of the user's credentials, and
+ * is kept because delegations never expire, and a region can be cut off for any time.
+ */
 export type UserCutoffRow = { user_id: string; issued_before_us: number };
 
 export type TrustRow = {
@@ -298,7 +301,27 @@ export type FormerName = {
   new_name: string;
 };
 
+/** The `Version` of a replicated row, as JSON (`regions/history.ts`). */
+export type VersionRow = { kind: string; row_key: string; version: string };
+
+/** Consecutive changes of one home region. */
+export type BranchRow = {
+  id: string;
+  /** The ID of that region. */
+  region: string;
+  /** The number of the last change that the local region has. */
+  seq: number;
+  /** 1 if it began with `pileus restore`. */
+  is_restore: number;
+  /** A `DiscardReport` as JSON. */
+  report: string | null;
+  /** The local epoch that last changed this row. */
+  epoch: number;
+};
+
 export type IdentityTables = {
+  identity_version: VersionRow;
+  identity_branch: BranchRow;
   identity_former_name: FormerName;
   identity_provider_alias: Omit<FormerName, 'id'> & { idp_id: string };
   identity_journal: ChangeRow;

@@ -36,6 +36,14 @@ export interface RegionReplicationStatus {
   readonly resources: readonly ResourceLag[];
 }
 
+/** Changes of identity that did not survive when the home met those of `region`. */
+export interface DiscardedIdentityChanges {
+  readonly at: string;
+  readonly region: string;
+  readonly total: number;
+  readonly changes: readonly Readonly<Record<'kind' | 'name' | 'change' | 'reason', string>>[];
+}
+
 export interface JoinedRegionStatus {
   readonly name: string;
   readonly state: 'local' | 'connected' | 'unreachable';
@@ -50,6 +58,8 @@ export interface JoinedRegionStatus {
   readonly replication: RegionReplicationStatus | null;
   /** Only for the local region. */
   readonly under_replicated?: UnderReplicatedSummary;
+  /** Only for the local region, in `region status`. Null while the control plane is down. */
+  readonly identity_discarded?: readonly DiscardedIdentityChanges[] | null;
 }
 
 export interface VerifiedResource {
@@ -94,5 +104,7 @@ export interface RegionRemoved {
   readonly region: string;
   readonly identity_home: string;
   readonly received_until: string;
+  /** The local region refuses the removed region's tokens. */
+  readonly tokens_refused?: boolean;
   readonly under_replicated?: UnderReplicatedSummary;
 }

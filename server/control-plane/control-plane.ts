@@ -1,13 +1,16 @@
 /** Opens the control plane: the database, identity, the OpenStack services and the dashboard. */
 
+import * as fs from 'node:fs';
 import type { ApiServer } from '#cloud/identity';
 import { followStoredBytes } from '#cloud/usage';
 import { systemClock, type Undo } from '#common';
 import type { ServiceSet } from '#membership/endpoints';
 import { findCluster } from '#membership/folder/cluster-file';
 import type { DataFolder } from '#membership/folder/data-folder';
+import { restoreMarkerPath } from '#membership/folder/restore-marker';
 import type { ControllerMember } from '#membership/members/member-interfaces';
 import { addressOf, type BaseAddress } from '#membership/ports';
+import { joinStatus } from '#membership/status/status-parts';
 import { clientCa } from '#membership/tls/public-tls';
 import { accountOf } from '#proxy/authenticator';
 import { catalogAt, catalogOriginOf, publishedEndpoints } from '../interfaces/endpoints.ts';
@@ -138,7 +141,8 @@ export async function openServices(
   const { objects, tls } = data;
   const services = new Services(parts, opened);
   const mirrors = () => services.get('volume').mirrors();
-  const regionCalls = await openRegionCalls({ identity, data, mirrors }, opened);
+  const isRestored = fs.existsSync(restoreMarkerPath(parts.folder));
+  const regionCalls = await openRegionCalls({ identity, data, isRestored, mirrors }, opened);
   await services.open();
   // Before `up` returns, since the next command that users type reads these files.
   await access.write();
@@ -179,7 +183,7 @@ export async function openServices(
       isDiskAt: async (host, disk) =>
         (await services.find('host-registry')?.disks.isAt(host, disk)) === true,
       stored: (account) => services.find('dashboard')?.stored(account),
-      status: () => services.status(),
+      status: async () => joinStatus([await services.status(), { notes: await identity.notes() }]),
     },
     info: () => access.info(),
     listen: async () => {

@@ -12,6 +12,8 @@ import { dispatch } from '../operator/dispatch.ts';
 export interface RegionCallsParts {
   readonly identity: Identity;
   readonly data: Pick<DataPlane, 'calls'>;
+  /** This is the first start after `pileus restore`. */
+  readonly isRestored: boolean;
   mirrors(): Promise<VolumeMirrors>;
 }
 
@@ -36,11 +38,11 @@ export function serviceLink<Calls extends object>(
 }
 
 export async function openRegionCalls(
-  { identity, data, mirrors }: RegionCallsParts,
+  { identity, data, isRestored, mirrors }: RegionCallsParts,
   opened: Undo,
 ): Promise<Handlers<'to-control-plane'>> {
   const replication = onceSuccessful(async (): Promise<IdentityReplication> => {
-    const started = await identity.replicate(serviceLink(data, 'identity'));
+    const started = await identity.replicate(serviceLink(data, 'identity'), isRestored);
     opened.add(() => started.close());
     return started;
   });
@@ -56,7 +58,9 @@ export async function openRegionCalls(
       })),
     volumeLag: async () =>
       (await (await mirrors()).lag()).map((lag) => ({ ...lag, kind: 'volume' })),
-    compareIdentity: async () => [],
+    compareIdentity: async ({ region }) => [
+      { name: 'keystone', ...(await (await replication()).compare(region)) },
+    ],
     compareVolumes: async () => [],
   };
   const projects: ProjectCalls = { listIds: () => identity.projectIds() };

@@ -5,6 +5,7 @@ import { failoverBugs } from './failover/known-bugs.ts';
 import { gatewayBugs } from './gateways/known-bugs.ts';
 import { leaseBugs } from './leases/known-bugs.ts';
 import { memberBugs } from './members/known-bugs.ts';
+import { regionIdentityBugs } from './regions/identity/known-bugs.ts';
 import { regionLinkBugs } from './regions/link/known-bugs.ts';
 import { regionBugs } from './regions/region-bugs.ts';
 import { rollbackBugs } from './rollbacks/known-bugs.ts';
@@ -22,6 +23,7 @@ export interface Bug extends Edit {
   readonly only?:
     | 'regions'
     | 'region-link'
+    | 'region-identity'
     | 'failover'
     | 'quorums'
     | 'rollbacks'
@@ -43,6 +45,7 @@ export const bugs: readonly Bug[] = [
   ...rollbackBugs,
   ...regionBugs,
   ...regionLinkBugs,
+  ...regionIdentityBugs,
   ...failoverBugs,
   ...gatewayBugs,
   ...leaseBugs,

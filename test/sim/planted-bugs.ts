@@ -30,6 +30,7 @@ const days = {
   objects: '0.1',
   volumes: '0.003',
   regions: '1',
+  'region-identity': '0.005',
   'region-link': '0.005',
   gateways: '0.002',
 };

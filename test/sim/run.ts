@@ -12,6 +12,7 @@ import { simulateMemberRecord } from './members/record/simulation.ts';
 import { simulateMembers } from './members/simulation.ts';
 import { simulateObjects } from './objects/simulation.ts';
 import { type RebuildOptions, simulateRebuilds } from './rebuilds/simulation.ts';
+import { simulateRegionIdentity } from './regions/identity/simulation.ts';
 import { simulateRegionLink } from './regions/link/simulation.ts';
 import { simulateRegions } from './regions/simulation.ts';
 import { simulate, simulateMachineLoss, simulateRollbacks } from './simulation/simulation.ts';
@@ -34,6 +35,7 @@ const worlds = {
   gateways: simulateGateways,
   regions: simulateRegions,
   'region-link': simulateRegionLink,
+  'region-identity': simulateRegionIdentity,
   rebuilds: (options: RebuildOptions) => simulateRebuilds({ ...options, onResult: console.log }),
 };
 type World = keyof typeof worlds;

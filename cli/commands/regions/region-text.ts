@@ -11,6 +11,7 @@ import type {
   VerifiedRegion,
 } from '#replicator/regions/region-status';
 import { renderTable } from '../table.ts';
+import { renderDiscarded } from './identity-text.ts';
 import { renderUnderReplicated } from './protect.ts';
 
 const noRegions = `This cloud has not joined any region. Begin with: ${commandName} region invite`;
@@ -48,6 +49,7 @@ export function renderRegionStatus(regions: readonly JoinedRegionStatus[]): stri
   const sections = regions.map((region) => [
     ...renderRegionSummary([region]),
     ...renderUnderReplicated(region.under_replicated),
+    ...renderDiscarded(region.identity_discarded ?? []),
     ...(region.replication === null ? [] : renderReplication(region.replication)),
   ]);
   return sections.map((lines) => lines.join('\n  ')).join('\n\n');

@@ -12,6 +12,7 @@ import {
   print,
   repeated,
 } from '../options.ts';
+import { renderRemovedSecrets } from './identity-text.ts';
 import { protectCommand, renderUnderReplicated } from './protect.ts';
 import {
   renderJoined,
@@ -153,7 +154,7 @@ const setCommand = (): Command =>
     .option('--identity-home', 'make NAME the region that decides changes of users and projects')
     .option(
       '--force',
-      'with --identity-home: take over from a home that is down, and lose its unsent changes',
+      'with --identity-home: take over from a home that is down, and lose its unsent changes except revocations',
     )
     .action(async (name: string, options: SetOptions) => {
       const { bandwidth, address: addresses, identityHome, force } = options;
@@ -180,6 +181,7 @@ const removeCommand = (): Command =>
         : '';
       const lines = [
         `Removed region ${name}.${loss} Identity's home is ${removed.identity_home}.`,
+        ...renderRemovedSecrets(removed),
         ...renderUnderReplicated(removed.under_replicated),
       ];
       print(options.json === true ? removed : lines.join('\n'));

@@ -15,6 +15,7 @@ import { forbidden, forbiddenAction, identityFailure } from '../failures.ts';
 import { factorRulesOf } from '../resources/actors/user-options.ts';
 import { consumeTrust } from '../resources/roles/trust-rows.ts';
 import { users } from '../resources/rows.ts';
+import { cutoffOf } from '../rules/context.ts';
 import { secretOf } from '../rules/s3-keys.ts';
 import { findUsableTrust } from '../rules/trusts.ts';
 import type { UserRow } from '../tables.ts';
@@ -22,7 +23,7 @@ import type { FederatedClaims, TokenScope } from '../tokens/claims.ts';
 import { isActingForUser } from '../tokens/delegation-tokens.ts';
 import type { TokenInfo } from '../tokens/signed-tokens.ts';
 import type { Tokens } from '../tokens/tokens.ts';
-import { PasswordAuthenticator } from './passwords.ts';
+import { PasswordAuthenticator, type ProvenUser } from './passwords.ts';
 import { decryptReceipt, encryptReceipt, type Receipt } from './receipts.ts';
 import {
   type DomainReference,
@@ -71,10 +72,14 @@ export interface PartialLogIn {
 export interface AuthResult {
   readonly userId: string;
   readonly methods: readonly string[];
+  /** The user's cutoff at the time of the proof; by default the current one. */
+  readonly cutoffUs?: number | undefined;
   readonly parent?: TokenInfo;
   readonly applicationCredential?: { readonly id: string; readonly projectId: string };
   readonly federated?: FederatedClaims;
 }
+
+type ProvenLogIn = AuthResult & { readonly cutoffUs: number };
 
 export const authMethods = [
   'password',
@@ -122,14 +127,18 @@ export class Authenticator {
     const user = await users.find(this.core.db, first.userId);
     if (user === undefined) throw refused();
     const required = missingFactors(user, methods);
-    if (required.length > 0)
-      return { ...encryptReceipt(this.core, user.id, methods), user, required };
+    const current = await cutoffOf(this.core.facts, user.id);
+    const cutoffUs = Math.min(...[...proven, receipt].map((one) => one?.cutoffUs ?? current));
+    const login = { userId: user.id, methods, cutoffUs };
+    if (required.length > 0) return { ...encryptReceipt(this.core, login), user, required };
     if (methods.includes('password') || methods.includes('totp'))
       await this.passwords.noteSuccess(user);
-    return this.issueFor({ ...merged(proven), userId: user.id, methods }, requested);
+    return this.issueFor({ ...merged(proven), ...login }, requested);
   }
 
-  async issueFor(proven: AuthResult, requested: RequestedScope): Promise<IssuedToken> {
+  async issueFor(result: AuthResult, requested: RequestedScope): Promise<IssuedToken> {
+    const cutoffUs = result.cutoffUs ?? (await cutoffOf(this.core.facts, result.userId));
+    const proven = { ...result, cutoffUs };
     const issued =
       requested.kind === 'trust'
         ? await this.issueByTrust(proven, requested.trustId)
@@ -140,17 +149,17 @@ export class Authenticator {
   }
 
   /** Verifies the password for a password change, even if it has expired. */
-  async proveForChange(userId: string, password: string): Promise<UserRow> {
-    const user = await this.passwords.prove({ id: userId }, password, 'change it');
+  async proveForChange(userId: string, password: string): Promise<ProvenUser> {
+    const { user, cutoffUs } = await this.passwords.prove({ id: userId }, password, 'change it');
     if (missingFactors(user, ['password']).length === 0) await this.passwords.noteSuccess(user);
-    return user;
+    return { user, cutoffUs };
   }
 
   /**
    * Scopes to the project that had this name before a region join, if the user has a role there.
    */
   private async issueByFormerName(
-    proven: AuthResult,
+    proven: ProvenLogIn,
     requested: RequestedScope,
   ): Promise<IssuedToken | undefined> {
     if (requested.kind !== 'project') return undefined;
@@ -159,7 +168,7 @@ export class Authenticator {
   }
 
   private async issue(
-    proven: AuthResult,
+    proven: ProvenLogIn,
     requested: RequestedScope,
   ): Promise<IssuedToken | undefined> {
     const scope = await this.scopeOf(proven, requested);
@@ -180,7 +189,7 @@ export class Authenticator {
 
   /** Only the trustee gets a token; other users cannot tell that the trust exists. */
   private async issueByTrust(
-    proven: AuthResult,
+    proven: ProvenLogIn,
     trustId: string,
   ): Promise<IssuedToken | undefined> {
     const trust = await findUsableTrust(this.core.facts, trustId, this.core.clock.latestUs());
@@ -244,8 +253,8 @@ export class Authenticator {
   private async prove(proof: AuthCredential, requested: RequestedScope): Promise<AuthResult> {
     switch (proof.method) {
       case 'password': {
-        const user = await this.passwords.proveLogIn(proof.user, proof.password);
-        return { userId: user.id, methods: ['password'] };
+        const { user, cutoffUs } = await this.passwords.proveLogIn(proof.user, proof.password);
+        return { userId: user.id, methods: ['password'], cutoffUs };
       }
       case 'totp':
         return this.proveTotp(proof.user, proof.passcode);
@@ -284,6 +293,7 @@ export class Authenticator {
     return {
       userId: info.user.id,
       methods: [...new Set([...info.methods, 'token'])],
+      cutoffUs: info.cutoffUs,
       parent: info,
       ...(federated === undefined ? {} : { federated }),
     };

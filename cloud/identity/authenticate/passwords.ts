@@ -10,10 +10,17 @@ import type { Directory } from '../directory/directory.ts';
 import { identityFailure } from '../failures.ts';
 import { hasOption, isInactive } from '../resources/actors/user-options.ts';
 import { passwordsOf } from '../resources/actors/user-passwords.ts';
+import { cutoffOf } from '../rules/context.ts';
 import type { PasswordRow, UserRow } from '../tables.ts';
 import { findDomainBy, findUserBy, type Reference } from './references.ts';
 
 const dayUs = 86_400 * 1e6;
+
+export interface ProvenUser {
+  readonly user: UserRow;
+  /** Read before the password, so that a change during the check ends the login. */
+  readonly cutoffUs: number;
+}
 
 export class PasswordAuthenticator {
   private readonly core: IdentityCore;
@@ -25,7 +32,7 @@ export class PasswordAuthenticator {
   }
 
   /** After a region join a name may refer to two users; the password selects one. */
-  async proveLogIn(reference: Reference, password: string): Promise<UserRow> {
+  async proveLogIn(reference: Reference, password: string): Promise<ProvenUser> {
     const { db, formerNames, passwords } = this.core;
     const formerReference = formerNames.resolve('user', reference);
     const former = formerReference && (await findUserBy(db, formerReference));
@@ -46,12 +53,15 @@ export class PasswordAuthenticator {
     reference: Reference,
     password: string,
     purpose: 'log in' | 'change it' = 'log in',
-  ): Promise<UserRow> {
+  ): Promise<ProvenUser> {
     const { core } = this;
     const user = await findUserBy(core.db, reference);
     const external = await this.findDirectory(user, reference);
-    if (external !== undefined)
-      return this.proveElsewhere({ ...external, user }, reference, password, purpose);
+    if (external !== undefined) {
+      const proven = await this.proveElsewhere({ ...external, user }, reference, password, purpose);
+      return { user: proven, cutoffUs: await cutoffOf(core.facts, proven.id) };
+    }
+    const cutoffUs = user === undefined ? 0 : await cutoffOf(core.facts, user.id);
     const [stored] = user === undefined ? [] : await passwordsOf(core.db, user.id);
     const locked = user !== undefined && this.isLocked(user);
     const account = JSON.stringify(reference);
@@ -65,7 +75,7 @@ export class PasswordAuthenticator {
     if (purpose === 'log in' && this.isExpired(user, stored))
       throw identityFailure('password-expired', { user: user.id });
     await this.renewDated(stored, password);
-    return user;
+    return { user, cutoffUs };
   }
 
   /** The LDAP directory of the user's domain, even if the user is unknown. */

@@ -7,6 +7,8 @@ import type { IdentityCore } from '../core.ts';
 export interface Receipt {
   readonly userId: string;
   readonly methods: readonly string[];
+  /** The user's cutoff when the methods succeeded. Release 0.3 has none. */
+  readonly cutoffUs?: number;
   readonly issuedAtUs: number;
   readonly expiresAtUs: number;
 }
@@ -17,12 +19,11 @@ const charactersMax = 1024;
 
 export function encryptReceipt(
   core: IdentityCore,
-  userId: string,
-  methods: readonly string[],
+  { userId, methods, cutoffUs }: Required<Pick<Receipt, 'userId' | 'methods' | 'cutoffUs'>>,
 ): { readonly text: string; readonly receipt: Receipt } {
   const issuedAtUs = core.clock.latestUs();
   const expiresAtUs = issuedAtUs + core.settings.receiptLifetimeS * 1e6;
-  const receipt = { userId, methods, issuedAtUs, expiresAtUs };
+  const receipt = { userId, methods, cutoffUs, issuedAtUs, expiresAtUs };
   return { text: core.sealer.seal(purpose, JSON.stringify(receipt)), receipt };
 }
 

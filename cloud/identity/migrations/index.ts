@@ -9,6 +9,7 @@ import { createChangeLog } from './0005-change-log.ts';
 import { createUserCutoffs } from './0006-user-cutoffs.ts';
 import { createRegionTables } from './0007-joined-regions.ts';
 import { createProviderAliases } from './0008-provider-aliases.ts';
+import { ensureAdditions } from './additions.ts';
 
 export const identityMigrations: ModuleMigrations = {
   room: 'identity',
@@ -22,4 +23,5 @@ export const identityMigrations: ModuleMigrations = {
     { number: 7, name: 'joined-regions', apply: createRegionTables },
     { number: 8, name: 'provider-aliases', apply: createProviderAliases },
   ],
+  afterSteps: ensureAdditions,
 };

@@ -1,11 +1,11 @@
 /** The epoch of each row's last change. Triggers fill `identity_journal`, to include cascades. */
 import { sql, type Transaction } from 'kysely';
 import { isPostgres } from '#cloud/state';
-import { epochsLogged } from '../facts/stored-facts.ts';
+import { epochsLogged, storedEpoch } from '../facts/stored-facts.ts';
 import type { Db } from '../tables.ts';
 import { type Kind, kinds, type RowChange, replicatedTables } from './replicated-tables.ts';
 
-export type RowAddress = Omit<RowChange, 'row'>;
+export type RowAddress = Pick<RowChange, 'kind' | 'key'>;
 
 /** Not a migration, so that clouds without joined regions do not pay for the triggers. */
 export async function ensureTriggers(db: Transaction<unknown>): Promise<void> {
@@ -56,6 +56,12 @@ export async function journalSince(
     key: JSON.stringify(JSON.parse(row_key)),
     epoch,
   }));
+}
+
+/** Call first in a change, so that the counters written since the last one are not part of it. */
+export async function settleJournal(db: Db): Promise<void> {
+  const epoch = await storedEpoch(db);
+  await db.updateTable('identity_journal').set({ epoch }).where('epoch', '>', epoch).execute();
 }
 
 export const isInJournal = (from: number, epoch: number): boolean => epoch - from < epochsLogged;

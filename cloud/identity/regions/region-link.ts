@@ -1,4 +1,6 @@
 /** Identity's interface to the region link, and the calls that it makes over it. */
+import type { AuthorizationSnapshot } from '../authorization-snapshot.ts';
+import type { Branch } from './history.ts';
 import type { RowChange } from './replicated-tables.ts';
 
 export interface PeerView {
@@ -38,21 +40,54 @@ export interface Position {
 
 export interface Update {
   readonly to: Position;
-  /** The epoch that the changes build on. Without it they are a snapshot of all rows. */
+  /** The epoch that the changes build on. Without it they replace all rows, or those of `repair`. */
   readonly from?: number;
   readonly changes?: Buffer;
+  /** Those that the replica lacks. Release 0.3 sends none. */
+  readonly branches?: readonly Branch[];
+  readonly repair?: {
+    readonly partitions: readonly number[];
+    /** The digest of all the home's rows. */
+    readonly root: string;
+    /** That of the summary. */
+    readonly basis: number;
+  };
 }
 
 export interface Receipt {
-  /** False requests a snapshot. */
+  /** False requests a comparison. */
   readonly isApplied: boolean;
   /** Logouts that the replica accepted while it was cut off. */
   readonly revocations: readonly RowChange[];
+  /** How many rows a comparison has repaired. */
+  readonly differences?: number;
 }
 
+export interface Summary {
+  /** The replica's own epoch, which any change there raises. */
+  readonly basis: number;
+  readonly branches: readonly Pick<Branch, 'id' | 'seq'>[];
+  readonly digests: readonly (readonly [partition: number, digest: string])[];
+}
+
+export interface Verified {
+  readonly differences: number;
+  readonly error?: string;
+}
+
+/** Release 0.3 has only `receive`, and `propose` without a caller. */
 export interface IdentityPeer {
-  /** From the home to a replica. */
+  // From the home to a replica.
   receive(update: Update): Promise<Receipt>;
+  summarize(): Promise<Summary>;
+  history(): Promise<{ readonly rows: Buffer; readonly branches: readonly Branch[] }>;
+
   /** From a replica to the home, which first updates it. False on a conflict after `base`. */
-  propose(base: Position | undefined, changes: Buffer): Promise<boolean>;
+  propose(
+    base: Position | undefined,
+    changes: Buffer,
+    caller?: AuthorizationSnapshot,
+  ): Promise<boolean>;
+  /** From a replica to the home, which compares its rows with each of these regions. */
+  verify(regions: readonly string[]): Promise<Verified>;
 }

@@ -1,18 +1,18 @@
 /** The tables that joined regions share, and their wire format (docs/formats/region-link.md). */
-import { promisify } from 'node:util';
-import { deflate, inflate } from 'node:zlib';
+import { deflateSync, inflateSync } from 'node:zlib';
 import { purposeOf as consumerPurpose } from '../resources/credentials/oauth1-consumers.ts';
 import { purposeOf as configPurpose } from '../resources/projects/domain-config-rows.ts';
 import { purposeOf as credentialPurpose } from '../rules/s3-keys.ts';
 import type { DomainConfigRow, IdentityTables } from '../tables.ts';
 import { purposeOf as keyPurpose } from '../tokens/keyring.ts';
+import type { Version } from './history.ts';
 
 export type Row = Readonly<Record<string, string | number | null>>;
 
 type KindOf<Table> = Table extends `identity_${infer Name}` ? Name : never;
 export type Kind = Exclude<
   KindOf<keyof IdentityTables>,
-  'change' | 'epoch' | 'journal' | 'former_name'
+  'change' | 'epoch' | 'journal' | 'former_name' | 'version' | 'branch'
 >;
 
 /** A decrypted row, or null if it was deleted. `key` is the primary key as a JSON array. */
@@ -20,6 +20,8 @@ export interface RowChange {
   readonly kind: Kind;
   readonly key: string;
   readonly row: Row | null;
+  /** Release 0.3 ignores it, and sends none. */
+  readonly version?: Version;
 }
 
 interface ReplicatedTable {
@@ -112,25 +114,28 @@ export const isSameRow = (one: Row | null = null, other: Row | null = null): boo
     ? one === other
     : Object.keys(one).every((column) => one[column] === other[column]);
 
+/** The changes that turn `present` into `desired`. A desired row may leave its version open. */
 export function difference(
   present: readonly RowChange[],
   desired: readonly RowChange[],
 ): RowChange[] {
-  const [before, after] = [rowsByAddress(present), rowsByAddress(desired)];
+  const before = new Map(present.map((change) => [addressOf(change), change]));
+  const after = new Set(desired.map(addressOf));
+  const isPresent = ({ row, version }: RowChange, other: RowChange | undefined) =>
+    isSameRow(row, other?.row) &&
+    (version === undefined || JSON.stringify(version) === JSON.stringify(other?.version));
   return [
-    ...desired.filter((change) => !isSameRow(change.row, before.get(addressOf(change)))),
+    ...desired.filter((change) => !isPresent(change, before.get(addressOf(change)))),
     ...present
       .filter((change) => !after.has(addressOf(change)))
-      .map((change) => ({ ...change, row: null })),
+      .map(({ kind, key }) => ({ kind, key, row: null })),
   ];
 }
 
 const decodedBytesMax = 256 * 1024 * 1024;
 
-export const encodeChanges = (changes: readonly RowChange[]): Promise<Buffer> =>
-  promisify(deflate)(JSON.stringify(changes));
+export const encodeChanges = (changes: readonly RowChange[]): Buffer =>
+  deflateSync(JSON.stringify(changes), { level: 3 });
 
-export async function decodeChanges(bytes: Buffer): Promise<RowChange[]> {
-  const json = await promisify(inflate)(bytes, { maxOutputLength: decodedBytesMax });
-  return JSON.parse(json.toString());
-}
+export const decodeChanges = (bytes: Buffer): RowChange[] =>
+  JSON.parse(inflateSync(bytes, { maxOutputLength: decodedBytesMax }).toString());

@@ -12,16 +12,18 @@
  */
 import { insertRows } from '#cloud/state';
 import { Gate, isFailure, messageOf, type RunningWorker, startWorker } from '#common';
+import type { AuthorizationSnapshot } from '../authorization-snapshot.ts';
 import { type CatalogEntry, publishCatalog } from '../bootstrap.ts';
 import type { IdentityCore, Tx } from '../core.ts';
 import { storedEpoch } from '../facts/stored-facts.ts';
 import { identityFailure } from '../failures.ts';
 import type { FormerName } from '../tables.ts';
 import { awaitingUsers, regionId } from './former-names.ts';
-import { HomeRegion } from './home.ts';
+import { type DiscardReport, forgetHistory, readReports } from './history.ts';
+import { HomeRegion, homeMoved } from './home.ts';
 import { ensureTriggers } from './journal.ts';
 import { planMerge, retiredKey, withRegionName } from './merge-plan.ts';
-import type { IdentityPeer, RegionLink, RegionView } from './region-link.ts';
+import type { IdentityPeer, RegionLink, RegionView, Verified } from './region-link.ts';
 import { applyRemovals, isDone, planRemovals } from './removed-regions.ts';
 import { type DryRunResult, Replica } from './replica.ts';
 import {
@@ -45,6 +47,15 @@ export interface IdentityLag {
   readonly region: string;
   readonly syncedUntilUs: number;
   readonly error?: string;
+  readonly unknown?: string;
+  readonly verifiedAtUs?: number;
+}
+
+export interface ReplicationParts {
+  readonly core: IdentityCore;
+  readonly link: RegionLink;
+  readonly isRestored: boolean;
+  catalog(): readonly CatalogEntry[];
 }
 
 const attemptsMax = 8;
@@ -56,6 +67,11 @@ const withoutPrivateKey = (change: RowChange): RowChange =>
   change.kind === 'token_key'
     ? { ...change, row: { ...change.row, sealed_private_key: '' } }
     : change;
+
+function homeOf({ home, epoch, peers }: RegionView): string {
+  const peer = peers.find(({ name }) => name === home);
+  return `${epoch} ${peer?.id} ${peer?.epoch}`;
+}
 
 const unavailable = (why: string) => identityFailure('home-unavailable', { why });
 
@@ -82,6 +98,7 @@ export class IdentityReplication {
     hasUsers: async (): Promise<boolean> => this.core.formerNames.hasUsers,
     /** Resolves when this region refuses the tokens of all removed regions. */
     applyRemovals: async (): Promise<void> => this.applyRemovals(await this.link.view(true)),
+    discarded: (): Promise<DiscardReport[]> => readReports(this.core),
     admit: (admission: Admission): Promise<readonly FormerName[]> => this.admit(admission),
     handOver: (region: string): Promise<void> => this.handOver(region),
   };
@@ -99,17 +116,19 @@ export class IdentityReplication {
   private home: HomeRegion | undefined;
   private published: readonly CatalogEntry[] | undefined;
   private joiningUntilMs = 0;
+  /** Until this region has acted on the restore as the home, or has followed another. */
+  private isRestored: boolean;
+  /** The home and epochs under which the replica last had an update. */
+  private followed = '';
+  private inSyncAtUs = 0;
   /** The rows and removals for which `applyRemovals` last found nothing to do. */
   private cleanState = '';
 
-  private constructor(
-    core: IdentityCore,
-    link: RegionLink,
-    catalog: () => readonly CatalogEntry[],
-  ) {
+  private constructor({ core, link, catalog, isRestored }: ReplicationParts) {
     this.core = core;
     this.link = link;
     this.catalog = catalog;
+    this.isRestored = isRestored;
     this.replica = new Replica(core);
     core.replicate = (work) => this.change(work);
     this.worker = startWorker(
@@ -118,61 +137,116 @@ export class IdentityReplication {
     );
   }
 
-  static async open(
-    core: IdentityCore,
-    link: RegionLink,
-    catalog: () => readonly CatalogEntry[],
-  ): Promise<IdentityReplication> {
-    await core.state.transaction(ensureTriggers);
-    return new IdentityReplication(core, link, catalog);
+  static async open(parts: ReplicationParts): Promise<IdentityReplication> {
+    await parts.core.state.transaction(ensureTriggers);
+    return new IdentityReplication(parts);
   }
 
   peer(from: string): IdentityPeer {
     return {
-      receive: async (update) => {
-        // Also outside the lock: two regions that both claim to be the home must not deadlock.
-        await this.requireHome(from);
-        return this.writes.within(async () => {
-          const { self } = await this.requireHome(from);
-          if (!this.core.formerNames.isJoined) await this.enable(self, [awaitingUsers]);
-          this.home = undefined;
-          return this.replica.receive(update);
-        });
-      },
-      propose: async (base, encoded) => {
-        const changes = await decodeChanges(encoded);
-        const isCommitted = await this.writes.within(async () => {
-          await this.requireHome();
-          return this.asHome().decide(base, changes);
-        });
-        const view = await this.link.view();
-        await Promise.all([this.home?.feedTo(from).push(), this.home?.distribute(view)]);
+      receive: (update) =>
+        this.asReplica(from, async (view) => {
+          const receipt = await this.replica.receive(update);
+          if (receipt.isApplied) [this.followed, this.isRestored] = [homeOf(view), false];
+          if (receipt.differences) this.published = undefined;
+          return receipt;
+        }),
+      summarize: () => this.asReplica(from, () => this.replica.summarize()),
+      history: () => this.asReplica(from, () => this.replica.history()),
+      propose: async (base, encoded, caller) => {
+        const changes = decodeChanges(encoded);
+        const isCommitted = await this.writes.within(async () =>
+          (await this.asHome(await this.requireHome())).decide(base, changes, caller),
+        );
+        await Promise.all([this.home?.feedTo(from).push(), this.home?.distribute()]);
         return isCommitted;
       },
+      verify: (regions) => this.verify(regions),
     };
   }
 
   async lag(): Promise<IdentityLag[]> {
-    const { self, home, peers } = await this.link.view();
-    return (home === self ? peers : []).map(({ name: region }) => {
+    const view = await this.link.view();
+    if (view.home !== view.self) {
+      const isInSync = this.replica.isInSync && this.followed === homeOf(view);
+      if (isInSync) this.inSyncAtUs = this.core.clock.nowUs();
+      return [{ region: view.home, syncedUntilUs: this.inSyncAtUs }];
+    }
+    this.home?.follow(view);
+    return view.peers.map(({ name: region }) => {
       const feed = this.home?.feedTo(region);
-      const error = feed?.error;
-      return { region, syncedUntilUs: feed?.syncedUntilUs() ?? 0, ...(error && { error }) };
+      const { error, verifiedAtUs, isUnverified } = feed ?? {};
+      return {
+        region,
+        syncedUntilUs: feed?.syncedUntilUs() ?? 0,
+        ...(error && { error }),
+        ...(error && isUnverified && { unknown: `the comparison failed: ${error}` }),
+        ...(verifiedAtUs && { verifiedAtUs }),
+      };
     });
   }
 
-  close(): Promise<void> {
-    return this.worker.stop();
+  /** Makes this region's rows equal to those of another. The home does that for both. */
+  async compare(region: string): Promise<Verified> {
+    const { self, home } = await this.link.view(true);
+    const regions = [self, region].filter((name) => name !== home);
+    try {
+      return await (home === self ? this : this.link.peer(home, true)).verify(regions);
+    } catch (error) {
+      if (!isFailure(error, 'unreachable') && !isFailure(error, 'busy')) throw error;
+      const why = `Identity's home, region ${home}, cannot compare the users: ${error.message}`;
+      return { differences: 0, error: why };
+    }
+  }
+
+  async verify(regions: readonly string[]): Promise<Verified> {
+    const home = await this.writes.within(async () => this.asHome(await this.requireHome()));
+    const feeds = regions.map((region) => home.feedTo(region));
+    const repaired = () => feeds.reduce((sum, feed) => sum + feed.differences, 0);
+    const before = repaired();
+    for (const feed of feeds) await feed.verify();
+    // One comparison may have brought the home changes that the other region lacks.
+    for (const feed of feeds) if (feed.error === undefined) await feed.push();
+    const error = feeds.find((feed) => feed.error !== undefined)?.error;
+    return { differences: repaired() - before, ...(error && { error }) };
+  }
+
+  async close(): Promise<void> {
+    await this.worker.stop();
+    this.stepDown();
   }
 
   private get isPublished(): boolean {
     return this.published === this.catalog();
   }
 
-  private asHome(): HomeRegion {
+  /** Call within `writes`. */
+  private async asHome(view: RegionView): Promise<HomeRegion> {
+    const { core, link } = this;
     this.replica.position = undefined;
-    this.home ??= new HomeRegion(this.core, this.link);
+    // The database is from before the first join.
+    if (!core.formerNames.isJoined && view.peers.length > 0) await this.enable(view.self, []);
+    await this.replica.noteUsers();
+    this.home ??= await HomeRegion.open({ core, link, view }, this.isRestored);
+    this.isRestored = false;
+    this.home.follow(view);
     return this.home;
+  }
+
+  private async asReplica<T>(home: string, work: (view: RegionView) => Promise<T>): Promise<T> {
+    // Also outside the lock: two regions that both claim to be the home must not deadlock.
+    await this.requireHome(home);
+    return this.writes.within(async () => {
+      const view = await this.requireHome(home);
+      if (!this.core.formerNames.isJoined) await this.enable(view.self, [awaitingUsers]);
+      this.stepDown();
+      return work(view);
+    });
+  }
+
+  private stepDown(): void {
+    this.home?.close();
+    this.home = undefined;
   }
 
   private async requireHome(region?: string): Promise<RegionView> {
@@ -180,21 +254,23 @@ export class IdentityReplication {
       const view = await this.link.view(fresh);
       if (view.home === (region ?? view.self)) return view;
     }
-    throw unavailable("identity's home is moving to another region");
+    throw homeMoved();
   }
 
   private async change<T>(work: (transaction: Tx) => Promise<T>): Promise<T> {
+    const caller = this.core.caller.getStore();
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const { view, result, dryRun } = await this.writes.within(async () => {
         if (this.core.clock.monotonicMs() < this.joiningUntilMs)
           throw unavailable('this region is joining others');
         const view = await this.link.view();
-        if (view.home === view.self) return { view, result: await this.asHome().commit(work) };
+        if (view.home === view.self)
+          return { view, result: await (await this.asHome(view)).commit(work, caller) };
         const dryRun = await this.replica.dryRun(work);
         return { view, result: dryRun.result, dryRun };
       });
-      if (dryRun === undefined) await this.home?.distribute(view);
-      else if (!(await this.propose(view.home, dryRun))) continue;
+      if (dryRun === undefined) await this.home?.distribute();
+      else if (!(await this.propose(view.home, dryRun, caller))) continue;
       return result;
     }
     throw unavailable('other regions keep changing the same resource');
@@ -203,12 +279,13 @@ export class IdentityReplication {
   private async propose(
     home: string,
     { base, changes, events }: DryRunResult<unknown>,
+    caller: AuthorizationSnapshot | undefined,
   ): Promise<boolean> {
     const { core, link, replica } = this;
     try {
       if (
         changes.length > 0 &&
-        !(await link.peer(home, true).propose(base, await encodeChanges(changes)))
+        !(await link.peer(home, true).propose(base, encodeChanges(changes), caller))
       )
         return false;
     } catch (error) {
@@ -222,11 +299,13 @@ export class IdentityReplication {
     return true;
   }
 
-  /** Gives this region its name in the catalog, and stores the former names. */
+  /** Gives this region its name in the catalog, stores the former names, and begins a history. */
   private async enable(region: string, names: readonly FormerName[]): Promise<void> {
     const { core } = this;
     const own: FormerName = { kind: 'region', name: regionId, id: region, new_name: region };
+    this.stepDown();
     await core.commit(async (db) => {
+      await forgetHistory(db);
       const store = new RowStore(db, core.sealer);
       const rows = await store.readAll();
       await store.apply(difference(rows, withRegionName(rows, region)));
@@ -247,7 +326,7 @@ export class IdentityReplication {
 
   private async admit({ tables, id = '', ...newcomer }: Admission): Promise<readonly FormerName[]> {
     const { core } = this;
-    const rows = await decodeChanges(tables);
+    const rows = decodeChanges(tables);
     const plan = async (store: RowStore) =>
       planMerge(await store.readAll(), { ...newcomer, id, rows }, core.clock.nowUs());
     return this.writes.within(async () => {
@@ -259,7 +338,7 @@ export class IdentityReplication {
         await plan(new RowStore(core.db, core.sealer));
         await this.enable(view.self, []);
       }
-      return this.asHome().commit(async (db) => {
+      return (await this.asHome(view)).commit(async (db) => {
         const store = new RowStore(db, core.sealer);
         if (isFirst) await this.keepKeysPrivate(store, view.selfId);
         // A former region of the newcomer's name must be gone before the newcomer's rows arrive.
@@ -285,15 +364,14 @@ export class IdentityReplication {
   /** No change is committed between the last update and the move. */
   private handOver(region: string): Promise<void> {
     return this.writes.within(async () => {
-      await this.requireHome();
-      const feed = this.asHome().feedTo(region);
+      const feed = (await this.asHome(await this.requireHome())).feedTo(region);
       await feed.push();
       if (feed.error !== undefined || !feed.isCurrent)
         throw unavailable(
           `region ${region} is not up to date (${feed.error ?? 'a change is under way'})`,
         );
+      this.stepDown();
       await this.link.moveHome(region);
-      this.home = undefined;
     });
   }
 
@@ -302,8 +380,11 @@ export class IdentityReplication {
     if (core.clock.monotonicMs() < this.joiningUntilMs) return 'idle';
     const view = await this.link.view();
     const isHome = view.home === view.self;
-    if (isHome) await this.asHome().distribute(view);
-    if (!core.formerNames.isJoined) return 'idle';
+    if (!core.formerNames.isJoined && !(isHome && view.peers.length > 0)) return 'idle';
+    if (isHome && this.home === undefined)
+      await this.writes.within(async () => this.asHome(await this.requireHome()));
+    this.home?.follow(view);
+    if (isHome) await this.home?.distribute();
     await this.applyRemovals(view);
     if (!isHome && this.replica.position === undefined) return 'idle';
     if (isHome && core.keyring.isOld()) await core.rotateTokenKey();

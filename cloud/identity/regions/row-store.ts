@@ -1,7 +1,8 @@
 /** Reads and writes the rows of all replicated tables alike, within one transaction. */
 import type { Kysely } from 'kysely';
+import { deleteRows } from '#cloud/state';
 import type { AtRestCipher } from '../at-rest-cipher.ts';
-import type { Db } from '../tables.ts';
+import type { Db, VersionRow } from '../tables.ts';
 import type { RowAddress } from './journal.ts';
 import {
   addressOf,
@@ -20,11 +21,13 @@ const tableOf = (kind: Kind): string => `identity_${kind}`;
 
 export class RowStore {
   private readonly db: Kysely<Record<string, Row>>;
+  private readonly typed: Db;
   private readonly sealer: AtRestCipher;
 
   constructor(db: Db, sealer: AtRestCipher) {
     // Kysely cannot type a table that is chosen at run time.
     this.db = db as unknown as Kysely<Record<string, Row>>;
+    this.typed = db;
     this.sealer = sealer;
   }
 
@@ -33,11 +36,12 @@ export class RowStore {
     for (const kind of kinds)
       for (const row of await this.db.selectFrom(tableOf(kind)).selectAll().execute())
         all.push(changeOf(kind, this.convert('open', kind, row)));
-    return all;
+    return withVersions(all, await this.typed.selectFrom('identity_version').selectAll().execute());
   }
 
   async read(addresses: readonly RowAddress[]): Promise<RowChange[]> {
     const byAddress = new Map<string, Row>();
+    const versions: VersionRow[] = [];
     for (const [kind, ofKind] of Map.groupBy(addresses, (address) => address.kind)) {
       const [column = ''] = replicatedTables[kind].key;
       for (const page of pages([...new Set(ofKind.map(({ key }): string => JSON.parse(key)[0]))])) {
@@ -48,11 +52,37 @@ export class RowStore {
           .execute();
         for (const row of rows) byAddress.set(addressOf(changeOf(kind, row)), row);
       }
+      for (const page of pages(ofKind.map(({ key }) => key))) {
+        const ofPage = this.typed.selectFrom('identity_version').where('kind', '=', kind);
+        versions.push(...(await ofPage.where('row_key', 'in', page).selectAll().execute()));
+      }
     }
-    return addresses.map(({ kind, key }) => {
+    const rows = addresses.map(({ kind, key }) => {
       const row = byAddress.get(addressOf({ kind, key }));
       return { kind, key, row: row === undefined ? null : this.convert('open', kind, row) };
     });
+    return withVersions(rows, versions);
+  }
+
+  /** Stores the versions that the changes have, and forgets those of deleted rows. */
+  async writeVersions(changes: readonly RowChange[]): Promise<void> {
+    const written = changes.flatMap(({ kind, key, row, version }) =>
+      row === null || version === undefined
+        ? []
+        : { kind, row_key: key, version: JSON.stringify(version) },
+    );
+    for (const page of pages(written))
+      await this.typed
+        .insertInto('identity_version')
+        .values(page)
+        .onConflict((conflict) =>
+          conflict
+            .columns(['kind', 'row_key'])
+            .doUpdateSet((set) => ({ version: set.ref('excluded.version') })),
+        )
+        .execute();
+    for (const { kind, key, row } of changes)
+      if (row === null) await deleteRows(this.typed, 'identity_version', { kind, row_key: key });
   }
 
   /**
@@ -79,6 +109,7 @@ export class RowStore {
       );
       for (const row of parentsFirst(kind, rows).reverse()) await this.delete(kind, row);
     }
+    await this.writeVersions(changes);
   }
 
   private async release(kind: Kind, row: Row): Promise<void> {
@@ -122,6 +153,14 @@ export class RowStore {
     if (sealed === undefined || purpose === undefined) return row;
     return { ...row, [sealed.column]: this.sealer[direction](purpose, String(row[sealed.column])) };
   }
+}
+
+function withVersions(rows: readonly RowChange[], versions: readonly VersionRow[]): RowChange[] {
+  const byAddress = new Map(versions.map((one) => [`${one.kind} ${one.row_key}`, one.version]));
+  return rows.map((change) => {
+    const version = change.row === null ? undefined : byAddress.get(addressOf(change));
+    return version === undefined ? change : { ...change, version: JSON.parse(version) };
+  });
 }
 
 /** Each region records its own logins; an older remote time must not make a user inactive. */

@@ -2,7 +2,7 @@
 
 import { isoMicros } from '#common';
 import { type Fact, type Facts, findFact, idsIn } from '../facts/facts.ts';
-import type { FederatedClaims, TokenScope } from '../tokens/claims.ts';
+import type { CredentialVersion, FederatedClaims, TokenScope } from '../tokens/claims.ts';
 import { type AccessRule, rulesOf } from './access-rules.ts';
 import { effectiveRoles, lineageIn, type RoleRef } from './roles.ts';
 import { findUsableTrust, trustRoles } from './trusts.ts';
@@ -64,7 +64,7 @@ export interface TrustRef {
   readonly redelegationCount: number;
 }
 
-export interface ContextQuery {
+export interface ContextQuery extends CredentialVersion {
   readonly userId: string;
   readonly scope: TokenScope;
   readonly applicationCredentialId?: string;
@@ -82,8 +82,31 @@ const unlimited = {
   expiresAtUs: undefined,
 } as const;
 
-/** Undefined if the user, scope or a domain is missing or disabled, or the scope has no role. */
+/**
+ * Undefined if the user, scope or a domain is missing or disabled, the scope has no role, or the
+ * login's credential has been revoked.
+ */
 export async function resolveContext(
+  facts: Facts,
+  query: ContextQuery,
+  nowUs: number,
+): Promise<Context | undefined> {
+  const context = await resolveRoles(facts, query, nowUs);
+  if (context === undefined) return undefined;
+  const { cutoffUs, accessKeyHash } = query;
+  const userId = context.trust?.trusteeUserId ?? context.user.id;
+  if (cutoffUs !== undefined && cutoffUs < (await cutoffOf(facts, userId))) return undefined;
+  if (accessKeyHash === undefined) return context;
+  const key = await findFact(facts, 'credential', accessKeyHash);
+  return key?.user_id === userId ? context : undefined;
+}
+
+/** The version of a user's credentials. Each revocation of all the user's tokens raises it. */
+export async function cutoffOf(facts: Facts, userId: string): Promise<number> {
+  return (await findFact(facts, 'user_cutoff', userId))?.issued_before_us ?? 0;
+}
+
+async function resolveRoles(
   facts: Facts,
   query: ContextQuery,
   nowUs: number,

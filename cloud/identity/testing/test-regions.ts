@@ -1,9 +1,12 @@
 /** Identity services that are joined as regions in one process, over links that a test can cut. */
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { sql } from 'kysely';
 import { Failure, systemRandom } from '#common';
 import type { EngineName } from '../../state/testing/engines.ts';
 import { AtRestCipher } from '../at-rest-cipher.ts';
 import type { IdentityPeer, RegionLink, RegionView } from '../regions/region-link.ts';
-import { type Row, rowsByAddress } from '../regions/replicated-tables.ts';
+import { decodeChanges, type Row, rowsByAddress } from '../regions/replicated-tables.ts';
 import type { IdentityReplication } from '../regions/replication.ts';
 import { RowStore } from '../regions/row-store.ts';
 import type { FormerName, IdentityTables } from '../tables.ts';
@@ -16,6 +19,8 @@ interface TestRegion {
 
 export class TestRegions {
   home = 'paris';
+  /** How many rows the updates have carried. */
+  sentRows = 0;
   readonly joined = new Set(['paris']);
   readonly cut = new Set<string>();
   private readonly removedRegions: RegionView['removedRegions'][number][] = [];
@@ -27,12 +32,28 @@ export class TestRegions {
     return this.attach(name, await Planes.start(engine));
   }
 
-  async restart(name: string): Promise<void> {
+  /** SQLite only. Returns the path of the copy. */
+  async backUp(name: string): Promise<string> {
+    const { cloud } = this.get(name).planes;
+    const path = join(cloud.folder, 'backup.sqlite');
+    await sql`vacuum into ${path}`.execute(cloud.state.db);
+    return path;
+  }
+
+  compare(name: string, peer: string) {
+    return this.get(name).replication.compare(peer);
+  }
+
+  async restart(
+    name: string,
+    { backup, isRestored }: { backup?: string; isRestored?: boolean } = {},
+  ): Promise<void> {
     const { planes, replication } = this.get(name);
     await replication.close();
     await planes.stopControl();
+    if (backup !== undefined) fs.renameSync(backup, join(dirname(backup), 'state.sqlite'));
     await planes.startControl();
-    await this.attach(name, planes);
+    await this.attach(name, planes, isRestored);
   }
 
   control(name: string): IdentityReplication['control'] {
@@ -84,10 +105,10 @@ export class TestRegions {
     for (const planes of new Set(this.started.map(({ planes }) => planes))) await planes.close();
   }
 
-  private async attach(name: string, planes: Planes): Promise<Planes> {
+  private async attach(name: string, planes: Planes, isRestored = false): Promise<Planes> {
     const region = {
       planes,
-      replication: await planes.cloud.identity.replicate(this.linkOf(name)),
+      replication: await planes.cloud.identity.replicate(this.linkOf(name), isRestored),
     };
     this.regions.set(name, region);
     this.started.push(region);
@@ -110,7 +131,12 @@ export class TestRegions {
     const reaches = (name: string) => !this.cut.has(name) && !this.cut.has(self);
     const peer = (name: string): IdentityPeer => {
       if (!reaches(name)) throw new Failure('unreachable', 'region-unreachable', 'The link is cut');
-      return this.get(name).replication.peer(self);
+      const calls = this.get(name).replication.peer(self);
+      const receive: IdentityPeer['receive'] = (update) => {
+        this.sentRows += update.changes === undefined ? 0 : decodeChanges(update.changes).length;
+        return calls.receive(update);
+      };
+      return { ...calls, receive };
     };
     return {
       peer,

@@ -11,7 +11,20 @@ export type TokenScope =
   | { readonly kind: 'domain'; readonly domainId: string }
   | { readonly kind: 'system' };
 
-export interface TokenClaims {
+/** What a login was based on, so that a revocation ends it whenever and wherever it was issued. */
+export interface CredentialVersion {
+  /** The cutoff of the user who logged in, as its issuer knew it; 0 if there was none. */
+  readonly cutoffUs?: number;
+  /** The SHA-256 of the S3 access key whose signature was the proof. */
+  readonly accessKeyHash?: string;
+}
+
+export const credentialVersionOf = (of: CredentialVersion): CredentialVersion => ({
+  ...(of.cutoffUs !== undefined && { cutoffUs: of.cutoffUs }),
+  ...(of.accessKeyHash !== undefined && { accessKeyHash: of.accessKeyHash }),
+});
+
+export interface TokenClaims extends CredentialVersion {
   readonly userId: string;
   readonly scope: TokenScope;
   /** The authentication methods in order, such as `password` and `token`. */
@@ -92,6 +105,7 @@ function readClaims(payload: Record<string, unknown> | undefined): TokenClaims |
   const trustId = payload.openstack_trust_id;
   const idpId = payload.openstack_idp_id;
   const protocolId = payload.openstack_protocol_id;
+  const { pileus_cutoff: cutoffUs, pileus_access_key: accessKeyHash } = payload;
   return {
     userId: sub,
     scope,
@@ -99,6 +113,8 @@ function readClaims(payload: Record<string, unknown> | undefined): TokenClaims |
     auditIds: [auditId, chainId ?? auditId],
     issuedAtUs: Math.round(iat * 1e6),
     expiresAtUs: Math.round(exp * 1e6),
+    ...(typeof cutoffUs === 'number' ? { cutoffUs } : {}),
+    ...(typeof accessKeyHash === 'string' ? { accessKeyHash } : {}),
     ...(typeof credential === 'string' ? { applicationCredentialId: credential } : {}),
     ...(typeof trustId === 'string' ? { trustId } : {}),
     ...(typeof idpId === 'string' && typeof protocolId === 'string'
@@ -122,6 +138,8 @@ function payloadOf(claims: TokenClaims): Record<string, unknown> {
     ...(claims.applicationCredentialId === undefined
       ? {}
       : { openstack_app_cred_id: claims.applicationCredentialId }),
+    ...(claims.cutoffUs === undefined ? {} : { pileus_cutoff: claims.cutoffUs }),
+    ...(claims.accessKeyHash === undefined ? {} : { pileus_access_key: claims.accessKeyHash }),
     ...(trustId === undefined ? {} : { openstack_trust_id: trustId }),
     ...(federated === undefined
       ? {}

@@ -178,8 +178,10 @@ describe.each(engines)('a delegation that a revocation ended, on %s', (engine) =
     const { identity, state } = cloud;
     for (const name of ['ann', 'bob'])
       await identity.createUser({ project: name, name, password: 'first' });
-    const ended = await delegationOf(cloud, 'ann', 'first');
-    const kept = await delegationOf(cloud, 'bob', 'first');
+    // Those releases stored no cutoff in a delegation.
+    const stored = async (name: string) =>
+      (await delegationOf(cloud, name, 'first')).replace('"cutoffUs":0,', '');
+    const [ended, kept] = [await stored('ann'), await stored('bob')];
     clock.skip(1);
     await identity.setPassword('ann', 'second');
     clock.skip(weekS);

@@ -13,6 +13,7 @@ import {
 } from '../authorization-snapshot.ts';
 import type { Contexts } from '../contexts.ts';
 import type { IdentityCore } from '../core.ts';
+import { credentialVersionOf } from './claims.ts';
 import { delegationTokenPrefix, type TokenInfo } from './signed-tokens.ts';
 
 interface Lent {
@@ -52,8 +53,9 @@ export class DelegationTokens {
     // A password change ends password logins, but not application credentials or trusts.
     const outlivesPassword = applicationCredentialId !== undefined || trustId !== undefined;
     if (!outlivesPassword && (await this.isCutOff(authorization))) return undefined;
+    const { cutoffUs: _, ...withoutCutoff } = authorization;
     this.lent.set(token, {
-      standing: authorization,
+      standing: outlivesPassword ? withoutCutoff : authorization,
       auditId: digest.slice(0, 22),
       issuedAtUs: outlivesPassword
         ? this.core.revocations.issueTimeUs(authorization.userId, this.core.clock)
@@ -84,6 +86,7 @@ export class DelegationTokens {
     if (roles.length === 0 && standing.roleIds.length > 0) return undefined;
     return {
       ...context,
+      ...credentialVersionOf(standing),
       roles,
       auditIds,
       issuedAtUs,

@@ -2,10 +2,16 @@
 import { LRUCache } from 'lru-cache';
 import { type Clock, isInFuture } from '#common';
 import type { Context, Resolver } from '../rules/context.ts';
-import { type FederatedClaims, keyIdOf, type TokenClaims } from './claims.ts';
+import {
+  type CredentialVersion,
+  credentialVersionOf,
+  type FederatedClaims,
+  keyIdOf,
+  type TokenClaims,
+} from './claims.ts';
 import type { Revocations } from './revocations.ts';
 
-export interface TokenInfo extends Context {
+export interface TokenInfo extends Context, CredentialVersion {
   readonly methods: readonly string[];
   readonly auditIds: readonly [string, string];
   readonly issuedAtUs: number;
@@ -63,5 +69,6 @@ export class SignedTokens {
 
 export function infoOf(claims: TokenClaims, context: Context): TokenInfo {
   const { methods, auditIds, issuedAtUs, expiresAtUs, federated } = claims;
-  return { ...context, methods, auditIds, issuedAtUs, expiresAtUs, federated };
+  const version = credentialVersionOf(claims);
+  return { ...context, ...version, methods, auditIds, issuedAtUs, expiresAtUs, federated };
 }

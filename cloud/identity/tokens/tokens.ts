@@ -3,11 +3,12 @@
 import type { Contexts } from '../contexts.ts';
 import type { IdentityCore } from '../core.ts';
 import type { ContextQuery } from '../rules/context.ts';
-import type { TokenClaims } from './claims.ts';
+import { credentialVersionOf, type TokenClaims } from './claims.ts';
 import { DelegationTokens } from './delegation-tokens.ts';
 import { infoOf, SignedTokens, type TokenInfo } from './signed-tokens.ts';
 
 export interface IssueRequest extends ContextQuery {
+  readonly cutoffUs: number;
   readonly methods: readonly string[];
   /** For a token exchange: the new token inherits the parent's expiry and audit chain. */
   readonly parent?: { readonly auditIds: readonly [string, string]; readonly expiresAtUs: number };
@@ -44,6 +45,7 @@ export class Tokens {
       userId: request.userId,
       scope: request.scope,
       methods: request.methods,
+      ...credentialVersionOf(request),
       auditIds: [auditId, request.parent?.auditIds[1] ?? auditId],
       issuedAtUs: this.core.revocations.issueTimeUs(request.userId, this.core.clock),
       // A token never outlives its parent token, application credential or trust.

@@ -3,6 +3,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { renderAddress, type Undo } from '#common';
 import { addressOf, type BaseAddress, isWildcard } from '#membership/ports';
 import type { AsyncBuckets } from '#replicator/regions/buckets/async-buckets';
+import { withIdentity } from '#replicator/regions/identity-calls';
 import { invoke } from '#replicator/regions/link/remote-calls';
 import { tlsTransport } from '#replicator/regions/link/tls-transport';
 import { openLinkEndpoint } from '#replicator/regions/link-endpoint';
@@ -45,6 +46,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
   let buckets: AsyncBuckets | undefined;
   let store: RegionStore | undefined;
   const identityHome = () => store?.directory.home.name;
+  const identity = controlService<IdentityControl>(control, 'identity');
   const link = await openLinkEndpoint({
     tables: cluster.tables,
     salt,
@@ -56,7 +58,7 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
     listenAddress: addressOf(baseAddress, 'regions'),
     advertisedAddress: address,
     endpoints,
-    identity: controlService<IdentityControl>(control, 'identity'),
+    identity,
     controlPlane: controlService<PeerCalls>(control, 'peer'),
     roles: [
       async (regions) => {
@@ -71,7 +73,11 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
   const linkCalls: LinkCalls = link.controlPlaneCalls;
   const { board, calls, withSummary } = openProtection(parts, link, () => buckets);
   return {
-    calls: { ...calls, 'to-regions': (call) => invoke(linkCalls, call) },
+    calls: {
+      ...calls,
+      ...withIdentity(calls, { ...report, identity }),
+      'to-regions': (call) => invoke(linkCalls, call),
+    },
     buckets: () => buckets,
     status: () => {
       const regions = regionStatuses(report);

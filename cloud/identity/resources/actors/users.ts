@@ -4,6 +4,7 @@ import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { isoMicros, parseIsoTime } from '#common';
 import type { Authenticator } from '../../authenticate/authenticator.ts';
+import type { AuthorizationSnapshot } from '../../authorization-snapshot.ts';
 import {
   callerOf,
   domainOf,
@@ -286,14 +287,24 @@ function passwordRoute(core: IdentityCore, authenticator: Authenticator): Route<
     handle: async (request) => {
       const id = parameter(request, 'user_id');
       const { original_password: original, password } = request.body.user;
-      const user = await authenticator.proveForChange(id, original);
+      const { user, cutoffUs } = await authenticator.proveForChange(id, original);
       refuseWeak(core, password);
       await refuseOwnChange(core, user, password);
       const hash = await core.passwords.hash(password);
-      await core.change(async (transaction) => {
-        await setPassword(core, transaction, user, hash, 'user');
-        await core.revokeUser(transaction, id);
-      });
+      const caller: AuthorizationSnapshot = {
+        userId: id,
+        scope: { kind: 'unscoped' },
+        auditIds: ['', ''],
+        issuedAtUs: core.revocations.issueTimeUs(id, core.clock),
+        cutoffUs,
+        roleIds: [],
+      };
+      await core.caller.run(caller, () =>
+        core.change(async (transaction) => {
+          await setPassword(core, transaction, user, hash, 'user');
+          await core.revokeUser(transaction, id);
+        }),
+      );
       return { status: 204 };
     },
   });

@@ -11,7 +11,8 @@ import { type IdentityCaller, route } from '../../caller.ts';
 import type { Contexts } from '../../contexts.ts';
 import type { IdentityCore } from '../../core.ts';
 import { badRequest, identityFailure } from '../../failures.ts';
-import { findS3Access, type S3Access } from '../../rules/s3-keys.ts';
+import { cutoffOf } from '../../rules/context.ts';
+import { credentialIdOf, findS3Access } from '../../rules/s3-keys.ts';
 import type { Tokens } from '../../tokens/tokens.ts';
 import { tokenView } from '../tokens/token-view.ts';
 
@@ -38,13 +39,20 @@ export function signatureTokenRoutes(
   tokens: Tokens,
   contexts: Contexts,
 ): Route<IdentityCaller>[] {
-  const issueFor = async (key: S3Access | undefined, genuine: boolean, requestUrl: string) => {
-    if (key === undefined || !genuine || key.scope.kind !== 'project')
+  const issueFor = async (
+    accessKey: string,
+    isSignedWith: (secret: string) => boolean,
+    requestUrl: string,
+  ) => {
+    const key = await findS3Access(core, contexts, accessKey);
+    if (key === undefined || !isSignedWith(key.secretKey) || key.scope.kind !== 'project')
       throw identityFailure('unauthorized');
     const issued = await tokens.issue({
       userId: key.user.id,
       scope: { kind: 'project', projectId: key.scope.id },
       methods: ['ec2credential'],
+      cutoffUs: await cutoffOf(core.facts, key.user.id),
+      accessKeyHash: credentialIdOf(accessKey),
       ...(key.applicationCredential === undefined
         ? {}
         : { applicationCredentialId: key.applicationCredential.id }),
@@ -58,12 +66,14 @@ export function signatureTokenRoutes(
       body: Type.Object({ credentials: s3Credentials }),
       handle: async (request) => {
         const { credentials } = request.body;
-        const key = await findS3Access(core, contexts, credentials.access);
         const text = Buffer.from(credentials.token, 'base64');
-        const expected = key === undefined ? undefined : signatureOf(text, key.secretKey);
-        const genuine = expected !== undefined && sameSecret(credentials.signature, expected);
+        const isSignedWith = (secret: string) => {
+          const expected = signatureOf(text, secret);
+          return expected !== undefined && sameSecret(credentials.signature, expected);
+        };
+        const { view } = await issueFor(credentials.access, isSignedWith, request.baseUrl);
         // The token is omitted, so the service cannot act as the signer.
-        return { body: { token: (await issueFor(key, genuine, request.baseUrl)).view } };
+        return { body: { token: view } };
       },
     }),
     route.post('/v3/ec2tokens', {
@@ -76,9 +86,8 @@ export function signatureTokenRoutes(
         const credentials = request.body.credentials ?? request.body.ec2Credentials;
         if (credentials === undefined) throw badRequest("'credentials' is a required property");
         refuseOld(core, credentials);
-        const key = await findS3Access(core, contexts, credentials.access);
-        const genuine = key !== undefined && isGenuine(credentials, key.secretKey);
-        const { token, view } = await issueFor(key, genuine, request.baseUrl);
+        const isSignedWith = (secret: string) => isGenuine(credentials, secret);
+        const { token, view } = await issueFor(credentials.access, isSignedWith, request.baseUrl);
         return { body: { token: view }, headers: { 'X-Subject-Token': token } };
       },
     }),
