@@ -37,7 +37,7 @@ export async function applyPolicy(
   return await includeSegments(site, { container, policy });
 }
 
-/** Creates any container. One for segments gets the regions of its bucket, unless it has a policy. */
+/** Creates any container. One for segments gets the regions of its bucket by default. */
 export async function createContainer(
   site: BucketSite,
   policies: RegionPolicies,

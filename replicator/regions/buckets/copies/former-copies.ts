@@ -67,7 +67,7 @@ async function recordMissing(
   if (regions !== undefined && (regions.missing !== undefined || isBeingCreated(regions))) return;
   const policy = broken.find(({ name }) => name === (regions ?? container).policy);
   const present = regionNamesOf(site, container);
-  // One that has not changed since the removal gave up its copies before, by `policy apply default`.
+  // A bucket that has not changed since the removal gave up its copies before it, on purpose.
   const missing = (policy?.missing ?? []).filter(
     (region) =>
       !present.includes(region) &&
