@@ -157,6 +157,8 @@ export interface CaReport {
   readonly waitingFor: readonly { readonly name: string; readonly reason: string }[];
   /** Why the last step, which replaces the token keys, has failed so far. */
   readonly tokenKeysError?: string;
+  /** Of `ca show`: each joined region that still accepts the former link key, with the remedy. */
+  readonly openRegions?: readonly string[];
   /** The machines that the last rotation did not wait for. */
   readonly without: readonly string[];
 }

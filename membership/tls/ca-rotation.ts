@@ -45,7 +45,8 @@ export interface RotationParts {
   shareFiles(): Promise<void>;
   /** Replaces the managed database's CA. False while that is in progress. */
   replaceRoleCas(rotation: number): Promise<boolean>;
-  replaceTokenKeys(): Promise<void>;
+  /** Also the region's link key. It may be called again for the same rotation. */
+  replaceTokenKeys(generation: number): Promise<void>;
 }
 
 export interface RotationRequest {
@@ -174,7 +175,7 @@ export class CaRotation {
     if (this.rekeyedAt !== generation) {
       try {
         const isReady = await this.parts.replaceRoleCas(generation);
-        if (isReady) await this.parts.replaceTokenKeys();
+        if (isReady) await this.parts.replaceTokenKeys(generation);
         this.tokenKeysError = undefined;
         if (!isReady || !this.parts.isController()) return false;
       } catch (error) {

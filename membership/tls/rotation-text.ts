@@ -25,10 +25,6 @@ export function describeRotation(report: CaReport): string | undefined {
 /** What a removed member's files still give access to after a rotation, and what helps. */
 export const remainingExposure: readonly { readonly secret: string; readonly remedy: string }[] = [
   {
-    secret: "this region's key, with which it can change the accounts of joined regions",
-    remedy: 'Pileus cannot replace it. Block the machine from the other regions too',
-  },
-  {
     secret: "the administrator's password and S3 key",
     remedy: 'run `pileus user rotate-admin`, and give its clients the new ones',
   },

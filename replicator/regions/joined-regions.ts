@@ -272,7 +272,8 @@ export class JoinedRegions implements Regions {
     this.snapshot = this.takeSnapshot();
     const { peers } = this.parts.store;
     for (const [id, peer] of this.peers) {
-      if (peers.some((entry) => entry.id === id)) continue;
+      const entry = peers.find((one) => one.id === id);
+      if (entry !== undefined && peer.uses(this.parts.store.own, entry.fingerprint)) continue;
       peer.close();
       this.peers.delete(id);
     }

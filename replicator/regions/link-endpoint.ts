@@ -2,7 +2,7 @@
  * One member's end of the link between regions. Once a second it:
  *
  *  1. reads the region's records, which other members may have changed;
- *  2. opens the roles and the region port, unless they are open;
+ *  2. opens the roles and the region port, unless they are open with the current key;
  *  3. renews or takes the sender's lease;
  *  4. starts the refills that are due, if it is the sender;
  *  5. publishes its API and dashboard URLs, if it is the sender or there are none.
@@ -16,6 +16,7 @@ import { JoinedRegions } from './joined-regions.ts';
 import { admissionAccess } from './joining.ts';
 import { listenForRegions } from './link/listener.ts';
 import type { RegionListener, Transport } from './link/transport.ts';
+import { LinkKey } from './link-key.ts';
 import { regionCalls } from './region-calls.ts';
 import type { IdentityControl, Regions } from './region-interfaces.ts';
 import { RegionStore, type RegionStoreParts } from './region-store.ts';
@@ -41,6 +42,7 @@ export interface LinkEndpoint {
   readonly store: RegionStore;
   readonly witness: Witness;
   readonly regions: JoinedRegions;
+  readonly key: LinkKey;
   readonly commands: RegionHandlers;
   readonly controlPlaneCalls: ReturnType<typeof connectControlPlane>;
   /** Fails the calls in flight, so that the roles can close without waiting for them. */
@@ -67,7 +69,9 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
     if (store.wasJoined) for (const open of roles) await open();
   };
   let listener: RegionListener | undefined;
-  const listen = onceSuccessful(async () => {
+  const key = new LinkKey({ ...joining, witness });
+  const startListening = async () => {
+    listener?.close();
     listener = await listenForRegions({
       ...parts,
       address: parts.listenAddress,
@@ -79,16 +83,20 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
         return access;
       },
     });
-  });
+  };
+  let listening = { own: store.own, ensure: onceSuccessful(startListening) };
   const ready = async () => {
     await openRoles();
-    await listen();
+    if (listening.own !== store.own)
+      listening = { own: store.own, ensure: onceSuccessful(startListening) };
+    await listening.ensure();
   };
   const run = async () => {
     await Promise.all([store.refresh(), store.wasJoined && witness.refresh()]);
     await ready();
     if (store.wasJoined) await regions.renewLease();
     refills.tick();
+    await key.tick();
     const { api, dashboard } = parts.endpoints;
     const isStale = store.self.api !== api || store.self.dashboard !== dashboard;
     if (isStale && (regions.isSender() || store.self.api === ''))
@@ -105,6 +113,7 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
     store,
     witness,
     regions,
+    key,
     commands: regionCalls({ ...joining, witness, ready, signal: closing.signal }),
     controlPlaneCalls,
     disconnect: async () => {

@@ -22,6 +22,18 @@ export const RegionRecord = Type.Object({
   selfId: Type.String(),
   certificate: Type.String(),
   sealedKey: Type.String(),
+  /** Newest first. */
+  formerKeys: Type.Optional(
+    Type.Array(Type.Object({ certificate: Type.String(), sealedKey: Type.String() })),
+  ),
+  /** The last `pileus ca rotate`, and the IDs of the peers that still accept the former key. */
+  keyRotation: Type.Optional(
+    Type.Object({
+      generation: Type.Integer(),
+      isReplaced: Type.Boolean(),
+      waitsFor: Type.Array(Type.String()),
+    }),
+  ),
   /** The operator has set the addresses, so members do not add their own. */
   hasFixedAddresses: Type.Boolean(),
   limits: Type.Array(Type.Object({ region: Type.String(), bytesPerSecond: Type.Number() })),
@@ -45,27 +57,27 @@ export interface RegionStoreParts {
   readonly random: Random;
 }
 
+type StoredKey = Pick<RegionRecord, 'certificate' | 'sealedKey'>;
+
 const recordId = 'self';
+const formerKeysMax = 4;
 
 export class RegionStore {
-  readonly own: CertificateAndKey;
+  /** The same object until the key is replaced. */
+  own: CertificateAndKey;
   record: RegionRecord;
   /** When the record was last read successfully. */
   readAtMs: number;
   private readonly records: ControlRecords<typeof RegionRecord>;
-  private readonly clock: Clock;
+  private readonly parts: RegionStoreParts;
   private readonly listeners: (() => void)[] = [];
 
   private constructor(parts: RegionStoreParts, record: RegionRecord) {
     this.records = new ControlRecords(parts.tables, 'region', RegionRecord);
-    this.clock = parts.clock;
+    this.parts = parts;
     this.record = record;
     this.readAtMs = parts.clock.monotonicMs();
-    const key = decryptGcm(wrappingKey(parts.salt), Buffer.from(record.sealedKey, 'base64'));
-    const message =
-      "The region's private key cannot be decrypted with this cluster's secret. Restore the secrets folder from a backup of this cloud";
-    if (key === undefined) throw new Failure('corrupt', 'stored-key-unreadable', message);
-    this.own = { certificate: record.certificate, key: key.toString() };
+    this.own = openKey(parts.salt, record);
   }
 
   /** Creates the record if there is none. */
@@ -105,6 +117,10 @@ export class RegionStore {
     throw new Failure('missing', 'region-missing', message);
   }
 
+  get formerKeys(): CertificateAndKey[] {
+    return (this.record.formerKeys ?? []).map((stored) => openKey(this.parts.salt, stored));
+  }
+
   limitOf(name: string): number | undefined {
     return this.record.limits.find(({ region }) => region === name)?.bytesPerSecond;
   }
@@ -115,8 +131,9 @@ export class RegionStore {
 
   async refresh(): Promise<void> {
     const found = await this.records.find(recordId);
-    this.readAtMs = this.clock.monotonicMs();
+    this.readAtMs = this.parts.clock.monotonicMs();
     if (found === undefined || found.revision <= this.record.revision) return;
+    if (found.certificate !== this.own.certificate) this.own = openKey(this.parts.salt, found);
     this.record = found;
     for (const listener of this.listeners) listener();
   }
@@ -138,6 +155,24 @@ export class RegionStore {
     await this.refresh();
   }
 
+  /** Invitations end, because they name the former fingerprint. */
+  async replaceKey(generation: number): Promise<void> {
+    const { fingerprint, ...created } = await createKey(this.parts, this.self.id);
+    await this.update(({ certificate, sealedKey, formerKeys = [], directory, selfId }) => {
+      const regions = directory.regions.map((entry) =>
+        entry.id === selfId ? { ...entry, fingerprint, revision: entry.revision + 1 } : entry,
+      );
+      const waitsFor = regions.map(({ id }) => id).filter((id) => id !== selfId);
+      return {
+        ...created,
+        formerKeys: [{ certificate, sealedKey }, ...formerKeys].slice(0, formerKeysMax),
+        keyRotation: { generation, isReplaced: true, waitsFor },
+        directory: { ...directory, regions },
+        invitations: [],
+      };
+    });
+  }
+
   updateSelf(
     change: (self: RegionEntry, record: RegionRecord) => Partial<RegionEntry>,
   ): Promise<void> {
@@ -154,26 +189,44 @@ export class RegionStore {
 const wrappingKey = (salt: Buffer): Buffer =>
   Buffer.from(hkdfSync('sha256', salt, '', 'pileus region key', 32));
 
-async function firstRecord({ salt, clock, random }: RegionStoreParts): Promise<RegionRecord> {
-  const id = randomHex(random, 16);
+function openKey(salt: Buffer, { certificate, sealedKey }: StoredKey): CertificateAndKey {
+  const key = decryptGcm(wrappingKey(salt), Buffer.from(sealedKey, 'base64'));
+  const message =
+    "The region's private key cannot be decrypted with this cluster's secret. Restore the secrets folder from a backup of this cloud";
+  if (key === undefined) throw new Failure('corrupt', 'stored-key-unreadable', message);
+  return { certificate, key: key.toString() };
+}
+
+async function createKey({ salt, clock, random }: RegionStoreParts, id: string) {
   const { certificate, key } = await createCa({ cluster: `region ${id}`, clock, random });
+  const nonce = random.bytes(gcmNonceBytes);
+  return {
+    certificate,
+    sealedKey: encryptGcm(wrappingKey(salt), key, { nonce }).toString('base64'),
+    fingerprint: new X509Certificate(certificate).fingerprint256,
+  };
+}
+
+async function firstRecord(parts: RegionStoreParts): Promise<RegionRecord> {
+  const { clock, random } = parts;
+  const id = randomHex(random, 16);
+  const { certificate, sealedKey, fingerprint } = await createKey(parts, id);
   const name = chooseName(undefined, []);
   const self: RegionEntry = {
     id,
     name,
-    fingerprint: new X509Certificate(certificate).fingerprint256,
+    fingerprint,
     joinedAtUs: clock.nowUs(),
     revision: 0,
     addresses: [],
     api: '',
     dashboard: '',
   };
-  const nonce = random.bytes(gcmNonceBytes);
   return {
     revision: 0,
     selfId: id,
     certificate,
-    sealedKey: encryptGcm(wrappingKey(salt), key, { nonce }).toString('base64'),
+    sealedKey,
     hasFixedAddresses: false,
     limits: [],
     invitations: [],

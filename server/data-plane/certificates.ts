@@ -13,10 +13,12 @@ import { describeRotation } from '#membership/tls/rotation-text';
 import type { ServerContext } from '../process/context.ts';
 import { reloadAllCertificates } from '../workers/device-workers.ts';
 import type { DataPlaneParts } from './parts.ts';
+import type { LazyRegions } from './regions/lazy-regions.ts';
 import type { Storage } from './storage.ts';
 
 interface CertificateParts extends DataPlaneParts, Storage {
   readonly listenersTls: ListenersTls | undefined;
+  readonly regions: Pick<LazyRegions, 'replaceLinkKey' | 'linkKeyProblems'>;
 }
 
 export interface Certificates {
@@ -46,7 +48,9 @@ export function openCertificates(
     isController,
     shareFiles: async () => members?.hooks()?.shareFiles(),
     replaceRoleCas: async (number) => members?.hooks()?.replaceRoleCas(number) ?? true,
-    replaceTokenKeys: async () => {
+    replaceTokenKeys: async (generation) => {
+      // First, because the new token keys travel over the link.
+      await parts.regions.replaceLinkKey(generation);
       await parts.control.call('user-replace-token-keys', {}, () => undefined);
     },
     machines: async () => [
@@ -84,11 +88,14 @@ export function openCertificates(
 
 function rotationCalls(
   rotation: CaRotation,
-  { folder, membership, members, listenersTls, tls: prepared }: CertificateParts,
+  { folder, membership, members, listenersTls, regions, tls: prepared }: CertificateParts,
   context: ServerContext,
 ): Certificates['calls'] {
   return {
-    'ca-show': () => rotation.report(),
+    'ca-show': async () => ({
+      ...(await rotation.report()),
+      openRegions: regions.linkKeyProblems(),
+    }),
     'ca-rotate': async ({ holdBefore, without }) => {
       membership.mustLead();
       if (prepared !== undefined) {

@@ -57,7 +57,7 @@ export async function openDataPlane(
   const plane = { ...objects, gateway, listenersTls, endpoints };
   const disks = openDisks(plane, context, opened);
   const regions = lazyRegions({ ...plane, context }, opened);
-  const trust = openCertificates(plane, context, opened);
+  const trust = openCertificates({ ...plane, regions }, context, opened);
   const status = await openStatus({ ...plane, trust, disks, regions }, context);
   const allMetrics = async () => {
     await plane.workers.collectTraffic(plane.traffic);

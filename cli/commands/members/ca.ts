@@ -30,6 +30,7 @@ function render(report: CaReport): string {
     ...report.without.map(
       (machine) => `${machine} missed the last rotation: ${advice('catch-up-ca', { machine })}.`,
     ),
+    ...(report.openRegions ?? []).map(sentence),
   ].join('\n');
 }
 

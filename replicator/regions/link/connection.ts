@@ -12,7 +12,8 @@ export interface DialOptions {
   readonly region: string;
   /** `host:port` */
   readonly address: string;
-  readonly fingerprint: string;
+  /** Null accepts any server: only for a message that is no secret, and needs no answer. */
+  readonly fingerprint: string | null;
   readonly own: CertificateAndKey;
   readonly bandwidth: Bandwidth;
   readonly headers?: Readonly<Record<string, string>>;
@@ -44,7 +45,8 @@ export class Connection {
     const session = await transport.connect(address, own, connectMsMax).catch((error: unknown) => {
       throw regionUnreachable(region, messageOf(error));
     });
-    if (session.fingerprint === options.fingerprint) return new Connection(session, options);
+    if (options.fingerprint === null || session.fingerprint === options.fingerprint)
+      return new Connection(session, options);
     session.close();
     throw regionUnreachable(region, `${address} has the certificate of another cloud`);
   }

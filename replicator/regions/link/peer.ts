@@ -54,6 +54,11 @@ export class Peer {
     return this.lanes !== undefined;
   }
 
+  /** False once either region has replaced its key. */
+  uses(own: DialOptions['own'], fingerprint: string): boolean {
+    return own === this.parts.own && fingerprint === this.parts.fingerprint;
+  }
+
   async call({ service, method, args }: Invocation, isUrgent: boolean): Promise<unknown> {
     return this.connection(isUrgent).call(`${service}/${method}`, args);
   }

@@ -14,6 +14,10 @@ export interface LazyRegions {
   status(): ReturnType<OpenedRegions['status']> | undefined;
   /** Updates what `status` says about under-replicated resources. It waits only briefly. */
   refresh(): Promise<void>;
+  /** For a rotation of the CA. Does nothing in a cloud without regions. */
+  replaceLinkKey(generation: number): Promise<void>;
+  /** The regions that still accept the former link key, each with the remedy. */
+  linkKeyProblems(): string[];
   /** Opens the link if the region record exists. */
   start(): Promise<void>;
 }
@@ -82,6 +86,8 @@ export function lazyRegions(parts: LazyRegionsParts, opened: Undo): LazyRegions 
     },
     status: () => regions?.status(),
     refresh: async () => regions?.refresh(),
+    replaceLinkKey: async (generation) => (await find())?.key.replace(generation),
+    linkKeyProblems: () => regions?.key.problems() ?? [],
     start: async () => {
       if (isSupported) await unlessLate(clock, startMsMax, poll());
     },

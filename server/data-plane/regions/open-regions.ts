@@ -7,6 +7,7 @@ import { withIdentity } from '#replicator/regions/identity-calls';
 import { invoke } from '#replicator/regions/link/remote-calls';
 import { tlsTransport } from '#replicator/regions/link/tls-transport';
 import { openLinkEndpoint } from '#replicator/regions/link-endpoint';
+import type { LinkKey } from '#replicator/regions/link-key';
 import { meterRegions, regionProblems, regionStatuses } from '#replicator/regions/region-report';
 import type { JoinedRegionStatus } from '#replicator/regions/region-status';
 import type { RegionStore } from '#replicator/regions/region-store';
@@ -35,6 +36,7 @@ export interface OpenedRegions {
     readonly problems: readonly string[];
   };
   refresh(): Promise<void>;
+  readonly key: LinkKey;
   /** Fails the calls in flight, so that the roles close without waiting for them. */
   disconnect(): Promise<void>;
 }
@@ -81,10 +83,11 @@ export async function openRegions(parts: RegionParts, opened: Undo): Promise<Ope
     buckets: () => buckets,
     status: () => {
       const regions = regionStatuses(report);
-      const problems = [...regionProblems(regions), ...board.problems()];
+      const problems = [...regionProblems(regions), ...board.problems(), ...link.key.problems()];
       return { regions: withSummary(regions), problems };
     },
     refresh: () => board.refresh(),
+    key: link.key,
     disconnect: link.disconnect,
   };
 }
