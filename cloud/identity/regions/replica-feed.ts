@@ -35,6 +35,7 @@ export class ReplicaFeed {
   error: string | undefined;
   /** The last comparison failed although the replica was reachable. */
   isUnverified = false;
+  /** Undefined for a replica of release 0.3, which cannot compare. */
   verifiedAtUs: number | undefined;
   /** How many rows the comparisons have repaired, in either region. */
   differences = 0;
@@ -95,7 +96,7 @@ export class ReplicaFeed {
     const startedUs = clock.nowUs();
     this.compareAtMs = 0;
     try {
-      await this.repair();
+      this.verifiedAtUs = (await this.repair()) ? startedUs : undefined;
     } catch (error) {
       this.isUnverified ||= !isFailure(error, 'unreachable');
       if (isFailure(error, 'unreachable') || isFailure(error, 'busy')) throw error;
@@ -104,11 +105,11 @@ export class ReplicaFeed {
       throw error;
     }
     this.isUnverified = false;
-    this.verifiedAtUs = startedUs;
     this.compareAtMs = clock.monotonicMs() + compareEveryMs;
   }
 
-  private async repair(): Promise<void> {
+  /** False if the replica could not verify the result. */
+  private async repair(): Promise<boolean> {
     const { core, link, region, reconcile } = this.parts;
     const summary = await link
       .peer(region, true)
@@ -130,6 +131,7 @@ export class ReplicaFeed {
         `Identity's rows in region ${region} changed during the comparison. It is repeated`,
       );
     this.differences += receipt.differences ?? 0;
+    return summary !== undefined;
   }
 
   private async send(update: Update & { readonly readAtUs: number }): Promise<Receipt> {

@@ -9,6 +9,9 @@
  *  2. The home commits those rows, unless one of them has changed meanwhile; then step 1 is
  *     repeated.
  *  3. The home sends them to all regions, and answers.
+ *
+ * `replica-feed.ts` describes how rows are compared, and `reconcile.ts` what happens when the home
+ * lacks changes that another region has.
  */
 import { insertRows } from '#cloud/state';
 import { Gate, isFailure, messageOf, type RunningWorker, startWorker } from '#common';
@@ -207,7 +210,10 @@ export class IdentityReplication {
     for (const feed of feeds) await feed.verify();
     // One comparison may have brought the home changes that the other region lacks.
     for (const feed of feeds) if (feed.error === undefined) await feed.push();
-    const error = feeds.find((feed) => feed.error !== undefined)?.error;
+    const outdated = regions.find((_, at) => feeds[at]?.verifiedAtUs === undefined);
+    const error =
+      feeds.find((feed) => feed.error !== undefined)?.error ??
+      (outdated && `Region ${outdated} runs release 0.3, which cannot compare users. Upgrade it`);
     return { differences: repaired() - before, ...(error && { error }) };
   }
 
