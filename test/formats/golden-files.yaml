@@ -96,6 +96,9 @@ token:
   test: cloud/identity/tokens/claims.test.ts
   1: cloud/identity/golden/token-v1.json
   2: cloud/identity/golden/token-v2.json
+identity-history:
+  test: cloud/identity/regions/golden/identity-history.test.ts
+  1: cloud/identity/regions/golden/identity-history-1.json
 identity-copy:
   test: cloud/identity/copy/golden/golden.test.ts
   1: cloud/identity/copy/golden/identity-copy-1.bin

@@ -8,7 +8,7 @@ interface Golden {
   readonly publicKey: Record<string, unknown>;
   readonly tokens: Readonly<Record<string, { claims: TokenClaims; token: string }>>;
 }
-const goldenOf = (version: number): Golden =>
+const goldenOf = (version: number | string): Golden =>
   JSON.parse(readFileSync(new URL(`../golden/token-v${version}.json`, import.meta.url), 'utf8'));
 const golden = goldenOf(1);
 const key = publicKeyOf(golden.publicKey);
@@ -29,6 +29,12 @@ describe('tokens', () => {
     for (const { claims: expected, token } of Object.values(golden.tokens))
       expect(await accepted(token)).toEqual(expected);
     expect(Object.keys(golden.tokens)).toHaveLength(5);
+  });
+
+  it("keep their credential's version, and verify with a region's key", async () => {
+    const { tokens, publicKey } = goldenOf('1-bound');
+    const found = await accepted(tokens.signature?.token ?? '', publicKeyOf(publicKey));
+    expect(found).toEqual({ ...tokens.signature?.claims, cutoffUs: 1_690_000_000_000_000 });
   });
 
   it('of version 2 are read correctly, and not mistaken for version 1', async () => {
