@@ -38,6 +38,8 @@ const SharedRegionState = Type.Object({
   changedUs: Type.Optional(Type.Record(Type.String(), Type.Number())),
   /** The ID of the ordinary container that became the bucket, if there was one. */
   containerId: Type.Optional(Type.String()),
+  /** When it did so, by the clock of its region. */
+  convertedUs: Type.Optional(Type.Number()),
 });
 export type SharedRegionState = Static<typeof SharedRegionState>;
 

@@ -212,7 +212,8 @@ async function stampWrites(
   const container = await site.containers.update(account, name, (present) => {
     if (isImporting(present))
       throw importRefused(`Container ${name} is being imported. Wait until the import has ended`);
-    const regions = regionsOf(present) ?? { ...fresh, containerId: present.id };
+    const convertedUs = site.context.clock.latestUs();
+    const regions = regionsOf(present) ?? { ...fresh, containerId: present.id, convertedUs };
     return { system: withRegions(present.system, regions) };
   });
   await waitForStaleWriters(site, container);

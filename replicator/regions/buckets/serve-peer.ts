@@ -98,7 +98,7 @@ export function servePeer(parts: ServePeerParts, from: Region): BucketCalls {
           compareWrites(ours.stamp, decodeStamp(stamp)) === 0,
       );
     },
-    hasPurged: async (bucket, offer) => hasPurged(context, await containerOf(bucket), offer),
+    hasPurged: async (bucket, offer) => hasPurged(site, await containerOf(bucket), offer),
     compareNames: async (bucket, range) => answerRange(context, await containerOf(bucket), range),
     report: (bucket) => reportCopy(site, bucket, from),
     compare: async (bucket, range) => compareRange(context, await containerOf(bucket), range),

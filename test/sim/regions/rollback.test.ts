@@ -149,7 +149,9 @@ test.each([
     for (const name of [...ending, 'left']) await paris.create(name);
     await paris.create('converted', 'default');
     for (const name of [...ending, 'left', 'converted']) await paris.put(name, 'old');
+    await paris.put('converted', 'deleted');
     await restored.snapshot();
+    await paris.delete('converted', 'deleted');
     for (const name of ending) {
       await paris.delete(name, 'old');
       await paris.member.objects.containers.delete(account, name);

@@ -6,7 +6,7 @@
  * copy's clock. If it once had a write, and has neither the version nor a record of its deletion,
  * then it has purged that record.
  */
-import type { Container, ObjectContext } from '#objects';
+import type { Container } from '#objects';
 import {
   type BucketRegions,
   copyOf,
@@ -36,12 +36,19 @@ export function hasReceived(regions: BucketRegions, stamp: Stamp): boolean {
   return writtenUs(stamp) < untilUs;
 }
 
+/** A complete copy got all that the container had when it became the bucket. */
+const predatesCopies = ({ convertedUs = 0, filling = [], self }: BucketRegions, stamp: Stamp) =>
+  stamp.origin === '' && stamp.timeUs < convertedUs && !filling.includes(self);
+
+/** Also true of an object that was deleted without a record, before the bucket had copies. */
 export async function hasPurged(
-  context: ObjectContext,
+  { context, link }: BucketSite,
   container: Container,
-  { name, versionId, stamp }: Offer,
+  { name, versionId, stamp: text }: Offer,
 ): Promise<boolean> {
-  if (!hasReceived(getRegions(container), decodeStamp(stamp))) return false;
+  const [regions, stamp] = [getRegions(container), decodeStamp(text)];
+  const wasDue = hasReceived(regions, stamp) || (!link.isStale() && predatesCopies(regions, stamp));
+  if (!wasDue) return false;
   const { held } = await readName(context, { container, name });
   return !held.some((ours) => ours.versionId === versionId);
 }

@@ -174,6 +174,8 @@ async function keepLoser(
   const [regions, stamp] = [getRegions(container), stampOf(loser.info)];
   const isOurs = stamp.origin === regions.self || copyOf(regions, stamp.origin) === undefined;
   const mayBeUnseen =
+    // A client can set the time of an object without a stamp.
+    (stamp.origin === '' && loser.stored.version.timeUs > wentBackToUs) ||
     (stamp.origin === regions.self && writtenUs(stamp) > wentBackToUs) ||
     (keepsLocked && isLocked(loser.info, context.clock, true));
   if (mayBeUnseen || (isOurs && !follows(winner, stamp)))
