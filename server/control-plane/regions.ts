@@ -61,7 +61,10 @@ export async function openRegionCalls(
     compareIdentity: async ({ region }) => [
       { name: 'keystone', ...(await (await replication()).compare(region)) },
     ],
-    compareVolumes: async () => [],
+    compareVolumes: async (request) => (await mirrors()).compare(request),
+    underReplicatedVolumes: async (after, limit) =>
+      (await mirrors()).listUnderReplicated(after, limit),
+    protectVolumes: async (replacements) => (await mirrors()).protect(replacements),
   };
   const projects: ProjectCalls = { listIds: () => identity.projectIds() };
   const services: Readonly<Record<string, object>> = { peer, projects };

@@ -5,6 +5,7 @@
 import type { IdentityReplication } from '#cloud/identity';
 import type { ControlPlanePeer } from '#replicator/regions/control-plane-relay';
 import { type Invocation, remoteCalls } from '#replicator/regions/link/remote-calls';
+import type { Protection } from '#replicator/regions/protection/protection-interfaces';
 import type { RegionsView } from '#replicator/regions/region-interfaces';
 import type { ControlPlane } from './plane-interfaces.ts';
 
@@ -23,7 +24,10 @@ export interface LinkCalls {
 }
 
 /** The control plane's service `peer`, which answers `callPeer`. */
-export type PeerCalls = ControlPlanePeer;
+export interface PeerCalls extends ControlPlanePeer {
+  underReplicatedVolumes: Protection['list'];
+  protectVolumes: Protection['restore'];
+}
 
 /** The control plane's service `projects`. */
 export interface ProjectCalls {

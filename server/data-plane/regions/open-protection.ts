@@ -5,7 +5,7 @@ import { ProtectionBoard } from '#replicator/regions/protection/protection-board
 import { protectionCalls } from '#replicator/regions/protection/protection-calls';
 import type { Protection } from '#replicator/regions/protection/protection-interfaces';
 import type { JoinedRegionStatus } from '#replicator/regions/region-status';
-import { controlService } from '../../interfaces/region-calls.ts';
+import { controlService, type PeerCalls } from '../../interfaces/region-calls.ts';
 import type { Handlers } from '../../operator/call-table.ts';
 import type { RegionContext } from './region-context.ts';
 
@@ -17,10 +17,7 @@ export function openProtection(
   link: LinkEndpoint,
   buckets: () => AsyncBuckets | undefined,
 ) {
-  const peer = controlService<{
-    underReplicatedVolumes: Protection['list'];
-    protectVolumes: Protection['restore'];
-  }>(control, 'peer');
+  const peer = controlService<PeerCalls>(control, 'peer');
   const volume: Protection = {
     list: (after, limit) => peer.underReplicatedVolumes(after, limit),
     restore: (replacements) => peer.protectVolumes(replacements),
