@@ -3,7 +3,8 @@
  * the window. Only if that differs does the secondary answer with the digests of its chunks.
  */
 import { createHash } from 'node:crypto';
-import { Failure } from '#common';
+import { Failure, isFailure } from '#common';
+import { commandName } from '#common/system/environment';
 import type { MirrorRow } from '../tables.ts';
 import type { ChunkDigests, MirrorLink, WindowDigest } from './mirror-link.ts';
 
@@ -43,8 +44,18 @@ export async function answerWindow(
   link: MirrorLink,
   { id, pin, offset, end, digest }: WindowDigest,
 ): Promise<ChunkDigests | undefined> {
-  const own = await link.engine.digests(id, { snapshot: pin, offset, end });
-  return digestOf(own) === digest ? undefined : own;
+  try {
+    const own = await link.engine.digests(id, { snapshot: pin, offset, end });
+    return digestOf(own) === digest ? undefined : own;
+  } catch (error) {
+    if (!isFailure(error, 'corrupt')) throw error;
+    throw new Failure(
+      'corrupt',
+      'mirror-damaged',
+      `The mirror in region ${(await link.view()).self} is too damaged to open. To have it copied again, run there: ${commandName} volume delete ${id} --cascade`,
+      { cause: error },
+    );
+  }
 }
 
 const digestOf = ({ end, chunks, damaged, digests }: ChunkDigests): string =>
