@@ -241,6 +241,39 @@ scenario('a region that cannot compare is not taken for verified', async (scene)
   await oslo.reaches(id, 'maintenance error');
 });
 
+scenario('a group is refilled as a whole, and is an error while it has one copy', async (scene) => {
+  const { network, paris, oslo } = scene;
+  const group_specs = { consistent_group_replication_enabled: '<is> True' };
+  await paris.ok('POST', '/group_types', { group_type: { name: 'together', group_specs } });
+  const { group } = await paris.ok('POST', '/groups', {
+    group: { group_type: 'together', volume_types: ['mirrored'] },
+  });
+  const ids = [await createVolume(paris, { group_id: group.id })];
+  await paris.ok('POST', `/groups/${group.id}/action`, { enable_replication: {} });
+  await paris.synced();
+  const snapshot = await paris.snapshot();
+  ids.push(await createVolume(paris, { group_id: group.id }));
+  for (const id of ids) await replicate(paris, id, 2);
+  await paris.rollBack(snapshot);
+  await verify(network, true);
+  for (const id of ids) {
+    await paris.reaches(id, 'available enabled');
+    expect((await paris.ok('GET', `/volumes/${id}`)).volume.group_id).toBe(group.id);
+    expect(await paris.read(id, [0])).toEqual([2]);
+  }
+
+  const statusAt = async (at: MirrorRegion) =>
+    (await at.ok('GET', `/groups/${group.id}`)).group.replication_status;
+  await oslo.lose();
+  for (const id of ids) await paris.reaches(id, 'available error');
+  expect(await statusAt(paris)).toBe('error');
+  // Its type names no region, so any will do.
+  const lyon = await MirrorRegion.start('lyon', network);
+  for (const id of ids) await lyon.reaches(id, 'maintenance enabled');
+  await paris.synced();
+  expect([await statusAt(paris), await statusAt(lyon)]).toEqual(['enabled', 'enabled']);
+});
+
 test.each([
   { name: 'paris', isFailedOver: true },
   { name: 'lyon', isFailedOver: false },
