@@ -7,6 +7,7 @@ import { unlessMissing } from '#cloud/operations';
 import { deleteRows, findRows, insertRows, updateRows } from '#cloud/state';
 import type { Tx, VolumeCore } from './core.ts';
 import type { EngineCredentials } from './engine.ts';
+import { engineIdOf, isExport } from './exports/export-rows.ts';
 import { volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
 import { chooseProtocol, iscsiData } from './iscsi/connections.ts';
@@ -84,6 +85,10 @@ export async function connect(
   row: AttachmentRow,
   connector: Connector,
 ): Promise<AttachmentRow> {
+  if (isExport(row))
+    throw volumeFailure('refused', {
+      why: `Invalid attachment: ${row.id} is an export, which takes no connector. Create a new attachment.`,
+    });
   if (core.regions?.isJoined()) {
     await refuseMirrorById(core.db, row.volume_id);
     await (await core.mirrors()).ensureWritable(row.volume_id);
@@ -133,7 +138,7 @@ export async function connectionInfo(
     .select(['type_id', 'encryption_key_id'])
     .where('id', '=', row.volume_id)
     .executeTakeFirstOrThrow();
-  const credentials = await unlessMissing(core.engine.credentials(row.volume_id, row.id));
+  const credentials = await unlessMissing(credentialsOf(core, row));
   if (credentials === undefined) return {};
   const iscsi = await iscsiData(core, row);
   return {
@@ -149,6 +154,16 @@ export async function connectionInfo(
       qos_specs: await frontEndSpecs(core, volume.type_id),
     },
   };
+}
+
+/** The secret name of a TLS export is withheld, so that only its key opens it. */
+export async function credentialsOf(
+  { engine }: VolumeCore,
+  row: Pick<AttachmentRow, 'id' | 'volume_id' | 'export_name' | 'export_protocol'>,
+): Promise<EngineCredentials> {
+  const credentials = await engine.credentials(row.volume_id, engineIdOf(row));
+  if (row.export_protocol !== 'nbd-tls') return credentials;
+  return { ...credentials, exportName: row.volume_id };
 }
 
 /** For clients that also throttle on their own host. The gateway enforces them regardless. */
@@ -188,6 +203,7 @@ export async function disconnect(
   row: AttachmentRow,
   options: { readonly force?: boolean } = {},
 ): Promise<void> {
+  if (isExport(row)) await setStage(core, row, 'detaching');
   await endConnection(core, row, options);
   await core.change(async (transaction) => {
     await deleteRows(transaction, 'volume_attachment', { id: row.id });
@@ -202,7 +218,7 @@ export async function endConnection(
   row: AttachmentRow,
   options: { readonly force?: boolean } = {},
 ): Promise<void> {
-  await ignoreMissingResource(() => core.engine.detach(row.volume_id, row.id, options));
+  await ignoreMissingResource(() => core.engine.detach(row.volume_id, engineIdOf(row), options));
 }
 
 export async function setStage(

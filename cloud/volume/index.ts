@@ -9,6 +9,7 @@ export type {
   VolumeImages,
   VolumeObjects,
 } from './engine.ts';
+export type { ExportConnection, VolumeExport } from './exports/export-views.ts';
 export { volumeMigrations } from './migrations/index.ts';
 export type { MirrorLink, MirrorPeer, VolumeMirrors } from './mirrors/mirror-link.ts';
 export { mirrorRecord } from './mirrors/mirror-record.ts';

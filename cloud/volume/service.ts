@@ -14,6 +14,7 @@ import { attachmentRoutes } from './resources/attachments.ts';
 import { backupRoutes } from './resources/backups/backups.ts';
 import { createVolumeRoutes } from './resources/create-volume.ts';
 import { discoveryRoutes } from './resources/discovery.ts';
+import { exportRoutes } from './resources/exports.ts';
 import { consistencyGroupRoutes } from './resources/groups/consistency-groups.ts';
 import { consistencySnapshotRoutes } from './resources/groups/consistency-snapshots.ts';
 import { groupSnapshotRoutes } from './resources/groups/group-snapshots.ts';
@@ -50,6 +51,7 @@ export function volumeApiRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     ...snapshotRoutes(core),
     ...snapshotActionRoutes(core),
     ...attachmentRoutes(core),
+    ...exportRoutes(core),
     ...backupRoutes(core),
     ...transferRoutes(core),
     ...typeRoutes(core),

@@ -17,6 +17,13 @@ export const volumeSettings = declareSettings({
     about:
       'Whether a connector with a valid iSCSI initiator name gets an iSCSI target. Otherwise it must say `protocol: iscsi`.',
   },
+  iscsiExportsPerProject: {
+    type: 'integer',
+    default: 32,
+    min: 0,
+    max: 256,
+    about: 'The iSCSI exports that a project can create through the API.',
+  },
   pageMax: {
     type: 'integer',
     default: 1000,

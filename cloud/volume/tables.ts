@@ -45,6 +45,8 @@ export type VolumeRow = ResourceColumns & {
   readonly replication_status?: string | null | undefined;
   /** Also derived: the region that has or is taking the primary. The volume is unusable here. */
   readonly mirror_of?: string | null | undefined;
+  /** 1 until what an earlier release changed only in the engine has been adopted. */
+  readonly needs_adoption?: number | undefined;
   readonly updated_at_us: number;
 };
 
@@ -60,6 +62,8 @@ export type SnapshotRow = ResourceColumns & {
 
 export type AttachmentStage = 'reserved' | 'attaching' | 'attached' | 'detaching';
 
+export type ExportProtocol = 'nbd' | 'nbd-tls' | 'iscsi';
+
 export type AttachmentRow = {
   readonly id: string;
   readonly volume_id: string;
@@ -72,6 +76,9 @@ export type AttachmentRow = {
   readonly connector_json: string;
   /** 1 if the engine has an attachment with this ID. */
   readonly connected: number;
+  /** Set for an export (`exports/export-rows.ts`). */
+  readonly export_name?: string | null | undefined;
+  readonly export_protocol?: ExportProtocol | null | undefined;
   readonly created_at_us: number;
   readonly attached_at_us: number | null;
 };
@@ -227,4 +234,6 @@ export type VolumeTables = {
   volume_group_snapshot: GroupSnapshotRow;
   volume_message: MessageRow;
   volume_disabled_service: DisabledServiceRow;
+  /** Volumes in the engine that are not adopted automatically. */
+  volume_unmanaged: { readonly id: string };
 };

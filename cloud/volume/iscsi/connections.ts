@@ -1,6 +1,7 @@
 /** Which connectors get an iSCSI target, and Cinder's description of one. */
 import { isFailure } from '#common';
 import type { VolumeCore } from '../core.ts';
+import { engineIdOf } from '../exports/export-rows.ts';
 import { volumeFailure } from '../failures.ts';
 import type { AttachmentRow } from '../tables.ts';
 
@@ -35,8 +36,10 @@ export async function chooseProtocol(
 /** After a failover this also creates the target on the new controller. */
 export async function iscsiData(core: VolumeCore, row: AttachmentRow): Promise<object | undefined> {
   const { protocol } = JSON.parse(row.connector_json) as { protocol?: unknown };
-  if (protocol !== 'iscsi' || core.exportIscsi === undefined) return undefined;
-  const { port, iqn, lun, username, password } = await core.exportIscsi(row.volume_id, row.id);
+  if ((row.export_protocol ?? protocol) !== 'iscsi' || core.exportIscsi === undefined)
+    return undefined;
+  const target = await core.exportIscsi(row.volume_id, engineIdOf(row));
+  const { port, iqn, lun, username, password } = target;
   return {
     target_discovered: false,
     target_portal: `${core.nbd.host}:${port}`,

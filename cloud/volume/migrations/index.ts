@@ -7,6 +7,7 @@ import { addStatusOverrides } from './0004-said-statuses.ts';
 import { addBackupProjects } from './0005-backup-places.ts';
 import { createMirrors } from './0006-mirrors.ts';
 import { addMirrorChecks } from './0007-mirror-checks.ts';
+import { addExports } from './0008-exports.ts';
 
 export const volumeMigrations: ModuleMigrations = {
   room: 'volume',
@@ -18,5 +19,6 @@ export const volumeMigrations: ModuleMigrations = {
     { number: 5, name: 'backup-places', apply: addBackupProjects },
     { number: 6, name: 'mirrors', apply: createMirrors },
     { number: 7, name: 'mirror-checks', apply: addMirrorChecks },
+    { number: 8, name: 'exports', apply: addExports },
   ],
 };

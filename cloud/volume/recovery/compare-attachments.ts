@@ -1,14 +1,12 @@
 /** Compares attachments. One that only the store has is added, as a guest may be using it. */
 import type { Differences } from '#cloud/operations';
 import { deleteRows, findRows, insertRows } from '#cloud/state';
-import { uuidPattern } from '../fields.ts';
+import { engineIdOf, exportRow, isUuid, ownAddress, protocolOf } from '../exports/export-rows.ts';
 import type { AttachmentRow, VolumeRow } from '../tables.ts';
 import type { Comparison, StoredAttachment } from './comparison.ts';
 
 /** Marks an attachment that was found in the store, until its server connects it again. */
 export const recoveredConnector = JSON.stringify({ 'pileus:recovered': true });
-
-const uuid = new RegExp(uuidPattern);
 
 export async function* compareAttachments(
   { core, store }: Comparison,
@@ -20,11 +18,12 @@ export async function* compareAttachments(
   const stored = await store.listAttachments(volume.id);
   const after = await read();
   const about = { resource: 'attachment', projectId: volume.project_id };
-  for (const { id, connected } of before) {
+  for (const row of before) {
+    const { id, connected } = row;
     if (
       connected === 0 ||
-      stored.some((one) => one.id === id) ||
-      !after.some((row) => row.id === id)
+      stored.some((one) => one.id === engineIdOf(row)) ||
+      !after.some((one) => one.id === id)
     )
       continue;
     const repair = async () => {
@@ -35,9 +34,15 @@ export async function* compareAttachments(
   }
   for (const attachment of stored) {
     const { id } = attachment;
-    if ([...before, ...after].some((row) => row.id === id)) continue;
+    if ([...before, ...after].some((row) => engineIdOf(row) === id)) continue;
+    const protocol = protocolOf(attachment);
+    if (id === ownAddress.id && protocol === undefined) continue;
     const repair = async () => {
-      await insertRows(core.db, 'volume_attachment', rowOf(volume, attachment));
+      const row =
+        protocol === undefined
+          ? rowOf(volume, attachment)
+          : exportRow(volume, { ...attachment, protocol, name: id, id: core.newId() });
+      await insertRows(core.db, 'volume_attachment', row);
       return 'added to the database';
     };
     yield {
@@ -53,7 +58,7 @@ export async function* compareAttachments(
 function rowOf(volume: VolumeRow, { id, mode, note, createdUs }: StoredAttachment): AttachmentRow {
   // The note is `SERVER on HOST`, or one of the two.
   const [first = '', second] = note.split(' on ');
-  const serverId = uuid.test(first) ? first : null;
+  const serverId = isUuid(first) ? first : null;
   return {
     id,
     mode,

@@ -148,6 +148,11 @@ export async function startVolumeCloud(
         settings: { ...defaultsOf(volumeSettings), ...settings } as never,
         host: 'here',
         nbd: { host: '127.0.0.1', port: 10_809, socketPath: '/run/nbd.sock' },
+        exportIscsi: async (_volume, attachment) => {
+          if (attachment === 'broken') throw new Failure('closed', 'tool-failed', 'tgtd failed');
+          const iqn = `iqn.${attachment}`;
+          return { port: 3260, iqn, lun: 1, username: 'user', password: 'secret' };
+        },
         space: async () => ({ totalBytes: 2 ** 40, freeBytes: 2 ** 39 }),
         authenticate: async (token) => testUserOf(token),
       });

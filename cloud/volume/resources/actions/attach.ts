@@ -10,6 +10,7 @@ import {
   setStage,
 } from '../../attachments.ts';
 import type { VolumeCore } from '../../core.ts';
+import { isExport } from '../../exports/export-rows.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import type { AttachmentRow, VolumeRow } from '../../tables.ts';
@@ -21,8 +22,10 @@ const nothing = Type.Unknown();
 const actions = 'volume_extension:volume_actions';
 
 export function attachActions(core: VolumeCore): readonly Action[] {
-  const own = (volume: VolumeRow) =>
+  const all = (volume: VolumeRow) =>
     sortedRows(core.db, 'volume_attachment', { volume_id: volume.id }, ['created_at_us']);
+  // These actions guess which attachment is meant, and must not take an export for it.
+  const own = async (volume: VolumeRow) => (await all(volume)).filter((row) => !isExport(row));
   const take = (volume: VolumeRow) =>
     core.change((transaction) =>
       reserve(core, transaction, volume, { serverId: null, mode: 'rw', stage: 'attaching' }),
@@ -126,7 +129,7 @@ export function attachActions(core: VolumeCore): readonly Action[] {
       policy: `${actions}:detach`,
       body: Type.Object({ attachment_id: fields.optional(fields.uuid) }),
       run: async (_request, volume, { attachment_id: id }) => {
-        await detach(core, await own(volume), id ?? undefined, false);
+        await detach(core, await (id ? all : own)(volume), id ?? undefined, false);
         return accepted;
       },
     }),
@@ -138,7 +141,7 @@ export function attachActions(core: VolumeCore): readonly Action[] {
         connector: fields.optional(connector),
       }),
       run: async (_request, volume, { attachment_id: id }) => {
-        await detach(core, await own(volume), id ?? undefined, true);
+        await detach(core, await all(volume), id ?? undefined, true);
         return accepted;
       },
     }),

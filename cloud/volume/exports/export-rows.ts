@@ -1,0 +1,79 @@
+/**
+ * An export is an attachment for a host that Pileus does not manage. Its row has a UUID like any
+ * other attachment, and its credentials are the engine's attachment named `export_name`.
+ */
+import { uuidPattern } from '../fields.ts';
+import type { AttachmentRow, ExportProtocol, VolumeRow } from '../tables.ts';
+
+export interface ExportSpec {
+  /** Unique in the volume. The default is the attachment's ID. */
+  readonly name?: string | undefined;
+  readonly protocol: ExportProtocol;
+  readonly mode: 'rw' | 'ro';
+}
+
+export type ExportRow = AttachmentRow & {
+  readonly export_name: string;
+  readonly export_protocol: ExportProtocol;
+};
+
+/**
+ * The engine's attachment whose address `pileus volume create` and `show` print. It is an export
+ * only after `--export`, because showing a volume must not put it in use.
+ */
+export const ownAddress = { id: 'operator', note: 'address' } as const;
+
+export const exportNamePattern = '^[0-9a-zA-Z_-]{1,64}$';
+
+const protocols: readonly ExportProtocol[] = ['nbd', 'nbd-tls', 'iscsi'];
+const uuid = new RegExp(uuidPattern);
+
+export const isUuid = (id: string): boolean => uuid.test(id);
+
+export const isExport = (row: AttachmentRow): row is ExportRow => row.export_name != null;
+
+/** The ID of the row's attachment in the engine. */
+export const engineIdOf = (row: Pick<AttachmentRow, 'id' | 'export_name'>): string =>
+  row.export_name ?? row.id;
+
+/** Lets a restored database tell an export, and its protocol, from other attachments. */
+export const noteOf = (protocol: ExportProtocol): string => `export ${protocol}`;
+
+/**
+ * The protocol of an attachment in the engine that is certainly an export. Earlier releases wrote
+ * no note, and named an iSCSI export `iscsi` or `iscsi-ro` by default.
+ */
+export function protocolOf(stored: {
+  readonly id: string;
+  readonly note: string;
+}): ExportProtocol | undefined {
+  const { id, note } = stored;
+  if (note !== '') return protocols.find((protocol) => noteOf(protocol) === note);
+  if (id === ownAddress.id || isUuid(id)) return undefined;
+  return id.startsWith('iscsi') ? 'iscsi' : 'nbd';
+}
+
+/** The row of an export whose credentials exist. */
+export function exportRow(
+  volume: VolumeRow,
+  spec: ExportSpec & { readonly id: string; readonly createdUs: number },
+): ExportRow {
+  const { id, name = id, protocol, mode, createdUs } = spec;
+  return {
+    id,
+    volume_id: volume.id,
+    project_id: volume.project_id,
+    server_id: null,
+    // Cinder's clients print these two as "attached to HOST on DEVICE".
+    host: 'export',
+    mountpoint: name,
+    mode,
+    stage: 'attached',
+    connector_json: '{}',
+    connected: 1,
+    export_name: name,
+    export_protocol: protocol,
+    created_at_us: createdUs,
+    attached_at_us: createdUs,
+  };
+}

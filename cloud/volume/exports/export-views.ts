@@ -1,0 +1,107 @@
+/** Exports as the API and `pileus volume export` show them. */
+import { isFailure } from '#common';
+import { credentialsOf } from '../attachments.ts';
+import type { VolumeCore } from '../core.ts';
+import { timeOf } from '../fields.ts';
+import type { ExportRow } from './export-rows.ts';
+import { iscsiTargetOf } from './exports.ts';
+
+export interface VolumeExport {
+  /** Also its ID in the attachments API. */
+  readonly id: string;
+  /** What `pileus volume attachments` and `detach` call it. */
+  readonly name: string;
+  readonly volume_id: string;
+  readonly protocol: 'nbd' | 'iscsi';
+  /** The client must use TLS with the pre-shared key. */
+  readonly tls: boolean;
+  readonly read_only: boolean;
+  /** `attaching`, `attached` or `detaching`. */
+  readonly status: string;
+  readonly created_at: string | null;
+  /** Null for a reader, while the status is not `attached`, and with a `problem`. */
+  readonly connection: ExportConnection | null;
+  /** Why the export cannot be served now. */
+  readonly problem?: string;
+}
+
+/** Every field but `host` and `port` may be a secret. */
+export type ExportConnection = NbdConnection | IscsiConnection;
+
+export interface NbdConnection {
+  readonly protocol: 'nbd';
+  readonly host: string;
+  readonly port: number;
+  /** With `tls` the volume's ID, which opens nothing without the key. */
+  readonly export_name: string;
+  readonly psk_identity: string;
+  /** Hexadecimal, as in a `keys.psk` file. */
+  readonly psk_key: string;
+  readonly uri: string;
+}
+
+export interface IscsiConnection {
+  readonly protocol: 'iscsi';
+  readonly host: string;
+  readonly port: number;
+  readonly portal: string;
+  readonly target: string;
+  readonly lun: number;
+  /** The CHAP credentials. */
+  readonly username: string;
+  readonly password: string;
+  readonly uri: string;
+}
+
+/** The view without secrets. */
+export function exportView(row: ExportRow): VolumeExport {
+  return {
+    id: row.id,
+    name: row.export_name,
+    volume_id: row.volume_id,
+    protocol: row.export_protocol === 'iscsi' ? 'iscsi' : 'nbd',
+    tls: row.export_protocol === 'nbd-tls',
+    read_only: row.mode === 'ro',
+    status: row.stage,
+    created_at: timeOf(row.created_at_us),
+    connection: null,
+  };
+}
+
+/** One export that cannot be served must not fail the listing from which it is deleted. */
+export async function exportDetail(core: VolumeCore, row: ExportRow): Promise<VolumeExport> {
+  const view = exportView(row);
+  if (row.stage !== 'attached') return view;
+  try {
+    return { ...view, connection: await exportConnection(core, row) };
+  } catch (error) {
+    if (!isFailure(error) || error.kind === 'bug') throw error;
+    return { ...view, problem: error.message };
+  }
+}
+
+export async function exportConnection(
+  core: VolumeCore,
+  row: Pick<ExportRow, 'id' | 'volume_id' | 'export_name' | 'export_protocol'>,
+): Promise<ExportConnection> {
+  const host = core.nbd.host.replace(/^\[|\]$/g, '');
+  const addressOf = (port: number) => `${host.includes(':') ? `[${host}]` : host}:${port}`;
+  if (row.export_protocol === 'iscsi') {
+    const { port, iqn: target, lun, username, password } = await iscsiTargetOf(core, row);
+    const portal = addressOf(port);
+    const uri = `iscsi://${username}%${password}@${portal}/${target}/${lun}`;
+    return { protocol: 'iscsi', host, port, portal, target, lun, username, password, uri };
+  }
+  const { port } = core.nbd;
+  const { exportName, pskIdentity, pskKey } = await credentialsOf(core, row);
+  const start = row.export_protocol === 'nbd-tls' ? `nbds://${pskIdentity}@` : 'nbd://';
+  return {
+    protocol: 'nbd',
+    host,
+    port,
+    export_name: exportName,
+    psk_identity: pskIdentity,
+    psk_key: pskKey,
+    uri: `${start}${addressOf(port)}/${exportName}`,
+  };
+}
