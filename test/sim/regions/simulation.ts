@@ -24,10 +24,21 @@ interface Scene {
   /** Chooses the events of episodes, so that a change of the product does not change them. */
   readonly plan: Random;
   readonly without: readonly string[];
+  /** The operation that makes up half of the episode's requests. */
+  readonly focus?: string;
 }
 
 const hourMs = 3_600_000;
 const episodesPerDay = 3;
+/** Rare interleavings need many requests for the same few objects. */
+const focuses = [
+  'overwrite',
+  'change-version',
+  'change-freely',
+  'brief-bucket',
+  'attributes',
+  'change-expiring',
+];
 const skewsS = [0, 0.3, -2, 600, -86_400, 40 * 86_400];
 
 /** A day stands for three episodes, each of which may skip a month. */
@@ -49,7 +60,9 @@ export async function simulateRegions({
   };
   const run = async () => {
     await prepare(scene);
-    for (let episodes = 0; episodes < days * episodesPerDay; episodes++) await episode(scene);
+    await episode(scene);
+    for (let episodes = 1; episodes < days * episodesPerDay; episodes++)
+      await episode({ ...scene, focus: world.pick(focuses) });
   };
   for (const region of world.all) await region.createRecord();
   const parts = { time: world.time, network: world, violations: world.violations };
@@ -182,9 +195,12 @@ async function storm(scene: Scene, steps: number): Promise<void> {
   const { world, attributes, expiry, without } = scene;
   const chosen = <T>(table: Readonly<Record<string, T>>) =>
     Object.entries(table).filter(([name]) => !without.includes(name));
-  const weighted = [operations, attributes.operations, expiry.operations, reportOperations]
-    .flatMap(chosen)
-    .flatMap(([, [weight, operation]]) => Array.from({ length: weight }, () => operation));
+  const tables = [operations, attributes.operations, expiry.operations, reportOperations];
+  const kinds = tables.flatMap(chosen);
+  const total = kinds.reduce((sum, [, [weight]]) => sum + weight, 0);
+  const weighted = kinds.flatMap(([name, [weight, operation]]) =>
+    Array.from({ length: name === scene.focus ? total - weight : weight }, () => operation),
+  );
   for (let step = 0; step < steps; step++) {
     const client = clientIn(scene, world.pick(world.regions));
     world.counts.operations += 1;
