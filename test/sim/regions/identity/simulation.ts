@@ -125,9 +125,7 @@ class Episodes {
     const { model, world } = this;
     const { name } = lost;
     await this.command(survivor, (calls) => calls['region-remove']({ name, lost: true }, quiet));
-    const changes = [...model.changes];
     for (let count = 0; count < 3; count++) await this.clients.act(lost);
-    model.changes = changes;
     this.regions = this.regions.filter((region) => region !== lost);
     await model.loseAllBut(this.regions);
     lost.kill();
