@@ -85,6 +85,26 @@ test('rows of release 0.3 keep the order of their stamps', () => {
   expect(merge(first, second)).toBe(second);
 });
 
+test('a region with a slow clock that was rolled back repeats no stamp', () => {
+  const snapshot = set(written, { tags: 'a=b' }, 'oslo.b', 1_000);
+  const forgotten = set(snapshot, { tags: 'c=d' }, 'paris.a', 10);
+  const later = set(snapshot, { [aclField]: closed }, 'paris.a', 20);
+  expect(later.system[stampField]).not.toBe(forgotten.system[stampField]);
+  expect(merge(forgotten, later).system).toMatchObject({ [aclField]: closed, tags: 'c=d' });
+  const [one, other] = ['x', 'y'].map(
+    (value) => merge(snapshot, set(written, { [value]: value }, 'bern.d', 30)).system[stampField],
+  );
+  expect(one).not.toBe(other);
+});
+
+test('a change of access after a rollback does not count as seen, whatever the clocks', () => {
+  const ahead = set(written, { tags: 'a=b' }, 'oslo.b', 1_000);
+  const forgotten = set(ahead, { [aclField]: open }, 'paris.a', 10);
+  const atPeer = set(forgotten, { [aclField]: open }, 'oslo.b', 1_010);
+  const later = set(written, { [aclField]: closed }, 'paris.a', 20);
+  expect(merge(atPeer, later).system[aclField]).toBe(closed);
+});
+
 test('a new write keeps no record of the updates of its source', () => {
   const copy = withStamp(
     set(written, { tags: 'a=b' }, 'oslo.b', 20),

@@ -9,6 +9,7 @@
  * Invariant: rows of one write with equal stamps have equal registers. A merge that differs from
  * the row with the higher stamp therefore gets a new stamp.
  */
+import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type Static, Type } from 'typebox';
 import type { ObjectInfo } from '../../object-service.ts';
@@ -62,16 +63,26 @@ export function revise(update: Update, by: string, nowUs: number): ObjectInfo {
   const stamp = stampOf(update.before);
   const us = Math.max(nowUs, stamp.revisedUs + 1);
   const known = revisionsOf(update.before);
-  const changes = changesBy((register) =>
-    changed.includes(register)
-      ? supersede(register, known, { by, us })
-      : changesOf(known, register),
-  );
-  return withRevisions(
-    update.after,
-    { ...stamp, locks: stamp.locks + Number(isLock), revisedUs: us, reviser: by },
-    { changes, currentUs: update.isCurrent ? us : known.currentUs },
-  );
+  const changes = changesBy((register) => {
+    const earlier = changesOf(known, register);
+    if (!changed.includes(register)) return earlier;
+    // Only the copy's own clock puts this change after those that it forgot in a rollback.
+    const ownUs = Math.max(nowUs, (earlier.find((change) => change.by === by)?.us ?? 0) + 1);
+    return supersede(register, known, { by, us: register.stricter ? ownUs : us });
+  });
+  const record = { changes, currentUs: update.isCurrent ? us : known.currentUs };
+  const reviser = us === nowUs ? by : withDigest(by, update.after, record);
+  const locks = stamp.locks + Number(isLock);
+  return withRevisions(update.after, { ...stamp, locks, revisedUs: us, reviser }, record);
+}
+
+/**
+ * A region that was rolled back repeats the times that it does not take from its clock. The digest
+ * keeps its stamps of different states apart.
+ */
+function withDigest(tag: string, info: ObjectInfo, revisions: Revisions): string {
+  const state = JSON.stringify([registers.map(({ read }) => read(info)), revisions]);
+  return `${tag}/${hash('md5', state, 'base64url').slice(0, 8)}`;
 }
 
 export const lastUpdateWhileCurrentUs = (info: ObjectInfo): number => revisionsOf(info).currentUs;
@@ -92,7 +103,8 @@ export function mergeRevisions(ours: ObjectInfo, theirs: ObjectInfo, self: strin
   let { info } = metadataRegister.read(higher.info) === metadata ? higher : lower;
   for (const [register, { value }] of merged) info = register.write?.(info, value) ?? info;
   const revisedUs = Math.max(stampOf(ours).revisedUs, stampOf(theirs).revisedUs) + 1;
-  return withRevisions(info, { ...stampOf(higher.info), revisedUs, reviser: self }, revisions);
+  const reviser = withDigest(self, info, revisions);
+  return withRevisions(info, { ...stampOf(higher.info), revisedUs, reviser }, revisions);
 }
 
 interface Side extends Revisions {
