@@ -4,7 +4,8 @@
  *
  * Each write has a sector of its own. A region holds the writes that it has acknowledged or
  * received. A rollback or a loss takes some away; whatever either region still holds must survive,
- * in the volume or in a snapshot. Only a conflict may move writes out of the volume.
+ * in the volume or in a snapshot. Only a conflict may move writes out of the volume, and a database
+ * restore changes no role.
  */
 // @slow
 import { expect, test } from 'vitest';
@@ -63,7 +64,14 @@ class Storm {
   private async restore({ region, snapshots }: Site): Promise<void> {
     if (snapshots.length === 0) return;
     this.history.push(`restore ${region.name}`);
+    const roleOf = async () => {
+      // Listing the lag corrects the rows, as the first poll after a start does.
+      await (await region.mirrors()).lag();
+      return (await region.stateOf(this.id)).split(' ')[0];
+    };
+    const role = await roleOf();
     await region.restoreDatabase(this.pick(snapshots).machine);
+    expect(await roleOf(), `role after: ${this.history.join(', ')}`).toBe(role);
   }
 
   private async rollBack(site: Site): Promise<void> {
