@@ -1,4 +1,4 @@
-/** Why mirrors are in the status `error`. After a restart, the next round finds the faults again. */
+/** Why mirrors are in the status `error`. After a restart, the next round finds them again. */
 import { findRow, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { VolumeCore } from '../core.ts';
