@@ -76,6 +76,7 @@ export {
   justAfter,
   proposalField,
   type Stamp,
+  stampField,
   stampOf,
   withStamp,
   writtenUs,

@@ -9,6 +9,7 @@ import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import * as net from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { clusterSettings, createCluster, fixedPlacement, KeyHasher } from '#cluster';
 import { assert, createMetrics, defaultsOf, systemNet, Undo } from '#common';
@@ -27,12 +28,14 @@ import { scratchFolder } from '../support/cloud.ts';
 const count = Number(process.env.PILEUS_TEST_OBJECTS ?? 1_000_000);
 const bucket = { account: 'AUTH_a', name: 'photos' };
 const loadedAtOnce = 512;
+const idleMs = 10_000;
 const quiet = () => {};
 const opened = new Undo();
 /** 60 bytes. */
 const nameOf = (index: number) => `customers/2026/originals/${String(index).padStart(31, '0')}.jpg`;
 
 let relayedBytes = 0;
+let idleBytesPerS = 0;
 let paris: Awaited<ReturnType<typeof openRegion>>;
 let oslo: typeof paris;
 
@@ -140,6 +143,9 @@ beforeAll(async () => {
     };
     await Promise.all(Array.from({ length: loadedAtOnce }, load));
   }
+  const [bytesBefore, beganMs] = [relayedBytes, performance.now()];
+  await sleep(idleMs);
+  idleBytesPerS = (1000 * (relayedBytes - bytesBefore)) / (performance.now() - beganMs);
 });
 afterAll(() => opened.run());
 
@@ -150,15 +156,15 @@ async function verify(what: string) {
   const { user, system } = process.cpuUsage(cpuBefore);
   const [cpuS, seconds] = [(user + system) / 1e6, (performance.now() - beganMs) / 1000];
   process.stdout.write(
-    `${what}: ${bytes} bytes in ${seconds.toFixed(0)} s; ${cpuS.toFixed(1)} processor seconds in both regions\n`,
+    `${what}: ${bytes} bytes in ${seconds.toFixed(0)} s, in which an idle link carries ${(idleBytesPerS * seconds).toFixed(0)}; ${cpuS.toFixed(1)} processor seconds in both regions\n`,
   );
   return { bytes, resources: regions.flatMap(({ resources }) => resources) };
 }
 
-test('two equal buckets are compared with less than a byte for each object', async () => {
+test('two equal buckets are compared with less than 1 MB', async () => {
   const { bytes, resources } = await verify(`${count} equal objects`);
   expect(resources).toMatchObject([{ name: 'AUTH_a/photos', differences: 0, error: null }]);
-  expect(bytes).toBeLessThan(count);
+  expect(bytes).toBeLessThan(1e6);
 });
 
 test('so are buckets that differ in one object, which is repaired', async () => {
@@ -171,5 +177,5 @@ test('so are buckets that differ in one object, which is repaired', async () => 
   const { bytes, resources } = await verify('one differing object');
   expect(resources).toMatchObject([{ name: 'AUTH_a/photos', error: null }]);
   expect(await paris.objects.objects.head(await refIn(paris))).toMatchObject({ size: 3 });
-  expect(bytes).toBeLessThan(count);
+  expect(bytes).toBeLessThan(1e6);
 });

@@ -1,7 +1,7 @@
 /**
  * Finds the names for which a peer does not hold what this copy holds, whoever wrote it.
  *
- * 1. Read the digests of about 8,000 names, and divide them into 64 groups.
+ * 1. Read the digests of about 16,000 names, and divide them into 64 groups.
  * 2. Send the range of the names, and one digest for each group.
  * 3. The peer reads the same range, and returns its names' digests in the groups that differ.
  *
@@ -27,9 +27,9 @@ export interface CopyPair {
   readonly to: RegionCopy;
 }
 
-const pageWindows = 8;
+const pageWindows = 16;
 /** The peer may have more rows in the range. Beyond this it tells where it stopped. */
-const answerWindows = 3 * pageWindows;
+const answerWindows = 1.5 * pageWindows;
 /** Precedes the next name in a position. Release 0.3 reads such a position as the beginning. */
 const positionMark = '0\0';
 

@@ -61,9 +61,9 @@ async function load(sites: readonly [TestSite, ...TestSite[]], count: number): P
 
 scenario('an interrupted comparison resumes, and sends only what differs', async (scene) => {
   const { all, paris, oslo, calls } = scene;
-  await load([paris, oslo], 8_100);
+  await load([paris, oslo], 16_100);
   // At the end of a window, and in the second page.
-  for (const index of [998, 999, 1_000, 8_050]) await put(paris, nameOf(index));
+  for (const index of [998, 999, 1_000, 16_050]) await put(paris, nameOf(index));
   all.beforeCall = (method) => {
     if (method === 'compareNames' && calls.push(method) === 2)
       throw new Failure('unreachable', 'region-unreachable', 'Region oslo is unreachable');

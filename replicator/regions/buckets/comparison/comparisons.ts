@@ -116,7 +116,8 @@ export class Comparisons {
         position = next;
         const saved = { ...start, scope, position, differences, savedUs: clock.latestUs() };
         if (errors.length === 0) await log.change(pair, { cursor: saved });
-        await clock.sleep(readMs, signal);
+        // Each region also rests while the other reads.
+        await clock.sleep(readMs / 4, signal);
       }
       if (errors.length > 0) throw errors[0];
     } catch (error) {

@@ -1,5 +1,5 @@
 /**
- * Reads a copy in the order of its names, and hashes what each name would offer. The hash does not
+ * Reads a copy in the order of its names, and hashes the stamps of each name. The hash does not
  * depend on which row holds a version, so it is equal in regions that have converged.
  */
 import { hash } from 'node:crypto';
@@ -9,16 +9,19 @@ import type { Container, ObjectContext } from '#objects';
 import {
   applyPendingChange,
   decodeDeletion,
+  decodeObjectRow,
   decodeRowVersion,
   deletionsOf,
+  encodeStamp,
   getRegions,
   isLeftover,
   objectTable,
+  stampField,
+  stampOf,
   toVersionRow,
   versionTable,
 } from '#objects/for-replicator';
 import { heldOf, readName, type StampedVersion } from '../shipping/name-state.ts';
-import { offerOf } from '../shipping/shipper.ts';
 
 export interface NameDigest {
   readonly name: string;
@@ -99,18 +102,23 @@ async function readWindow(
   if (next === from) {
     // This name's rows alone fill a window.
     const { held } = await readName(context, { container, name: from });
-    return { names: digestsOf(from, held), next: afterName(from) };
+    return { names: digestsOf(from, held.map(lineOf)), next: afterName(from) };
   }
+  const named = [...byName].sort(([one], [other]) => compareUtf8(one, other));
   const end = next;
-  const whole = [...byName].filter(([name]) => end === undefined || compareUtf8(name, end) < 0);
-  whole.sort(([one], [other]) => compareUtf8(one, other));
-  return { names: whole.flatMap(([name, rows]) => digestsOf(name, heldIn(rows))), next };
+  const whole = named.findLastIndex(([name]) => end === undefined || compareUtf8(name, end) < 0);
+  const names = named.slice(0, whole + 1).flatMap(([name, rows]) => digestsOf(name, linesOf(rows)));
+  return { names, next };
 }
 
-/** What `readName` would return, from rows that have been read already. */
-function heldIn([[stored], versions, deletions]: NameRows): readonly StampedVersion[] {
+/** Those of what `readName` would return, from rows that have been read already. */
+function linesOf([[stored], versions, deletions]: NameRows): string[] {
+  if (stored !== undefined && decodeRowVersion(stored) === undefined) {
+    // The same as `lineOf`, at half the cost.
+    const { info } = decodeObjectRow(stored);
+    return [`null+${info.system[stampField] ?? encodeStamp(stampOf(info))}`];
+  }
   const head = stored && toVersionRow(stored);
-  if (head !== undefined && decodeRowVersion(head.stored) === undefined) return [heldOf(head)];
   const rows = [head, ...versions.map((row) => applyPendingChange(head, row))].flatMap((row) =>
     row === undefined ||
     ['none', 'absence'].includes(row.version.kind) ||
@@ -121,10 +129,11 @@ function heldIn([[stored], versions, deletions]: NameRows): readonly StampedVers
   const byId = new Map<string, StampedVersion>();
   for (const held of [...rows, ...deletions.map(decodeDeletion)])
     if (!byId.has(held.versionId)) byId.set(held.versionId, held);
-  return [...byId.values()];
+  return [...byId.values()].map(lineOf);
 }
 
-function digestsOf(name: string, held: readonly StampedVersion[]): NameDigest[] {
-  const lines = held.map((one) => JSON.stringify(offerOf(one)));
-  return lines.length === 0 ? [] : [{ name, digest: digestOf(lines.sort().join()) }];
-}
+const lineOf = ({ versionId, row, stamp }: StampedVersion): string =>
+  `${versionId}${row === undefined ? '-' : '+'}${encodeStamp(stamp)}`;
+
+const digestsOf = (name: string, lines: string[]): NameDigest[] =>
+  lines.length === 0 ? [] : [{ name, digest: digestOf(`${name}\0${lines.sort().join('\0')}`) }];
