@@ -108,9 +108,7 @@ export class Cloud {
       }));
     } catch (error) {
       if (!isFailure(error)) throw error;
-      // A real node disconnects a client with a stale ring, whose caller then sees `unreachable`.
-      const kind = error.code === 'stale-ring' ? 'unreachable' : error.kind;
-      if (!['busy', 'unreachable', 'conflict'].includes(kind)) throw error;
+      if (!['busy', 'unreachable', 'conflict'].includes(error.kind)) throw error;
       this.note(`a call failed: ${error.code}`);
       return undefined;
     }

@@ -337,8 +337,11 @@ function lost(device: string): Failure {
   });
 }
 
+/** A node refuses the connection and not the request, so the caller sees it as unreachable. */
 function stale(device: string): Failure {
-  return new Failure('denied', 'stale-ring', 'The ring has changed since', { facts: { device } });
+  return new Failure('unreachable', 'stale-ring', 'The ring has changed since', {
+    facts: { device },
+  });
 }
 
 function away(device: string): Failure {
