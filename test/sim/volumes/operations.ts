@@ -137,6 +137,7 @@ export class Operations {
     readonly content: Content;
     readonly origin?: Point['bounds'];
     readonly home?: VolumeModel['home'];
+    readonly retentionS?: number;
   }): VolumeModel {
     const { random, moments, gateways } = this.parts;
     const [first] = gateways;
@@ -149,7 +150,7 @@ export class Operations {
       ...more,
       home,
       durability: random.below(4) === 0 ? 'replicated' : 'local',
-      retentionS: random.below(4) === 0 ? 0 : 3600,
+      retentionS: more.retentionS ?? (random.below(4) === 0 ? 0 : 3600),
     });
   }
 
@@ -277,7 +278,8 @@ export class Operations {
     if (backup === undefined || this.parts.volumes.length >= volumesMax) return;
     const { record, point } = backup;
     const { volumes, controllers } = this.parts;
-    const created = this.known({ content: new Content(0) });
+    // A backup has no settings of its volume.
+    const created = this.known({ content: new Content(0), retentionS: 0 });
     const { id, number } = created;
     const what = `restore ${record.id} as volume ${number}`;
     const outcome = await controllers.operate(what, { id, home: created.home }, (service) =>
