@@ -106,7 +106,7 @@ export async function restoreConflict(
   if (row.info.deleteAtS !== undefined) {
     const address = { account: ref.container.account, container: ref.container.name, object: as };
     const parts = { records: createRecords(context), clock: context.clock };
-    await noteExpiry(parts, address, row.info.deleteAtS);
+    await noteExpiry(parts, address, row.info.deleteAtS, { frees: false });
   }
   await rewriteBlobs(context, row.blobs, code, (blobs) =>
     writeRow(
