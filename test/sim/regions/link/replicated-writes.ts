@@ -1,4 +1,4 @@
-/** A region's replicated data. Regions write all the time, so writes are modelled by their times. */
+/** Replicated data. Regions write all the time, so writes are modelled by their times. */
 type Range = readonly [sinceUs: number, untilUs: number];
 
 export class ReplicatedWrites {

@@ -1,4 +1,4 @@
-/** Rollbacks, verification and removal over the real link, on a virtual clock and without faults. */
+/** Rollbacks, verification and removal over the real link, on a virtual clock. */
 import { expect, test } from 'vitest';
 import { regionProblems } from '#replicator/regions/region-report';
 import { SimulationRun } from '../../failover/scene.ts';
