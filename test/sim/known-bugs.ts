@@ -11,7 +11,7 @@ import { regionBugs } from './regions/region-bugs.ts';
 import { rollbackBugs } from './rollbacks/known-bugs.ts';
 import { workerBugs } from './worker-bugs.ts';
 
-interface Edit {
+export interface Edit {
   readonly file: string;
   readonly from: string;
   readonly to: string;

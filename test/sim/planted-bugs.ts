@@ -1,7 +1,6 @@
-/** Mutation testing: plants each known bug in a copy of the sources, and runs the simulator. */
+/** Mutation testing: runs the simulator with each known bug planted in the sources. */
 import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Bug, bugs } from './known-bugs.ts';
@@ -10,14 +9,12 @@ const help = `node test/sim/planted-bugs.ts [--at-once 1] [--processor-minutes 2
 
 Prints which seed found each planted bug, by which check, after how much processor time; exits 1 when one was not found within its budget.
 
-  name                 part of a bug's name, or cluster, quorums, rollbacks, failover, members, leases, gateways, objects or volumes; every bug when left out
+  name                 part of a bug's name, or cluster, quorums, rollbacks, failover, members, leases, gateways, regions, objects or volumes; every bug when left out
   --at-once            how many bugs are looked for side by side
   --processor-minutes  the budget of each bug: ten minutes of two cores by default. It is the searching process's own time on processors,
                        so other work on the machine makes the search longer and takes nothing from it.`;
 
 const root = join(import.meta.dirname, '../..');
-/** Folders that the simulations do not need. */
-const left = new Set(['node_modules', 'data', 'docs', 'dashboard', 'bench', 'tools']);
 /** Simulated time per seed, which is shorter for the more expensive simulations. */
 const days = {
   cluster: '1',
@@ -35,17 +32,15 @@ const days = {
   gateways: '0.002',
 };
 
-function plant(bug: Bug, folder: string): void {
-  for (const name of fs.readdirSync(root))
-    if (!left.has(name) && !name.startsWith('.'))
-      fs.cpSync(join(root, name), join(folder, name), { recursive: true });
-  fs.symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
-  for (const { file, from, to } of [bug, ...(bug.also ?? [])]) {
-    const path = join(folder, file);
-    const source = fs.readFileSync(path, 'utf8');
-    if (!source.includes(from)) throw new Error(`${file} no longer holds: ${from}`);
-    fs.writeFileSync(path, source.replace(from, to));
-  }
+/** Returns the URL of a module that plants the bug in the process that preloads it. */
+function planterOf(bug: Bug): string {
+  const edits = [bug, ...(bug.also ?? [])].map(({ file, from, to }) => ({ file, from, to }));
+  for (const { file, from } of edits)
+    if (!fs.readFileSync(join(root, file), 'utf8').includes(from))
+      throw new Error(`${file} no longer holds: ${from}`);
+  const url = new URL('./plant-bug.ts', import.meta.url);
+  url.searchParams.set('edits', JSON.stringify(edits));
+  return url.href;
 }
 
 interface Outcome {
@@ -55,32 +50,27 @@ interface Outcome {
 }
 
 async function search(bug: Bug, minutes: string): Promise<Outcome> {
-  const folder = fs.mkdtempSync(join(tmpdir(), 'pileus-planted-'));
-  try {
-    plant(bug, folder);
-    const { only = 'cluster' } = bug;
-    const perSeed = bug.days ?? days[only];
-    const length = ['--seeds', '100000', '--days', perSeed, '--processor-minutes', minutes];
-    const run = join(folder, 'test/sim/run.ts');
-    const args = ['--disable-warning=ExperimentalWarning', run, '--only', only, ...length];
-    if (bug.workers !== undefined) args.push('--workers', `${bug.workers}`);
-    const output = await new Promise<string>((resolve) =>
-      execFile(process.execPath, args, { maxBuffer: 64 * 1024 * 1024 }, (_error, stdout, stderr) =>
-        resolve(`${stdout}${stderr}`),
-      ),
-    );
-    const isFound = output.includes('To replay it');
-    const lines = output.split('\n');
-    const processorTime = output.match(/processor time (\d+ s)/)?.[1] ?? 'unknown';
-    const seed = lines.findLast((line) => line.startsWith('seed '))?.match(/^seed (\d+)/)?.[1];
-    // A run that did not start has found nothing.
-    if (seed === undefined) throw new Error(output);
-    const why = lines.find((line) => line.startsWith('  ') || /Error|Failure/.test(line));
-    const what = isFound ? `seed ${seed}: ${why?.trim().slice(0, 110)}` : `${seed} seeds`;
-    return { isFound, processorTime, what };
-  } finally {
-    fs.rmSync(folder, { recursive: true, force: true });
-  }
+  const { only = 'cluster' } = bug;
+  const perSeed = bug.days ?? days[only];
+  const length = ['--seeds', '100000', '--days', perSeed, '--processor-minutes', minutes];
+  const run = join(root, 'test/sim/run.ts');
+  const flags = ['--disable-warning=ExperimentalWarning', '--import', planterOf(bug)];
+  const args = [...flags, run, '--only', only, ...length];
+  if (bug.workers !== undefined) args.push('--workers', `${bug.workers}`);
+  const output = await new Promise<string>((resolve) =>
+    execFile(process.execPath, args, { maxBuffer: 64 * 1024 * 1024 }, (_error, stdout, stderr) =>
+      resolve(`${stdout}${stderr}`),
+    ),
+  );
+  const isFound = output.includes('To replay it');
+  const lines = output.split('\n');
+  const processorTime = output.match(/processor time (\d+ s)/)?.[1] ?? 'unknown';
+  const seed = lines.findLast((line) => line.startsWith('seed '))?.match(/^seed (\d+)/)?.[1];
+  // A run that did not start has found nothing.
+  if (seed === undefined) throw new Error(output);
+  const why = lines.find((line) => line.startsWith('  ') || /Error|Failure/.test(line));
+  const what = isFound ? `seed ${seed}: ${why?.trim().slice(0, 110)}` : `${seed} seeds`;
+  return { isFound, processorTime, what };
 }
 
 const { values, positionals } = parseArgs({
