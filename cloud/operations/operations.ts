@@ -80,6 +80,8 @@ export interface Operations {
   wakeOperation(id: string, transaction: AnyTransaction): Promise<void>;
   /** Resolves when the operation has ended. A step that waits here holds no slot. */
   outcome(id: string, signal?: AbortSignal): Promise<Operation>;
+  /** For any other wait on which operations depend: the calling step holds no slot meanwhile. */
+  parked<T>(wait: () => Promise<T>): Promise<T>;
   wake(): void;
   /** Starts the executor; until then operations are only stored. */
   open(): Promise<void>;
@@ -313,7 +315,11 @@ class StoredOperations implements Operations {
   }
 
   outcome(id: string, signal?: AbortSignal): Promise<Operation> {
-    return this.executor.parked(() => this.pollOutcome(id, signal));
+    return this.parked(() => this.pollOutcome(id, signal));
+  }
+
+  parked<T>(wait: () => Promise<T>): Promise<T> {
+    return this.executor.parked(wait);
   }
 
   private async pollOutcome(id: string, signal?: AbortSignal): Promise<Operation> {

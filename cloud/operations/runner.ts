@@ -335,7 +335,9 @@ export class Runner {
     const nowUs = clock.nowUs();
     const step = this.workflow.steps[this.row.step];
     this.row = await store.transaction(async (tx) => {
-      const begun = await store.hasBegun(tx, this.row.id, this.row.step);
+      const begun =
+        (await store.hasBegun(tx, this.row.id, this.row.step)) ||
+        step?.isBegunByRequest?.(this.input()) === true;
       // The first run may have succeeded before the restore, and undoing would delete live data.
       if (this.row.held === holds.released && error !== undefined)
         await store.holdAgain(tx, this.row.id);

@@ -68,6 +68,8 @@ export interface Step<I> {
   run(context: StepContext<I>): Promise<StepResult | undefined>;
   /** Also called if `run` failed midway. Retried until it succeeds. */
   undo?(context: StepContext<I>): Promise<Pick<StepResult, 'commit'> | undefined>;
+  /** Whether the request did a part of this step, so that `undo` is due even without a `run`. */
+  isBegunByRequest?(input: I): boolean;
 }
 
 export type Outcome = 'succeeded' | 'failed' | 'cancelled';
