@@ -3,7 +3,7 @@ import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { deleteRows, findRow, insertRows, updateRows } from '#cloud/state';
 import { type ComputeCaller, collection, compute, parameter, type Request } from '../caller.ts';
-import type { ComputeCore } from '../core.ts';
+import type { ComputeCore, Db, Tx } from '../core.ts';
 import { computeFailure, conflicting, missing, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { hostsIn } from '../hosts/host-views.ts';
@@ -13,13 +13,21 @@ import type { View } from './servers/server-views.ts';
 const zone = fields.optional(Type.String({ minLength: 1, maxLength: 255, pattern: '^[^:]+$' }));
 const hostField = fields.object({ host: fields.name });
 
+type AggregateChange = Partial<AggregateRow>;
+
 export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const policy = (name: string) => `os_compute_api:os-aggregates:${name}`;
-  const write = async (row: AggregateRow, set: Partial<AggregateRow>): Promise<AggregateRow> => {
-    const after = { ...row, ...set, updated_at_us: core.clock.nowUs() };
-    await updateRows(core.db, 'compute_aggregate', { id: row.id }, after);
-    return after;
-  };
+  const write = (
+    request: Request,
+    change: (row: AggregateRow, transaction: Tx) => AggregateChange | Promise<AggregateChange>,
+  ): Promise<AggregateRow> =>
+    core.change(async (transaction) => {
+      const row = await findAggregate(transaction, parameter(request, 'aggregate_id'));
+      const set = await change(row, transaction);
+      const after = { ...row, ...set, updated_at_us: core.clock.nowUs() };
+      await updateRows(transaction, 'compute_aggregate', { id: row.id }, after);
+      return after;
+    });
   return [
     ...collection({
       route: (declaration) => compute(declaration),
@@ -33,7 +41,7 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         update: policy('update'),
         delete: policy('delete'),
       },
-      find: (_request, id) => findAggregate(core, id),
+      find: (_request, id) => findAggregate(core.db, id),
       views: (request, rows, verb) =>
         rows.map((row) => {
           const { hosts, metadata, ...fresh } = view(request, row);
@@ -58,23 +66,25 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
             { additionalProperties: false, minProperties: 1 },
           ),
         }),
-        run: ({ body }, row) => {
-          const { name, availability_zone } = body.aggregate;
-          return write(row, {
+        run: (request) => {
+          const { name, availability_zone } = request.body.aggregate;
+          return write(request, () => ({
             ...(name === undefined ? {} : { name: name.trim() }),
             ...(availability_zone === undefined ? {} : { zone: availability_zone }),
-          });
+          }));
         },
       },
       delete: {
         status: 200,
-        run: async (_request, row) => {
-          if (hostsIn(row).length > 0)
-            throw refused(
-              `Cannot remove host from aggregate ${row.number}. Reason: Host aggregate is not empty.`,
-            );
-          await deleteRows(core.db, 'compute_aggregate', { id: row.id });
-        },
+        run: (request) =>
+          core.change(async (transaction) => {
+            const row = await findAggregate(transaction, parameter(request, 'aggregate_id'));
+            if (hostsIn(row).length > 0)
+              throw refused(
+                `Cannot remove host from aggregate ${row.number}. Reason: Host aggregate is not empty.`,
+              );
+            await deleteRows(transaction, 'compute_aggregate', { id: row.id });
+          }),
       },
     }),
     compute.post('/os-aggregates/:aggregate_id/action', {
@@ -95,12 +105,13 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
         { additionalProperties: false, minProperties: 1, maxProperties: 1 },
       ),
       handle: async (request) => {
-        const row = await findAggregate(core, parameter(request, 'aggregate_id'));
-        const reply = (after: AggregateRow) => ({ body: { aggregate: view(request, after) } });
         const { add_host: add, remove_host: remove, set_metadata: set } = request.body;
-        if (add !== undefined) return reply(await write(row, await added(core, row, add.host)));
-        if (remove !== undefined) return reply(await write(row, removed(row, remove.host)));
-        return reply(await write(row, metadataAfter(row, set?.metadata ?? {})));
+        const after = await write(request, (row, transaction) => {
+          if (add !== undefined) return added(transaction, row, add.host);
+          if (remove !== undefined) return removed(row, remove.host);
+          return metadataAfter(row, set?.metadata ?? {});
+        });
+        return { body: { aggregate: view(request, after) } };
       },
     }),
     compute.post('/os-aggregates/:aggregate_id/images', {
@@ -115,8 +126,8 @@ export function aggregateRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-async function findAggregate(core: ComputeCore, id: string): Promise<AggregateRow> {
-  const row = await findRow(core.db, 'compute_aggregate', {
+async function findAggregate(db: Db | Tx, id: string): Promise<AggregateRow> {
+  const row = await findRow(db, 'compute_aggregate', {
     number: /^\d{1,10}$/.test(id) ? Number(id) : -1,
   });
   if (row !== undefined) return row;
@@ -146,17 +157,17 @@ async function create(core: ComputeCore, name: string, zone: string | null): Pro
   });
 }
 
-async function added(core: ComputeCore, row: AggregateRow, host: string) {
-  const known = await findRow(core.db, 'compute_host', { name: host }, ['id']);
+async function added(transaction: Tx, row: AggregateRow, host: string) {
+  const known = await findRow(transaction, 'compute_host', { name: host }, ['id']);
   if (known === undefined) throw missing(`Compute host ${host} could not be found.`);
   const hosts = hostsIn(row);
   if (hosts.includes(host)) throw conflicting(`Aggregate ${row.number} already has host ${host}.`);
-  if (row.zone !== null) await refuseOtherZone(core, row, host);
+  if (row.zone !== null) await refuseOtherZone(transaction, row, host);
   return { hosts_json: JSON.stringify([...hosts, host]) };
 }
 
-async function refuseOtherZone(core: ComputeCore, row: AggregateRow, host: string): Promise<void> {
-  const all = await core.db.selectFrom('compute_aggregate').selectAll().execute();
+async function refuseOtherZone(transaction: Tx, row: AggregateRow, host: string): Promise<void> {
+  const all = await transaction.selectFrom('compute_aggregate').selectAll().execute();
   const other = all.find(
     (one) => one.zone !== null && one.zone !== row.zone && hostsIn(one).includes(host),
   );

@@ -308,10 +308,15 @@ function specRoutes(core: ComputeCore, theFlavor: TheFlavor): Route<ComputeCalle
     echoes: true,
     read: async (request) => fields.parseMap((await theFlavor(request)).specs_json),
     change: async (request, after) => {
-      const { id, specs_json } = await theFlavor(request);
-      const specs = after(fields.parseMap(specs_json));
-      await updateRows(core.db, 'compute_flavor', { id }, { specs_json: JSON.stringify(specs) });
-      return specs;
+      const { id } = await theFlavor(request);
+      return await core.change(async (transaction) => {
+        const row = await findRow(transaction, 'compute_flavor', { id }, ['specs_json']);
+        if (row === undefined) throw missing(`Flavor ${id} could not be found.`);
+        const specs = after(fields.parseMap(row.specs_json));
+        const specs_json = JSON.stringify(specs);
+        await updateRows(transaction, 'compute_flavor', { id }, { specs_json });
+        return specs;
+      });
     },
     missing: (request, key) =>
       missing(`Flavor ${parameter(request, 'flavor_id')} has no extra specs with key ${key}.`),
