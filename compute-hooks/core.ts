@@ -4,7 +4,7 @@ import { ServiceCore, type ServiceParts } from '#cloud/api';
 import type { Operations } from '#cloud/operations';
 import type { Quotas } from '#cloud/quotas';
 import { type UsageSpan, usageOf } from '#cloud/usage';
-import { Failure } from '#common';
+import { Failure, KeyedLocks } from '#common';
 import type { Hypervisor, MoveProgress } from './drivers/driver.ts';
 import { refused } from './failures.ts';
 import type { DeploymentSource, SignalHandler } from './metadata/signals.ts';
@@ -87,6 +87,8 @@ export class ComputeCore extends ServiceCore<ComputeTables> {
   readonly moving = new Map<string, MoveProgress>();
   /** Server ID → the admin password for its guest's next start. */
   readonly passwords = new Map<string, string>();
+  /** See `server-queue.ts`. The API's admission control bounds the waiting requests. */
+  readonly serverQueues = new KeyedLocks();
   private readonly startedMs = this.clock.monotonicMs();
 
   constructor(options: ComputeCoreOptions) {

@@ -32,6 +32,9 @@ export const computeFailures = {
       `Cannot '${facts.action}' instance ${facts.id} while it is in ${facts.what} ${facts.state}`,
   },
   locked: { kind: 'conflict', status: 409, say: (facts) => `Instance ${facts.id} is locked` },
+  'change-failed': entryWithMessage('bug', 500),
+  'change-unavailable': entryWithMessage('unreachable', 503),
+  'revision-changed': entryWithMessage('conflict', 409),
   'not-supported': entryWithMessage('invalid', 501),
   'not-implemented': {
     kind: 'invalid',

@@ -79,6 +79,8 @@ export interface ServiceCallRequest {
   readonly type?: string;
   /** The microversion header, such as `volume 3.59`. */
   readonly version?: string;
+  /** Makes a Neutron update conditional on this `revision_number`. */
+  readonly revision?: number | undefined;
 }
 
 export interface ServiceCallResponse {

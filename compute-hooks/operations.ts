@@ -3,10 +3,11 @@
 import type { ExpressionBuilder } from 'kysely';
 import type { Operation } from '#cloud/operations';
 import { insertRows, updateRows } from '#cloud/state';
+import type { Failure, FailureKind } from '#common';
 import { type ComputeCaller, callerOf, type Request } from './caller.ts';
 import type { ComputeCore, Tx } from './core.ts';
 import type { Capability } from './drivers/capabilities.ts';
-import { computeFailure } from './failures.ts';
+import { type ComputeCode, computeFailure, conflicting } from './failures.ts';
 import { requireCapability } from './hosts/driver-choice.ts';
 import { findServer, serverMissing } from './rows.ts';
 import { changeServers, updateServers } from './server-rows.ts';
@@ -102,9 +103,36 @@ async function take(transaction: Tx, beginning: OperationSpec, operationId: stri
   if (taken === 1) return;
   const row = await findServer(transaction, id);
   if (row === undefined) throw serverMissing(id);
-  const state = taskState(row) ?? devicesState;
-  throw computeFailure('wrong-state', { action: beginning.action, id, what: 'task_state', state });
+  throw busy(row, beginning.action);
 }
+
+/** The refusal of an action while another operation holds the server. */
+export function busy(row: ServerRow, action: string): Failure {
+  const state = taskState(row) ?? devicesState;
+  return computeFailure('wrong-state', { action, id: row.id, what: 'task_state', state });
+}
+
+/** Waits for an operation whose result the response reports, and fails if the operation did. */
+export async function awaitSuccess(core: ComputeCore, id: string, what: string): Promise<void> {
+  const { state, error } = await core.operations.outcome(id);
+  if (state === 'succeeded') return;
+  if (error === undefined)
+    throw conflicting(`${what} was cancelled. Check that the server still exists, and retry.`);
+  const code = error.code === 'port-in-use' ? 'refused-conflict' : codeOfKind[error.kind];
+  throw computeFailure(code, { why: `${what} failed: ${error.message}` });
+}
+
+const codeOfKind: Readonly<Record<FailureKind, ComputeCode>> = {
+  invalid: 'refused',
+  denied: 'refused',
+  missing: 'refused',
+  conflict: 'refused',
+  busy: 'change-unavailable',
+  unreachable: 'change-unavailable',
+  closed: 'change-unavailable',
+  corrupt: 'change-failed',
+  bug: 'change-failed',
+};
 
 /** Records an instance action that completes within the request. */
 export async function record(

@@ -65,8 +65,9 @@ export async function checkMetadataQuota(
   core: ComputeCore,
   projectId: string,
   metadata: Readonly<Record<string, unknown>>,
+  transaction?: Tx,
 ): Promise<void> {
-  const limits = await core.quotas.limits(projectId, 'compute');
+  const limits = await core.quotas.limits(projectId, 'compute', transaction);
   const most = limits[resourceOf('metadata_items')] ?? -1;
   if (most >= 0 && Object.keys(metadata).length > most)
     throw computeFailure('forbidden', { why: `Maximum number of metadata items exceeds ${most}` });

@@ -51,13 +51,9 @@ export async function countAttachments(db: Reader, volumeId: string): Promise<nu
   return disks.length;
 }
 
-export async function attachedDisk(
-  core: ComputeCore,
-  request: Request,
-  row: ServerRow,
-): Promise<DiskRow> {
+export async function attachedDisk(db: Reader, request: Request, row: ServerRow): Promise<DiskRow> {
   const id = parameter(request, 'volume_id');
-  const attached = (await volumesOf(core.db, row)).find((disk) => disk.volume_id === id);
+  const attached = (await volumesOf(db, row)).find((disk) => disk.volume_id === id);
   if (attached !== undefined) return attached;
   throw missing(`Instance ${row.id} is not attached to volume ${id}.`);
 }

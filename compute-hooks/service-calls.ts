@@ -1,4 +1,5 @@
 /** Calls other services' APIs with the caller's token, and passes on their error messages. */
+import { isFailure, retry } from '#common';
 import { callerOf, type Request } from './caller.ts';
 import type { ComputeCore } from './core.ts';
 import { type ComputeCode, computeFailure } from './failures.ts';
@@ -9,6 +10,7 @@ const codes: Readonly<Record<number, ComputeCode>> = {
   401: 'unauthorized',
   403: 'forbidden',
   404: 'missing',
+  412: 'revision-changed',
   413: 'over-quota',
   501: 'not-implemented',
 };
@@ -25,6 +27,30 @@ export const neutronCall = (
   path: `/v2.0${path}`,
   ...(body === undefined ? {} : { body }),
 });
+
+/** A Neutron resource as it was read. */
+export interface Revised {
+  readonly id: string;
+  readonly revision_number?: number;
+}
+
+/** Fails with `revision-changed` if the resource has changed since it was read. */
+export async function updateIfUnchanged(
+  core: ComputeCore,
+  request: Request,
+  member: 'port' | 'floatingip',
+  { id, revision_number: revision }: Revised,
+  values: object,
+): Promise<void> {
+  const call = neutronCall('PUT', `/${member}s/${id}`, { [member]: values });
+  await callService(core, request, { ...call, revision });
+}
+
+/** Repeats `work`, which reads and then calls `updateIfUnchanged`, until nothing intervenes. */
+export function untilUnchanged<T>({ clock, random }: ComputeCore, work: () => Promise<T>) {
+  const isRetryable = (error: unknown) => isFailure(error) && error.code === 'revision-changed';
+  return retry({ clock, random, firstMs: 5, maxMs: 500, attemptsMax: 20, isRetryable }, work);
+}
 
 export async function tryService(
   core: ComputeCore,

@@ -107,14 +107,17 @@ export interface ReimageOptions {
 /** The volume service, as servers use it. Every call is idempotent for one attachment ID. */
 export interface ServerVolumes {
   /** Fails with `missing` if the project has no such volume. */
-  find(volumeId: string, projectId: string): Promise<VolumeForServer>;
-  /** Fails with `conflict` if the volume is in use. */
-  reserve(request: {
-    readonly attachmentId: string;
-    readonly volumeId: string;
-    readonly projectId: string;
-    readonly serverId: string;
-  }): Promise<void>;
+  find(volumeId: string, projectId: string, transaction?: AnyTransaction): Promise<VolumeForServer>;
+  /** Fails with `invalid` if the volume is in use. Requests reserve in their own transaction. */
+  reserve(
+    request: {
+      readonly attachmentId: string;
+      readonly volumeId: string;
+      readonly projectId: string;
+      readonly serverId: string;
+    },
+    transaction?: AnyTransaction,
+  ): Promise<void>;
   connect(
     attachmentId: string,
     connector: { readonly host: string; readonly mountpoint: string },
@@ -127,7 +130,7 @@ export interface ServerVolumes {
   /** Detaches by force, and deletes the volume unless it has other attachments or snapshots. */
   releaseAndDelete(request: VolumeTermination): Promise<void>;
   /** Fails with `invalid` if the image cannot replace the volume's content. */
-  checkReimage(volumeId: string, image: ImageSource): Promise<void>;
+  checkReimage(volumeId: string, image: ImageSource, transaction?: AnyTransaction): Promise<void>;
   /** Replaces the volume's content with the image's, or fails and leaves it unchanged. */
   reimage(volumeId: string, image: ImageSource, options: ReimageOptions): Promise<void>;
 }

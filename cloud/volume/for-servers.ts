@@ -1,6 +1,6 @@
 /** Implements `ServerVolumes`, the interface through which servers attach and release volumes. */
 import type { ServerVolumes, VolumeForServer, VolumeTermination } from '#cloud/api';
-import { tablesOf } from '#cloud/state';
+import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { connect, disconnect, endConnection, reserve, setStage } from './attachments.ts';
 import type { Db, Tx, VolumeCore } from './core.ts';
 import { notFound } from './failures.ts';
@@ -12,14 +12,19 @@ import type { AttachmentRow, VolumeRow, VolumeTables } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
 
 export function volumesForServers(core: VolumeCore): ServerVolumes {
+  const reader = (transaction: AnyTransaction | undefined) =>
+    transaction === undefined ? core.db : tablesOf<VolumeTables>(transaction);
   return {
-    find: async (id, projectId) => viewOf(core, await volumeOf(core.db, id, projectId)),
-    reserve: async ({ attachmentId, volumeId, projectId, serverId }) => {
-      if ((await findRow(core.db, 'volume_attachment', attachmentId)) !== undefined) return;
-      await core.change(async (transaction) => {
+    find: async (id, projectId, transaction) =>
+      viewOf(reader(transaction), await volumeOf(reader(transaction), id, projectId)),
+    reserve: async ({ attachmentId, volumeId, projectId, serverId }, outer) => {
+      const work = async (transaction: Tx) => {
         const volume = await volumeOf(transaction, volumeId, projectId);
         await reserve(core, transaction, volume, { id: attachmentId, serverId, mode: 'rw' });
-      });
+      };
+      if (outer !== undefined) await work(tablesOf<VolumeTables>(outer));
+      else if ((await findRow(core.db, 'volume_attachment', attachmentId)) === undefined)
+        await core.change(work);
     },
     connect: async (attachmentId, connector) => {
       const row = await connect(core, await attachmentOf(core, attachmentId), connector);
@@ -47,10 +52,10 @@ export function volumesForServers(core: VolumeCore): ServerVolumes {
       if (row !== undefined) await disconnect(core, row, options);
     },
     releaseAndDelete: (request) => releaseAndDelete(core, request),
-    checkReimage: async (volumeId, image) => {
-      const volume = await findRow(core.db, 'volume', volumeId);
+    checkReimage: async (volumeId, image, transaction) => {
+      const volume = await findRow(reader(transaction), 'volume', volumeId);
       if (volume === undefined) throw notFound('Volume', volumeId);
-      await refuseReimage(core.db, volume, image);
+      await refuseReimage(reader(transaction), volume, image);
     },
     reimage: (volumeId, image, options) => reimageForServer(core, { volumeId, image }, options),
   };
@@ -68,8 +73,8 @@ async function attachmentOf(core: VolumeCore, id: string): Promise<AttachmentRow
   return row;
 }
 
-async function viewOf(core: VolumeCore, row: VolumeRow): Promise<VolumeForServer> {
-  const { status } = await volumeDetailsOf(core.db, row);
+async function viewOf(db: Db | Tx, row: VolumeRow): Promise<VolumeForServer> {
+  const { status } = await volumeDetailsOf(db, row);
   return {
     id: row.id,
     sizeGib: row.size_gib,

@@ -1,17 +1,18 @@
 /** `os-interface`: attaching, listing and detaching a server's ports. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
-import { isFailure } from '#common';
+import { unlessMissing } from '#cloud/operations';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure, missing, refused } from '../failures.ts';
+import { computeFailure, conflicting, missing, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { pluggedPorts } from '../guests/existing-ports.ts';
 import type { ServerPort } from '../neighbours.ts';
+import { awaitSuccess } from '../operations.ts';
 import { portsOf, serverInPath, serverTarget } from '../rows.ts';
-import type { PortRow, ServerRow } from '../tables.ts';
-import { beginChange } from './actions/action.ts';
-import { portsFor } from './servers/server-networks.ts';
+import type { ServerRow } from '../tables.ts';
+import { type ChangeSpec, startChange, withIdleServer } from './actions/action.ts';
+import { insertPort, portsFor } from './servers/server-networks.ts';
 import type { View } from './servers/server-views.ts';
 import { refuseLocked } from './servers/servers.ts';
 
@@ -31,6 +32,21 @@ const attachBody = fields.object({
   ),
 });
 const states = ['active', 'stopped', 'paused'];
+const attaching: ChangeSpec = {
+  action: 'attach_interface',
+  kind: 'server.attach-port',
+  change: 'attach-port',
+  states,
+};
+const detaching: ChangeSpec = {
+  action: 'detach_interface',
+  kind: 'server.detach-port',
+  change: 'detach-port',
+  states,
+};
+
+const portMissing = (row: ServerRow, id: string) =>
+  missing(`Instance ${row.id} does not have port ${id}`);
 
 export function interfaceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const target = serverTarget(core);
@@ -45,7 +61,7 @@ export function interfaceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     const { row, ports } = await own(request);
     const id = parameter(request, 'port_id');
     const port = ports.find((one) => one.id === id);
-    if (port === undefined) throw missing(`Instance ${row.id} does not have port ${id}`);
+    if (port === undefined) throw portMissing(row, id);
     return { row, port };
   };
   return [
@@ -81,13 +97,11 @@ export function interfaceRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       target,
       handle: async (request) => {
         const { row, port } = await thePort(request);
-        refuseLocked(request, row);
-        await beginChange(core, request, row, {
-          action: 'detach_interface',
-          kind: 'server.detach-port',
-          change: 'detach-port',
-          states,
-          input: { portId: port.id },
+        await withIdleServer(core, request, row, detaching, async (transaction, server) => {
+          if (!(await portsOf(transaction, server.id)).some(({ port_id }) => port_id === port.id))
+            throw portMissing(server, port.id);
+          const input = { portId: port.id };
+          await startChange(core, transaction, request, server, { ...detaching, input });
         });
         return { status: 202 };
       },
@@ -127,36 +141,27 @@ async function attach(
     throw refused(
       'The project has no network to attach to the server. Create one, or specify net_id or port_id.',
     );
-  const before = await portsOf(core.db, row.id);
-  const port: PortRow = {
-    port_id: portRequest.portId ?? core.newId(),
-    server_id: row.id,
-    position: before.length,
-    network_id: portRequest.networkId,
-    adopted: portRequest.portId === undefined ? 0 : 1,
-    fixed_ip: portRequest.fixedIp,
-    tag: portRequest.tag,
-    made: 0,
-  };
-  const operation = await beginChange(core, request, row, {
-    action: 'attach_interface',
-    kind: 'server.attach-port',
-    change: 'attach-port',
-    states,
-    input: { portId: port.port_id },
-    also: async (transaction) => {
-      await transaction.insertInto('compute_port').values(port).execute();
-    },
+  const portId = portRequest.portId ?? core.newId();
+  const id = await withIdleServer(core, request, row, attaching, async (transaction, server) => {
+    const last = (await portsOf(transaction, server.id)).at(-1);
+    await insertPort(transaction, {
+      port_id: portId,
+      server_id: server.id,
+      position: (last?.position ?? -1) + 1,
+      network_id: portRequest.networkId,
+      adopted: portRequest.portId === undefined ? 0 : 1,
+      fixed_ip: portRequest.fixedIp,
+      tag: portRequest.tag,
+      made: 0,
+    });
+    const change = { ...attaching, input: { portId } };
+    return await startChange(core, transaction, request, server, change);
   });
   // The response contains the port's address, so it waits for the attachment.
-  await core.operations.outcome(operation);
-  try {
-    return await ports.get(port.port_id);
-  } catch (error) {
-    if (!isFailure(error, 'missing')) throw error;
-    const { error: why } = (await core.operations.find(operation)) ?? {};
-    throw refused(`The port could not be attached: ${why?.message ?? 'unknown'}`);
-  }
+  await awaitSuccess(core, id, `Attaching port ${portId} to server ${row.id}`);
+  const port = await unlessMissing(ports.get(portId));
+  if (port !== undefined) return port;
+  throw conflicting(`Port ${portId} was deleted while it was being attached. Attach another port.`);
 }
 
 function viewOf(request: Request, port: ServerPort): View {

@@ -5,17 +5,22 @@ import type { Route } from '#cloud/api';
 import { updateRows } from '#cloud/state';
 import { isFailure } from '#common';
 import { type ComputeCaller, compute, flagOf, type Request, requirePolicy } from '../caller.ts';
-import type { ComputeCore } from '../core.ts';
+import type { ComputeCore, Tx } from '../core.ts';
 import { refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { attachedDisk, countAttachments, serverInPath, serverTarget } from '../rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
-import { beginChange, lazyValidator } from './actions/action.ts';
-import { findVolume } from './servers/server-disks.ts';
-import { refuseLocked } from './servers/servers.ts';
+import { type ChangeSpec, lazyValidator, startChange, withIdleServer } from './actions/action.ts';
+import { findVolume, reserveVolume } from './servers/server-disks.ts';
 
 const policy = 'os_compute_api:os-volumes-attachments';
 const regularFrom = 85;
+const swapping: ChangeSpec = {
+  action: 'swap_volume',
+  kind: 'server.swap-volume',
+  change: 'swap-volume',
+  states: ['active', 'paused', 'resized'],
+};
 
 const older = lazyValidator(fields.object({ volumeId: fields.uuid }));
 const newerBody = fields.object({
@@ -42,15 +47,20 @@ export function swapVolumeRoute(core: ComputeCore): Route<ComputeCaller> {
       const action = `${policy}:${swaps ? 'swap' : 'update'}`;
       requirePolicy(request, action, await target(request));
       const row = await serverInPath(core, request);
-      const disk = await attachedDisk(core, request, row);
-      if (isRegular) await update(core, row, disk, spec);
-      if (swaps) await swap(core, request, { row, disk, volumeId: spec.volumeId });
+      const apply = async (transaction: Tx, server: ServerRow) => {
+        const disk = await attachedDisk(transaction, request, server);
+        if (isRegular) await update(transaction, server, disk, spec);
+        if (swaps)
+          await swap(core, transaction, request, { server, disk, volumeId: spec.volumeId });
+      };
+      if (swaps) await withIdleServer(core, request, row, swapping, apply);
+      else await core.change((transaction) => apply(transaction, row));
       return { status: 202 };
     },
   });
 }
 
-async function update(core: ComputeCore, row: ServerRow, disk: DiskRow, spec: AttachmentSpec) {
+async function update(transaction: Tx, row: ServerRow, disk: DiskRow, spec: AttachmentSpec) {
   const fixed = {
     id: disk.volume_id,
     serverId: row.id,
@@ -67,18 +77,18 @@ async function update(core: ComputeCore, row: ServerRow, disk: DiskRow, spec: At
   const changes = {
     delete_on_termination: flagOf(spec.delete_on_termination, 'delete_on_termination') ? 1 : 0,
   };
-  await updateRows(core.db, 'compute_disk', { id: disk.id }, changes);
+  await updateRows(transaction, 'compute_disk', { id: disk.id }, changes);
 }
 
 interface Swap {
-  readonly row: ServerRow;
+  readonly server: ServerRow;
   readonly disk: DiskRow;
   readonly volumeId: string;
 }
 
-async function swap(core: ComputeCore, request: Request, { row, disk, volumeId }: Swap) {
-  refuseLocked(request, row);
-  const volume = await newVolume(core, row, volumeId);
+async function swap(core: ComputeCore, transaction: Tx, request: Request, spec: Swap) {
+  const { server, disk } = spec;
+  const volume = await newVolume(core, transaction, spec);
   if (volume.status !== 'available')
     throw refused('Invalid volume: New volume must be detached in order to swap.');
   if (volume.sizeGib < disk.size_gib)
@@ -88,27 +98,22 @@ async function swap(core: ComputeCore, request: Request, { row, disk, volumeId }
     throw refused(
       'Invalid volume: New volume must be the same size; it can be extended afterwards.',
     );
-  if ((await countAttachments(core.db, disk.volume_id)) > 1)
+  if ((await countAttachments(transaction, disk.volume_id)) > 1)
     throw refused(
       'Swapping multi-attach volumes with more than one read/write attachment is not supported.',
     );
-  const other = { other_volume_id: volume.id, other_attachment_id: core.newId() };
-  await beginChange(core, request, row, {
-    action: 'swap_volume',
-    kind: 'server.swap-volume',
-    change: 'swap-volume',
-    states: ['active', 'paused', 'resized'],
-    input: { diskId: disk.id, volumeId: volume.id },
-    also: async (transaction) => {
-      await transaction.updateTable('compute_disk').set(other).where('id', '=', disk.id).execute();
-    },
-  });
+  const attachment_id = core.newId();
+  const other = { other_volume_id: volume.id, other_attachment_id: attachment_id };
+  await updateRows(transaction, 'compute_disk', { id: disk.id }, other);
+  const input = { diskId: disk.id, volumeId: volume.id };
+  await startChange(core, transaction, request, server, { ...swapping, input });
+  await reserveVolume(core, transaction, server, { ...disk, attachment_id, volume_id: volume.id });
 }
 
 /** A missing volume in the body is a bad request, not a 404. */
-async function newVolume(core: ComputeCore, row: ServerRow, id: string) {
+async function newVolume(core: ComputeCore, transaction: Tx, { server, volumeId }: Swap) {
   try {
-    return await findVolume(core, row.project_id, id);
+    return await findVolume(core, server.project_id, volumeId, transaction);
   } catch (error) {
     if (!isFailure(error, 'missing')) throw error;
     throw refused(error.message);

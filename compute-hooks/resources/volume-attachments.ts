@@ -2,9 +2,10 @@
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
 import { type ComputeCaller, compute, flagOf, type Request } from '../caller.ts';
-import type { ComputeCore } from '../core.ts';
+import type { ComputeCore, Tx } from '../core.ts';
 import { computeFailure, conflicting, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
+import { awaitSuccess } from '../operations.ts';
 import { restoreQuota } from '../quotas.ts';
 import {
   attachedDisk,
@@ -16,10 +17,9 @@ import {
   volumesOf,
 } from '../rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
-import { beginChange } from './actions/action.ts';
-import { deviceLetters, findVolume } from './servers/server-disks.ts';
+import { type ChangeSpec, startChange, withIdleServer } from './actions/action.ts';
+import { deviceLetters, findVolume, reserveVolume } from './servers/server-disks.ts';
 import type { View } from './servers/server-views.ts';
-import { refuseLocked } from './servers/servers.ts';
 import { swapVolumeRoute } from './swap-volume.ts';
 
 const attachBody = fields.object({
@@ -31,6 +31,18 @@ const attachBody = fields.object({
   }),
 });
 const states = ['active', 'stopped', 'paused', 'suspended', 'resized', 'soft-delete'];
+const attaching: ChangeSpec = {
+  action: 'attach_volume',
+  kind: 'server.attach-volume',
+  change: 'attach-volume',
+  states: [...states, 'shelved', 'shelved_offloaded'],
+};
+const detaching: ChangeSpec = {
+  action: 'detach_volume',
+  kind: 'server.detach-volume',
+  change: 'detach-volume',
+  states: [...states, 'shelved_offloaded', 'error'],
+};
 
 export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   const target = serverTarget(core);
@@ -52,7 +64,6 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
       body: attachBody,
       handle: async (request) => {
         const row = await serverInPath(core, request);
-        refuseLocked(request, row);
         const disk = await attach(core, request, row, request.body.volumeAttachment);
         return { body: { volumeAttachment: answerOf(request, row, disk) } };
       },
@@ -63,7 +74,9 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
       handle: async (request) => {
         const row = await serverInPath(core, request);
         return {
-          body: { volumeAttachment: viewOf(request, row, await attachedDisk(core, request, row)) },
+          body: {
+            volumeAttachment: viewOf(request, row, await attachedDisk(core.db, request, row)),
+          },
         };
       },
     }),
@@ -73,21 +86,15 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
       target,
       handle: async (request) => {
         const row = await serverInPath(core, request);
-        refuseLocked(request, row);
-        const disk = await attachedDisk(core, request, row);
-        if (disk.boot_index === 0)
-          throw computeFailure('forbidden', { why: "Can't detach a root device volume" });
-        await beginChange(core, request, row, {
-          action: 'detach_volume',
-          kind: 'server.detach-volume',
-          change: 'detach-volume',
-          states: [...states, 'shelved_offloaded', 'error'],
-          input: { diskId: disk.id },
-          also: async (transaction) => {
-            // A volume that leaves a retired server counts against the quota again.
-            await restoreQuota(core, transaction, disk.volume_id);
-            await core.volumes?.setDetaching(transaction, attachmentOf(disk), true);
-          },
+        await withIdleServer(core, request, row, detaching, async (transaction, server) => {
+          const disk = await attachedDisk(transaction, request, server);
+          if (disk.boot_index === 0)
+            throw computeFailure('forbidden', { why: "Can't detach a root device volume" });
+          // A volume that leaves a retired server counts against the quota again.
+          await restoreQuota(core, transaction, disk.volume_id);
+          const input = { diskId: disk.id };
+          await startChange(core, transaction, request, server, { ...detaching, input });
+          await core.volumes?.setDetaching(transaction, attachmentOf(disk), true);
         });
         return { status: 202 };
       },
@@ -95,39 +102,47 @@ export function volumeAttachmentRoutes(core: ComputeCore): Route<ComputeCaller>[
   ];
 }
 
+type AttachmentSpec = Type.Static<typeof attachBody>['volumeAttachment'];
+
 async function attach(
   core: ComputeCore,
   request: Request,
   row: ServerRow,
-  spec: Type.Static<typeof attachBody>['volumeAttachment'],
+  spec: AttachmentSpec,
 ): Promise<DiskRow> {
   if (spec.tag !== undefined && request.minor < 49)
     throw refused('The field tag requires microversion 2.49 or later');
-  const volume = await findVolume(core, row.project_id, spec.volumeId);
-  const shared = volume.multiattach && volume.status === 'in-use' && request.minor >= 60;
-  if (volume.status !== 'available' && !shared)
+  const begun = await withIdleServer(core, request, row, attaching, async (transaction, server) => {
+    const disk = await addDisk(core, transaction, request, server, spec);
+    const change = { ...attaching, input: { diskId: disk.id } };
+    return { disk, operationId: await startChange(core, transaction, request, server, change) };
+  });
+  // Clients use the disk as soon as they have the response.
+  const what = `Attaching volume ${spec.volumeId} to server ${row.id}`;
+  await awaitSuccess(core, begun.operationId, what);
+  return begun.disk;
+}
+
+/** Takes the volume and a device name. */
+async function addDisk(
+  core: ComputeCore,
+  transaction: Tx,
+  request: Request,
+  server: ServerRow,
+  spec: AttachmentSpec,
+): Promise<DiskRow> {
+  const volume = await findVolume(core, server.project_id, spec.volumeId, transaction);
+  // The reservation decides whether a multiattach volume can be shared.
+  if (volume.status !== 'available' && !(volume.multiattach && request.minor >= 60))
     throw refused(
       `Invalid volume: Volume ${volume.id} status must be available or downloading to reserve, but the current status is ${volume.status}.`,
     );
-  const taken = (await disksOf(core.db, row.id)).map(({ device }) => device);
-  const requested = spec.device?.split('/').at(-1);
-  const named = requested !== undefined && /^vd[a-z]$/.test(requested) ? requested : undefined;
-  if (named !== undefined && taken.includes(named))
-    throw conflicting(`The supplied device path (/dev/${named}) is in use.`);
-  const free = [...deviceLetters]
-    .map((letter) => `vd${letter}`)
-    .find((name) => !taken.includes(name));
-  const device = named ?? free;
-  if (device === undefined)
-    throw computeFailure('forbidden', {
-      why: 'The server has no free device name. Detach a volume first.',
-    });
   const disk: DiskRow = {
     id: core.newId(),
-    server_id: row.id,
+    server_id: server.id,
     kind: 'volume',
     volume_id: volume.id,
-    device,
+    device: deviceNameFor(await disksOf(transaction, server.id), spec.device),
     boot_index: null,
     size_gib: volume.sizeGib,
     source_id: null,
@@ -138,19 +153,23 @@ async function attach(
     created_at_us: core.clock.nowUs(),
     ...noSwapColumns,
   };
-  const operation = await beginChange(core, request, row, {
-    action: 'attach_volume',
-    kind: 'server.attach-volume',
-    change: 'attach-volume',
-    states: [...states, 'shelved', 'shelved_offloaded'],
-    input: { diskId: disk.id },
-    also: async (transaction) => {
-      await transaction.insertInto('compute_disk').values(disk).execute();
-    },
-  });
-  // Clients use the disk as soon as they have the response.
-  await core.operations.outcome(operation);
+  await reserveVolume(core, transaction, server, disk);
+  await transaction.insertInto('compute_disk').values(disk).execute();
   return disk;
+}
+
+/** The requested name if it is one of a virtio disk, and otherwise the first free one. */
+function deviceNameFor(disks: readonly DiskRow[], path: string | null | undefined): string {
+  const taken = disks.map(({ device }) => device);
+  const names = [...deviceLetters].map((letter) => `vd${letter}`);
+  const requested = names.find((name) => name === path?.split('/').at(-1));
+  if (requested !== undefined && taken.includes(requested))
+    throw conflicting(`The supplied device path (/dev/${requested}) is in use.`);
+  const device = requested ?? names.find((name) => !taken.includes(name));
+  if (device !== undefined) return device;
+  throw computeFailure('forbidden', {
+    why: 'The server has no free device name. Detach a volume first.',
+  });
 }
 
 /** Unlike GET, this response includes `id` in every microversion. */

@@ -50,7 +50,7 @@ export function memoryVolumes(): MemoryVolumes {
     reserve: async ({ attachmentId, volumeId, serverId }) => {
       const { attachments } = get(volumeId);
       if (attachments.has(attachmentId)) return;
-      if (attachments.size > 0) throw new Failure('conflict', 'in-use', 'Somebody has it');
+      if (attachments.size > 0) throw new Failure('invalid', 'in-use', 'Somebody has it');
       attachments.set(attachmentId, serverId);
     },
     connect: async (attachmentId) => {

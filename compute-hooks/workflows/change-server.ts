@@ -61,6 +61,8 @@ export interface Change {
     input: Static<typeof Input> & { readonly operation: Operation },
   ): Promise<void>;
   undo?(core: ComputeCore, step: Omit<ChangeStep, 'progress'>): Promise<void>;
+  /** The request reserves a volume or a port, which `undo` releases even if `run` never ran. */
+  readonly isBegunByRequest?: true;
   /** Deletes what a successful change has replaced. */
   release?(core: ComputeCore, step: Pick<ChangeStep, 'input'>): Promise<void>;
 }
@@ -103,6 +105,7 @@ export function changeServerWorkflow(core: ComputeCore): Workflow {
         name: 'change',
         timeoutMs: hourMs,
         retriesMax: 2,
+        isBegunByRequest: (spec) => changes[spec.change]?.isBegunByRequest === true,
         run: async ({ input: spec, operation, signal, progress }) => {
           const server = await getServer(core, spec.serverId);
           const write = writer(server.id, operation);

@@ -28,6 +28,8 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
         name: 'disks',
         timeoutMs: 10 * minuteMs,
         retriesMax: 3,
+        // The request reserves the volumes that it names.
+        isBegunByRequest: () => true,
         run: async ({ input, operation }) => {
           const created = await ensureDisks(core, await getServer(core, input.serverId));
           return created ? undefined : rerunLater(operation, core.clock);

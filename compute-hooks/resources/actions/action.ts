@@ -1,14 +1,15 @@
 /** The definition of a server action, and the checks that precede its operation. */
 import type { TSchema } from 'typebox';
 import { type ApiReply, compileSchema } from '#cloud/api';
-import { isFailure, unlessLate } from '#common';
 import type { Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, schemaInvalid } from '../../failures.ts';
-import { begin, devicesState } from '../../operations.ts';
+import { begin, busy } from '../../operations.ts';
 import { findServer, serverMissing } from '../../rows.ts';
-import { type ServerKind, taskState, vmState } from '../../status.ts';
+import { inTurn } from '../../server-queue.ts';
+import { type ServerKind, vmState } from '../../status.ts';
 import type { ServerRow } from '../../tables.ts';
+import { refuseLocked } from '../servers/servers.ts';
 
 export interface Action {
   readonly policy: string;
@@ -38,7 +39,7 @@ export function refuseState(row: ServerRow, action: string, states: readonly str
   throw computeFailure('wrong-state', { action, id: row.id, what: 'vm_state', state });
 }
 
-/** Rereads the server. The state of a busy one is not checked, because `begin` rejects it. */
+/** Rereads the server, which must be idle and in one of these states. */
 export async function serverInState(
   transaction: Tx,
   id: string,
@@ -47,7 +48,8 @@ export async function serverInState(
 ): Promise<ServerRow> {
   const server = await findServer(transaction, id);
   if (server === undefined) throw serverMissing(id);
-  if (server.operation_id === null) refuseState(server, action, states);
+  if (server.operation_id !== null) throw busy(server, action);
+  refuseState(server, action, states);
   return server;
 }
 
@@ -58,63 +60,55 @@ export interface ChangeSpec {
   readonly change: string;
   readonly states: readonly string[];
   readonly input?: object;
-  also?(transaction: Tx, row: ServerRow): Promise<void>;
 }
 
-/** Starts a change, if the server is in an allowed state and has no running operation. */
-export async function beginChange(
+/**
+ * Runs `work` in the request's turn, in a transaction that has found the server idle, unlocked and
+ * in an allowed state. `work` must decide by the row that it is given: the caller's may be stale.
+ */
+export function withIdleServer<T>(
   core: ComputeCore,
   request: Request,
-  row: ServerRow,
-  changing: ChangeSpec,
-): Promise<string> {
-  const untilMs = core.clock.monotonicMs() + devicesMs;
-  for (;;) {
-    await afterDevices(core, row.id, untilMs);
-    try {
-      return await beginNow(core, request, row, changing);
-    } catch (error) {
-      // Another waiting request may have started its device change first.
-      if (!isForDevices(error) || core.clock.monotonicMs() >= untilMs) throw error;
-    }
-  }
+  { id, project_id }: ServerRow,
+  { action, states }: Pick<ChangeSpec, 'action' | 'states'>,
+  work: (transaction: Tx, server: ServerRow) => Promise<T>,
+): Promise<T> {
+  return inTurn(core, id, () =>
+    core.changeOf(project_id, async (transaction) => {
+      const server = await serverInState(transaction, id, action, states);
+      refuseLocked(request, server);
+      return await work(transaction, server);
+    }),
+  );
 }
 
-const isForDevices = (error: unknown) =>
-  isFailure(error) && error.code === 'wrong-state' && error.facts.state === devicesState;
-
-async function beginNow(
+/** Starts the operation of a change, within `withIdleServer`. Returns its ID. */
+export function startChange(
   core: ComputeCore,
+  transaction: Tx,
   request: Request,
-  row: ServerRow,
-  changing: ChangeSpec,
+  server: ServerRow,
+  { action, kind, change, input = {} }: ChangeSpec,
 ): Promise<string> {
-  const { action, kind, change, states, input = {} } = changing;
-  return await core.changeOf(row.project_id, async (transaction) => {
-    const now = await serverInState(transaction, row.id, action, states);
-    const id = await begin(core, transaction, request, {
-      server: now,
-      kind,
-      action,
-      workflow: 'server.change',
-      input: { serverId: row.id, change, input },
-    });
-    await changing.also?.(transaction, now);
-    return id;
+  return begin(core, transaction, request, {
+    server,
+    kind,
+    action,
+    workflow: 'server.change',
+    input: { serverId: server.id, change, input },
   });
 }
 
-const devicesMs = 20_000;
-
-/** Device changes have no task state to poll. Bounded, because a swap copies a whole volume. */
-async function afterDevices(core: ComputeCore, id: string, untilMs: number): Promise<void> {
-  for (;;) {
-    const now = await findServer(core.db, id);
-    if (now === undefined || now.operation_id === null || taskState(now) !== null) return;
-    const leftMs = untilMs - core.clock.monotonicMs();
-    if (leftMs <= 0) return;
-    await unlessLate(core.clock, leftMs, core.operations.outcome(now.operation_id));
-  }
+/** Starts a change that depends on nothing but the server's state. */
+export function beginChange(
+  core: ComputeCore,
+  request: Request,
+  row: ServerRow,
+  changing: ChangeSpec,
+): Promise<string> {
+  return withIdleServer(core, request, row, changing, (transaction, server) =>
+    startChange(core, transaction, request, server, changing),
+  );
 }
 
 export const accepted: ApiReply = { status: 202 };

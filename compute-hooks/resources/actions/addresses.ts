@@ -4,16 +4,20 @@ import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { conflicting, missing, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { callService, neutronCall } from '../../service-calls.ts';
+import {
+  callService,
+  neutronCall,
+  type Revised,
+  untilUnchanged,
+  updateIfUnchanged,
+} from '../../service-calls.ts';
 import { type Action, accepted, lazyValidator } from './action.ts';
 
-interface FloatingIp {
-  readonly id: string;
+interface FloatingIp extends Revised {
   readonly port_id: string | null;
 }
 
-interface AddressedPort {
-  readonly id: string;
+interface AddressedPort extends Revised {
   readonly network_id: string;
   readonly fixed_ips: readonly { readonly ip_address: string; readonly subnet_id: string }[];
 }
@@ -34,16 +38,21 @@ async function portsOf(core: ComputeCore, request: Request, serverId: string) {
 }
 
 const associate = (core: ComputeCore, request: Request, ip: FloatingIp, body: object) =>
-  callService(core, request, neutronCall('PUT', `/floatingips/${ip.id}`, { floatingip: body }));
+  updateIfUnchanged(core, request, 'floatingip', ip, body);
 
 const setFixedIps = (core: ComputeCore, request: Request, port: AddressedPort, spec: object[]) =>
-  callService(
-    core,
-    request,
-    neutronCall('PUT', `/ports/${port.id}`, { port: { fixed_ips: spec } }),
+  updateIfUnchanged(core, request, 'port', port, { fixed_ips: spec });
+
+/** Each action reads, and then makes one conditional update. */
+const repeating = (actions: Readonly<Record<string, Action>>): Record<string, Action> =>
+  Object.fromEntries(
+    Object.entries(actions).map(([name, action]): [string, Action] => [
+      name,
+      { ...action, run: (core, ...rest) => untilUnchanged(core, () => action.run(core, ...rest)) },
+    ]),
   );
 
-export const addressActions: Readonly<Record<string, Action>> = {
+export const addressActions: Readonly<Record<string, Action>> = repeating({
   addFloatingIp: {
     policy: 'os_compute_api:os-floating-ips',
     until: 43,
@@ -113,4 +122,4 @@ export const addressActions: Readonly<Record<string, Action>> = {
       return accepted;
     },
   },
-};
+});

@@ -20,8 +20,9 @@ import { destinationCheck } from '../../hosts/live-compatibility.ts';
 import { recordMigration } from '../../moves.ts';
 import { begin, type Initiator } from '../../operations.ts';
 import { holdQuota } from '../../quotas.ts';
-import { findServer, serverMissing } from '../../rows.ts';
+import { findServer, serverInPath, serverMissing } from '../../rows.ts';
 import { claim, claimOf, type RequestSpec, selectHost } from '../../scheduler.ts';
+import { inTurn } from '../../server-queue.ts';
 import { updateServers } from '../../server-rows.ts';
 import { vmState } from '../../status.ts';
 import type { ServerRow } from '../../tables.ts';
@@ -33,10 +34,12 @@ import {
   lazyValidator,
   refuseState,
   serverInState,
+  withIdleServer,
 } from './action.ts';
 import { setAdminPassword } from './rebuild.ts';
 
-const resizable = ['active', 'stopped'];
+const resizing = { action: 'resize', states: ['active', 'stopped'] } as const;
+const migrating = { ...resizing, action: 'migrate' } as const;
 
 interface Moving {
   readonly action: 'resize' | 'migrate';
@@ -46,35 +49,38 @@ interface Moving {
   readonly forcedHost?: string;
 }
 
-async function beginMove(core: ComputeCore, request: Request, row: ServerRow, moving: Moving) {
-  await core.changeOf(row.project_id, async (transaction) => {
-    const now = await serverInState(transaction, row.id, moving.action, resizable);
-    const { host } = await reschedule(core, transaction, now, moving);
-    const who = { scope: now.project_id, holder: now.id };
-    await holdQuota(core, transaction, who, quotaAmounts(moving.flavor));
-    const id = await begin(core, transaction, request, {
-      server: now,
-      kind: moving.action === 'resize' ? 'server.resize' : 'server.migrate',
-      action: moving.action,
-      workflow: 'server.change',
+async function beginMove(
+  core: ComputeCore,
+  transaction: Tx,
+  request: Request,
+  server: ServerRow,
+  moving: Moving,
+) {
+  const { host } = await reschedule(core, transaction, server, moving);
+  const who = { scope: server.project_id, holder: server.id };
+  await holdQuota(core, transaction, who, quotaAmounts(moving.flavor));
+  const id = await begin(core, transaction, request, {
+    server,
+    kind: moving.action === 'resize' ? 'server.resize' : 'server.migrate',
+    action: moving.action,
+    workflow: 'server.change',
+    input: {
+      serverId: server.id,
+      change: 'resize',
       input: {
-        serverId: now.id,
-        change: 'resize',
-        input: {
-          flavor: moving.flavor,
-          host,
-          before: {
-            flavor: parseFlavor(now.flavor_json),
-            host: now.host,
-            power: now.power,
-            snapshot: core.newId(),
-          },
+        flavor: moving.flavor,
+        host,
+        before: {
+          flavor: parseFlavor(server.flavor_json),
+          host: server.host,
+          power: server.power,
+          snapshot: core.newId(),
         },
       },
-    });
-    const kind = moving.action === 'resize' ? 'resize' : 'migration';
-    await recordMigration(core, transaction, { id, kind, ...sidesOf(now, host, moving.flavor) });
+    },
   });
+  const kind = moving.action === 'resize' ? 'resize' : 'migration';
+  await recordMigration(core, transaction, { id, kind, ...sidesOf(server, host, moving.flavor) });
 }
 
 const sidesOf = (server: ServerRow, host: string, flavor: FlavorSpec) => ({
@@ -137,13 +143,16 @@ export const moveActions: Readonly<Record<string, Action>> = {
     run: async (core, request, row, argument: Resize) => {
       const flavor = embedFlavor(await requestedFlavor(core, request, String(argument.flavorRef)));
       const disk_config = argument['OS-DCF:diskConfig'];
-      const old = parseFlavor(row.flavor_json);
-      if (flavor.id === old.id) throw refused('When resizing, instances must change flavor!');
-      if (flavor.diskGib < old.diskGib && flavor.diskGib !== 0)
-        throw refused("Resize to a smaller disk is not possible: Flavor's disk is too small.");
-      await beginMove(core, request, row, { action: 'resize', flavor, avoidHosts: [] });
-      if (disk_config !== undefined)
-        await updateServers(core.db, (server) => server('id', '=', row.id), { disk_config });
+      await withIdleServer(core, request, row, resizing, async (transaction, server) => {
+        const old = parseFlavor(server.flavor_json);
+        if (flavor.id === old.id) throw refused('When resizing, instances must change flavor!');
+        if (flavor.diskGib < old.diskGib && flavor.diskGib !== 0)
+          throw refused("Resize to a smaller disk is not possible: Flavor's disk is too small.");
+        const moving = { action: resizing.action, flavor, avoidHosts: [] };
+        await beginMove(core, transaction, request, server, moving);
+        if (disk_config !== undefined)
+          await updateServers(transaction, (one) => one('id', '=', server.id), { disk_config });
+      });
       return accepted;
     },
   },
@@ -154,12 +163,14 @@ export const moveActions: Readonly<Record<string, Action>> = {
     argumentFrom: 56,
     check: lazyValidator(fields.nullable(closedObject({ host: fields.optional(fields.text) }))),
     run: async (core, request, row, argument: { host?: string | null }) => {
-      await beginMove(core, request, row, {
-        action: 'migrate',
-        flavor: parseFlavor(row.flavor_json),
-        avoidHosts: row.host === null ? [] : [row.host],
-        ...(argument.host ? { forcedHost: argument.host } : {}),
-      });
+      await withIdleServer(core, request, row, migrating, (transaction, server) =>
+        beginMove(core, transaction, request, server, {
+          action: migrating.action,
+          flavor: parseFlavor(server.flavor_json),
+          avoidHosts: server.host === null ? [] : [server.host],
+          ...(argument.host ? { forcedHost: argument.host } : {}),
+        }),
+      );
       return accepted;
     },
   },
@@ -180,7 +191,10 @@ export const moveActions: Readonly<Record<string, Action>> = {
         throw refused(
           `${row.host} is on shared storage: block migration can not be used with shared storage.`,
         );
-      await beginLiveMigration(core, request, row, argument.host ?? undefined);
+      await inTurn(core, row.id, async () => {
+        const server = await serverInPath(core, request);
+        await beginLiveMigration(core, request, server, argument.host ?? undefined);
+      });
       return accepted;
     },
   },
@@ -201,10 +215,10 @@ export const moveActions: Readonly<Record<string, Action>> = {
       if (request.minor < 14 && sharesDisks && adminPass !== undefined)
         throw refused("admin password can't be changed on existing disk");
       await refuseTarget(core, row, argument.host);
-      await refuseAlive(core, row);
       await core.changeOf(row.project_id, async (transaction) => {
         const now = await findServer(transaction, row.id);
         if (now === undefined) throw serverMissing(row.id);
+        await refuseAlive(core, transaction, now);
         refuseState(now, 'evacuate', ['active', 'stopped', 'error']);
         const { host } = await reschedule(core, transaction, now, {
           flavor: parseFlavor(now.flavor_json),
@@ -337,8 +351,8 @@ async function claimSource(
   await claim(core, transaction, source.id, allocation);
 }
 
-async function refuseAlive(core: ComputeCore, row: ServerRow): Promise<void> {
-  const host = await findRow(core.db, 'compute_host', { name: row.host ?? '' });
+async function refuseAlive(core: ComputeCore, transaction: Tx, row: ServerRow): Promise<void> {
+  const host = await findRow(transaction, 'compute_host', { name: row.host ?? '' });
   if (host !== undefined && isUp(core, host))
     throw refused(`Compute service of ${row.host} is still in use.`);
 }

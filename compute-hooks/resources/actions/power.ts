@@ -4,8 +4,9 @@ import Type from 'typebox';
 import * as fields from '../../fields.ts';
 import { requireCapability } from '../../hosts/driver-choice.ts';
 import { record } from '../../operations.ts';
+import { serverInPath } from '../../rows.ts';
 import type { ServerKind } from '../../status.ts';
-import { beginDelete } from '../servers/servers.ts';
+import { beginDelete, refuseLocked } from '../servers/servers.ts';
 import {
   type Action,
   accepted,
@@ -45,8 +46,12 @@ export const powerActions: Readonly<Record<string, Action>> = {
   },
   forceDelete: {
     policy: 'os_compute_api:os-deferred-delete:force',
-    run: async (core, request, row) => {
-      await core.change((transaction) => beginDelete(core, transaction, request, row));
+    run: async (core, request) => {
+      await core.change(async (transaction) => {
+        const server = await serverInPath(core, request, transaction);
+        refuseLocked(request, server);
+        await beginDelete(core, transaction, request, server);
+      });
       return accepted;
     },
   },

@@ -3,7 +3,7 @@
 import Type from 'typebox';
 import { isFailure } from '#common';
 import { callerOf, type Request } from '../../caller.ts';
-import type { ComputeCore } from '../../core.ts';
+import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-spec.ts';
@@ -19,7 +19,14 @@ import { hostnameOf } from '../servers/create-server.ts';
 import { findImage } from '../servers/find-image.ts';
 import { checkImageFits, checkMinRam, findVolume } from '../servers/server-disks.ts';
 import { changedReply } from '../servers/servers.ts';
-import { type Action, beginChange, changeAction, lazyValidator } from './action.ts';
+import {
+  type Action,
+  beginChange,
+  changeAction,
+  lazyValidator,
+  startChange,
+  withIdleServer,
+} from './action.ts';
 
 const rebuildBody = fields.object({
   imageRef: Type.String({ minLength: 1, maxLength: 255 }),
@@ -40,45 +47,61 @@ const rebuildBody = fields.object({
 type Rebuild = Type.Static<typeof rebuildBody>;
 
 const reimageFrom = 93;
+const rebuilding = {
+  action: 'rebuild',
+  kind: 'server.rebuild',
+  states: ['active', 'stopped', 'error'],
+} as const;
 
 const sourceOf = ({ id, volumeId }: BootImage) => ({ sourceId: volumeId ?? null, imageId: id });
 
-/** Plans the root disk: a new disk, or the same boot volume reimaged. */
-async function newRoot(core: ComputeCore, request: Request, row: ServerRow, image: BootImage) {
-  const disks = await disksOf(core.db, row.id);
-  const root = disks.find(({ kind }) => kind === 'root');
-  if (root !== undefined) {
-    checkImageFits(parseFlavor(row.flavor_json), image);
-    const input = { newVolumeId: core.newId(), oldVolumeId: root.volume_id };
-    return { change: 'rebuild', input: { ...input, ...sourceOf(image) } };
+/** Plans a new root disk. Undefined for a server that boots from a volume. */
+async function newRoot(core: ComputeCore, transaction: Tx, server: ServerRow, image: BootImage) {
+  const root = (await disksOf(transaction, server.id)).find(({ kind }) => kind === 'root');
+  if (root === undefined) {
+    checkMinRam(parseFlavor(server.flavor_json), image);
+    return undefined;
   }
+  checkImageFits(parseFlavor(server.flavor_json), image);
+  const input = { newVolumeId: core.newId(), oldVolumeId: root.volume_id };
+  return { change: 'rebuild', input: { ...input, ...sourceOf(image) } };
+}
+
+/** Plans to reuse the boot volume. */
+async function sameVolume(
+  core: ComputeCore,
+  transaction: Tx,
+  request: Request,
+  row: ServerRow,
+  image: BootImage,
+) {
+  const disks = await disksOf(transaction, row.id);
   const volume = disks.find(({ boot_index }) => boot_index === 0);
   if (volume === undefined || core.volumes === undefined)
     throw refused(`Instance ${row.id} has no boot disk to rebuild. Create a new server instead.`);
-  checkMinRam(parseFlavor(row.flavor_json), image);
   const { volume_id: volumeId } = volume;
   if (request.minor >= reimageFrom) {
-    await checkReimage(core, core.volumes, volumeId, image);
+    await checkReimage(transaction, core.volumes, volumeId, image);
     return { change: 'rebuild-volume', input: { volumeId, image } };
   }
-  const { imageProperties } = await findVolume(core, row.project_id, volumeId);
+  const { imageProperties } = await findVolume(core, row.project_id, volumeId, transaction);
   if (imageProperties.image_id !== image.id)
     throw refused('Unable to rebuild with a different image for a volume-backed server.');
   return { change: 'rebuild-volume', input: { volumeId } };
 }
 
 async function checkReimage(
-  core: ComputeCore,
+  transaction: Tx,
   volumes: ServerVolumes,
   volumeId: string,
   image: BootImage,
 ): Promise<void> {
-  if ((await countAttachments(core.db, volumeId)) > 1)
+  if ((await countAttachments(transaction, volumeId)) > 1)
     throw refused(
       `Invalid volume: Volume ${volumeId} is attached to other servers as well. Detach it from them first.`,
     );
   try {
-    await volumes.checkReimage(volumeId, image);
+    await volumes.checkReimage(volumeId, image, transaction);
   } catch (error) {
     if (!isFailure(error, 'invalid')) throw error;
     throw refused(error.message);
@@ -132,31 +155,28 @@ export const rebuildActions: Readonly<Record<string, Action>> = {
         throw refused('The current driver does not support preserving ephemeral partitions.');
       const image = await findImage(core, request, spec.imageRef);
       await refuseOtherDriver(core.db, row, image);
-      const { change, input } = await newRoot(core, request, row, image);
-      const isVolume = change === 'rebuild-volume';
-      const changed = {
-        ...(await changedBy(core, spec, row, callerOf(request).userId)),
-        ...(isVolume ? {} : { image_id: image.id }),
-        image_json: JSON.stringify(image.properties),
-      };
-      await beginChange(core, request, row, {
-        action: 'rebuild',
-        kind: 'server.rebuild',
-        change,
-        states: ['active', 'stopped', 'error'],
-        input: {
-          ...input,
-          rests: vmState(row) === 'stopped',
-          row: changed,
-        },
+      const fromRequest = await changedBy(core, spec, row, callerOf(request).userId);
+      const changed = await withIdleServer(core, request, row, rebuilding, async (tx, server) => {
+        const root = await newRoot(core, tx, server, image);
+        const plan = root ?? (await sameVolume(core, tx, request, server, image));
+        const columns = {
+          ...fromRequest,
+          ...(root === undefined ? {} : { image_id: image.id }),
+          image_json: JSON.stringify(image.properties),
+        };
+        const input = { ...plan.input, rests: vmState(server) === 'stopped', row: columns };
+        await startChange(core, tx, request, server, { ...rebuilding, change: plan.change, input });
+        return columns;
       });
+      // Before any wait, because the operation is about to start the guest.
+      const adminPass = setAdminPassword(core, row, spec);
       // As in Nova, the response shows the new values, although a GET shows the old ones for now.
       const now = { ...((await findServer(core.db, row.id)) ?? row), ...changed };
       // This response calls the attribute `user_data`.
       const { 'OS-EXT-SRV-ATTR:user_data': _, ...shown } = await changedReply(core, request, now);
       const server = {
         ...shown,
-        adminPass: setAdminPassword(core, row, spec),
+        adminPass,
         ...(request.minor >= 54 ? { key_name: now.key_name } : {}),
         ...(request.minor >= 57 ? { user_data: now.user_data } : {}),
       };

@@ -3,7 +3,13 @@ import type { Request } from '../../caller.ts';
 import type { ComputeCore } from '../../core.ts';
 import { conflicting, missing } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { callService, neutronCall } from '../../service-calls.ts';
+import {
+  callService,
+  neutronCall,
+  type Revised,
+  untilUnchanged,
+  updateIfUnchanged,
+} from '../../service-calls.ts';
 import type { ServerRow } from '../../tables.ts';
 import { type Action, accepted, lazyValidator, refuseState } from './action.ts';
 
@@ -12,8 +18,7 @@ interface Group {
   readonly name: string;
 }
 
-interface GroupedPort {
-  readonly id: string;
+interface GroupedPort extends Revised {
   readonly security_groups: readonly string[];
   readonly port_security_enabled?: boolean;
 }
@@ -61,15 +66,12 @@ async function portsOf(core: ComputeCore, request: Request, row: ServerRow) {
   throw missing(`Security group: instance ${row.id} could not be found as device id on any ports`);
 }
 
-async function setGroups(
+const setGroups = (
   core: ComputeCore,
   request: Request,
   port: GroupedPort,
-  security_groups: readonly string[],
-): Promise<void> {
-  const call = neutronCall('PUT', `/ports/${port.id}`, { port: { security_groups } });
-  await callService(core, request, call);
-}
+  ids: readonly string[],
+) => updateIfUnchanged(core, request, 'port', port, { security_groups: ids });
 
 export const securityGroupActions: Readonly<Record<string, Action>> = {
   addSecurityGroup: {
@@ -78,9 +80,11 @@ export const securityGroupActions: Readonly<Record<string, Action>> = {
     run: async (core, request, row, { name }: { name: string }) => {
       refuseState(row, 'add_security_group', states);
       const group = await groupNamed(core, request, row, name);
-      for (const port of await portsOf(core, request, row))
-        if (!port.security_groups.includes(group.id))
-          await setGroups(core, request, port, [...port.security_groups, group.id]);
+      await untilUnchanged(core, async () => {
+        for (const port of await portsOf(core, request, row))
+          if (!port.security_groups.includes(group.id))
+            await setGroups(core, request, port, [...port.security_groups, group.id]);
+      });
       return accepted;
     },
   },
@@ -90,18 +94,20 @@ export const securityGroupActions: Readonly<Record<string, Action>> = {
     run: async (core, request, row, { name }: { name: string }) => {
       refuseState(row, 'remove_security_group', states);
       const group = await groupNamed(core, request, row, name);
-      const having = (await portsOf(core, request, row)).filter(({ security_groups: all }) =>
-        all.includes(group.id),
-      );
-      if (having.length === 0)
-        throw missing(`Security group ${name} not associated with the instance ${row.id}`);
-      for (const port of having)
-        await setGroups(
-          core,
-          request,
-          port,
-          port.security_groups.filter((id) => id !== group.id),
+      await untilUnchanged(core, async () => {
+        const having = (await portsOf(core, request, row)).filter(({ security_groups: all }) =>
+          all.includes(group.id),
         );
+        if (having.length === 0)
+          throw missing(`Security group ${name} not associated with the instance ${row.id}`);
+        for (const port of having)
+          await setGroups(
+            core,
+            request,
+            port,
+            port.security_groups.filter((id) => id !== group.id),
+          );
+      });
       return accepted;
     },
   },

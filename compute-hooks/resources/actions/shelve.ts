@@ -2,9 +2,23 @@
 import Type from 'typebox';
 import * as fields from '../../fields.ts';
 import { parseFlavor } from '../../guests/flavor-spec.ts';
-import { begin } from '../../operations.ts';
-import { type Action, accepted, changeAction, lazyValidator, serverInState } from './action.ts';
+import {
+  type Action,
+  accepted,
+  type ChangeSpec,
+  changeAction,
+  lazyValidator,
+  startChange,
+  withIdleServer,
+} from './action.ts';
 import { reschedule } from './moves.ts';
+
+const unshelving: ChangeSpec = {
+  action: 'unshelve',
+  kind: 'server.unshelve',
+  change: 'unshelve',
+  states: ['shelved', 'shelved_offloaded'],
+};
 
 export const shelveActions: Readonly<Record<string, Action>> = {
   shelve: changeAction('os-shelve:shelve', {
@@ -31,23 +45,13 @@ export const shelveActions: Readonly<Record<string, Action>> = {
       ),
     ),
     run: async (core, request, row, argument: { availability_zone?: string; host?: string }) => {
-      await core.changeOf(row.project_id, async (transaction) => {
-        const now = await serverInState(transaction, row.id, 'unshelve', [
-          'shelved',
-          'shelved_offloaded',
-        ]);
+      await withIdleServer(core, request, row, unshelving, async (transaction, now) => {
         const placed = await reschedule(core, transaction, now, {
           flavor: parseFlavor(now.flavor_json),
           zone: argument.availability_zone ?? null,
           ...(argument.host === undefined ? {} : { forcedHost: argument.host }),
         });
-        await begin(core, transaction, request, {
-          server: now,
-          kind: 'server.unshelve',
-          action: 'unshelve',
-          workflow: 'server.change',
-          input: { serverId: now.id, change: 'unshelve', input: placed },
-        });
+        await startChange(core, transaction, request, now, { ...unshelving, input: placed });
       });
       return accepted;
     },

@@ -36,9 +36,15 @@ import { groupNamed } from '../actions/security-groups.ts';
 import { requestedFlavor } from '../flavors.ts';
 import { findKeypair } from '../keypairs.ts';
 import { findImage } from './find-image.ts';
-import { blockDevice, type DiskRequest, disksFor, isDevice } from './server-disks.ts';
+import {
+  blockDevice,
+  type DiskRequest,
+  disksFor,
+  isDevice,
+  reserveVolume,
+} from './server-disks.ts';
 import { driverRequest, storedDriver } from './server-driver.ts';
-import { networksField, type PortRequest, portsFor } from './server-networks.ts';
+import { insertPort, networksField, type PortRequest, portsFor } from './server-networks.ts';
 import { linksOf } from './server-views.ts';
 import { dropVolumes, withVolumes } from './server-volumes.ts';
 
@@ -345,7 +351,7 @@ async function makeOne(
         }
       : { ...row, ...placed, driver: storedDriver(hosts, placed.host, placing) };
   await insertServer(transaction, stored);
-  await insertParts(core, transaction, row.id, plan);
+  await insertParts(core, transaction, stored, plan);
   if (stored.host !== null)
     await begin(core, transaction, request, {
       server: stored,
@@ -357,7 +363,8 @@ async function makeOne(
   return stored;
 }
 
-async function insertParts(core: ComputeCore, transaction: Tx, serverId: string, plan: Plan) {
+async function insertParts(core: ComputeCore, transaction: Tx, server: ServerRow, plan: Plan) {
+  const serverId = server.id;
   const created_at_us = core.clock.nowUs();
   const disks = plan.disks.map((disk, at) => {
     const id = core.newId();
@@ -376,10 +383,15 @@ async function insertParts(core: ComputeCore, transaction: Tx, serverId: string,
       delete_on_termination: disk.deleteOnTermination ? 1 : 0,
       tag,
       connected: 0,
+      attachment_id: null,
       created_at_us: created_at_us + at,
     };
   });
   if (disks.length > 0) await insertRows(transaction, 'compute_disk', disks);
+  // The operation reserves new volumes when they are ready. A server without a host has none.
+  for (const [at, disk] of disks.entries())
+    if (disk.kind === 'volume' && plan.disks[at]?.newVolume === undefined && server.host !== null)
+      await reserveVolume(core, transaction, server, disk);
   const ports = plan.ports.map((port, position) => ({
     port_id: port.portId ?? core.newId(),
     server_id: serverId,
@@ -390,7 +402,7 @@ async function insertParts(core: ComputeCore, transaction: Tx, serverId: string,
     tag: port.tag,
     made: 0,
   }));
-  if (ports.length > 0) await insertRows(transaction, 'compute_port', ports);
+  for (const port of ports) await insertPort(transaction, port);
 }
 
 function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): ServerRow {

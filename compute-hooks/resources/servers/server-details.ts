@@ -31,9 +31,20 @@ export function serverDetailRoutes(core: ComputeCore): Route<ComputeCaller>[] {
   ];
 }
 
-async function writeTags(core: ComputeCore, row: ServerRow, tags: string[]): Promise<void> {
-  const set = { tags_json: JSON.stringify(tags), updated_at_us: core.clock.latestUs() };
-  await updateServers(core.db, (server) => server('id', '=', row.id), set);
+/** Returns the previous tags. `change` gets them in the transaction, so that none is lost. */
+function changeTags(
+  core: ComputeCore,
+  request: Request,
+  change: (tags: readonly string[], row: ServerRow) => readonly string[],
+): Promise<readonly string[]> {
+  return core.change(async (transaction) => {
+    const row = await serverInPath(core, request, transaction);
+    const before = fields.parseList(row.tags_json);
+    const after = change(before, row);
+    const set = { tags_json: JSON.stringify(after), updated_at_us: core.clock.latestUs() };
+    if (after !== before) await updateServers(transaction, (one) => one('id', '=', row.id), set);
+    return before;
+  });
 }
 
 function metadataRoutes(core: ComputeCore): Route<ComputeCaller>[] {
@@ -60,20 +71,19 @@ function metadataRoutes(core: ComputeCore): Route<ComputeCaller>[] {
     },
     statuses: { delete: 204 },
     read: async (request) => fields.parseMap((await serverInPath(core, request)).metadata_json),
-    change: async (request, after) => {
-      const row = await serverInPath(core, request);
-      const metadata = after(fields.parseMap(row.metadata_json));
-      refuseLocked(request, row);
-      await checkMetadataQuota(core, row.project_id, metadata);
-      const set = {
-        metadata_json: JSON.stringify(metadata),
-        updated_at_us: core.clock.latestUs(),
-      };
-      await core.change((tx) =>
-        changeServers(core, tx, (server) => server('id', '=', row.id), set),
-      );
-      return metadata;
-    },
+    change: (request, after) =>
+      core.change(async (transaction) => {
+        const row = await serverInPath(core, request, transaction);
+        const metadata = after(fields.parseMap(row.metadata_json));
+        refuseLocked(request, row);
+        await checkMetadataQuota(core, row.project_id, metadata, transaction);
+        const set = {
+          metadata_json: JSON.stringify(metadata),
+          updated_at_us: core.clock.latestUs(),
+        };
+        await changeServers(core, transaction, (server) => server('id', '=', row.id), set);
+        return metadata;
+      }),
     missing: () => computeFailure('missing', { why: 'Metadata item was not found' }),
     mismatched: () => refused('Request body and URI mismatch'),
   });
@@ -104,8 +114,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       body: fields.object({ tags: Type.Array(tag, { maxItems: tagsMax }) }),
       handle: async (request) => {
         const tags = [...new Set(request.body.tags)];
-        const row = await serverInPath(core, request);
-        await writeTags(core, row, tags);
+        await changeTags(core, request, () => tags);
         return { body: { tags } };
       },
     }),
@@ -114,7 +123,7 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions,
       target,
       handle: async (request) => {
-        await writeTags(core, await serverInPath(core, request), []);
+        await changeTags(core, request, () => []);
         return { status: 204 };
       },
     }),
@@ -134,18 +143,20 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions,
       target,
       handle: async (request) => {
-        const row = await serverInPath(core, request);
         const name = parameter(request, 'tag');
         if (!/^[^,/]{1,60}$/.test(name)) throw refused(`Invalid tag '${name.slice(0, 64)}'`);
-        const tags = tagsOf(row);
-        if (tags.includes(name)) return { status: 204 };
-        if (tags.length >= tagsMax)
-          throw refused(`The number of tags exceeded the per-server limit ${tagsMax}`);
-        await writeTags(core, row, [...tags, name]);
+        const before = await changeTags(core, request, (tags) => {
+          if (tags.includes(name)) return tags;
+          if (tags.length >= tagsMax)
+            throw refused(`The number of tags exceeded the per-server limit ${tagsMax}`);
+          return [...tags, name];
+        });
+        if (before.includes(name)) return { status: 204 };
+        const id = parameter(request, 'server_id');
         return {
           status: 201,
           headers: {
-            Location: `${request.baseUrl}/v2.1/servers/${row.id}/tags/${encodeURIComponent(name)}`,
+            Location: `${request.baseUrl}/v2.1/servers/${id}/tags/${encodeURIComponent(name)}`,
           },
         };
       },
@@ -155,12 +166,11 @@ function tagRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       versions,
       target,
       handle: async (request) => {
-        const row = await serverInPath(core, request);
         const name = parameter(request, 'tag');
-        const tags = tagsOf(row);
-        if (!tags.includes(name)) throw missing(row, name);
-        const others = tags.filter((one) => one !== name);
-        await writeTags(core, row, others);
+        await changeTags(core, request, (tags, row) => {
+          if (!tags.includes(name)) throw missing(row, name);
+          return tags.filter((one) => one !== name);
+        });
         return { status: 204 };
       },
     }),

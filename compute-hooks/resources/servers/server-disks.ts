@@ -2,11 +2,13 @@
 import Type, { type Static } from 'typebox';
 import { isFailure } from '#common';
 import { flagOf, type Request } from '../../caller.ts';
-import type { ComputeCore } from '../../core.ts';
+import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import type { FlavorSpec } from '../../guests/flavor-spec.ts';
 import type { BootImage } from '../../neighbours.ts';
+import { attachmentOf } from '../../rows.ts';
+import type { DiskRow, ServerRow } from '../../tables.ts';
 import { findImage } from './find-image.ts';
 
 export const blockDevice = fields.object({
@@ -245,7 +247,8 @@ async function volumeDisk(
 ): Promise<Omit<DiskRequest, 'device'>> {
   const id = mapping.uuid ?? mapping.volume_id ?? '';
   const volume = await findVolume(core, projectId, id);
-  if (volume.status !== 'available' && !(volume.multiattach && volume.status === 'in-use'))
+  // The reservation decides whether a multiattach volume can be shared.
+  if (volume.status !== 'available' && !volume.multiattach)
     throw refused(
       `Block Device Mapping is Invalid: volume ${id} is ${volume.status}, not available. Detach it, or wait until it is available.`,
     );
@@ -261,14 +264,44 @@ async function volumeDisk(
   };
 }
 
-export async function findVolume(core: ComputeCore, projectId: string, id: string) {
+export async function findVolume(
+  core: ComputeCore,
+  projectId: string,
+  id: string,
+  transaction?: Tx,
+) {
   if (core.volumes === undefined)
     throw computeFailure('not-implemented', { what: 'Attaching volumes' });
   try {
-    return await core.volumes.find(id, projectId);
+    return await core.volumes.find(id, projectId, transaction);
   } catch (error) {
     if (isFailure(error, 'missing'))
       throw computeFailure('missing', { why: `Volume ${id} could not be found.` }, error);
     throw error;
+  }
+}
+
+/** Takes the volume for the server in the request's transaction, so that a rival is refused. */
+export async function reserveVolume(
+  core: ComputeCore,
+  transaction: Tx,
+  server: ServerRow,
+  disk: Pick<DiskRow, 'id' | 'attachment_id' | 'volume_id'>,
+): Promise<void> {
+  const reservation = {
+    attachmentId: attachmentOf(disk),
+    volumeId: disk.volume_id,
+    projectId: server.project_id,
+    serverId: server.id,
+  };
+  try {
+    await core.volumes?.reserve(reservation, transaction);
+  } catch (error) {
+    if (!isFailure(error, 'invalid') && !isFailure(error, 'missing')) throw error;
+    throw computeFailure(
+      error.kind === 'missing' ? 'missing' : 'refused',
+      { why: error.message },
+      error,
+    );
   }
 }

@@ -2,12 +2,14 @@
 
 import Type, { type Static } from 'typebox';
 import { unlessMissing } from '#cloud/operations';
+import { findRow } from '#cloud/state';
 import { isFailure } from '#common';
 import type { Request } from '../../caller.ts';
-import type { ComputeCore } from '../../core.ts';
+import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, conflicting, refused, schemaInvalid } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import type { ServerPorts } from '../../neighbours.ts';
+import type { PortRow } from '../../tables.ts';
 
 const network = fields.object({
   uuid: Type.Optional(fields.uuid),
@@ -102,6 +104,15 @@ async function refuseForeign(ports: ServerPorts, projectId: string, id: string):
 async function networkOf(ports: ServerPorts, projectId: string, portId: string): Promise<string> {
   const port = await unlessMissing(ports.get(portId));
   if (port?.projectId !== projectId) throw refused(`Port id ${portId} could not be found.`);
-  if (port.deviceId !== '') throw conflicting(`Port ${portId} is still in use.`);
+  if (port.deviceId !== '') throw portInUse(portId);
   return port.networkId;
+}
+
+const portInUse = (id: string) => conflicting(`Port ${id} is still in use.`);
+
+/** The row claims the port against other servers. The operation sets its `device_id` later. */
+export async function insertPort(transaction: Tx, port: PortRow): Promise<void> {
+  const rival = await findRow(transaction, 'compute_port', { port_id: port.port_id }, ['port_id']);
+  if (rival !== undefined) throw portInUse(port.port_id);
+  await transaction.insertInto('compute_port').values(port).execute();
 }

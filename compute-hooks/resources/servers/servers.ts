@@ -7,12 +7,20 @@ import {
   type Route,
   requestedSoftDeleteMs,
 } from '#cloud/api';
-import { type ComputeCaller, callerOf, compute, flagOf, type Request } from '../../caller.ts';
+import {
+  type ComputeCaller,
+  callerOf,
+  compute,
+  flagOf,
+  parameter,
+  type Request,
+} from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { begin, type Initiator } from '../../operations.ts';
 import { serverInPath, serverTarget } from '../../rows.ts';
+import { inTurn } from '../../server-queue.ts';
 import { updateServers } from '../../server-rows.ts';
 import type { ServerRow } from '../../tables.ts';
 import { listServers } from './server-list.ts';
@@ -124,14 +132,18 @@ export function serverRoutes(core: ComputeCore): Route<ComputeCaller>[] {
       handle: async (request) => {
         const restorable = flagOf(request.query.get('restorable'), 'restorable');
         const retiredMs = requestedSoftDeleteMs(request.query, refused);
-        await core.change(async (transaction) => {
-          const row = await serverInPath(core, request, transaction);
-          refuseLocked(request, row);
-          if (row.made === 0) return await beginDelete(core, transaction, request, row);
-          if (retiredMs !== undefined)
-            return await beginRetire(core, transaction, request, row, retiredMs);
-          await beginDeleteOrKeep(core, transaction, request, row, restorable);
-        });
+        const attempt = () =>
+          core.change(async (transaction) => {
+            const row = await serverInPath(core, request, transaction);
+            refuseLocked(request, row);
+            if (row.made === 0) return await beginDelete(core, transaction, request, row);
+            if (retiredMs !== undefined)
+              return await beginRetire(core, transaction, request, row, retiredMs);
+            await beginDeleteOrKeep(core, transaction, request, row, restorable);
+          });
+        // Only a final deletion preempts the running operation.
+        const isFinal = retiredMs === undefined && softDeleteMs(core, restorable) === 0;
+        await (isFinal ? attempt() : inTurn(core, parameter(request, 'server_id'), attempt));
         return { status: 204 };
       },
     }),

@@ -59,6 +59,7 @@ async function dropPort(
 
 export const deviceChanges: Readonly<Record<string, Change>> = {
   'attach-volume': {
+    isBegunByRequest: true,
     run: async (core, step) => {
       const disk = await theDisk(core, step);
       if (disk === undefined) return undefined;
@@ -89,6 +90,7 @@ export const deviceChanges: Readonly<Record<string, Change>> = {
     },
   },
   'attach-port': {
+    isBegunByRequest: true,
     run: async (core, step) => {
       const { server } = step;
       await ensurePorts(core, server);

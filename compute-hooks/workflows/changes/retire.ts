@@ -59,6 +59,7 @@ export const retireChanges: Readonly<Record<string, Change>> = {
     },
   },
   unretire: {
+    isBegunByRequest: true,
     run: async (core, { server, input, signal, write }) => {
       const row = { host: String(input.host), zone: String(input.zone) };
       await write(row);

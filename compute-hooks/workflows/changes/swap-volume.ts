@@ -1,7 +1,7 @@
 /**
  * Volume swap: replaces a running server's volume with a copy, under the same device name.
  *
- *  1. The new volume is reserved, and the hypervisor mirrors the old one to it.
+ *  1. The request reserves the new volume, and the hypervisor mirrors the old one to it.
  *  2. The guest pauses, which flushes both, and the row is switched. This is the point of no
  *     return. Invariant: the new volume has every acknowledged write, whatever crashes.
  *  3. The hypervisor pivots to the new volume, and the guest resumes.
@@ -27,6 +27,7 @@ interface Swap {
 
 export const swapChanges: Readonly<Record<string, Change>> = {
   'swap-volume': {
+    isBegunByRequest: true,
     run: async (core, step) => {
       const swap = await findSwap(core, step);
       if (swap === undefined) return undefined;

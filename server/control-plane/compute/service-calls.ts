@@ -9,7 +9,7 @@ export function serviceCalls(
   ask: InProcessCall,
 ): ServiceCalls {
   return {
-    call: async ({ token, service, method, path, body, type, version }) => {
+    call: async ({ token, service, method, path, body, type, version, revision }) => {
       const bytes = body === undefined || Buffer.isBuffer(body) ? body : JSON.stringify(body);
       const kind =
         type ?? (Buffer.isBuffer(body) ? 'application/octet-stream' : 'application/json');
@@ -21,6 +21,7 @@ export function serviceCalls(
           host,
           'x-auth-token': token,
           ...(version === undefined ? {} : { 'openstack-api-version': version }),
+          ...(revision === undefined ? {} : { 'if-match': `revision_number=${revision}` }),
           ...(bytes === undefined ? {} : { 'content-type': kind }),
         },
         ...(bytes === undefined ? {} : { body: bytes }),
