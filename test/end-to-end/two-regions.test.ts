@@ -137,3 +137,12 @@ test('a region serves while the other is down, which catches up when it returns'
   await replicate(paris);
   expect(String(await readObject(osloS3, { Bucket, Key: 'meanwhile' }))).toBe('accepted');
 });
+
+test('after a region is lost, its copies are listed as missing', async () => {
+  oslo.cloud.killNine();
+  const printed = await paris.cloud.pileus(['region', 'remove', 'oslo', '--lost']);
+  expect(printed).toContain('Fewer copies than asked for: 1 bucket and 1 volume');
+  expect((await paris.machine.call('status')).problems).toContainEqual(
+    expect.stringMatching(/\/shared \(none in oslo\)\. Remedy: .*pileus region protect/),
+  );
+});

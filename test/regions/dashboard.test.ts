@@ -82,3 +82,12 @@ test("the operator sees the lag, and the switch opens the other region's page", 
   await person.button('oslo').press('Enter');
   await person.page.waitForURL(`${(await machines.get('m2').info()).endpoints.dashboard}machines`);
 });
+
+test('after the loss of a region, the operator sees what has only one copy', async () => {
+  await machines.get('m2').powerOff();
+  await machines.get('m1').pileus(['region', 'remove', 'oslo', '--lost']);
+  await person.show('machines');
+  await person.row('team/photos').getByText('No copy').waitFor();
+  await person.page.getByText('Volumes with fewer copies than they asked for').waitFor();
+  await checkPage(person, 'too-few-copies');
+});
