@@ -14,16 +14,13 @@ import { inParallel } from '#common';
 import { until } from '#common/testing/until';
 import { TestMachines } from '../support/machines/test-machines.ts';
 import { joinSites, type Site, texts } from './bucket-sites.ts';
+import { percentile, report, upTo } from './figures.ts';
 
 const objects = Number(process.env.PILEUS_TEST_OBJECTS ?? 200_000);
 const mebibytes = Number(process.env.PILEUS_TEST_MIB ?? 1024);
 const seconds = Number(process.env.PILEUS_TEST_SECONDS ?? 60);
 const mib = 2 ** 20;
 const small = randomBytes(4096);
-const upTo = (length: number) => Array.from({ length }, (_, at) => at);
-const percentile = (values: readonly number[], share: number) =>
-  values.toSorted((a, b) => a - b)[Math.ceil(values.length * share) - 1] ?? Number.NaN;
-const report = (line: string) => process.stdout.write(`${line}\n`);
 
 let machines: TestMachines;
 let paris: Site;

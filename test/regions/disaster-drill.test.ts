@@ -1,22 +1,33 @@
-/** The drill of docs/regions.md as printed, and the real clients' other replication commands. */
-// @needs root namespaces procps images awscli python3-openstackclient python3-cinderclient
+/**
+ * The drills of docs/regions.md as printed, and the real clients' other replication commands.
+ * PILEUS_TEST_ROUNDS (1) repeats the disaster drill, each time on new clouds.
+ */
+// @needs root namespaces procps images awscli python3-openstackclient python3-cinderclient python3-swiftclient
 
 import * as fs from 'node:fs';
-import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { scriptOf } from '../conformance/guides/guide-script.ts';
 import { launcher } from '../support/cloud.ts';
 import { TestMachines } from '../support/machines/test-machines.ts';
+import { drillScript, expectDrillOutput } from './drill-script.ts';
+
+const rounds = Number(process.env.PILEUS_TEST_ROUNDS ?? 1);
 
 let machines: TestMachines;
 let folder: string;
 
-beforeAll(async () => {
+beforeEach(async () => {
   machines = await TestMachines.start('drill', { count: 1, disks: 0 });
-  folder = dirname(machines.get('m1').data);
+  // `keepLogs` looks below this folder.
+  folder = machines.get('m1').data;
+  fs.mkdirSync(folder);
   fs.writeFileSync(join(folder, 'pileus'), `#!/bin/sh\nexec ${launcher} "$@"\n`, { mode: 0o755 });
 });
-afterAll(() => machines?.remove());
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') process.stdout.write(`logs: ${machines.keepLogs()}\n`);
+  await machines?.remove();
+});
 
 const run = (script: string) =>
   machines.get('m1').sh(`cd ${folder}; set -x\n${script}`, {
@@ -24,18 +35,27 @@ const run = (script: string) =>
     timeoutMs: 600_000,
   });
 
-test('the disaster drill works as printed', async () => {
-  const printed = await run(scriptOf('regions.md', 'Disaster drill'));
-  expect(printed).toContain('region oslo: connected, lag');
-  expect(printed).toMatch(/ordered in paris.*ordered in oslo/s);
-  expect(printed).not.toContain('Pattern verification failed');
-  expect(printed.match(/^read \d+\/\d+ bytes/gm)).toHaveLength(2);
+for (let round = 1; round < rounds; round++)
+  test(`the disaster drill works as printed, round ${round}`, async () => {
+    expectDrillOutput(await run(drillScript));
+  });
+
+test('the disaster drill works as printed, and so does the return of a region', async () => {
+  const mark = 'the second drill begins';
+  const returning = scriptOf('regions.md', 'A region that returns');
+  const [first = '', second] = (await run(`${drillScript}echo ${mark}\n${returning}`)).split(mark);
+  expectDrillOutput(first);
+  expect(second).toMatch(/^ordered in lyon$/m);
+  expect(second).toMatch(/^read 1048576\/1048576 bytes/m);
+  expect(second).not.toContain('Pattern verification failed');
 });
 
 test('cinder and openstack replicate a group, fail it over, and freeze a host', async () => {
   const printed = await run(`
-    ./pileus up --data paris; ./pileus up --data oslo
+    ${drillScript.slice(0, drillScript.indexOf('./pileus policy add'))}
     . paris/openrc
+    openstack volume type create --property replication_enabled='<is> True' mirrored
+    openstack volume create --type mirrored --size 1 ledger
     export OS_VOLUME_API_VERSION=3.38
     await() { until [[ $(OS_REGION_NAME=$1 cinder group-show shop) =~ replication_status[\\ |]+$2 ]]; do sleep 2; done; }
     cinder group-type-create together
