@@ -40,7 +40,7 @@ export interface Position {
 
 export interface Update {
   readonly to: Position;
-  /** The epoch that the changes build on. Without it they replace all rows, or those of `repair`. */
+  /** The epoch that the changes build on. Otherwise they replace all rows or partitions. */
   readonly from?: number;
   readonly changes?: Buffer;
   /** Those that the replica lacks. Release 0.3 sends none. */

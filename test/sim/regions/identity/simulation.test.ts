@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest';
 import { simulateRegionIdentity } from './simulation.ts';
 
-test.each([1, 2])('seed %i: revocations and acknowledged changes survive', async (seed) => {
-  const { violations, operations } = await simulateRegionIdentity({ seed, days: 0.002 });
-  const command = `./pileus sim --only region-identity --seed ${seed} --days 0.002 --events`;
+test('revocations and acknowledged changes survive each kind of disaster', async () => {
+  const { violations, operations } = await simulateRegionIdentity({ seed: 1, days: 0.0015 });
+  const command = './pileus sim --only region-identity --seed 1 --days 0.0015 --events';
   expect(violations, command).toEqual([]);
-  expect(operations).toBeGreaterThan(20);
+  expect(operations).toBeGreaterThan(80);
 });

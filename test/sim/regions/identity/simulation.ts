@@ -15,7 +15,7 @@ import { IdentityClients } from './clients.ts';
 import { IdentityRegion, type IdentityWorld, type MachineSnapshot } from './identity-region.ts';
 import { IdentityModel } from './model.ts';
 
-/** About twenty episodes. Tokens live longer, so none ends by expiry. */
+/** About fifty episodes. Tokens live longer, so none ends by expiry. */
 const daysMax = 0.01;
 const disasters = ['none', 'kill', 'handover', 'force', 'rollback', 'replace'] as const;
 const quiet = () => {};
@@ -29,7 +29,12 @@ export async function simulateRegionIdentity(
   const allowed = disasters.filter((name) => !options.without?.includes(name));
   try {
     await episodes.begin();
-    while (!scene.isOver) await episodes.run(scene.pick(allowed));
+    // Each round has every disaster once, so that a short run meets them all.
+    for (let left = allowed; !scene.isOver; ) {
+      const disaster = scene.pick(left);
+      left = left.length > 1 ? left.filter((name) => name !== disaster) : allowed;
+      await episodes.run(disaster);
+    }
   } finally {
     episodes.close();
     fs.rmSync(folder, { recursive: true, force: true });
@@ -37,7 +42,7 @@ export async function simulateRegionIdentity(
   return scene.report();
 }
 
-/** Virtual time advances only within `sleep`, `command`, a region's start and a client's request. */
+/** Virtual time advances only in `sleep`, `command`, a region's start and a client's request. */
 class Episodes {
   private readonly world: IdentityWorld;
   private readonly scene: SimulationRun;
