@@ -6,8 +6,8 @@
  * the clocks show. An object that nobody spares must be freed.
  */
 import { hash } from 'node:crypto';
-import { type BackgroundWork, defaultsOf } from '#common';
-import { legalHoldField, type ObjectInfo, tagsField } from '#objects';
+import { type BackgroundWork, defaultsOf, pollUntil } from '#common';
+import { legalHoldField, type ObjectInfo, regionsOf, tagsField } from '#objects';
 import { s3Settings } from '#proxy';
 import { lifecycleDocument } from '../../../proxy/s3/config/lifecycle.ts';
 import { lifecycleWork } from '../../../proxy/s3/lifecycle/worker.ts';
@@ -108,25 +108,37 @@ export class Expiry {
   }
 
   private async letExpire(client: Client): Promise<void> {
-    const { key, info } = await putExpiring(client);
+    const key = newKey(this.world);
+    const info = await putExpiring(client, key);
     this.abandoned.push({ ...key, dueUs: info.modifiedUs + (dayS + 2) * 1e6 });
   }
 
+  /** Mostly the home takes the object, so that its clock makes it due, and another spares it. */
   private async raceWorkers(client: Client, spare: Sparing): Promise<void> {
     const { world, history } = client;
-    const { key, info } = await putExpiring(client);
-    const other = clientIn(client, world.pick(world.regions));
-    await world.time.sleep(world.pick([0.5, 0.9, 1]) * dayS * 1000);
-    if ((await history.read(other.region, key, other.member)) === undefined) return;
-    if (world.random.below(3) === 0)
-      for (const region of world.regions)
-        world.cut(other.region, region, world.pick([4, 12]) * 1e3);
-    await spare(other, key, info);
-    // The second round meets the versions that the first has made noncurrent.
-    for (const afterMs of [world.pick([0, dayS * 500]), dayS * 1200]) {
-      await world.time.sleep(afterMs);
-      await this.runWorkers();
-    }
+    const { time, random, regions } = world;
+    const key = newKey(world);
+    const bucket = regionsOf((await refOf(client.member, key)).container);
+    const homeName = bucket?.copies.find(({ tag }) => tag === bucket.home)?.region;
+    const home = regions.find(({ name }) => name === homeName) ?? client.region;
+    const others = regions.filter((region) => region !== home);
+    const writer = clientIn(client, world.pick([home, home, client.region]));
+    const other = clientIn(client, world.pick([home, ...others, ...others, ...others]));
+    const info = await putExpiring(writer, key);
+    const dueUs = info.deleteAtS ? (info.deleteAtS + 1) * 1e6 : info.modifiedUs + dayS * 1e6;
+    const dueInMs = () => Math.min(dueUs - writer.member.clock.nowUs(), 2 * dayS * 1e6) / 1000;
+    const isSeen = async () => (await history.read(other.region, key, other.member)) !== undefined;
+    if (!(await pollUntil({ clock: time, everyMs: 700, limitMs: dayS * 1000 }, isSeen))) return;
+    // An object cannot be changed after its `X-Delete-At`, so that change must be held back.
+    const isEarly = spare === changeAttributes && info.deleteAtS !== undefined;
+    if (isEarly) world.cut(other.region, home, dueInMs() + 300);
+    const sparing = time
+      .sleep(isEarly ? 0 : dueInMs() + random.unit() * 300)
+      .then(() => spare(other, key, info));
+    await Promise.all([sparing, time.sleep(dueInMs()).then(() => this.runWorkers())]);
+    // This round meets the versions that the first has made noncurrent.
+    await time.sleep(dayS * 1200);
+    await this.runRound(home);
   }
 
   /** A rule may abort the upload. If it completes all the same, the object must be whole. */
@@ -152,13 +164,11 @@ const newKey = (world: RegionsWorld): Key => ({
   name: `${expiringPrefix}${world.random.bytes(4).toString('hex')}`,
 });
 
-async function putExpiring(client: Client): Promise<{ key: Key; info: ObjectInfo }> {
+async function putExpiring(client: Client, key: Key): Promise<ObjectInfo> {
   const { world, region, member } = client;
-  const key = newKey(world);
   const isByRule = world.random.below(2) === 0;
   world.note(`${region.name}: ${keyText(key)}: expires by ${isByRule ? 'rule' : 'X-Delete-At'}`);
-  if (isByRule)
-    return { key, info: await put(client, key, { system: { [tagsField]: 'expires=yes' } }) };
+  if (isByRule) return await put(client, key, { system: { [tagsField]: 'expires=yes' } });
   const deleteAtS = Math.ceil(member.clock.nowUs() / 1e6) + dayS;
   const address = { account, container: key.bucket, object: key.name };
   await queueExpiry(member, address, deleteAtS, { frees: false });
@@ -166,7 +176,7 @@ async function putExpiring(client: Client): Promise<{ key: Key; info: ObjectInfo
   // As `stages/expirer.ts` does for an upload that outlasted its expiry.
   const nowS = Math.floor(member.clock.latestUs() / 1e6);
   if (nowS > deleteAtS) await queueExpiry(member, address, nowS, { frees: true });
-  return { key, info };
+  return info;
 }
 
 const rewrite: Sparing = async (client, key) =>
