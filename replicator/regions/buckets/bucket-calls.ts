@@ -128,7 +128,7 @@ export interface CopyReport {
   readonly settings: BucketSettings | undefined;
   readonly ended: readonly EndedCopy[];
   readonly floorUs: number;
-  /** The caller has all that the callee acknowledged before this time by its clock. 0 if unknown. */
+  /** The caller has all that the callee acknowledged before this time, by its clock; or 0. */
   readonly sentUntilUs: number;
   /** The time since `sentUntilUs`. */
   readonly lagUs: number;
@@ -180,7 +180,7 @@ export interface BucketCalls {
   compare(bucket: BucketRef, range: RowRange): Promise<readonly string[] | undefined>;
   /** Sends one name to the caller. */
   flush(bucket: BucketRef, name: string): Promise<void>;
-  /** Fails while the callee may have lost the bucket `uid`, or its newest settings, by a rollback. */
+  /** Fails while the callee may have lost bucket `uid`, or its settings, by a rollback. */
   settings(container: ContainerName, uid?: string): Promise<BucketSettings | undefined>;
   isNameFree(container: ContainerName, isGlobal: boolean): Promise<boolean>;
   isEmpty(bucket: BucketRef): Promise<boolean>;
