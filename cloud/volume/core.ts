@@ -45,6 +45,7 @@ export interface VolumeCoreOptions extends ServiceParts {
   ) => Promise<Record<'iqn' | 'username' | 'password', string> & Record<'port' | 'lun', number>>;
 }
 
+/** The size is a fraction after `pileus volume extend` to less than a whole GiB. */
 export type OnGrown = (volumeId: string, sizeGib: number) => Promise<void>;
 
 export class VolumeCore extends ServiceCore<VolumeTables> {

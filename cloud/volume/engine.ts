@@ -57,9 +57,7 @@ export interface EngineVolume {
   readonly oldestMs?: number;
 }
 
-export interface EngineVolumeEntry {
-  readonly id: string;
-}
+export type EngineVolumeEntry = Pick<EngineVolume, 'id' | 'name' | 'sizeBytes'>;
 
 export interface EngineSnapshot {
   readonly id: string;
@@ -169,7 +167,11 @@ export interface VolumeEngine {
   deleteSnapshot(volume: string, snapshot: string): Promise<void>;
   /** A snapshot's data, for a volume that must share no blobs with it. */
   contents(volume: string, snapshot: string): Promise<EngineBytes>;
-  revert(volume: string, to: { readonly snapshot: string }, id: string): Promise<EngineVolume>;
+  revert(
+    volume: string,
+    to: { readonly snapshot: string } | { readonly atMs: number },
+    id: string,
+  ): Promise<EngineVolume>;
   attach(request: {
     readonly id?: string;
     readonly volume: string;

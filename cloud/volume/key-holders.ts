@@ -2,12 +2,17 @@
 import type { KeyHolder } from '#cloud/api';
 import { Failure } from '#common';
 import type { VolumeCore } from './core.ts';
+import { isUuid } from './exports/export-rows.ts';
 import type { VolumeRow } from './tables.ts';
+
+/** A key that an operator has named is a file. The key manager has only those with a UUID. */
+export const isProjectKey = (keyId: string | null | undefined): keyId is string =>
+  isUuid(keyId ?? '');
 
 /** Creates the volume's key if necessary, and registers the volume as its consumer. */
 export async function ensureVolumeKey(core: VolumeCore, row: VolumeRow): Promise<void> {
   const { encryption_key_id: keyId } = row;
-  if (keyId === null) return;
+  if (!isProjectKey(keyId)) return;
   await core.keys.ensure({
     id: keyId,
     name: `volume-${row.id}`,
@@ -20,7 +25,7 @@ export async function ensureVolumeKey(core: VolumeCore, row: VolumeRow): Promise
 /** A restored volume needs its backup's key, which must exist and belong to the project. */
 export async function holdBackupKey(core: VolumeCore, row: VolumeRow): Promise<void> {
   const { encryption_key_id: keyId } = row;
-  if (keyId === null) return;
+  if (!isProjectKey(keyId)) return;
   if (!(await core.keys.owned(keyId, row.project_id)))
     throw new Failure(
       'missing',

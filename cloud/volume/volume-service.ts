@@ -4,6 +4,8 @@ import { type OnGrown, VolumeCore, type VolumeCoreOptions } from './core.ts';
 import { volumeFailure } from './failures.ts';
 import { volumesForServers } from './for-servers.ts';
 import type { VolumeMirrors } from './mirrors/mirror-link.ts';
+import { type OperatorVolumes, volumesForOperator } from './operator/for-operator.ts';
+import type { OperatorParts } from './operator/parts.ts';
 import { findLocalVolumes, recordLocalDurability } from './recovery/chosen-durability.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
 import { type Authenticate, volumeService } from './service.ts';
@@ -27,6 +29,7 @@ export interface BlockStorageOptions extends VolumeCoreOptions {
 export interface BlockStorage {
   readonly service: MountableService;
   readonly forServers: ServerVolumes;
+  forOperator(parts: OperatorParts): OperatorVolumes;
   readonly recovery: VolumeRecovery;
   /** The listener is called for each extended volume, before the extension completes. */
   onGrown(listener: OnGrown): void;
@@ -66,6 +69,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
   return {
     service: volumeService(core, options.authenticate),
     forServers: volumesForServers(core),
+    forOperator: (parts) => volumesForOperator(core, parts),
     recovery: volumeRecovery(core),
     onGrown: (listener) => core.onGrown.push(listener),
     mirrors: core.mirrors,

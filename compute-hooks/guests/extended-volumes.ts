@@ -23,7 +23,7 @@ export async function onVolumeExtended(
   // Hypervisors read a disk's size when they connect, and reconnect automatically.
   if (disks.length > 0) await core.engine.reconnect(volumeId);
   for (const { id, server, host } of disks) {
-    await updateRows(core.db, 'compute_disk', { id }, { size_gib: sizeGib });
+    await updateRows(core.db, 'compute_disk', { id }, { size_gib: Math.ceil(sizeGib) });
     // A server without a host sees the new size when it starts.
     if (host === null) continue;
     const startedUs = core.clock.nowUs();

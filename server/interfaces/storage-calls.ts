@@ -4,6 +4,8 @@ import {
   type MirrorCalls,
   mirrorCalls,
   type StoredBytes,
+  type UsedBytes,
+  usedBytesOf,
   type VolumeService,
 } from '#block-gateway';
 import { type ReadPart, readVolume, snapshotBytes } from '#block-gateway/volume-bytes';
@@ -21,6 +23,7 @@ export interface VolumeCalls
   /** Reads a read-only volume or a snapshot. */
   read(id: string, part: ReadPart): SparseBytes;
   contents(id: string, snapshot: string): Promise<StoredBytes>;
+  readonly usedBytes: UsedBytes;
 }
 
 export interface GatewayCalls
@@ -63,6 +66,7 @@ export function gatewayCalls(gateway: Gateway): GatewayCalls {
       ...methodsOf(volumes, ['listAttachments', 'detach', 'offerAttachment', 'settleAttachment']),
       ...methodsOf(volumes, ['connected']),
       ...mirrorCalls(volumes),
+      usedBytes: usedBytesOf(volumes),
       read: (id, part) => readVolume(volumes, id, part),
       contents: (id, snapshot) => snapshotBytes(volumes, id, snapshot),
     },

@@ -1,6 +1,7 @@
 /** The result types of operator calls. */
-import type { Attachment, AttachmentCredentials, SnapshotInfo } from '#block-gateway';
+import type { AttachmentCredentials } from '#block-gateway';
 import type { auditView, eventView, operationView } from '#cloud/control';
+import type { OperatorAttachment, OperatorSnapshot } from '#cloud/volume';
 import type { SuspectDocument } from '#common';
 import type { PublishedEndpoints, ServiceSet } from '#membership/endpoints';
 import type { ShardState } from '#objects';
@@ -24,8 +25,13 @@ export interface VolumeSummary {
   readonly durability?: 'local' | 'replicated';
   /** The cluster member that has it open. */
   readonly holder?: string;
-  /** It has an NBD client other than a guest, or an iSCSI target. */
-  readonly in_use?: true;
+  /** The project's name, or its ID if the project was deleted. */
+  readonly project: string;
+  readonly project_id: string;
+  /** Cinder's status, `root-disk` or `unmanaged`. */
+  readonly state: string;
+  /** The allocated bytes. Absent if they could not be measured in time. */
+  readonly used?: number;
   readonly nbd?: string;
   readonly nbd_unix?: string;
 }
@@ -139,8 +145,8 @@ export type OperationDetail = OperationSummary & { readonly steps: readonly Step
 export type EventSummary = ReturnType<typeof eventView>;
 export type EventPage = { readonly events: readonly EventSummary[]; readonly cursor: string };
 export type AuditSummary = ReturnType<typeof auditView>;
-export type SnapshotSummary = SnapshotInfo;
-export type AttachmentSummary = Attachment & Partial<AttachmentCredentials>;
+export type SnapshotSummary = OperatorSnapshot;
+export type AttachmentSummary = OperatorAttachment & Partial<AttachmentCredentials>;
 
 export interface UserSummary {
   readonly id: string;
@@ -157,6 +163,8 @@ export interface VolumeExportInfo {
   readonly lun?: number;
   readonly username?: string;
   readonly password?: string;
+  /** With `--tls`: a line of a `keys.psk` file. */
+  readonly psk?: string;
   readonly uri: string;
 }
 

@@ -3,6 +3,8 @@
 import { renderBytes } from '#common/amounts';
 import type { VolumeSummary } from '#server/operator/call-results';
 import { print } from '../options.ts';
+import { printableLine } from '../printable.ts';
+import { renderTable } from '../table.ts';
 
 export function printVolume(volume: VolumeSummary, json: boolean | undefined): void {
   if (json === true) {
@@ -10,11 +12,26 @@ export function printVolume(volume: VolumeSummary, json: boolean | undefined): v
     return;
   }
   const lines = [`id    ${volume.id}`, `name  ${volume.name}`, `size  ${renderBytes(volume.size)}`];
+  if (volume.used !== undefined) lines.push(`used  ${renderBytes(volume.used)}`);
+  // A control plane of the previous release sends neither.
+  if (volume.state) lines.push(`owner ${volume.project}`, `state ${volume.state}`);
   if (volume.shares === true) lines.push('data  shared with the source object');
   if (volume.durability !== undefined) lines.push(`flush ${volume.durability}`);
-  if (volume.in_use === true) lines.push('state in use');
   if (volume.holder !== undefined) lines.push(`open  on ${volume.holder}`);
   if (volume.nbd !== undefined) lines.push(`nbd   ${volume.nbd}`);
   if (volume.nbd_unix !== undefined) lines.push(`      ${volume.nbd_unix}`);
-  print(lines.join('\n'));
+  print(lines.map(printableLine).join('\n'));
+}
+
+/** The first three columns are where earlier releases had them, for scripts. */
+export function printVolumes(volumes: readonly VolumeSummary[]): void {
+  const rows = volumes.map(({ id, size, name, project, state, used }) => [
+    id,
+    renderBytes(size).padEnd(8),
+    name,
+    project,
+    state,
+    used === undefined ? '-' : renderBytes(used),
+  ]);
+  print(renderTable(['ID', 'SIZE', 'NAME', 'PROJECT', 'STATE', 'USED'], rows));
 }

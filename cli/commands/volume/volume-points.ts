@@ -19,6 +19,7 @@ import {
   print,
   sizeArgument,
 } from '../options.ts';
+import { printableLine } from '../printable.ts';
 import { printVolume } from './print-volume.ts';
 
 export function volumePointCommands(): Command[] {
@@ -70,21 +71,19 @@ function snapshotCommand(): Command {
 }
 
 function snapshotsCommand(): Command {
-  return commandOnVolume('snapshots', 'list the snapshots of a volume').action(
-    async (volume: string, { data, json }: OutputOptions) => {
-      const list = await call(folderOf({ data }), 'volume-snapshots', {
-        volume,
-      });
+  return commandOnVolume('snapshots', 'list the snapshots of a volume')
+    .option('--all', 'also those that backups and mirrors keep')
+    .action(async (volume: string, { data, json, ...rest }: OutputOptions & { all?: boolean }) => {
+      const list = await call(folderOf({ data }), 'volume-snapshots', { volume, ...rest });
       if (json === true) print(list);
       else printSnapshots(list);
-    },
-  );
+    });
 }
 
 function printSnapshots(lines: readonly SnapshotSummary[]): void {
   for (const { id, name, sizeBytes, createdUs } of lines) {
     const taken = new Date(createdUs / 1000).toISOString();
-    print(`${id}  ${taken}  ${renderBytes(sizeBytes).padEnd(9)} ${name}`);
+    print(`${id}  ${taken}  ${renderBytes(sizeBytes).padEnd(9)} ${printableLine(name)}`);
   }
 }
 
@@ -238,7 +237,11 @@ function exportCommand(): Command {
     'export a volume over NBD or iSCSI until `volume detach`, and print its address',
   )
     .option('--iscsi', 'create an iSCSI target with CHAP credentials')
-    .option('--id <id>', 'a name for the attachment (default: nbd or iscsi, with -ro if read-only)')
+    .option('--tls', 'require TLS with a pre-shared key, and print the key')
+    .option(
+      '--id <id>',
+      'a name for the attachment (default: nbd, nbd-tls or iscsi, with -ro if read-only)',
+    )
     .option('--read-only', 'export read-only')
     .action(
       async (
@@ -247,7 +250,7 @@ function exportCommand(): Command {
           data,
           json,
           ...rest
-        }: OutputOptions & { id?: string; readOnly?: boolean; iscsi?: boolean },
+        }: OutputOptions & { id?: string; readOnly?: boolean; iscsi?: boolean; tls?: boolean },
       ) => {
         const exported = await call(folderOf({ data }), 'volume-export', { volume, ...rest });
         if (json === true) print(exported);

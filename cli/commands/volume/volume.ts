@@ -3,7 +3,6 @@
 import * as fs from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
-import { renderBytes } from '#common/amounts';
 import { ensurePackages, packagesFor } from '#common/system/packages';
 import type { DataFolder } from '#membership/folder/data-folder';
 import { call } from '#server/operator/client';
@@ -19,7 +18,7 @@ import {
   print,
   sizeArgument,
 } from '../options.ts';
-import { printVolume } from './print-volume.ts';
+import { printVolume, printVolumes } from './print-volume.ts';
 import { durabilityOption, retentionOption, volumePointCommands } from './volume-points.ts';
 
 interface CreateOptions extends OutputOptions {
@@ -45,7 +44,7 @@ export function volumeCommand(): Command {
 function createCommand(): Command {
   return new Command('create')
     .description('create a volume: empty, from an image file, or from a stored object')
-    .requiredOption('--name <name>', 'name, unique in the cloud')
+    .requiredOption('--name <name>', 'name, unique in the admin project')
     .option(
       '--size <size>',
       "size, such as 256MiB (with --from, the default and minimum is the source's size)",
@@ -55,7 +54,7 @@ function createCommand(): Command {
       '--from <source>',
       'image:NAME, an image file (raw or qcow2), or CONTAINER/OBJECT of the admin project (raw data is shared, not copied)',
     )
-    .option('--export', 'also print the NBD URI')
+    .option('--export', 'export it over NBD, so that it is in use until it is detached')
     .option('--encrypt [key]', 'encrypt the volume with this key, which is created if necessary')
     .addOption(retentionOption())
     .addOption(durabilityOption())
@@ -99,13 +98,21 @@ function sourceOf(from: string): { file: string } | { object: string } | { image
 }
 
 function listCommand(): Command {
-  return cloudCommand('list', 'list volumes').action(async (options: OutputOptions) => {
-    const volumes = await call(folderOf(options), 'volume-list');
-    if (options.json === true) print(volumes);
-    else
-      for (const { id, size, name, in_use: isInUse } of volumes)
-        print(`${id}  ${renderBytes(size).padEnd(9)} ${name}${isInUse ? '  (in use)' : ''}`);
-  });
+  return cloudCommand(
+    'list',
+    'list the volumes of all projects (with --json, of the admin project)',
+  )
+    .option('--project <project>', 'only the volumes of this project, by name or id')
+    .option('--all', 'also root disks, and with --json all projects')
+    .action(async (options: OutputOptions & { project?: string; all?: boolean }) => {
+      const { project, all = false, json = false } = options;
+      // Scripts for earlier releases expect the admin project and its root disks.
+      const isAsReleased = json && !all && project === undefined;
+      const scope = { projects: true, rootDisks: all, ...(project !== undefined && { project }) };
+      const volumes = await call(folderOf(options), 'volume-list', isAsReleased ? {} : scope);
+      if (json) print(volumes);
+      else printVolumes(volumes);
+    });
 }
 
 function showCommand(): Command {
@@ -118,12 +125,17 @@ function showCommand(): Command {
 
 function deleteCommand(): Command {
   return new Command('delete')
-    .description('delete a volume that no client has open')
+    .description(
+      'delete a volume that has no client, and no attachment but that of create --export',
+    )
     .argument('<volume>', 'id or name')
     .addOption(dataOption())
     .option('--cascade', 'also delete its snapshots')
-    .action(async (volume: string, options: DataOptions & { cascade?: boolean }) => {
-      const { data, ...rest } = options;
-      await call(folderOf({ data }), 'volume-delete', { volume, ...rest });
-    });
+    .option('--project <project>', "the volume's project, required unless it is the admin project")
+    .action(
+      async (volume: string, options: DataOptions & { cascade?: boolean; project?: string }) => {
+        const { data, ...rest } = options;
+        await call(folderOf({ data }), 'volume-delete', { volume, ...rest });
+      },
+    );
 }

@@ -9,6 +9,7 @@ import { findRow, newRowColumns } from '../rows.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { SnapshotRow, VolumeRow } from '../tables.ts';
 import { typeNameOf } from '../workflows/change-volume.ts';
+import { isCommandPin } from '../workflows/delete-volume.ts';
 import {
   type Comparison,
   gibOf,
@@ -53,7 +54,7 @@ export async function* compareSnapshots(
     ]),
   );
   const { operation_id: operationId } = (await findRow(core.db, 'volume', volume.id)) ?? {};
-  for (const snapshot of stored.filter(({ id }) => !isMirrorPin(id))) {
+  for (const snapshot of stored.filter(({ id }) => !isMirrorPin(id) && !isCommandPin(id))) {
     if (known.has(snapshot.id) || inUse.has(snapshot.id) || snapshot.id === operationId) continue;
     // The pin of a backup that could not be adopted yet is listed with that backup.
     if ((await core.backupCatalog?.find(snapshot.id)) === undefined)

@@ -1,6 +1,7 @@
 /** Recovers the key and type of a volume whose encryption the database has not recorded. */
 import { Failure } from '#common';
 import type { VolumeCore } from '../core.ts';
+import { isProjectKey } from '../key-holders.ts';
 import { defaultType } from '../resources/types/types.ts';
 import type { TypeRow, VolumeRow } from '../tables.ts';
 import type { Comparison } from './comparison.ts';
@@ -8,12 +9,12 @@ import type { Comparison } from './comparison.ts';
 /** Makes the key a secret of the volume's project again, with the volume as its consumer. */
 export async function recoverVolumeKey({ core, keys }: Comparison, row: VolumeRow): Promise<void> {
   const { id, encryption_key_id: keyId, project_id: projectId, user_id: userId } = row;
-  if (keyId === null) return;
+  if (!isProjectKey(keyId)) return;
   if (!(await keys.recover({ id: keyId, name: `volume-${id}`, projectId, userId })))
     throw new Failure(
       'missing',
       'key-missing',
-      `Encryption key ${keyId} is in neither the key manager nor the store: it was deleted, or is an operator's key. Manage the volume with pileus volume`,
+      `Encryption key ${keyId} is in neither the key manager nor the store. Restore a backup that has it, or delete the volume`,
     );
   await core.keys.hold(keyId, { kind: 'volumes', id });
 }

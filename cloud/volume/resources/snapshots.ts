@@ -19,7 +19,7 @@ import { listRows, type Page } from '../listing.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { reserveVolumeQuota, snapshotAmounts } from '../quotas.ts';
 import { newRowColumns, targetOf, visibleRow } from '../rows.ts';
-import { beginRowOperation } from '../status/operations.ts';
+import { beginRowOperation, type Requester } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { SnapshotRow, VolumeRow } from '../tables.ts';
@@ -202,10 +202,10 @@ export async function writeSnapshot(
 export async function beginSnapshotDelete(
   core: VolumeCore,
   transaction: Tx,
-  request: Request,
+  request: Requester,
   row: SnapshotRow,
   force = false,
-): Promise<void> {
+): Promise<string> {
   await refuseFrozen(core, transaction);
   const deletable = ['available', 'error', 'error_deleting'].includes(snapshotStatus(row));
   if (row.operation_id !== null || !(deletable || force))
@@ -217,7 +217,7 @@ export async function beginSnapshotDelete(
     throw volumeFailure('invalid-snapshot', {
       why: `Snapshot is part of group snapshot ${row.group_snapshot_id}. Delete the group snapshot instead.`,
     });
-  await beginRowOperation(core, transaction, request, {
+  return await beginRowOperation(core, transaction, request, {
     table: 'volume_snapshot',
     id: row.id,
     kind: 'snapshot.delete',

@@ -14,7 +14,7 @@ import * as fields from '../fields.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import { refuseConnected, withConnections } from '../status/connected.ts';
-import { beginRowOperation } from '../status/operations.ts';
+import { beginRowOperation, type Requester } from '../status/operations.ts';
 import { relabel } from '../status/usage.ts';
 import type { VolumeRow } from '../tables.ts';
 import { pageReply } from '../views.ts';
@@ -130,7 +130,7 @@ const deletable = new Set([
 export async function beginDelete(
   core: VolumeCore,
   transaction: Tx,
-  request: Request,
+  request: Requester,
   row: VolumeRow,
   how: {
     readonly cascade: boolean;
@@ -140,7 +140,7 @@ export async function beginDelete(
     /** Restorable for this long, and not counted against the quota meanwhile. */
     readonly retiredMs?: number | undefined;
   },
-): Promise<void> {
+): Promise<string> {
   await refuseFrozen(core, transaction);
   refuseMirror(row);
   const details = await volumeDetailsOf(transaction, row);
@@ -164,7 +164,7 @@ export async function beginDelete(
   if (retiredMs !== undefined)
     await core.quotas.setAside(transaction, row.id, core.settings.retiredQuotaMultiple);
   const kind = how.isRestorable === true ? 'volume.discard' : 'volume.delete';
-  await beginRowOperation(core, transaction, request, {
+  return await beginRowOperation(core, transaction, request, {
     table: 'volume',
     id: row.id,
     kind,

@@ -1,4 +1,4 @@
-/** Clients that have no attachment in this service, such as those of `pileus volume export`. */
+/** Clients that have no attachment in this service, such as those of the local socket. */
 import type { VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import type { VolumeDetails } from '../volume-details.ts';

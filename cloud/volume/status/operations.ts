@@ -2,7 +2,7 @@
 
 import type { Operation } from '#cloud/operations';
 import { type AnyTransaction, tablesOf } from '#cloud/state';
-import { callerOf, type Request } from '../caller.ts';
+import { callerOf } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
 import { volumeFailure } from '../failures.ts';
 import { refuseMirrorById } from '../mirrors/mirror-rules.ts';
@@ -22,6 +22,12 @@ export interface RowOperationSpec {
   readonly projectId: string;
 }
 
+/** An API request, or an operator's command. */
+export interface Requester {
+  readonly caller: { readonly userId: string } | undefined;
+  readonly requestId: string;
+}
+
 /** Resource types, as operations and messages name them. */
 export const resourceTypes: Readonly<Record<OperatedTable, string>> = {
   volume: 'volume',
@@ -35,7 +41,7 @@ export const resourceTypes: Readonly<Record<OperatedTable, string>> = {
 export async function beginRowOperation(
   core: VolumeCore,
   transaction: Tx,
-  request: Request,
+  request: Requester,
   beginning: RowOperationSpec,
 ): Promise<string> {
   const { table, id, kind } = beginning;

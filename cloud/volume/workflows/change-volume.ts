@@ -20,15 +20,21 @@ export function volumeWorkflows(core: VolumeCore): readonly Workflow[] {
 function extendWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'volume.extend',
-    input: Type.Object({ ...oneVolume, fromGib: Type.Integer(), toGib: Type.Integer() }),
+    input: Type.Object({
+      ...oneVolume,
+      fromGib: Type.Integer(),
+      toGib: Type.Integer(),
+      /** `pileus volume extend` takes sizes that are not whole GiB. */
+      toBytes: Type.Optional(Type.Number()),
+    }),
     steps: [
       {
         name: 'extend',
         timeoutMs: minuteMs,
         retriesMax: 5,
-        run: async ({ input: { volumeId, toGib } }) => {
-          await core.engine.extend(volumeId, toGib * 2 ** 30);
-          for (const listener of core.onGrown) await listener(volumeId, toGib);
+        run: async ({ input: { volumeId, toGib, toBytes = toGib * 2 ** 30 } }) => {
+          const { sizeBytes } = await core.engine.extend(volumeId, toBytes);
+          for (const listener of core.onGrown) await listener(volumeId, sizeBytes / 2 ** 30);
           return {
             commit: async (untyped) => {
               const transaction = tablesOf<VolumeTables>(untyped);
@@ -53,14 +59,18 @@ function extendWorkflow(core: VolumeCore): Workflow {
 function revertWorkflow(core: VolumeCore): Workflow {
   return declareWorkflow({
     name: 'volume.revert',
-    input: Type.Object({ ...oneVolume, snapshotId: Type.String() }),
+    input: Type.Union([
+      Type.Object({ ...oneVolume, snapshotId: Type.String() }),
+      Type.Object({ ...oneVolume, atMs: Type.Number() }),
+    ]),
     steps: [
       {
         name: 'revert',
         timeoutMs: minuteMs,
         retriesMax: 5,
-        run: async ({ input: { volumeId, snapshotId }, operation }) => {
-          await core.engine.revert(volumeId, { snapshot: snapshotId }, operation.id);
+        run: async ({ input, operation }) => {
+          const to = 'atMs' in input ? { atMs: input.atMs } : { snapshot: input.snapshotId };
+          await core.engine.revert(input.volumeId, to, operation.id);
           return undefined;
         },
       },

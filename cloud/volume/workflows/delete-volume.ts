@@ -5,6 +5,7 @@ import {
   type Operation,
   rerunLater,
   type Step,
+  unlessMissing,
   type Workflow,
 } from '#cloud/operations';
 import { deleteRows, findRows, tablesOf, updateRows } from '#cloud/state';
@@ -161,7 +162,7 @@ async function isBeingCopied({ db }: VolumeCore, volumeId: string): Promise<bool
   return copy !== undefined;
 }
 
-/** Snapshots outside the API, as from `pileus volume snapshot`, require `cascade`. */
+/** Snapshots without a row, as after `os-unmanage`, require `cascade`. */
 export async function refuseOtherSnapshots(core: VolumeCore, input: Deletion): Promise<void> {
   const { volumeId, cascade } = input;
   if (cascade === true) return;
@@ -172,7 +173,7 @@ export async function refuseOtherSnapshots(core: VolumeCore, input: Deletion): P
     throw new Failure(
       'conflict',
       'snapshot-in-use',
-      `Volume ${volumeId} has snapshot ${other.id}, which was not made through the volume API. Delete the volume with cascade, or delete the snapshot with "pileus volume snapshot-delete".`,
+      `Volume ${volumeId} has snapshot ${other.id}, which the volume API does not manage. Delete the volume with cascade, or delete the snapshot with "pileus volume snapshot-delete".`,
     );
   });
 }
@@ -204,8 +205,19 @@ async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<string[]
 
 /** The snapshots that the volume's backups and mirror keep as the base of their next delta. */
 export async function pinsOf(core: VolumeCore, volumeId: string): Promise<string[]> {
-  return [...(await backupPinsOf(core, volumeId)), ...(await mirrorPinsOf(core, volumeId))];
+  const stored = (await unlessMissing(core.engine.listSnapshots(volumeId))) ?? [];
+  return [
+    ...(await backupPinsOf(core, volumeId)),
+    ...(await mirrorPinsOf(core, volumeId)),
+    ...stored.map(({ id }) => id).filter(isCommandPin),
+  ];
 }
+
+/** The pins of `pileus volume backup`, whose backups have no rows. */
+export const commandPinPrefix = 'backup-';
+
+export const isCommandPin = (snapshotId: string): boolean =>
+  snapshotId.startsWith(commandPinPrefix);
 
 export async function backupPinsOf(core: VolumeCore, volumeId: string): Promise<string[]> {
   const rows = await core.db
@@ -235,7 +247,8 @@ export async function removeRows(
   for (const table of ['volume_attachment', 'volume_transfer'] as const)
     await transaction.deleteFrom(table).where('volume_id', '=', volumeId).execute();
   await clearBackupPins(transaction, volumeId);
-  await deleteRows(transaction, 'volume', { id: volumeId });
+  for (const table of ['volume', 'volume_unmanaged'] as const)
+    await deleteRows(transaction, table, { id: volumeId });
   await core.quotas.release(transaction, volumeId);
   await recordVolumeUsage(core, transaction, 'volume', volumeId);
 }

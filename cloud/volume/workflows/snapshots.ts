@@ -12,6 +12,8 @@ const input = Type.Object({
   snapshotId: Type.String(),
   volumeId: Type.String(),
   atMs: Type.Optional(Type.Number()),
+  /** For the store, where a recovery finds it. */
+  name: Type.Optional(Type.String()),
 });
 const minuteMs = 60_000;
 
@@ -28,9 +30,9 @@ function createWorkflow(core: VolumeCore): Workflow {
         name: 'make',
         timeoutMs: minuteMs,
         retriesMax: 5,
-        run: async ({ input: { snapshotId, volumeId, atMs }, operation }) => {
+        run: async ({ input: { snapshotId, volumeId, atMs, name = '' }, operation }) => {
           const when = atMs === undefined ? {} : { atMs };
-          await core.engine.snapshot(volumeId, { id: snapshotId, ...when });
+          await core.engine.snapshot(volumeId, { id: snapshotId, name, ...when });
           return {
             commit: (transaction) =>
               markCreated(transaction, 'volume_snapshot', snapshotId, operation),

@@ -1,9 +1,10 @@
 /** Finds volumes by name or ID for `pileus volume`, and formats them. */
 
-import type { VolumeInfo } from '#block-gateway';
 import type { AdminCredentials, Identity } from '#cloud/identity';
 import type { LocalImages } from '#cloud/image';
-import { Failure } from '#common';
+import { unlessMissing } from '#cloud/operations';
+import type { OperatorVolume, OperatorVolumes } from '#cloud/volume';
+import { assert, Failure } from '#common';
 import type { Endpoints } from '#membership/endpoints';
 import type { DataFolder } from '#membership/folder/data-folder';
 import type { GatewayCalls, ObjectStore } from '../../interfaces/storage-calls.ts';
@@ -11,7 +12,7 @@ import type { VolumeSummary } from '../../operator/call-results.ts';
 
 /** The command line accepts a name in place of an ID, so names must be unique. */
 export async function checkNameFree(parts: VolumeCallParts, name: string): Promise<void> {
-  if ((await parts.gateway.volumes.find(await adminProjectOf(parts), name)) === undefined) return;
+  if ((await parts.records.find(name)).length === 0) return;
   throw new Failure(
     'conflict',
     'volume-exists',
@@ -19,39 +20,76 @@ export async function checkNameFree(parts: VolumeCallParts, name: string): Promi
   );
 }
 
-export async function findVolume(parts: VolumeCallParts, idOrName: string): Promise<VolumeInfo> {
-  const volume = await parts.gateway.volumes.find(await adminProjectOf(parts), idOrName);
-  if (volume !== undefined) return volume;
-  throw new Failure(
-    'missing',
-    'no-such-volume',
-    `There is no volume ${idOrName}. List the volumes with pileus volume list`,
-  );
+export async function findVolume(
+  parts: VolumeCallParts,
+  idOrName: string,
+): Promise<OperatorVolume> {
+  const [volume, ...others] = await parts.records.find(idOrName);
+  if (volume === undefined) {
+    const message = `There is no volume ${idOrName}. List the volumes with pileus volume list, and name those of other projects by ID`;
+    throw new Failure('missing', 'no-such-volume', message);
+  }
+  if (others.length === 0) return volume;
+  const ids = [volume, ...others].slice(0, 5).map(({ id }) => id);
+  const message = `Several volumes are named ${idOrName}. Use an ID: ${ids.join(', ')}`;
+  throw new Failure('conflict', 'volume-name-ambiguous', message);
+}
+
+/** The rows of `volume list`. */
+export async function listRowsOf(
+  { gateway, identity }: VolumeCallParts,
+  volumes: readonly OperatorVolume[],
+): Promise<VolumeSummary[]> {
+  const used = await gateway.volumes.usedBytes(volumes.map(({ id }) => id));
+  const names = new Map<string, string | undefined>();
+  for (const id of new Set(volumes.map(({ projectId }) => projectId)))
+    names.set(id, (await identity.findOwner({ id }))?.name);
+  return volumes.map(({ id, name, sizeBytes: size, projectId, state }) => {
+    const bytes = used.get(id);
+    const project = { project: names.get(projectId) ?? projectId, project_id: projectId };
+    return { id, name, size, ...project, state, ...(bytes !== undefined && { used: bytes }) };
+  });
 }
 
 export async function volumeSummaryOf(
   parts: VolumeCallParts,
-  info: VolumeInfo,
+  idOrName: string,
 ): Promise<VolumeSummary> {
   const { volumes, socketPath } = parts.gateway;
-  const volume = info.id;
-  const { exportName } = await volumes.attach({ volume, id: operatorAttachment });
+  const volume = await findVolume(parts, idOrName);
+  const { id } = volume;
+  const [row] = await listRowsOf(parts, [volume]);
+  assert(row !== undefined, 'every volume has a row');
+  const info = await unlessMissing(volumes.get(id));
+  if (info?.state !== 'ready') return row;
+  // A tenant's volume gets no credentials that its project cannot see.
+  const isOwn = volume.projectId === (await adminProjectOf(parts));
   return {
-    id: volume,
-    name: info.name,
+    ...row,
     size: info.sizeBytes,
     ...(info.shares === true ? { shares: true } : {}),
     created: new Date(Math.floor(info.createdUs / 1000)).toISOString(),
     durability: info.durability,
     ...(info.holder === undefined ? {} : { holder: info.holder }),
-    ...((await volumes.connected([volume])).length > 0 && { in_use: true }),
-    nbd: `${parts.endpoints.nbd}/${exportName}`,
-    nbd_unix: `nbd+unix:///${volume}?socket=${socketPath}`,
+    ...(isOwn && { nbd: `${parts.endpoints.nbd}/${await parts.records.addressOf(id)}` }),
+    nbd_unix: `nbd+unix:///${id}?socket=${socketPath}`,
   };
 }
 
+/** Records a volume that the engine has just created. After a crash, the next start does. */
+export async function recordNew(
+  parts: VolumeCallParts,
+  { id }: { readonly id: string },
+  isExported = false,
+): Promise<VolumeSummary> {
+  await parts.records.record(id, isExported);
+  return await volumeSummaryOf(parts, id);
+}
+
 /** Volumes created on the command line belong to the administrator's project. */
-export async function adminProjectOf(parts: VolumeCallParts): Promise<string> {
+export async function adminProjectOf(
+  parts: Pick<VolumeCallParts, 'identity' | 'admin'>,
+): Promise<string> {
   const access = await parts.identity.s3Secret(parts.admin.accessKey);
   if (access?.scope.kind === 'project') return access.scope.id;
   // The first key finds a renamed project, but it may have been deleted.
@@ -64,6 +102,7 @@ export async function adminProjectOf(parts: VolumeCallParts): Promise<string> {
 
 export interface VolumeCallParts {
   readonly gateway: GatewayCalls;
+  readonly records: OperatorVolumes;
   readonly images: Pick<LocalImages, 'volumeOf'>;
   readonly objects: ObjectStore;
   readonly identity: Identity;
@@ -71,6 +110,3 @@ export interface VolumeCallParts {
   readonly folder: DataFolder;
   readonly endpoints: Endpoints;
 }
-
-/** The attachment whose export `volume show` and `volume create --export` print. */
-export const operatorAttachment = 'operator';

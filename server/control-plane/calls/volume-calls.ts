@@ -7,7 +7,7 @@ import { Failure, randomHex, systemRandom } from '#common';
 import { checkDiskFile, magicNumberBytes, refuseCompressed } from '#common/system/disk-files';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
-import type { VolumeSummary } from '../../operator/call-results.ts';
+
 import type { Handlers } from '../../operator/call-table.ts';
 import { findOwnObject, openObject, readHead } from '../images/image-objects.ts';
 import { serviceProject } from '../service-project.ts';
@@ -16,13 +16,14 @@ import {
   adminProjectOf,
   checkNameFree,
   findVolume,
+  listRowsOf,
+  recordNew,
   type VolumeCallParts,
   volumeSummaryOf,
 } from './find-volume.ts';
 import { volumePointCalls } from './volume-point-calls.ts';
 
 const progressEveryMs = 500;
-const listPage = 1000;
 
 export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
   const { volumes } = parts.gateway;
@@ -42,30 +43,41 @@ export function volumeCalls(parts: VolumeCallParts): Handlers<'volume-'> {
       };
       return await withSource(parts, request, report, async (source) => {
         const created = await volumes.create({ name: request.name, project, ...more, ...source });
-        return await volumeSummaryOf(parts, created);
+        return await recordNew(parts, created, request.export);
       });
     },
-    'volume-list': async () => {
-      const project = await adminProjectOf(parts);
-      const lines: VolumeSummary[] = [];
-      for (let marker: string | undefined; ; ) {
-        const page = await volumes.list(project, {
-          limit: listPage,
-          ...(marker === undefined ? {} : { marker }),
-        });
-        const connected = new Set(await volumes.connected(page.entries.map(({ id }) => id)));
-        for (const { id, name, sizeBytes: size } of page.entries)
-          lines.push({ id, name, size, ...(connected.has(id) && { in_use: true }) });
-        marker = page.entries.at(-1)?.id;
-        if (page.entries.length < listPage || marker === undefined) return lines;
-      }
+    // Without arguments it lists what earlier releases did: the admin project with its root disks.
+    'volume-list': async ({ project, projects = false, rootDisks = true }) => {
+      const one = () => (project ? projectIdOf(parts, project) : adminProjectOf(parts));
+      const projectId = projects && project === undefined ? undefined : await one();
+      const scope = async () => (projectId ? [projectId] : await parts.identity.projectIds());
+      const withDisks = rootDisks ? await scope() : [];
+      return await listRowsOf(parts, await parts.records.list({ projectId, withDisks }));
     },
-    'volume-show': async (args) => volumeSummaryOf(parts, await findVolume(parts, args.volume)),
-    'volume-delete': async ({ volume, cascade = false }) => {
-      await volumes.delete((await findVolume(parts, volume)).id, { cascade });
+    'volume-show': ({ volume }) => volumeSummaryOf(parts, volume),
+    'volume-delete': async ({ volume, cascade = false, project }) => {
+      const { id, projectId, state } = await findVolume(parts, volume);
+      // A script that deletes whatever is listed must not reach the tenants.
+      if (projectId !== (await (project ? projectIdOf(parts, project) : adminProjectOf(parts)))) {
+        const message = `Volume ${id} belongs to another project. To delete it, add --project ${projectId}`;
+        throw new Failure('denied', 'other-project', message);
+      }
+      if (state === 'root-disk') {
+        const message = `Volume ${id} is a server's disk. Delete the server instead`;
+        throw new Failure('conflict', 'volume-in-use', message);
+      }
+      await parts.records.delete(id, cascade);
     },
     ...volumePointCalls(parts),
   };
+}
+
+/** An ID is accepted as it is, since a deleted project may have left volumes. */
+async function projectIdOf({ identity }: VolumeCallParts, idOrName: string): Promise<string> {
+  const id = /^[0-9a-f]{32}$/.test(idOrName) ? idOrName : await identity.projectId(idOrName);
+  if (id !== undefined) return id;
+  const message = `There is no project ${idOrName} in the default domain. Use the project's ID`;
+  throw new Failure('missing', 'no-such-project', message);
 }
 
 type Source = {

@@ -1,6 +1,5 @@
 /** The operator calls for the snapshots, clones, attachments and backups of volumes. */
 
-import type { VolumeInfo } from '#block-gateway';
 import { folderBackups } from '#block-gateway/backup-stores/folder-backups';
 import {
   type BackupRecord,
@@ -9,6 +8,7 @@ import {
   encodeBackupRecord,
 } from '#block-gateway/backups';
 import { unlessMissing } from '#cloud/operations';
+import { commandPinPrefix, type OperatorVolume } from '#cloud/volume';
 import { Failure, systemClock } from '#common';
 import { accountOf } from '#proxy/authenticator';
 import type { Progress } from '#wire/operator/protocol';
@@ -19,6 +19,7 @@ import {
   adminProjectOf,
   checkNameFree,
   findVolume,
+  recordNew,
   type VolumeCallParts,
   volumeSummaryOf,
 } from './find-volume.ts';
@@ -26,71 +27,70 @@ import {
 export function volumePointCalls(
   parts: VolumeCallParts,
 ): Omit<Handlers<'volume-'>, `volume-${'create' | 'list' | 'show' | 'delete'}`> {
+  const { records } = parts;
   const { volumes } = parts.gateway;
+  const pointOf = async (id: string, { snapshot, atMs }: { snapshot?: string; atMs?: number }) => {
+    if (snapshot !== undefined) return { snapshot: (await records.getSnapshot(id, snapshot)).id };
+    return atMs === undefined ? undefined : { atMs };
+  };
   const on =
     <Args extends { volume: string }, Result>(
-      work: (info: VolumeInfo, args: Args, report: (progress: Progress) => void) => Promise<Result>,
+      work: (
+        volume: OperatorVolume,
+        args: Args,
+        report: (progress: Progress) => void,
+      ) => Promise<Result>,
     ) =>
     async (args: Args, report: (progress: Progress) => void): Promise<Result> =>
       await work(await findVolume(parts, args.volume), args, report);
   return {
-    'volume-snapshot': on(({ id }, request) =>
-      volumes.snapshot(id, request.name === undefined ? {} : { name: request.name }),
+    'volume-snapshot': on(async ({ id }, { name }) =>
+      records.getSnapshot(id, await records.createSnapshot(id, name)),
     ),
-    'volume-snapshots': on(({ id }) => volumes.listSnapshots(id)),
+    'volume-snapshots': on(({ id }, { all = false }) => records.snapshots(id, all)),
     'volume-snapshot-delete': on(async ({ id }, { snapshot }) =>
-      volumes.deleteSnapshot(id, await snapshotId(parts, id, snapshot)),
+      records.deleteSnapshot(id, (await records.getSnapshot(id, snapshot)).id),
     ),
-    'volume-clone': on(async ({ id, project }, request) => {
-      const { snapshot, size } = request;
-      await checkNameFree(parts, request.name);
-      const point =
-        snapshot === undefined
-          ? request.atMs === undefined
-            ? {}
-            : { atMs: request.atMs }
-          : { snapshot: await snapshotId(parts, id, snapshot) };
+    'volume-clone': on(async ({ id }, request) => {
+      const { name, size } = request;
+      await checkNameFree(parts, name);
       const created = await volumes.create({
-        name: request.name,
-        project,
-        from: { volume: id, ...point },
+        name,
+        project: await adminProjectOf(parts),
+        from: { volume: id, ...(await pointOf(id, request)) },
         ...(size === undefined ? {} : { sizeBytes: size }),
       });
-      return volumeSummaryOf(parts, created);
+      return await recordNew(parts, created);
     }),
     'volume-revert': on(async ({ id }, request) => {
-      const { snapshot } = request;
-      if (snapshot !== undefined)
-        return volumeSummaryOf(
-          parts,
-          await volumes.revert(id, { snapshot: await snapshotId(parts, id, snapshot) }),
-        );
-      return volumeSummaryOf(parts, await volumes.revert(id, { atMs: request.atMs ?? 0 }));
+      await records.revert(id, (await pointOf(id, request)) ?? { atMs: 0 });
+      return await volumeSummaryOf(parts, id);
     }),
     'volume-extend': on(async ({ id }, { size, reconnect }) => {
-      const larger = await volumes.extend(id, size);
+      await records.extend(id, size);
       if (reconnect === true) await volumes.reconnect(id);
-      return await volumeSummaryOf(parts, larger);
+      return await volumeSummaryOf(parts, id);
     }),
-    'volume-set': on(async ({ id, qos }, request) => {
+    'volume-set': on(async ({ id }, request) => {
       const { volume: _named, iops, bytesPerS, burstS, unlimited, ...change } = request;
       const limits = {
-        ...(unlimited === true ? {} : qos),
+        ...(unlimited === true ? {} : (await volumes.get(id)).qos),
         ...defined({ iops, bytesPerS, burstS }),
       };
-      return volumeSummaryOf(parts, await volumes.change(id, { ...change, qos: limits }));
+      await volumes.change(id, { ...change, qos: limits });
+      if (change.name !== undefined) await records.rename(id, change.name);
+      return await volumeSummaryOf(parts, id);
     }),
-    'volume-attach': on(({ id }, request) =>
-      volumes.attach({
-        volume: id,
-        mode: request.readOnly === true ? 'ro' : 'rw',
-        ...(request.id === undefined ? {} : { id: request.id }),
-      }),
-    ),
+    'volume-attach': on(async ({ id }, request) => {
+      const mode = request.readOnly === true ? 'ro' : 'rw';
+      const { name } = await records.export(id, { name: request.id, protocol: 'nbd', mode });
+      const listed = (await records.attachments(id)).find((one) => one.id === name);
+      return { ...(await volumes.credentials(id, name)), ...listed };
+    }),
     'volume-export': on(({ id }, request) => exportVolume(parts, { ...request, volume: id })),
-    'volume-attachments': on(({ id }) => volumes.listAttachments(id)),
+    'volume-attachments': on(({ id }) => records.attachments(id)),
     'volume-detach': on(({ id }, { attachment, force = false }) =>
-      volumes.detach(id, attachment, { force }),
+      records.detach(id, { name: attachment, force }),
     ),
     'volume-backup': on((info, request, report) => backUp(parts, info, request, report)),
     'volume-restore': async (args, report) => await restore(parts, args, report),
@@ -98,39 +98,27 @@ export function volumePointCalls(
 }
 
 async function exportVolume(
-  { gateway, endpoints }: VolumeCallParts,
-  { volume, iscsi, readOnly, id }: CallArguments<'volume-export'>,
+  { records }: VolumeCallParts,
+  { volume, iscsi, tls, readOnly, id }: CallArguments<'volume-export'>,
 ): Promise<VolumeExportInfo> {
+  if (iscsi === true && tls === true)
+    throw new Failure('invalid', 'bad-arguments', 'iSCSI has no TLS. Omit --tls or --iscsi');
+  const protocol = iscsi === true ? 'iscsi' : tls === true ? 'nbd-tls' : 'nbd';
   const mode = readOnly === true ? 'ro' : 'rw';
-  const attachment = id ?? `${iscsi === true ? 'iscsi' : 'nbd'}${mode === 'ro' ? '-ro' : ''}`;
-  const attached = await gateway.volumes.attach({ volume, mode, id: attachment });
-  if (attached.mode !== mode)
-    throw new Failure(
-      'conflict',
-      'attachment-mode',
-      `The attachment ${attachment} exists with mode ${attached.mode}. Detach it, or choose another --id`,
-    );
-  if (iscsi !== true) return { attachment, uri: `${endpoints.nbd}/${attached.exportName}` };
-  const { port, iqn, lun, username, password } = await gateway.exportIscsi(volume, attachment);
-  const portal = `${new URL(endpoints.nbd).hostname}:${port}`;
-  const uri = `iscsi://${username}%${password}@${portal}/${iqn}/${lun}`;
-  return { attachment, portal, target: iqn, lun, username, password, uri };
+  const attachment = id ?? `${protocol}${mode === 'ro' ? '-ro' : ''}`;
+  const { connection } = await records.export(volume, { name: attachment, protocol, mode });
+  const { uri } = connection;
+  if (connection.protocol === 'nbd') {
+    const psk = `${connection.psk_identity}:${connection.psk_key}`;
+    return { attachment, ...(tls === true && { psk }), uri };
+  }
+  const { portal, target, lun, username, password } = connection;
+  return { attachment, portal, target, lun, username, password, uri };
 }
 
 function defined(limits: Readonly<Record<string, number | undefined>>): Record<string, number> {
   return Object.fromEntries(
     Object.entries(limits).flatMap(([key, value]) => (value === undefined ? [] : [[key, value]])),
-  );
-}
-
-async function snapshotId(parts: VolumeCallParts, id: string, idOrName: string): Promise<string> {
-  const all = await parts.gateway.volumes.listSnapshots(id);
-  const match = all.find((one) => one.id === idOrName) ?? all.find((one) => one.name === idOrName);
-  if (match !== undefined) return match.id;
-  throw new Failure(
-    'missing',
-    'snapshot-missing',
-    `There is no snapshot ${idOrName}. List the snapshots with pileus volume snapshots`,
   );
 }
 
@@ -155,7 +143,7 @@ const recordOf = (prefix: string) => `${prefix}/record`;
 /** Incremental if the target has a backup of this volume whose snapshot still exists. */
 async function backUp(
   parts: VolumeCallParts,
-  info: VolumeInfo,
+  info: OperatorVolume,
   request: CallArguments<'volume-backup'>,
   report: (progress: Progress) => void,
 ): Promise<BackupRecord> {
@@ -163,7 +151,7 @@ async function backUp(
   const store = await storeOf(parts, request);
   const parent = request.full === true ? undefined : await latest(parts, store, info.id);
   const id = new Date(systemClock.nowUs() / 1000).toISOString().replaceAll(/[:.]/g, '-');
-  const snapshot = `backup-${id}`;
+  const snapshot = `${commandPinPrefix}${id}`;
   await volumes.snapshot(info.id, { id: snapshot, name: `backup ${id}` });
   const prefix = `${info.id}/${id}`;
   const record = await volumes.backup({
@@ -215,5 +203,5 @@ async function restore(
     onProgress: ({ doneBytes, totalBytes }) =>
       report({ what: 'Restoring', done: doneBytes, total: totalBytes, unit: 'bytes' }),
   });
-  return volumeSummaryOf(parts, created);
+  return await recordNew(parts, created);
 }

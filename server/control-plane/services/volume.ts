@@ -3,17 +3,19 @@ import { beginUsage } from '#cloud/usage';
 import {
   currentVolumeUsage,
   type MirrorPeer,
+  type OperatorVolumes,
   type VolumeImages,
   type VolumeKeys,
 } from '#cloud/volume';
-import { systemClock } from '#common';
+import { startWorker, systemClock, type Undo, unlessLate } from '#common';
 import { readBackupTargets } from '#common/http/s3-targets';
+import { adminProjectOf } from '../calls/find-volume.ts';
 import { volumeCalls } from '../calls/volume-calls.ts';
 import { backupCatalog } from '../recovery/backup-catalog.ts';
 import { mirrorRecords } from '../recovery/mirror-records.ts';
 import { serviceLink } from '../regions.ts';
 import { openBlockStorage } from '../volumes/block-storage.ts';
-import type { OpenService, OtherServices } from './service.ts';
+import type { OpenService, OtherServices, ServiceParts } from './service.ts';
 
 export const open: OpenService<'volume'> = async (parts) => {
   const { core, data, folder, services, context } = parts;
@@ -46,14 +48,22 @@ export const open: OpenService<'volume'> = async (parts) => {
       await services.get('compute').diskGrown(volumeId, sizeGib);
   });
   const { identity, admin } = core;
+  const records = blockStorage.forOperator({
+    store: gateway.volumes,
+    adminProject: () => adminProjectOf({ identity, admin }),
+    isServerDisk: async (id) =>
+      services.isEnabled('host-registry') && services.get('host-registry').disks.hasVolume(id),
+  });
   return {
     provides: blockStorage,
+    listen: { beforeApi: (opened) => startAdoption(records, parts, opened) },
     status: async () => ({
       problems: identity.isJoined() ? await (await blockStorage.mirrors()).problems() : [],
     }),
     apis: { '/volume': blockStorage.service },
     calls: volumeCalls({
       gateway,
+      records,
       objects,
       identity,
       admin,
@@ -63,6 +73,39 @@ export const open: OpenService<'volume'> = async (parts) => {
     }),
   };
 };
+
+/** A first start after an upgrade waits this long, and then adopts in the background. */
+const adoptionWaitMs = 10_000;
+
+/** It runs once, and is repeated only while it fails. */
+async function startAdoption(
+  records: OperatorVolumes,
+  { core, context }: ServiceParts,
+  opened: Undo,
+): Promise<void> {
+  const tried = Promise.withResolvers<void>();
+  let isDone = false;
+  const step = async (signal: AbortSignal) => {
+    if (isDone) return 'idle' as const;
+    await records.adoptAll(signal).finally(tried.resolve);
+    isDone = true;
+    return 'idle' as const;
+  };
+  const worker = startWorker(
+    { name: 'volume-adoption', step },
+    {
+      clock: systemClock,
+      log: context.log.child({ room: 'volume' }),
+      restRatio: 0,
+      idleMs: 24 * 3_600_000,
+      // Until then it is unknown whether the database was restored.
+      isPaused: () => !core.operations.restore.isChecked,
+    },
+  );
+  opened.add(() => worker.stop());
+  if (core.operations.restore.isChecked)
+    await unlessLate(systemClock, adoptionWaitMs, tried.promise);
+}
 
 /** Looked up at each use, like keys, so that other volumes work while those services are down. */
 function imagesOf(services: OtherServices): VolumeImages {

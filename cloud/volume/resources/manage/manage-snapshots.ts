@@ -5,8 +5,9 @@ import { callerOf, type Request, type VolumeCaller } from '../../caller.ts';
 import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { operatorUser } from '../../operator/parts.ts';
 import { reserveVolumeQuota, snapshotAmounts } from '../../quotas.ts';
-import { newRowColumns, visibleRow } from '../../rows.ts';
+import { findRow, newRowColumns, touchRow, visibleRow } from '../../rows.ts';
 import { snapshotStatus } from '../../status/status.ts';
 import { recordVolumeUsage } from '../../status/usage.ts';
 import type { SnapshotRow } from '../../tables.ts';
@@ -73,8 +74,15 @@ async function manage(
         throw volumeFailure('invalid-volume', {
           why: "the snapshot's volume changed during the request. Retry it.",
         });
-      await reserveVolumeQuota(core, transaction, row.project_id, row.id, amounts);
-      await transaction.insertInto('volume_snapshot').values(row).execute();
+      const adopted = await findRow(transaction, 'volume_snapshot', row.id);
+      if (adopted?.user_id === operatorUser) {
+        const { user_id, name, description, metadata_json } = row;
+        const given = { user_id, name, description, metadata_json };
+        await touchRow(core, transaction, 'volume_snapshot', row.id, given);
+      } else {
+        await reserveVolumeQuota(core, transaction, row.project_id, row.id, amounts);
+        await transaction.insertInto('volume_snapshot').values(row).execute();
+      }
       await recordVolumeUsage(core, transaction, 'snapshot', row.id);
     }),
   );

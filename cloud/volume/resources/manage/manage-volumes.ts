@@ -6,15 +6,20 @@ import type { VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseWithoutTarget } from '../../mirrors/mirror-rules.ts';
-import { insertVolume } from '../../quotas.ts';
+import { markUnmanaged } from '../../operator/adoption.ts';
+import { operatorUser } from '../../operator/parts.ts';
+import { countExisting, insertVolume, volumeAmounts } from '../../quotas.ts';
 import {
   blankVolumeColumns,
+  findRow,
   hasSnapshots,
   newRowColumns,
   type Reader,
+  touchRow,
   visibleRow,
 } from '../../rows.ts';
 import { typeAllowsMultiattach } from '../../specs.ts';
+import { recordVolumeUsage } from '../../status/usage.ts';
 import type { VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 import { typeSettingsOf } from '../../workflows/create-volume.ts';
@@ -97,7 +102,16 @@ async function manage(core: VolumeCore, request: Request, spec: VolumeSpec): Pro
     });
   await onDuplicate(taken, () =>
     core.changeOf(projectId, async (transaction) => {
-      await insertVolume(core, transaction, row, type.name);
+      const adopted = await findRow(transaction, 'volume', row.id);
+      if (adopted?.user_id !== operatorUser)
+        return await insertVolume(core, transaction, row, type.name);
+      if (adopted.project_id !== projectId || adopted.operation_id !== null) throw taken();
+      const { user_id, name, description, type_id, bootable, multiattach, metadata_json } = row;
+      const given = { user_id, name, description, type_id, bootable, multiattach, metadata_json };
+      await touchRow(core, transaction, 'volume', row.id, given);
+      const amounts = volumeAmounts(type.name, adopted.size_gib);
+      await countExisting(core, transaction, projectId, row.id, amounts);
+      await recordVolumeUsage(core, transaction, 'volume', row.id);
     }),
   );
   await core.engine.change(row.id, await typeSettingsOf(core, type.id));
@@ -124,6 +138,7 @@ export async function unmanage(core: VolumeCore, request: Request, id: string): 
     await check(transaction);
     await refuseWhileCloning(transaction, 'source_volid', id);
     await removeRows(core, transaction, id);
+    await markUnmanaged(transaction, id);
   });
   for (const pin of pins) await ignoreMissingResource(() => core.engine.deleteSnapshot(id, pin));
 }

@@ -1,6 +1,7 @@
 /**
- * Volumes and snapshots that exist only in the engine, because an operator created them on the
- * command line or unmanaged them. A managed resource keeps the engine's ID.
+ * Volumes and snapshots that exist only in the engine, because an operator unmanaged them. Those of
+ * the command line can be managed once too, which changes their row: scripts for earlier releases
+ * do that. A managed resource keeps the engine's ID.
  */
 import Type from 'typebox';
 import { Value } from 'typebox/value';
@@ -12,6 +13,7 @@ import type { EngineVolume, EngineVolumeEntry } from '../../engine.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { isMirrorPin } from '../../mirrors/mirror-rules.ts';
+import { operatorUser } from '../../operator/parts.ts';
 import type { View } from '../../views.ts';
 import { poolOf } from '../volume-views.ts';
 
@@ -50,13 +52,14 @@ export async function manageableVolume(
   core: VolumeCore,
   volume: EngineVolume,
 ): Promise<Manageable> {
-  const row = await findRow(core.db, 'volume', { id: volume.id }, ['id']);
+  const row = await findRow(core.db, 'volume', { id: volume.id }, ['user_id']);
+  const managed = row !== undefined && row.user_id !== operatorUser;
   return {
     id: volume.id,
     name: volume.name,
     sizeGib: Math.ceil(volume.sizeBytes / gib),
-    managed: row !== undefined,
-    unsafe: row === undefined ? unsafe(volume) : 'already managed',
+    managed,
+    unsafe: managed ? 'already managed' : unsafe(volume),
   };
 }
 
@@ -88,7 +91,7 @@ export async function manageableSnapshots(
 export async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<Manageable[]> {
   const [snapshots, known, pins, volume] = await Promise.all([
     core.engine.listSnapshots(volumeId),
-    findRows(core.db, 'volume_snapshot', { volume_id: volumeId }, ['id']),
+    findRows(core.db, 'volume_snapshot', { volume_id: volumeId }, ['id', 'user_id']),
     core.db
       .selectFrom('volume_backup')
       .select('pin_id as id')
@@ -96,7 +99,7 @@ export async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<M
       .execute(),
     findRow(core.db, 'volume', { id: volumeId }, ['operation_id']),
   ]);
-  const managed = new Set(known.map(({ id }) => id));
+  const managed = new Set(known.flatMap((row) => (row.user_id === operatorUser ? [] : row.id)));
   const held = new Set([...pins.map(({ id }) => id), volume?.operation_id]);
   return snapshots
     .filter(({ id }) => !held.has(id) && !isMirrorPin(id))

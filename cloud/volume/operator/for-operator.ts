@@ -1,0 +1,53 @@
+/** The interface through which `pileus volume` reads and changes the volume service's records. */
+import type { VolumeCore } from '../core.ts';
+import { ownAddress } from '../exports/export-rows.ts';
+import { adopt, adoptAll } from './adoption.ts';
+import {
+  createSnapshot,
+  deleteSnapshot,
+  deleteVolume,
+  detachVolume,
+  exportVolume,
+  extendVolume,
+  renameVolume,
+  revertVolume,
+} from './changes.ts';
+import {
+  findVolumes,
+  getSnapshot,
+  listAttachments,
+  listSnapshots,
+  listVolumes,
+} from './lookups.ts';
+import type { OperatorParts } from './parts.ts';
+
+export type OperatorVolumes = ReturnType<typeof volumesForOperator>;
+
+export function volumesForOperator(core: VolumeCore, parts: OperatorParts) {
+  const operator = { ...parts, core };
+  return {
+    adoptAll: adoptAll.bind(null, operator),
+    find: findVolumes.bind(null, operator),
+    list: listVolumes.bind(null, operator),
+    /** Records a volume that a command has just created in the engine. */
+    async record(id: string, isExported: boolean): Promise<void> {
+      await adopt(operator, id, await parts.adminProject());
+      if (isExported)
+        await exportVolume(core, id, { name: ownAddress.id, protocol: 'nbd', mode: 'rw' });
+    },
+    /** The export name of the volume's own address, which is created at its first use. */
+    addressOf: async (volume: string): Promise<string> =>
+      (await core.engine.attach({ ...ownAddress, volume })).exportName,
+    rename: renameVolume.bind(null, core),
+    extend: extendVolume.bind(null, core),
+    revert: revertVolume.bind(null, core),
+    delete: deleteVolume.bind(null, operator),
+    snapshots: listSnapshots.bind(null, operator),
+    getSnapshot: getSnapshot.bind(null, operator),
+    createSnapshot: createSnapshot.bind(null, core),
+    deleteSnapshot: deleteSnapshot.bind(null, core),
+    attachments: listAttachments.bind(null, operator),
+    export: exportVolume.bind(null, core),
+    detach: detachVolume.bind(null, operator),
+  };
+}
