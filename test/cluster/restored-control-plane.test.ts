@@ -198,8 +198,8 @@ beforeAll(async () => {
   await control('volume-create', { name: 'operator', size: 1 << 20, encrypt: 'mine' });
   await image('DELETE', `/${later.lostImage}`);
   await image('PUT', `/${await newImage()}/file`, Buffer.alloc(8192, 2));
-  // Until the sweeper has deleted the image's data. Only the operator's volume is unknown then.
-  await until(async () => expect((await report()).differences).toHaveLength(1));
+  // Until the sweeper has deleted the image's data.
+  await until(async () => expect((await report()).differences).toEqual([]));
 
   await cloud.down();
   await cloud.pileus(['restore', backup], passphrase);
@@ -300,8 +300,9 @@ test('the operator resolves the remaining differences', async () => {
   await reaches('volume', created.deleted, undefined);
   await expectData(created.newer);
   // The deleted volume's key was deleted with it, or it would be listed.
-  expect(await control('recovery-finish', { force: false })).toMatchObject([
-    { detail: expect.stringContaining('"operator"') },
+  expect(await control('recovery-finish', { force: false })).toEqual([]);
+  expect((await api.ok('GET', '/volumes/detail?name=operator')).volumes).toMatchObject([
+    { status: 'available', encrypted: true },
   ]);
   expect(
     (await control<CloudStatus>('status')).problems.filter((one) => one.startsWith('recovery')),

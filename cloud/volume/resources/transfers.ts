@@ -18,6 +18,7 @@ import {
   type VolumeCaller,
 } from '../caller.ts';
 import type { Db, Tx, VolumeCore } from '../core.ts';
+import { ownAddress } from '../exports/export-rows.ts';
 import { notFound, volumeFailure } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { reserveVolumeQuota, snapshotAmounts, volumeAmounts } from '../quotas.ts';
@@ -198,6 +199,8 @@ async function accept(
     return row;
   });
   await core.engine.change(accepted.volume_id, { project: projectId });
+  // The previous owner may have passed on the address that `pileus volume show` printed.
+  await core.engine.detach(accepted.volume_id, ownAddress.id);
   return accepted;
 }
 

@@ -17,7 +17,7 @@ import { volumeMigrations } from '../migrations/index.ts';
 import type { MirrorLink, VolumeMirrors } from '../mirrors/mirror-link.ts';
 import { volumeSettings } from '../settings.ts';
 import { currentVolumeUsage } from '../status/usage.ts';
-import { createBlockStorage } from '../volume-service.ts';
+import { type BlockStorage, createBlockStorage } from '../volume-service.ts';
 import { type MemoryEngine, memoryEngine } from './memory-engine.ts';
 
 export { projects, type ServiceResponse };
@@ -25,6 +25,7 @@ export { projects, type ServiceResponse };
 export interface VolumeCloud {
   readonly engine: MemoryEngine;
   readonly forServers: ServerVolumes;
+  readonly forOperator: BlockStorage['forOperator'];
   readonly state: State;
   readonly operations: Operations;
   readonly images: Map<string, ImageSource>;
@@ -174,6 +175,7 @@ export async function startVolumeCloud(
     keys,
     settled,
     forServers: made.forServers,
+    forOperator: made.forOperator,
     mirrors: made.mirrors,
     call: async (token, method, path, body, version) => {
       const headers = version === undefined ? {} : { 'OpenStack-API-Version': `volume ${version}` };

@@ -64,6 +64,7 @@ export async function startSimulatedCloud(
     operations,
     filled: new Map(),
     forServers: storage.forServers,
+    forOperator: storage.forOperator,
     mirrors: storage.mirrors,
     call: async (token, method, path, body, version = '3.0') => {
       const { status, text } = await server.callFor({
