@@ -78,10 +78,10 @@ class Episodes {
     const survivor = scene.pick(this.regions.filter((region) => region !== victim));
     if (disaster === 'force' || disaster === 'replace' || scene.random.below(3) > 0)
       this.isolate(victim);
-    await this.serve(3);
+    await this.serve(4, victim);
     scene.fault(`${disaster}: ${victim.name}, ${survivor.name}`);
     await this.strike(disaster, victim, survivor);
-    await this.serve(6);
+    await this.serve(6, victim);
     scene.note('the links return');
     this.world.network.cuts.clear();
     for (const region of this.regions) if (region.process === undefined) await region.start();
@@ -103,7 +103,7 @@ class Episodes {
   private async strike(disaster: string, victim: IdentityRegion, survivor: IdentityRegion) {
     const { scene, model } = this;
     const others = this.regions.filter((region) => region !== victim);
-    const newHome = scene.pick(this.regions);
+    const newHome = scene.pick([survivor, survivor, survivor, victim]);
     const move = (force: boolean) => (calls: RegionHandlers) =>
       calls['region-set']({ name: newHome.name, identityHome: true, force }, quiet);
     if (disaster === 'kill') scene.clock.after(scene.random.below(2_000), () => victim.kill());
@@ -158,9 +158,9 @@ class Episodes {
       this.world.network.cuts.add(`${name} ${other.name}`).add(`${other.name} ${name}`);
   }
 
-  private async serve(requests: number): Promise<void> {
+  private async serve(requests: number, ...favoured: IdentityRegion[]): Promise<void> {
     for (let count = 0; count < requests; count++) {
-      await this.clients.act(this.scene.pick(this.regions));
+      await this.clients.act(this.scene.pick([...this.regions, ...favoured, ...favoured]));
       await this.sleep(this.scene.pick([1, 100, 700]));
     }
   }
