@@ -184,7 +184,7 @@ async function createLocal(
 ): Promise<LocalImage> {
   const image = await ensureImage(core, spec, null);
   if (image.content_id !== null) return viewOf(image);
-  const transfer = await beginTransfer(core, image, 'saving', { again: true });
+  const transfer = await beginTransfer(core, image, 'saving');
   const { body, lengthBytes } = received;
   await runTransfer(core, transfer, async () => {
     const taken = await ingestImageData(core, {

@@ -52,7 +52,7 @@ export async function fillFromVolume(
       'no-volumes',
       `Image ${imageId} cannot be created: the image service has no block storage. Run pileus doctor`,
     );
-  const transfer = await beginTransfer(core, image, 'saving', { again: true });
+  const transfer = await beginTransfer(core, image, 'saving');
   const { contentId: id } = transfer;
   const diskFormat = image.disk_format ?? 'raw';
   const tool = qemuFormats[diskFormat];

@@ -2,7 +2,7 @@
  * Transfers: uploads of image data that are in progress. A transfer whose lease has expired is
  * over, and any process may clean it up.
  *
- *  1. `beginTransfer` creates the transfer and a `filling` content before the first byte.
+ *  1. One transaction creates the transfer and a `filling` content before the first byte.
  *  2. The data is stored. After a failure the content is dropped, and the image is unchanged.
  *  3. One transaction marks the content `stored` or picks an identical one, makes the image refer
  *     to it, and deletes the transfer.
@@ -13,7 +13,7 @@ import { toleratedSkewUs } from '#common';
 import type { ImageCore, Tx } from '../core.ts';
 import { conflict, imageFailure } from '../failures.ts';
 import { quotaLeft, reserve } from '../images/quotas.ts';
-import type { ImageRecord } from '../images/records.ts';
+import { findImage, type ImageRecord } from '../images/records.ts';
 import type { ImageRow, TransferRow } from '../tables.ts';
 import { declaredFormatsOf } from '../tasks/import-progress.ts';
 import { hasActiveTask } from '../tasks/task-rows.ts';
@@ -28,38 +28,62 @@ export interface Transfer {
   readonly kind: TransferRow['kind'];
 }
 
+/** Reads the image in the transaction that begins its upload, and refuses an unsuitable one. */
+export type ReadImage = (tx: Tx) => Promise<ImageRecord>;
+
 /**
- * With `again`, the transfer of an earlier attempt ends at once, even if its lease is still valid.
- * This is safe for an operation, because no other can have begun a transfer of its image.
+ * For an operation. The transfer of an earlier attempt ends at once, even if its lease is still
+ * valid. This is safe, because no other operation can have begun a transfer of its image.
  */
-export async function beginTransfer(
+export function beginTransfer(
   core: ImageCore,
+  { id }: Pick<ImageRecord, 'id'>,
+  kind: TransferRow['kind'],
+): Promise<Transfer> {
+  return core.change(async (tx) => {
+    await endTransfers(core, tx, { imageId: id, alive: true });
+    const image = await findImage(core, id, { projectId: undefined, db: tx });
+    if (image === undefined) throw deletedMeanwhile(id);
+    return await insertTransfer(core, tx, image, kind);
+  });
+}
+
+/** For a request. Returns the image as it was when the upload began. */
+function beginUpload(core: ImageCore, read: ReadImage, kind: TransferRow['kind']) {
+  return core.change(async (tx) => {
+    const image = await read(tx);
+    await endTransfers(core, tx, { imageId: image.id });
+    if (await hasActiveTask(tx, image.id))
+      throw conflict(`Image status transition from importing to ${kind} is not allowed`);
+    return { image, transfer: await insertTransfer(core, tx, image, kind) };
+  });
+}
+
+async function insertTransfer(
+  core: ImageCore,
+  tx: Tx,
   image: ImageRecord,
   kind: TransferRow['kind'],
-  { again = false }: { readonly again?: boolean } = {},
 ): Promise<Transfer> {
-  return await core.change(async (tx) => {
-    await endTransfers(core, tx, { imageId: image.id, alive: again });
-    // Checked again in the transaction, because an import may have begun since.
-    if (!again && (await hasActiveTask(tx, image.id)))
-      throw conflict(`Image status transition from importing to ${kind} is not allowed`);
-    await reserve(core, tx, image, { count_uploading: 1 });
-    const contentId = await insertFilling(core, tx);
-    const { numInsertedOrUpdatedRows } = await tx
-      .insertInto('image_transfer')
-      .values({
-        image_id: image.id,
-        kind,
-        content_id: contentId,
-        holder: core.holder,
-        lease_until_us: leaseEnd(core),
-      })
-      .onConflict((clash) => clash.doNothing())
-      .executeTakeFirst();
-    if (numInsertedOrUpdatedRows === 0n)
-      throw conflict(`Image status transition from ${image.status} to ${kind} is not allowed`);
-    return { imageId: image.id, contentId, kind };
-  });
+  const refusal = () =>
+    conflict(`Image status transition from ${image.status} to ${kind} is not allowed`);
+  // Invariant: the data of an active image never changes.
+  if (image.content_id !== null) throw refusal();
+  await reserve(core, tx, image, { count_uploading: 1 });
+  const contentId = await insertFilling(core, tx);
+  const { numInsertedOrUpdatedRows } = await tx
+    .insertInto('image_transfer')
+    .values({
+      image_id: image.id,
+      kind,
+      content_id: contentId,
+      holder: core.holder,
+      lease_until_us: leaseEnd(core),
+    })
+    .onConflict((clash) => clash.doNothing())
+    .executeTakeFirst();
+  if (numInsertedOrUpdatedRows === 0n) throw refusal();
+  return { imageId: image.id, contentId, kind };
 }
 
 const leaseEnd = (core: ImageCore) => core.nowUs() + core.settings.transferLeaseMs * 1000;
@@ -86,10 +110,10 @@ export interface ReceivedImageData {
 
 export async function receiveData(
   core: ImageCore,
-  image: ImageRecord,
+  read: ReadImage,
   received: ReceivedImageData,
 ): Promise<void> {
-  const transfer = await beginTransfer(core, image, 'saving');
+  const { image, transfer } = await beginUpload(core, read, 'saving');
   await runTransfer(core, transfer, async () => {
     const taken = await ingestImageData(core, {
       ...received,
@@ -107,10 +131,10 @@ export async function receiveData(
 
 export async function stageData(
   core: ImageCore,
-  image: ImageRecord,
+  read: ReadImage,
   received: ReceivedImageData,
 ): Promise<void> {
-  const transfer = await beginTransfer(core, image, 'uploading');
+  const { image, transfer } = await beginUpload(core, read, 'uploading');
   await runTransfer(core, transfer, async () => {
     const taken = await ingestImageData(core, {
       ...received,

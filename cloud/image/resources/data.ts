@@ -6,7 +6,7 @@ import { type ImageCaller, isAdmin, type Request, route } from '../caller.ts';
 import { openContent } from '../content/contents.ts';
 import { recordingChecksums } from '../content/from-volume.ts';
 import { receiveData, stageData } from '../content/transfers.ts';
-import type { ImageCore } from '../core.ts';
+import type { ImageCore, Tx } from '../core.ts';
 import { conflict, forbidden, imageFailure, invalid } from '../failures.ts';
 import { getImage } from '../images/access.ts';
 import type { ImageRecord } from '../images/records.ts';
@@ -21,10 +21,12 @@ export function dataRoutes(core: ImageCore): Route<ImageCaller>[] {
       body: 'stream',
       mediaTypes: octets,
       handle: async (request) => {
-        const image = await getImage(core, request, 'upload_image');
-        checkStore(request);
-        checkReady(image, 'saving');
-        await receiveData(core, image, received(request));
+        const read = async (tx: Tx) => {
+          const image = await getImage(core, request, 'upload_image', tx);
+          checkStore(request);
+          return checkReady(image, 'saving');
+        };
+        await receiveData(core, read, received(request));
         return { status: 204 };
       },
     }),
@@ -33,9 +35,9 @@ export function dataRoutes(core: ImageCore): Route<ImageCaller>[] {
       body: 'stream',
       mediaTypes: octets,
       handle: async (request) => {
-        const image = await getImage(core, request, 'modify_image');
-        checkReady(image, 'uploading');
-        await stageData(core, image, received(request));
+        const read = async (tx: Tx) =>
+          checkReady(await getImage(core, request, 'modify_image', tx), 'uploading');
+        await stageData(core, read, received(request));
         return { status: 204 };
       },
     }),
@@ -66,7 +68,7 @@ function checkStore(request: Request): void {
     throw invalid(`Unknown scheme '${String(store).slice(0, 64)}' found in URI`);
 }
 
-function checkReady(image: ImageRecord, next: string): void {
+function checkReady(image: ImageRecord, next: string): ImageRecord {
   const missingOnes = [
     ...(image.disk_format === null ? ['disk_format'] : []),
     ...(image.container_format === null ? ['container_format'] : []),
@@ -76,6 +78,7 @@ function checkReady(image: ImageRecord, next: string): void {
     throw invalid(`Properties ${missingOnes.join(', ')} must be set prior to saving data.`);
   if (image.status !== 'queued' && image.status !== 'killed')
     throw conflict(`Image status transition from ${image.status} to ${next} is not allowed`);
+  return image;
 }
 
 async function download(core: ImageCore, request: Request) {

@@ -33,7 +33,7 @@ export async function fromObject(
   { source, sha512, progress, succeeded }: ObjectImport,
 ): Promise<void> {
   const objects = objectsOf(core);
-  const transfer = await beginTransfer(core, image, 'uploading', { again: true });
+  const transfer = await beginTransfer(core, image, 'uploading');
   const { contentId } = transfer;
   await runTransfer(core, transfer, async () => {
     const renew = transferLeaseRenewer(core, transfer);

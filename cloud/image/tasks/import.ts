@@ -151,7 +151,7 @@ async function receive(
   from: Incoming | (() => Promise<Incoming>),
   { progress, succeeded }: ImportProgress,
 ): Promise<void> {
-  const transfer = await beginTransfer(core, image, 'uploading', { again: true });
+  const transfer = await beginTransfer(core, image, 'uploading');
   await runTransfer(core, transfer, async () => {
     const incoming = typeof from === 'function' ? await from() : from;
     const renew = transferLeaseRenewer(core, transfer);
