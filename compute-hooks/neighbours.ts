@@ -1,6 +1,7 @@
 /** The compute service's interfaces to other modules. Calls are idempotent for the same IDs. */
 
 import type { ImageSource, NewImage } from '#cloud/api';
+import type { AnyTransaction } from '#cloud/state';
 
 export type { ServerVolumes } from '#cloud/api';
 
@@ -151,6 +152,12 @@ export interface ServerPorts {
       readonly dnsName?: string;
     },
   ): Promise<ServerPort>;
+  /** Takes an existing port in a request's transaction. Fails with `conflict` if it is in use. */
+  claim(
+    transaction: AnyTransaction,
+    portId: string,
+    device: { readonly projectId: string; readonly deviceId: string },
+  ): Promise<void>;
   bind(portId: string, host: string): Promise<ServerPort>;
   /** Binds the port to the destination host of a live migration. */
   bindNext(portId: string, host: string | undefined): Promise<ServerPort>;

@@ -1,10 +1,12 @@
 /** Port operations for the compute service: create, adopt, bind, await and release. */
 
+import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { Failure } from '#common';
 import { parseIp } from './addresses/ip.ts';
 import type { NetworkCore, Tx } from './core.ts';
 import { fail } from './failures.ts';
 import type { PortStatusWatch } from './host/port-status-watch.ts';
+import type { NetworkTables } from './migrations.ts';
 import type { FixedIp, Network, Port } from './model/documents.ts';
 import { notFound } from './model/not-found.ts';
 import { sharedWith } from './model/sharing.ts';
@@ -54,6 +56,8 @@ export interface ServerPorts {
   checkNetwork(projectId: string, networkId: string): Promise<void>;
   create(port: NewServerPort): Promise<ServerPort>;
   adopt(portId: string, device: AdoptedPort): Promise<ServerPort>;
+  /** Like `adopt`, in the transaction of the request that asks for the port. */
+  claim(transaction: AnyTransaction, portId: string, device: AdoptedPort): Promise<void>;
   bind(portId: string, host: string): Promise<ServerPort>;
   bindNext(portId: string, host: string | undefined): Promise<ServerPort>;
   unbind(portId: string): Promise<void>;
@@ -87,6 +91,11 @@ export function serverPorts(core: NetworkCore, up: PortStatusWatch): ServerPorts
     create: async (spec) => await one(await core.change((tx) => createPort(core, tx, spec))),
     adopt: async (portId, device) =>
       await one(await core.change((tx) => adoptPort(core, tx, portId, device))),
+    claim: async (transaction, portId, device) => {
+      const tx = tablesOf<NetworkTables>(transaction);
+      core.notifyAfter(tx);
+      await adoptPort(core, tx, portId, device);
+    },
     bind: (portId, host) => change(portId, { 'binding:host_id': host, nextHost: undefined }),
     bindNext: (portId, host) => change(portId, { nextHost: host }),
     unbind: async (portId) => {

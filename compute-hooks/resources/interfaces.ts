@@ -4,7 +4,7 @@ import type { Route } from '#cloud/api';
 import { unlessMissing } from '#cloud/operations';
 import { type ComputeCaller, compute, parameter, type Request } from '../caller.ts';
 import type { ComputeCore } from '../core.ts';
-import { computeFailure, conflicting, missing, refused } from '../failures.ts';
+import { computeFailure, missing, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { pluggedPorts } from '../guests/existing-ports.ts';
 import type { ServerPort } from '../neighbours.ts';
@@ -144,15 +144,13 @@ async function attach(
   const portId = portRequest.portId ?? core.newId();
   const id = await withIdleServer(core, request, row, attaching, async (transaction, server) => {
     const last = (await portsOf(transaction, server.id)).at(-1);
-    await insertPort(transaction, {
+    await insertPort(core, transaction, server, {
       port_id: portId,
-      server_id: server.id,
       position: (last?.position ?? -1) + 1,
       network_id: portRequest.networkId,
       adopted: portRequest.portId === undefined ? 0 : 1,
       fixed_ip: portRequest.fixedIp,
       tag: portRequest.tag,
-      made: 0,
     });
     const change = { ...attaching, input: { portId } };
     return await startChange(core, transaction, request, server, change);
@@ -161,7 +159,7 @@ async function attach(
   await awaitSuccess(core, id, `Attaching port ${portId} to server ${row.id}`);
   const port = await unlessMissing(ports.get(portId));
   if (port !== undefined) return port;
-  throw conflicting(`Port ${portId} was deleted while it was being attached. Attach another port.`);
+  throw refused(`Port ${portId} was deleted while it was being attached. Attach another port.`);
 }
 
 function viewOf(request: Request, port: ServerPort): View {

@@ -44,6 +44,9 @@ export function memoryPorts(network: { readonly id: string; readonly name: strin
       return get(id);
     },
     adopt: async (id, { host }) => bind(id, host),
+    claim: async (_transaction, id, { deviceId }) => {
+      stored.set(id, { ...get(id), deviceId });
+    },
     bind,
     bindNext: bind,
     unbind: async (id) => void (await bind(id, undefined)),

@@ -28,7 +28,7 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
         name: 'disks',
         timeoutMs: 10 * minuteMs,
         retriesMax: 3,
-        // The request reserves the volumes that it names.
+        // The request reserves the volumes and ports that it names.
         isBegunByRequest: () => true,
         run: async ({ input, operation }) => {
           const created = await ensureDisks(core, await getServer(core, input.serverId));
@@ -37,6 +37,8 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
         undo: async ({ input }) => {
           for (const disk of await disksOf(core.db, input.serverId))
             await dropDisk(core, disk, { force: true });
+          const server = await findServer(core.db, input.serverId);
+          if (server !== undefined) await releasePorts(core, server);
           return undefined;
         },
       },
@@ -46,11 +48,6 @@ export function createServerWorkflow(core: ComputeCore): Workflow {
         retriesMax: 3,
         run: async ({ input }) => {
           await ensurePorts(core, await getServer(core, input.serverId));
-          return undefined;
-        },
-        undo: async ({ input }) => {
-          const server = await findServer(core.db, input.serverId);
-          if (server !== undefined) await releasePorts(core, server);
           return undefined;
         },
       },

@@ -394,15 +394,13 @@ async function insertParts(core: ComputeCore, transaction: Tx, server: ServerRow
       await reserveVolume(core, transaction, server, disk);
   const ports = plan.ports.map((port, position) => ({
     port_id: port.portId ?? core.newId(),
-    server_id: serverId,
     position,
     network_id: port.networkId,
     adopted: port.portId === undefined ? 0 : 1,
     fixed_ip: port.fixedIp,
     tag: port.tag,
-    made: 0,
   }));
-  for (const port of ports) await insertPort(transaction, port);
+  for (const port of ports) await insertPort(core, transaction, server, port);
 }
 
 function rowOf(core: ComputeCore, plan: Plan, at: number, count: number): ServerRow {

@@ -9,7 +9,7 @@ import type { ComputeCore, Tx } from '../../core.ts';
 import { computeFailure, conflicting, refused, schemaInvalid } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import type { ServerPorts } from '../../neighbours.ts';
-import type { PortRow } from '../../tables.ts';
+import type { PortRow, ServerRow } from '../../tables.ts';
 
 const network = fields.object({
   uuid: Type.Optional(fields.uuid),
@@ -103,16 +103,33 @@ async function refuseForeign(ports: ServerPorts, projectId: string, id: string):
 
 async function networkOf(ports: ServerPorts, projectId: string, portId: string): Promise<string> {
   const port = await unlessMissing(ports.get(portId));
-  if (port?.projectId !== projectId) throw refused(`Port id ${portId} could not be found.`);
+  if (port?.projectId !== projectId) throw portMissing(portId);
   if (port.deviceId !== '') throw portInUse(portId);
   return port.networkId;
 }
 
+const portMissing = (id: string) => refused(`Port id ${id} could not be found.`);
 const portInUse = (id: string) => conflicting(`Port ${id} is still in use.`);
 
-/** The row claims the port against other servers. The operation sets its `device_id` later. */
-export async function insertPort(transaction: Tx, port: PortRow): Promise<void> {
-  const rival = await findRow(transaction, 'compute_port', { port_id: port.port_id }, ['port_id']);
-  if (rival !== undefined) throw portInUse(port.port_id);
-  await transaction.insertInto('compute_port').values(port).execute();
+/** Adds a port to the server. An existing one is taken at once, so that a rival is refused. */
+export async function insertPort(
+  core: ComputeCore,
+  transaction: Tx,
+  server: ServerRow,
+  port: Omit<PortRow, 'server_id' | 'made'>,
+): Promise<void> {
+  const { port_id: id } = port;
+  // A server whose creation failed has given up its ports, but keeps their rows.
+  if ((await findRow(transaction, 'compute_port', { port_id: id }, ['port_id'])) !== undefined)
+    throw portInUse(id);
+  const takes = port.adopted === 1 && server.host !== null;
+  const device = { projectId: server.project_id, deviceId: server.id };
+  try {
+    if (takes) await core.ports?.claim(transaction, id, device);
+  } catch (error) {
+    if (isFailure(error, 'missing')) throw portMissing(id);
+    throw isFailure(error) && error.code === 'port-in-use' ? portInUse(id) : error;
+  }
+  const row = { ...port, server_id: server.id, made: takes ? 1 : 0 };
+  await transaction.insertInto('compute_port').values(row).execute();
 }
