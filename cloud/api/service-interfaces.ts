@@ -8,6 +8,8 @@ import type { AnyTransaction } from '#cloud/state';
 export interface ImageSource {
   readonly id: string;
   readonly name: string;
+  /** The read-only volume with the image's disk. Undefined while it is being created. */
+  readonly volumeId?: string | undefined;
   readonly virtualBytes: number;
   readonly minDiskGib: number;
   readonly minRamMib: number;

@@ -131,6 +131,7 @@ function imageSourceOf(image: ImageRecord, content: ContentRow): ImageSource {
   return {
     id: image.id,
     name: image.name ?? '',
+    volumeId: content.volume_id ?? undefined,
     virtualBytes: content.virtual_size ?? content.size ?? 0,
     minDiskGib: image.min_disk,
     minRamMib: image.min_ram,

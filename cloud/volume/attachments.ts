@@ -4,7 +4,7 @@
  */
 
 import { unlessMissing } from '#cloud/operations';
-import { deleteRows, findRows, insertRows, updateRows } from '#cloud/state';
+import { deleteRows, insertRows, updateRows } from '#cloud/state';
 import type { Tx, VolumeCore } from './core.ts';
 import type { EngineCredentials } from './engine.ts';
 import { engineIdOf, isExport } from './exports/export-rows.ts';
@@ -12,7 +12,7 @@ import { volumeFailure } from './failures.ts';
 import { parseMap } from './fields.ts';
 import { chooseProtocol, iscsiData } from './iscsi/connections.ts';
 import { refuseMirror, refuseMirrorById } from './mirrors/mirror-rules.ts';
-import { touchRow } from './rows.ts';
+import { findRow, touchRow } from './rows.ts';
 import type { AttachmentRow, VolumeRow } from './tables.ts';
 import { volumeDetailsOf } from './volume-details.ts';
 import { ignoreMissingResource } from './workflows/missing.ts';
@@ -33,7 +33,10 @@ export interface Reservation {
   readonly stage?: 'reserved' | 'attaching';
 }
 
-/** Requires a volume that is free or multiattach, and has no running operation. */
+/**
+ * Requires a volume that is free or multiattach, and has no running operation. `volume` must have
+ * been read in this transaction.
+ */
 export async function reserve(
   core: VolumeCore,
   transaction: Tx,
@@ -71,12 +74,6 @@ export async function reserve(
     attached_at_us: null,
   };
   await insertRows(transaction, 'volume_attachment', row);
-  // Two concurrent reservations have both seen a free volume. The later one sees both rows.
-  const rivals = await findRows(transaction, 'volume_attachment', { volume_id: volume.id }, ['id']);
-  if (volume.multiattach === 0 && rivals.length > 1)
-    throw volumeFailure('invalid-volume', {
-      why: `Volume ${volume.id} was reserved by a concurrent request. Retry when it is available.`,
-    });
   return row;
 }
 
@@ -102,21 +99,22 @@ export async function connect(
     note: [row.server_id, host].filter(Boolean).join(' on '),
   });
   const protocol = await chooseProtocol(core, row, connector);
-  const after: AttachmentRow = {
-    ...row,
+  const connection = {
     mode,
     host,
     mountpoint: connector.mountpoint?.slice(0, 255) ?? row.mountpoint,
-    stage: row.stage === 'reserved' ? 'attaching' : row.stage,
     connector_json: JSON.stringify({ ...connector, protocol }),
     connected: 1,
-  };
-  const written = await core.db
-    .updateTable('volume_attachment')
-    .set(after)
-    .where('id', '=', row.id)
-    .executeTakeFirst();
-  if (written.numUpdatedRows === 1n) return after;
+  } as const;
+  const after = await core.change(async (transaction) => {
+    // The attachment may have been completed meanwhile.
+    const now = await findRow(transaction, 'volume_attachment', row.id);
+    if (now === undefined) return undefined;
+    const changes = { ...connection, stage: now.stage === 'reserved' ? 'attaching' : now.stage };
+    await updateRows(transaction, 'volume_attachment', { id: row.id }, changes);
+    return { ...now, ...changes };
+  });
+  if (after !== undefined) return after;
   // The row was deleted meanwhile, so revoke the new credentials.
   await ignoreMissingResource(() => core.engine.detach(row.volume_id, row.id, { force: true }));
   throw volumeFailure('not-found', { what: 'Volume attachment', id: row.id });

@@ -1,6 +1,7 @@
 /** The attachments API, as compute services use it since 3.27. */
 import Type from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
+import { sortedRows } from '#cloud/state';
 import {
   type ConnectionInfo,
   connect,
@@ -17,7 +18,6 @@ import { listRows } from '../listing.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import type { AttachmentRow } from '../tables.ts';
 import { pageReply, type View } from '../views.ts';
-import { volumeDetailsOf } from '../volume-details.ts';
 
 const versions = { from: '3.27' };
 /** A connector identifies the client and its host. Its other fields are stored unchanged. */
@@ -134,8 +134,11 @@ export function attachmentRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       handle: async (request) => {
         const row = await theAttachment(request);
         await disconnect(core, row);
-        const volume = await visibleRow(db, request, 'volume', row.volume_id);
-        const { attachments } = await volumeDetailsOf(db, volume);
+        // The volume is free now, and may already have been deleted.
+        const { volume_id } = row;
+        const attachments = await sortedRows(db, 'volume_attachment', { volume_id }, [
+          'created_at_us',
+        ]);
         return { body: { attachments: attachments.map(attachmentSummary) } };
       },
     }),

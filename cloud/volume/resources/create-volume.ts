@@ -11,13 +11,13 @@ import { asOfName, retainedInstant } from '../instants.ts';
 import { findObject, fromObjectName } from '../object-sources.ts';
 import { insertVolume, refuseTooLarge } from '../quotas.ts';
 import { imageMetadata } from '../reimage.ts';
-import { blankVolumeColumns, newRowColumns, visibleRow } from '../rows.ts';
+import { blankVolumeColumns, newRowColumns, type Reader, visibleRow } from '../rows.ts';
 import { typeAllowsMultiattach } from '../specs.ts';
 import { beginRowOperation } from '../status/operations.ts';
-import type { TypeRow, VolumeRow } from '../tables.ts';
+import type { BackupRow, TypeRow, VolumeRow } from '../tables.ts';
 import { volumeDetailsOf } from '../volume-details.ts';
 import type { CreateInput } from '../workflows/create-volume.ts';
-import { groupFor } from './groups/group-changes.ts';
+import { checkGroup } from './groups/group-changes.ts';
 import { refuseDisabled } from './services.ts';
 import { encryptionOf } from './types/type-encryption.ts';
 import { defaultType, findType, visibleType } from './types/types.ts';
@@ -77,13 +77,11 @@ export function createVolumeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         (request.version.minor >= 13 ? spec.group_id || null : null) ??
         spec.consistencygroup_id ??
         null;
-      const row: VolumeRow = {
-        ...rowOf(core, request, spec, source, type),
-        group_id: groupId === null ? null : await groupFor(core, request, groupId, type),
-      };
+      const row: VolumeRow = { ...rowOf(core, request, spec, source, type), group_id: groupId };
       await refuseDisabled(core);
       await refuseTooLarge(core, projectId, row.size_gib);
       await core.changeOf(projectId, async (transaction) => {
+        if (groupId !== null) await checkGroup(transaction, request, groupId, type);
         await refuseLeaving(transaction, request, { source: source.input, copy: row });
         await insertVolume(core, transaction, row, type.name);
         await beginRowOperation(core, transaction, request, {
@@ -110,6 +108,7 @@ async function refuseLeaving(
   request: Request,
   { source, copy }: { readonly source: CreateInput['source']; readonly copy: VolumeRow },
 ): Promise<void> {
+  if (source.kind === 'backup') await usableBackup(transaction, request, source.backupId);
   if (source.kind === 'snapshot') {
     const row = await visibleRow(transaction, request, 'volume_snapshot', source.snapshotId);
     if (row.operation_id !== null) throw notFound('Snapshot', source.snapshotId);
@@ -227,7 +226,7 @@ async function fromImage(core: VolumeCore, request: Request, ref: string): Promi
   const id = ref.split('/').at(-1) ?? ref;
   const image = await findImage(core, request, id);
   return {
-    input: { kind: 'image', imageId: id },
+    input: { kind: 'image', imageId: id, ...(image.volumeId && { volumeId: image.volumeId }) },
     kind: 'volume.download',
     gib: Math.max(Math.ceil(image.virtualBytes / 2 ** 30), image.minDiskGib),
     image,
@@ -253,12 +252,16 @@ export async function findImage(
   }
 }
 
+async function usableBackup(db: Reader, request: Request, id: string): Promise<BackupRow> {
+  const backup = await visibleRow(db, request, 'volume_backup', id);
+  if (backup.record_json !== null && backup.operation_id === null) return backup;
+  throw volumeFailure('invalid-backup', {
+    why: 'Backup status must be available to be used for creating a volume.',
+  });
+}
+
 async function fromBackup(core: VolumeCore, request: Request, id: string): Promise<Source> {
-  const backup = await visibleRow(core.db, request, 'volume_backup', id);
-  if (backup.record_json === null || backup.operation_id !== null)
-    throw volumeFailure('invalid-backup', {
-      why: 'Backup status must be available to be used for creating a volume.',
-    });
+  const backup = await usableBackup(core.db, request, id);
   return {
     input: { kind: 'backup', backupId: id },
     kind: 'volume.restore',

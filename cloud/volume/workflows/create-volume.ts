@@ -27,7 +27,12 @@ const source = Type.Union([
     volumeId: Type.String(),
     snapshotId: Type.String(),
   }),
-  Type.Object({ kind: Type.Literal('image'), imageId: Type.String() }),
+  Type.Object({
+    kind: Type.Literal('image'),
+    imageId: Type.String(),
+    /** The image's volume, so that deactivating or deleting the image does not stop the clone. */
+    volumeId: Type.Optional(Type.String()),
+  }),
   Type.Object({ kind: Type.Literal('backup'), backupId: Type.String() }),
   Type.Object({
     kind: Type.Literal('object'),
@@ -144,7 +149,7 @@ async function engineSource(core: VolumeCore, from: CreateInput['source']) {
     return { from: atMs === undefined ? { volume } : { volume, atMs } };
   }
   if (from.kind !== 'image') return {};
-  const volume = await core.images.volumeOf(from.imageId);
+  const volume = from.volumeId ?? (await core.images.volumeOf(from.imageId));
   return volume === undefined ? undefined : { from: { volume } };
 }
 

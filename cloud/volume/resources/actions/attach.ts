@@ -1,18 +1,13 @@
 /** The attach actions that predate the attachments API. Some clients still use them. */
 import Type from 'typebox';
-import { sortedRows } from '#cloud/state';
-import {
-  connect,
-  connectionInfo,
-  disconnect,
-  endConnection,
-  reserve,
-  setStage,
-} from '../../attachments.ts';
-import type { VolumeCore } from '../../core.ts';
+import { sortedRows, updateRows } from '#cloud/state';
+import { connect, connectionInfo, disconnect, endConnection, reserve } from '../../attachments.ts';
+import type { Request } from '../../caller.ts';
+import type { Tx, VolumeCore } from '../../core.ts';
 import { isExport } from '../../exports/export-rows.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
+import { type Reader, visibleRow } from '../../rows.ts';
 import type { AttachmentRow, VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 import { connector, connectorOf } from '../attachments.ts';
@@ -21,33 +16,48 @@ import { type Action, accepted, action } from './action.ts';
 const nothing = Type.Unknown();
 const actions = 'volume_extension:volume_actions';
 
+const isWaiting = ({ stage }: AttachmentRow) => stage === 'reserved' || stage === 'attaching';
+
+const update = (transaction: Tx, { id }: AttachmentRow, changes: Partial<AttachmentRow>) =>
+  updateRows(transaction, 'volume_attachment', { id }, changes);
+
 export function attachActions(core: VolumeCore): readonly Action[] {
-  const all = (volume: VolumeRow) =>
-    sortedRows(core.db, 'volume_attachment', { volume_id: volume.id }, ['created_at_us']);
+  const all = (volume: VolumeRow, db: Reader = core.db) =>
+    sortedRows(db, 'volume_attachment', { volume_id: volume.id }, ['created_at_us']);
   // These actions guess which attachment is meant, and must not take an export for it.
-  const own = async (volume: VolumeRow) => (await all(volume)).filter((row) => !isExport(row));
-  const take = (volume: VolumeRow) =>
-    core.change((transaction) =>
-      reserve(core, transaction, volume, { serverId: null, mode: 'rw', stage: 'attaching' }),
-    );
-  const move = async (volume: VolumeRow, from: readonly string[], to: string) => {
-    const rows = (await own(volume)).filter((row) => from.includes(row.stage));
-    if (rows.length === 0) {
-      const { status } = await volumeDetailsOf(core.db, volume);
-      throw volumeFailure('invalid-volume', {
-        why: `Volume ${volume.id} is ${status}, which does not allow this action. Check its attachments and retry.`,
-      });
-    }
-    for (const row of rows) await setStage(core, row, to);
-    return accepted;
-  };
+  const own = async (volume: VolumeRow, db?: Reader) =>
+    (await all(volume, db)).filter((row) => !isExport(row));
+  /** Runs `work` on the volume and its attachments as they are in its transaction. */
+  const change = <T>(
+    request: Request,
+    { id }: VolumeRow,
+    work: (transaction: Tx, volume: VolumeRow, rows: readonly AttachmentRow[]) => Promise<T>,
+  ) =>
+    core.change(async (transaction) => {
+      const volume = await visibleRow(transaction, request, 'volume', id);
+      return await work(transaction, volume, await own(volume, transaction));
+    });
+  const take = (transaction: Tx, volume: VolumeRow) =>
+    reserve(core, transaction, volume, { serverId: null, mode: 'rw', stage: 'attaching' });
+  const move = (request: Request, named: VolumeRow, from: string, stage: string) =>
+    change(request, named, async (transaction, volume, rows) => {
+      const moving = rows.filter((row) => row.stage === from);
+      if (moving.length === 0) {
+        const { status } = await volumeDetailsOf(transaction, volume);
+        throw volumeFailure('invalid-volume', {
+          why: `Volume ${volume.id} is ${status}, which does not allow this action. Check its attachments and retry.`,
+        });
+      }
+      for (const row of moving) await update(transaction, row, { stage });
+      return accepted;
+    });
   return [
     action({
       name: 'os-reserve',
       policy: `${actions}:reserve`,
       body: nothing,
-      run: async (_request, volume) => {
-        await take(volume);
+      run: async (request, volume) => {
+        await change(request, volume, take);
         return accepted;
       },
     }),
@@ -55,9 +65,14 @@ export function attachActions(core: VolumeCore): readonly Action[] {
       name: 'os-unreserve',
       policy: `${actions}:unreserve`,
       body: nothing,
-      run: async (_request, volume) => {
-        for (const row of await own(volume))
-          if (row.stage === 'reserved' || row.stage === 'attaching') await disconnect(core, row);
+      run: async (request, volume) => {
+        const leaving = await change(request, volume, async (transaction, _volume, rows) => {
+          const waiting = rows.filter(isWaiting);
+          // `os-attach` must not complete an attachment that is about to be deleted.
+          for (const row of waiting) await update(transaction, row, { stage: 'detaching' });
+          return waiting;
+        });
+        for (const row of leaving) await disconnect(core, row);
         return accepted;
       },
     }),
@@ -65,8 +80,12 @@ export function attachActions(core: VolumeCore): readonly Action[] {
       name: 'os-initialize_connection',
       policy: `${actions}:initialize_connection`,
       body: Type.Object({ connector }),
-      run: async (_request, volume, { connector: input }) => {
-        const row = (await own(volume)).at(-1) ?? (await take(volume));
+      run: async (request, named, { connector: input }) => {
+        const row = await change(
+          request,
+          named,
+          async (transaction, volume, rows) => rows.at(-1) ?? (await take(transaction, volume)),
+        );
         const connected = await connect(core, row, connectorOf(input));
         return { body: { connection_info: await connectionInfo(core, connected) } };
       },
@@ -94,35 +113,35 @@ export function attachActions(core: VolumeCore): readonly Action[] {
         mountpoint: Type.String({ minLength: 1, maxLength: 255 }),
         mode: Type.Optional(Type.Union([Type.Literal('rw'), Type.Literal('ro')])),
       }),
-      run: async (_request, volume, input) => {
-        if (input.mode === 'rw' && volume.readonly === 1)
-          throw volumeFailure('invalid-volume', {
-            why: `Invalid attaching mode 'rw' for volume ${volume.id}.`,
+      run: (request, named, input) =>
+        change(request, named, async (transaction, volume, rows) => {
+          if (input.mode === 'rw' && volume.readonly === 1)
+            throw volumeFailure('invalid-volume', {
+              why: `Invalid attaching mode 'rw' for volume ${volume.id}.`,
+            });
+          const row = rows.find(isWaiting) ?? (await take(transaction, volume));
+          await update(transaction, row, {
+            stage: 'attached',
+            server_id: input.instance_uuid ?? null,
+            host: input.host_name ?? row.host,
+            mountpoint: input.mountpoint,
+            mode: input.mode ?? row.mode,
+            attached_at_us: core.clock.nowUs(),
           });
-        const waiting = (row: AttachmentRow) =>
-          row.stage === 'reserved' || row.stage === 'attaching';
-        const row = (await own(volume)).find(waiting) ?? (await take(volume));
-        await setStage(core, row, 'attached', {
-          server_id: input.instance_uuid ?? null,
-          host: input.host_name ?? row.host,
-          mountpoint: input.mountpoint,
-          mode: input.mode ?? row.mode,
-          attached_at_us: core.clock.nowUs(),
-        });
-        return accepted;
-      },
+          return accepted;
+        }),
     }),
     action({
       name: 'os-begin_detaching',
       policy: `${actions}:begin_detaching`,
       body: nothing,
-      run: (_request, volume) => move(volume, ['attached'], 'detaching'),
+      run: (request, volume) => move(request, volume, 'attached', 'detaching'),
     }),
     action({
       name: 'os-roll_detaching',
       policy: `${actions}:roll_detaching`,
       body: nothing,
-      run: (_request, volume) => move(volume, ['detaching'], 'attached'),
+      run: (request, volume) => move(request, volume, 'detaching', 'attached'),
     }),
     action({
       name: 'os-detach',

@@ -8,7 +8,6 @@ import { refuseTooLarge, reserveVolumeQuota, volumeAmounts } from '../../quotas.
 import { touchRow, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import { snapshotStatus } from '../../status/status.ts';
-import type { VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
 import { typeNameOf } from '../../workflows/change-volume.ts';
 import { restoreVolume } from '../discarded.ts';
@@ -16,8 +15,6 @@ import { refuseWhileCloning } from '../volumes.ts';
 import { type Action, accepted, action } from './action.ts';
 
 export function changeActions(core: VolumeCore): readonly Action[] {
-  const set = (volume: VolumeRow, change: Partial<VolumeRow>) =>
-    touchRow(core, core.db, 'volume', volume.id, change);
   return [
     action({
       name: 'os-extend',
@@ -51,23 +48,27 @@ export function changeActions(core: VolumeCore): readonly Action[] {
       name: 'os-update_readonly_flag',
       policy: 'volume:update_readonly_flag',
       body: Type.Object({ readonly: fields.flag }),
-      run: async (_request, volume, { readonly }) => {
-        const { status } = await volumeDetailsOf(core.db, volume);
-        // Clients send this right after the create request, so it need not wait for the volume.
-        if (!['available', 'creating', 'downloading'].includes(status))
-          throw volumeFailure('invalid-volume', {
-            why: `Volume ${volume.id} status must be available to update readonly flag, but current status is: ${status}.`,
-          });
-        await set(volume, { readonly: flagOf(readonly, 'readonly') ? 1 : 2 });
-        return accepted;
-      },
+      run: (request, { id }, { readonly }) =>
+        core.change(async (transaction) => {
+          const volume = await visibleRow(transaction, request, 'volume', id);
+          const { status } = await volumeDetailsOf(transaction, volume);
+          // Clients send this right after the create request, so it need not wait for the volume.
+          if (!['available', 'creating', 'downloading'].includes(status))
+            throw volumeFailure('invalid-volume', {
+              why: `Volume ${id} status must be available to update readonly flag, but current status is: ${status}.`,
+            });
+          const flag = flagOf(readonly, 'readonly') ? 1 : 2;
+          await touchRow(core, transaction, 'volume', id, { readonly: flag });
+          return accepted;
+        }),
     }),
     action({
       name: 'os-set_bootable',
       policy: 'volume:update',
       body: Type.Object({ bootable: fields.flag }),
       run: async (_request, volume, { bootable }) => {
-        await set(volume, { bootable: flagOf(bootable, 'bootable') ? 1 : 0 });
+        const flag = flagOf(bootable, 'bootable') ? 1 : 0;
+        await touchRow(core, core.db, 'volume', volume.id, { bootable: flag });
         return {};
       },
     }),

@@ -1,14 +1,14 @@
 /** Volume actions for images: upload, reimage and image metadata. */
 
 import Type from 'typebox';
-import type { NewImage } from '#cloud/api';
+import type { NewImage, Pairs } from '#cloud/api';
 import { isFailure } from '#common';
 import { callerOf, flagOf, type Request } from '../../caller.ts';
 import type { VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { refuseReimage, reimageInput } from '../../reimage.ts';
-import { touchRow, visibleRow } from '../../rows.ts';
+import { type Reader, touchRow, visibleRow } from '../../rows.ts';
 import { beginRowOperation } from '../../status/operations.ts';
 import type { VolumeRow } from '../../tables.ts';
 import { volumeDetailsOf } from '../../volume-details.ts';
@@ -27,8 +27,14 @@ const uploadBody = Type.Object({
 });
 
 export function imageActions(core: VolumeCore): readonly Action[] {
-  const setMetadata = (volume: VolumeRow, metadata: Record<string, string>) =>
-    touchRow(core, core.db, 'volume', volume.id, { image_metadata_json: JSON.stringify(metadata) });
+  const changeMetadata = (request: Request, { id }: VolumeRow, change: (before: Pairs) => Pairs) =>
+    core.change(async (transaction) => {
+      const volume = await visibleRow(transaction, request, 'volume', id);
+      const after = change(fields.parseMap(volume.image_metadata_json));
+      const image_metadata_json = JSON.stringify(after);
+      await touchRow(core, transaction, 'volume', id, { image_metadata_json });
+      return after;
+    });
   return [
     action({
       name: 'os-volume_upload_image',
@@ -62,9 +68,8 @@ export function imageActions(core: VolumeCore): readonly Action[] {
       name: 'os-set_image_metadata',
       policy: 'volume_extension:volume_image_metadata:set',
       body: Type.Object({ metadata: fields.imageMetadata }),
-      run: async (_request, volume, { metadata }) => {
-        const merged = { ...fields.parseMap(volume.image_metadata_json), ...metadata };
-        await setMetadata(volume, merged);
+      run: async (request, volume, { metadata }) => {
+        const merged = await changeMetadata(request, volume, (old) => ({ ...old, ...metadata }));
         return { body: { metadata: merged } };
       },
     }),
@@ -72,11 +77,12 @@ export function imageActions(core: VolumeCore): readonly Action[] {
       name: 'os-unset_image_metadata',
       policy: 'volume_extension:volume_image_metadata:remove',
       body: Type.Object({ key: Type.String({ minLength: 1, maxLength: 255 }) }),
-      run: async (_request, volume, { key }) => {
-        const metadata = fields.parseMap(volume.image_metadata_json);
-        if (!Object.hasOwn(metadata, key)) throw notFound('Image metadata', key);
-        delete metadata[key];
-        await setMetadata(volume, metadata);
+      run: async (request, volume, { key }) => {
+        await changeMetadata(request, volume, (old) => {
+          if (!Object.hasOwn(old, key)) throw notFound('Image metadata', key);
+          const { [key]: _removed, ...rest } = old;
+          return rest;
+        });
         return {};
       },
     }),
@@ -116,25 +122,36 @@ async function upload(
   const publicRule = 'volume_extension:volume_actions:upload_public';
   if (image.visibility === 'public' && !request.may(publicRule, { project_id: volume.project_id }))
     throw volumeFailure('forbidden-action', { action: publicRule });
-  if (volume.encryption_key_id !== null && image.diskFormat !== 'raw')
-    throw volumeFailure('refused', {
-      why: 'An encrypted volume can only be uploaded as a raw image. Set disk_format to raw.',
-    });
-  const { status, type } = await volumeDetailsOf(core.db, volume);
-  if (status !== 'available' && !(status === 'in-use' && force))
+  const check = async (db: Reader) => {
+    const row = await visibleRow(db, request, 'volume', volume.id);
+    if (row.encryption_key_id !== null && image.diskFormat !== 'raw')
+      throw volumeFailure('refused', {
+        why: 'An encrypted volume can only be uploaded as a raw image. Set disk_format to raw.',
+      });
+    const details = await volumeDetailsOf(db, row);
+    if (details.status === 'available' || (details.status === 'in-use' && force)) return details;
     throw volumeFailure('invalid-volume', {
-      why: `Volume ${volume.id} status must be available${force ? ' or in-use' : ''}, but current status is: ${status}.`,
+      why: `Volume ${volume.id} status must be available${force ? ' or in-use' : ''}, but current status is: ${details.status}.`,
     });
+  };
+  // The first check spares the image service an image that would be abandoned at once.
+  const { type } = await check(core.db);
   const imageId = await createImage(core, request, image);
-  await core.change((transaction) =>
-    beginRowOperation(core, transaction, request, {
-      table: 'volume',
-      id: volume.id,
-      kind: 'volume.upload',
-      input: { volumeId: volume.id, imageId },
-      projectId: volume.project_id,
-    }),
-  );
+  try {
+    await core.change(async (transaction) => {
+      const { row } = await check(transaction);
+      await beginRowOperation(core, transaction, request, {
+        table: 'volume',
+        id: row.id,
+        kind: 'volume.upload',
+        input: { volumeId: row.id, imageId },
+        projectId: row.project_id,
+      });
+    });
+  } catch (error) {
+    await core.images.abandon(imageId);
+    throw error;
+  }
   return {
     status: 202,
     body: {

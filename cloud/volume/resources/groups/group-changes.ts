@@ -174,17 +174,16 @@ export function volumesOf(db: VolumeCore['db'] | Tx, groupId: string): Promise<V
 }
 
 /** The group of a new volume. It must be in the caller's project and allow the volume's type. */
-export async function groupFor(
-  core: VolumeCore,
+export async function checkGroup(
+  transaction: Tx,
   request: Request,
   groupId: string,
   type: { readonly id: string; readonly name: string },
-): Promise<string> {
-  const group = await visibleRow(core.db, request, 'volume_group', groupId);
+): Promise<void> {
+  const group = await visibleRow(transaction, request, 'volume_group', groupId);
   if (group.operation_id !== null) throw notFound('Group', groupId);
   if (!fields.parseList(group.type_ids_json).includes(type.id))
     throw volumeFailure('invalid-input', {
       why: `Invalid volume_type ${type.name} provided (requested type must be supported by group ${groupId}).`,
     });
-  return groupId;
 }

@@ -1,6 +1,7 @@
 /** Group types and their specs. */
 import Type from 'typebox';
 import { closedObject, propertyRoutes, type Route } from '#cloud/api';
+import { updateRows } from '#cloud/state';
 import {
   callerOf,
   collection,
@@ -47,15 +48,25 @@ export async function visibleGroupType(
   return row;
 }
 
+type ChangeType = (
+  request: Request,
+  changes: (row: GroupTypeRow) => Partial<GroupTypeRow>,
+) => Promise<GroupTypeRow>;
+
 export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
   const theType = (request: Request) =>
     visibleGroupType(db, request, parameter(request, 'type_id'));
-  const save = (row: GroupTypeRow) =>
-    onDuplicate(
-      () => volumeFailure('refused-conflict', { why: `Group Type ${row.name} already exists.` }),
-      () => db.updateTable('volume_group_type').set(row).where('id', '=', row.id).execute(),
-    );
+  const change: ChangeType = (request, changes) =>
+    core.change(async (transaction) => {
+      const before = await visibleGroupType(transaction, request, parameter(request, 'type_id'));
+      const row = { ...before, ...changes(before) };
+      await onDuplicate(
+        () => volumeFailure('refused-conflict', { why: `Group Type ${row.name} already exists.` }),
+        () => updateRows(transaction, 'volume_group_type', { id: row.id }, row),
+      );
+      return row;
+    });
   const body = closedObject({ group_type: closedObject(typeFields) });
   const types = collection({
     route: (one) => scoped({ ...one, versions, policy: `group:group_types:${one.policy}` }),
@@ -101,15 +112,13 @@ export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     },
     update: {
       body,
-      run: async ({ body: { group_type: spec } }, before) => {
-        const after: GroupTypeRow = {
-          ...before,
+      run: (request) => {
+        const spec = request.body.group_type;
+        return change(request, (before) => ({
           name: fields.trimmed(spec.name) || before.name,
           description: spec.description ?? before.description,
           is_public: flagOf(spec.is_public, 'is_public', before.is_public === 1) ? 1 : 0,
-        };
-        await save(after);
-        return after;
+        }));
       },
     },
     delete: {
@@ -126,12 +135,12 @@ export function groupTypeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       },
     },
   });
-  return [...types.flat(), ...specRoutes(theType, save)];
+  return [...types.flat(), ...specRoutes(theType, change)];
 }
 
 function specRoutes(
   theType: (request: Request) => Promise<GroupTypeRow>,
-  save: (row: GroupTypeRow) => Promise<unknown>,
+  change: ChangeType,
 ): Route<VolumeCaller>[] {
   const policy = (verb: string) => `group:group_types_specs:${verb}`;
   return propertyRoutes<Request, Route<VolumeCaller>[]>({
@@ -150,10 +159,10 @@ function specRoutes(
     echoes: true,
     read: async (request) => fields.parseMap((await theType(request)).specs_json),
     change: async (request, after) => {
-      const row = await theType(request);
-      const specs = after(fields.parseMap(row.specs_json));
-      await save({ ...row, specs_json: JSON.stringify(specs) });
-      return specs;
+      const changed = await change(request, (row) => ({
+        specs_json: JSON.stringify(after(fields.parseMap(row.specs_json))),
+      }));
+      return fields.parseMap(changed.specs_json);
     },
     missing: (_request, key) => notFound('Group type spec', key),
     mismatched: () => volumeFailure('refused', { why: 'Request body and URI mismatch' }),

@@ -28,12 +28,17 @@ const specsOf = Type.Record(Type.String({ pattern: '^[a-zA-Z0-9-_:. /]{1,255}$' 
 
 export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
-  const theSpec = async (request: Request): Promise<QosRow> => {
+  const theSpec = async (request: Request, from: Reader = db): Promise<QosRow> => {
     const id = parameter(request, 'qos_id');
-    const row = await findRow(db, 'volume_qos', { id });
+    const row = await findRow(from, 'volume_qos', { id });
     if (row === undefined) throw notFound('No such qos spec', id);
     return row;
   };
+  const change = (request: Request, changes: (row: QosRow) => Partial<QosRow>) =>
+    core.change(async (transaction) => {
+      const row = await theSpec(request, transaction);
+      await updateRows(transaction, 'volume_qos', { id: row.id }, changes(row));
+    });
   const detail = (request: Request, row: QosRow): ApiReply => ({
     body: { qos_specs: qosView(row), links: linksOf(request, 'qos-specs', row.id) },
   });
@@ -80,13 +85,11 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: `${policy}:update`,
       body: closedObject({ qos_specs: specsOf }),
       handle: async (request) => {
-        const row = await theSpec(request);
         const { consumer, ...specs } = request.body.qos_specs;
-        await save(core, {
-          ...row,
+        await change(request, (row) => ({
           consumer: consumer === undefined ? row.consumer : consumerOf(consumer),
           specs_json: JSON.stringify({ ...fields.parseMap(row.specs_json), ...texts(specs) }),
-        });
+        }));
         return { body: request.body };
       },
     }),
@@ -94,14 +97,19 @@ export function qosRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: `${policy}:delete`,
       body: Type.Object({ keys: Type.Array(fields.text) }),
       handle: async (request) => {
-        const row = await theSpec(request);
-        const specs = fields.parseMap(row.specs_json);
-        for (const key of request.body.keys) {
-          if (!Object.hasOwn(specs, key))
-            throw volumeFailure('no-such-key', { what: `QoS spec ${row.id}`, items: 'spec', key });
-          delete specs[key];
-        }
-        await save(core, { ...row, specs_json: JSON.stringify(specs) });
+        await change(request, (row) => {
+          const specs = fields.parseMap(row.specs_json);
+          for (const key of request.body.keys) {
+            if (!Object.hasOwn(specs, key))
+              throw volumeFailure('no-such-key', {
+                what: `QoS spec ${row.id}`,
+                items: 'spec',
+                key,
+              });
+            delete specs[key];
+          }
+          return { specs_json: JSON.stringify(specs) };
+        });
         return { status: 202 };
       },
     }),
@@ -186,9 +194,6 @@ function typeIdOf(request: Request): string {
     throw volumeFailure('refused', { why: 'Volume Type id must not be None.' });
   return id;
 }
-
-const save = (core: VolumeCore, row: QosRow) =>
-  updateRows(core.db, 'volume_qos', { id: row.id }, row);
 
 const typesWith = (db: Reader, qosId: string) =>
   sortedRows(db, 'volume_type', { qos_id: qosId }, ['name']);

@@ -4,7 +4,7 @@ import Type, { type Static } from 'typebox';
 import { closedObject, type Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
-import type { VolumeCore } from '../../core.ts';
+import type { Tx, VolumeCore } from '../../core.ts';
 import { notFound, volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import { touchRow } from '../../rows.ts';
@@ -37,9 +37,25 @@ const keyBitsMax = 512;
 export function typeEncryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
   const { db } = core;
   const theType = (request: Request) => visibleType(db, request, parameter(request, 'type_id'));
-  const save = (row: TypeRow, encryption: Encryption | null) =>
-    touchRow(core, db, 'volume_type', row.id, {
-      encryption_json: encryption === null ? null : JSON.stringify(encryption),
+  const change = <T extends Encryption | null>(
+    request: Request,
+    verb: 'create' | 'update' | 'delete',
+    after: (present: Encryption | undefined) => T,
+  ) =>
+    core.change(async (transaction) => {
+      const row = await visibleType(transaction, request, parameter(request, 'type_id'));
+      const present = encryptionOf(row);
+      if (present === undefined && verb !== 'create')
+        throw notFound('Volume type encryption for type', row.id);
+      await refuseInUse(transaction, row, verb);
+      if (present !== undefined && verb === 'create')
+        throw volumeFailure('refused', {
+          why: `Volume type encryption for type ${row.id} already exists.`,
+        });
+      const encryption = after(present);
+      const encryption_json = encryption === null ? null : JSON.stringify(encryption);
+      await touchRow(core, transaction, 'volume_type', row.id, { encryption_json });
+      return { typeId: row.id, encryption };
     });
   return [
     ...scoped.get(path, {
@@ -59,42 +75,27 @@ export function typeEncryptionRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       policy: 'volume_extension:volume_type_encryption:create',
       body: createBody,
       handle: async (request) => {
-        const row = await theType(request);
-        await refuseInUse(core, row, 'create');
-        if (row.encryption_json !== null)
-          throw volumeFailure('refused', {
-            why: `Volume type encryption for type ${row.id} already exists.`,
-          });
-        const spec = checked(request.body.encryption);
-        const encryption = {
+        const { typeId, encryption } = await change(request, 'create', () => ({
           control_location: 'front-end' as const,
-          ...spec,
+          ...checked(request.body.encryption),
           encryption_id: core.newId(),
-        };
-        await save(row, encryption);
-        return { body: { encryption: { ...encryption, volume_type_id: row.id } } };
+        }));
+        return { body: { encryption: { ...encryption, volume_type_id: typeId } } };
       },
     }),
     ...scoped.put(`${path}/:key`, {
       policy: 'volume_extension:volume_type_encryption:update',
       body: updateBody,
       handle: async (request) => {
-        const row = await theType(request);
-        const present = encryptionOf(row);
-        if (present === undefined) throw notFound('Volume type encryption for type', row.id);
-        await refuseInUse(core, row, 'update');
         const spec = checked(request.body.encryption);
-        await save(row, { ...present, ...spec });
+        await change(request, 'update', (present) => ({ ...present, ...spec }));
         return { body: { encryption: spec } };
       },
     }),
     ...scoped.delete(`${path}/:key`, {
       policy: 'volume_extension:volume_type_encryption:delete',
       handle: async (request) => {
-        const row = await theType(request);
-        if (row.encryption_json === null) throw notFound('Volume type encryption for type', row.id);
-        await refuseInUse(core, row, 'delete');
-        await save(row, null);
+        await change(request, 'delete', () => null);
         return { status: 202 };
       },
     }),
@@ -138,8 +139,8 @@ function checked(encryption: Encryption): Encryption {
   return { ...Object.fromEntries(known), ...(size === undefined ? {} : { key_size: size }) };
 }
 
-async function refuseInUse(core: VolumeCore, row: TypeRow, what: string): Promise<void> {
-  const used = await findRow(core.db, 'volume', { type_id: row.id }, ['id']);
+async function refuseInUse(transaction: Tx, row: TypeRow, what: string): Promise<void> {
+  const used = await findRow(transaction, 'volume', { type_id: row.id }, ['id']);
   if (used !== undefined)
     throw volumeFailure('refused', {
       why: `Cannot ${what} encryption specs. Volume type in use.`,

@@ -3,17 +3,17 @@
 import { propertyRoutes, type Route } from '#cloud/api';
 import { findRow } from '#cloud/state';
 import { parameter, type Request, scoped, type VolumeCaller } from '../../caller.ts';
-import type { VolumeCore } from '../../core.ts';
+import type { Tx, VolumeCore } from '../../core.ts';
 import { volumeFailure } from '../../failures.ts';
 import * as fields from '../../fields.ts';
-import { touchRow } from '../../rows.ts';
+import { type Reader, touchRow } from '../../rows.ts';
 import { isTrue, refuseBadSpecs, visibleSpecs } from '../../specs.ts';
 import type { TypeRow } from '../../tables.ts';
 import { visibleType } from './types.ts';
 
 export function typeSpecRoutes(core: VolumeCore): Route<VolumeCaller>[] {
-  const theType = (request: Request) =>
-    visibleType(core.db, request, parameter(request, 'type_id'));
+  const theType = (request: Request, db: Reader = core.db) =>
+    visibleType(db, request, parameter(request, 'type_id'));
   const policy = (verb: string) => `volume_extension:types_extra_specs:${verb}`;
   return propertyRoutes<Request, Route<VolumeCaller>[]>({
     route: (declaration) => scoped(declaration),
@@ -34,16 +34,19 @@ export function typeSpecRoutes(core: VolumeCore): Route<VolumeCaller>[] {
       const all = request.may('volume_extension:types_extra_specs:read_sensitive');
       return Object.fromEntries(specs.filter(([name]) => all || visibleSpecs.includes(name)));
     },
-    change: async (request, after, input) => {
-      const row = await theType(request);
-      const specs = after(fields.parseMap(row.specs_json));
-      await refuseInUse(core, row);
-      refuseBadSpecs(input);
-      if (isTrue(specs.multiattach ?? undefined) && isTrue(specs.cacheable ?? undefined))
-        throw volumeFailure('refused', { why: 'cacheable cannot be set with multiattach.' });
-      await touchRow(core, core.db, 'volume_type', row.id, { specs_json: JSON.stringify(specs) });
-      return specs;
-    },
+    change: (request, after, input) =>
+      core.change(async (transaction) => {
+        const row = await theType(request, transaction);
+        const specs = after(fields.parseMap(row.specs_json));
+        await refuseInUse(transaction, row);
+        refuseBadSpecs(input);
+        if (isTrue(specs.multiattach ?? undefined) && isTrue(specs.cacheable ?? undefined))
+          throw volumeFailure('refused', { why: 'cacheable cannot be set with multiattach.' });
+        await touchRow(core, transaction, 'volume_type', row.id, {
+          specs_json: JSON.stringify(specs),
+        });
+        return specs;
+      }),
     missing: (request, key) =>
       volumeFailure('no-such-key', {
         what: `Volume Type ${parameter(request, 'type_id')}`,
@@ -58,8 +61,8 @@ export function typeSpecRoutes(core: VolumeCore): Route<VolumeCaller>[] {
 }
 
 /** The specs of existing volumes must not change. */
-async function refuseInUse(core: VolumeCore, row: TypeRow): Promise<void> {
-  const used = await findRow(core.db, 'volume', { type_id: row.id }, ['id']);
+async function refuseInUse(transaction: Tx, row: TypeRow): Promise<void> {
+  const used = await findRow(transaction, 'volume', { type_id: row.id }, ['id']);
   if (used !== undefined)
     throw volumeFailure('refused', { why: 'Volume Type is currently in use.' });
 }

@@ -160,21 +160,26 @@ export function typeRoutes(core: VolumeCore): Route<VolumeCaller>[] {
           is_public: Type.Optional(fields.flagOrNull),
         }),
       }),
-      run: ({ body: { volume_type: spec } }, before) => {
+      run: (request, { id }) => {
+        const spec = request.body.volume_type;
         if (spec.name !== undefined && spec.name !== null && spec.name.trim() === '')
           throw volumeFailure('refused', { why: 'Volume type name can not be empty.' });
         if ((spec.name ?? spec.description ?? spec.is_public ?? null) === null)
           throw volumeFailure('refused', {
             why: 'Specify volume type name, description, is_public or a combination thereof.',
           });
-        const after: TypeRow = {
-          ...before,
-          name: spec.name?.trim() ?? before.name,
-          description: spec.description ?? before.description,
-          is_public: flagOf(spec.is_public, 'is_public', before.is_public === 1) ? 1 : 0,
-          updated_at_us: core.clock.nowUs(),
-        };
-        return unique(after, db.updateTable('volume_type').set(after).where('id', '=', before.id));
+        return core.change(async (transaction) => {
+          const before = await visibleType(transaction, request, id);
+          const after: TypeRow = {
+            ...before,
+            name: spec.name?.trim() ?? before.name,
+            description: spec.description ?? before.description,
+            is_public: flagOf(spec.is_public, 'is_public', before.is_public === 1) ? 1 : 0,
+            updated_at_us: core.clock.nowUs(),
+          };
+          const update = transaction.updateTable('volume_type').set(after).where('id', '=', id);
+          return await unique(after, update);
+        });
       },
     },
     delete: {
