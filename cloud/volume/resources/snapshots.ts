@@ -18,7 +18,7 @@ import { asOfName, retainedInstant } from '../instants.ts';
 import { listRows, type Page } from '../listing.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { reserveVolumeQuota, snapshotAmounts } from '../quotas.ts';
-import { newRowColumns, targetOf, visibleRow } from '../rows.ts';
+import { findRow, newRowColumns, targetOf, visibleRow } from '../rows.ts';
 import { beginRowOperation, type Requester } from '../status/operations.ts';
 import { snapshotStatus } from '../status/status.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
@@ -213,6 +213,7 @@ export async function beginSnapshotDelete(
       why: 'Snapshot status must be available or error.',
     });
   await refuseWhileCloning(transaction, 'snapshot_id', row.id);
+  await refuseWhileRead(transaction, row);
   if (row.group_snapshot_id !== null)
     throw volumeFailure('invalid-snapshot', {
       why: `Snapshot is part of group snapshot ${row.group_snapshot_id}. Delete the group snapshot instead.`,
@@ -224,6 +225,24 @@ export async function beginSnapshotDelete(
     input: { snapshotId: row.id, volumeId: row.volume_id },
     projectId: row.project_id,
   });
+}
+
+/** A revert and a backup read the snapshot, but their operations hold only the volume's row. */
+async function refuseWhileRead(transaction: Tx, { id, volume_id }: SnapshotRow): Promise<void> {
+  const volume = await findRow(transaction, 'volume', volume_id);
+  if (volume === undefined || volume.operation_id === null) return;
+  const backup = await transaction
+    .selectFrom('volume_backup')
+    .select('id')
+    .where('volume_id', '=', volume_id)
+    .where('snapshot_id', '=', id)
+    .where('operation_id', '=', volume.operation_id)
+    .where('made', '=', 0)
+    .executeTakeFirst();
+  if (backup !== undefined || volume.operation_kind === 'volume.revert')
+    throw volumeFailure('invalid-snapshot', {
+      why: `Snapshot ${id} cannot be deleted during a revert or a backup of volume ${volume_id}. Retry when it has finished.`,
+    });
 }
 
 async function listSnapshots(core: VolumeCore, request: Request): Promise<Page<SnapshotRow>> {

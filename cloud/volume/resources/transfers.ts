@@ -108,8 +108,10 @@ function routesOf(core: VolumeCore, path: string): Route<VolumeCaller>[] {
       ...versions,
       target,
       handle: async (request) => {
-        const row = await theTransfer(request);
-        await deleteRows(db, 'volume_transfer', { id: row.id });
+        await core.change(async (transaction) => {
+          const { id } = await theTransfer(request, transaction);
+          await deleteRows(transaction, 'volume_transfer', { id });
+        });
         return { status: 202 };
       },
     }),

@@ -116,7 +116,11 @@ export function memoryEngine(): MemoryEngine {
     deleteSnapshot: async (volume, snapshot) => {
       the(volume).snapshots.delete(snapshot);
     },
-    revert: async (volume) => the(volume),
+    revert: async (volume, to) => {
+      if ('snapshot' in to && !the(volume).snapshots.has(to.snapshot))
+        throw new Failure('missing', 'snapshot-missing', 'There is no such snapshot');
+      return the(volume);
+    },
     attach: async ({ id = '', volume, mode = 'rw' }) => {
       const secret = `${volume}/${id}`;
       const created = { id, volume, mode, exportName: secret, pskIdentity: id, pskKey: '00' };

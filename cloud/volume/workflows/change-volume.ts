@@ -1,6 +1,6 @@
 /** Changes of a volume in place: extending it, and reverting it to a snapshot. */
 import Type from 'typebox';
-import { declareWorkflow, type Workflow } from '#cloud/operations';
+import { declareWorkflow, rerunLater, type Workflow } from '#cloud/operations';
 import { tablesOf } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
 import { reserveVolumeQuota, volumeAmounts } from '../quotas.ts';
@@ -32,7 +32,9 @@ function extendWorkflow(core: VolumeCore): Workflow {
         name: 'extend',
         timeoutMs: minuteMs,
         retriesMax: 5,
-        run: async ({ input: { volumeId, toGib, toBytes = toGib * 2 ** 30 } }) => {
+        run: async ({ input: { volumeId, toGib, toBytes = toGib * 2 ** 30 }, operation }) => {
+          // A snapshot that was requested earlier has been given the present size.
+          if (await isBeingSnapshotted(core, volumeId)) return rerunLater(operation, core.clock);
           const { sizeBytes } = await core.engine.extend(volumeId, toBytes);
           for (const listener of core.onGrown) await listener(volumeId, sizeBytes / 2 ** 30);
           return {
@@ -54,6 +56,16 @@ function extendWorkflow(core: VolumeCore): Workflow {
       await reserveVolumeQuota(core, transaction, row.project_id, volumeId, amounts);
     },
   });
+}
+
+async function isBeingSnapshotted({ db }: VolumeCore, volumeId: string): Promise<boolean> {
+  const pending = db
+    .selectFrom('volume_snapshot')
+    .select('id')
+    .where('volume_id', '=', volumeId)
+    .where('made', '=', 0)
+    .where('operation_id', 'is not', null);
+  return (await pending.executeTakeFirst()) !== undefined;
 }
 
 function revertWorkflow(core: VolumeCore): Workflow {

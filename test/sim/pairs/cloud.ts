@@ -48,7 +48,10 @@ export async function startPairCloud(engine: EngineName): Promise<PairCloud> {
       usageMigrations,
     ],
     start: (parts) =>
-      openServices({ ...parts, state: interleaver.wrap(parts.state) }, scratch, call),
+      openServices(
+        { ...parts, state: interleaver.wrap(parts.state) },
+        { scratch, call, interleaver },
+      ),
     check: (_state, services) => services.close(),
   });
   const unfinished = cloud.state.db
@@ -85,7 +88,11 @@ function unused(): never {
   throw new Error('no request of this test needs keys, objects or backups');
 }
 
-async function openServices(parts: ServiceParts, scratch: string, call: Call) {
+interface Surroundings extends Pick<PairCloud, 'call' | 'interleaver'> {
+  readonly scratch: string;
+}
+
+async function openServices(parts: ServiceParts, { scratch, call, interleaver }: Surroundings) {
   const engine = memoryEngine();
   const imageDisks = memoryVolumes(new Map(), noHook);
   const images = await createImages({
@@ -106,7 +113,7 @@ async function openServices(parts: ServiceParts, scratch: string, call: Call) {
   });
   const volumes = await createBlockStorage({
     ...parts,
-    engine,
+    engine: interleaver.wrapCalls(engine),
     images: { ...images.forVolumes, find: images.forVolumes.describe },
     keys: {
       ensure: unused,

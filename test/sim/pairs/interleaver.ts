@@ -1,12 +1,13 @@
 /**
  * Stops one request between two of its database accesses, and lets another run meanwhile. A *point*
- * is the moment before a transaction, or after a statement outside of one.
+ * is the moment before a transaction or a call of the block gateway, or after a statement outside
+ * of a transaction.
  */
 import type { KyselyPlugin } from 'kysely';
 import type { State } from '#cloud/state';
 import { pollUntil, systemClock } from '#common';
 
-export type Point = 'read' | 'write' | 'transaction';
+export type Point = 'read' | 'write' | 'transaction' | 'gateway';
 
 /**
  * The other request may be waiting for the stopped one, which therefore continues when the process
@@ -39,6 +40,20 @@ export class Interleaver {
         return await state.transaction(work, options);
       },
     };
+  }
+
+  /** Each method of `gateway` must be asynchronous. */
+  wrapCalls<T extends object>(gateway: T): T {
+    return new Proxy(gateway, {
+      get: (target, name) => {
+        const member: unknown = Reflect.get(target, name);
+        if (typeof member !== 'function') return member;
+        return async (...call: unknown[]) => {
+          await this.reach('gateway');
+          return await member.apply(target, call);
+        };
+      },
+    });
   }
 
   /** Returns the points that `work` passes. */

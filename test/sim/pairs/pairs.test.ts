@@ -6,7 +6,7 @@ import { casesOf, seedsOf } from '#common/testing/cases';
 import { engines } from '../../../cloud/state/testing/engines.ts';
 import { startPairCloud } from './cloud.ts';
 import { type PairRequest, requests } from './requests.ts';
-import { type Pair, runPair } from './run-pair.ts';
+import { type Pair, randomStop, runPair, type Stop, stops } from './run-pair.ts';
 import { Scene } from './scene.ts';
 
 /** Every pair within a group, including each request with itself, by `GROUP: ONE, OTHER`. */
@@ -19,46 +19,44 @@ const pairs = new Map<string, Pair>(
   }),
 );
 
-/** These have failed, and always run. `--thorough` runs all pairs. */
-const regressions = [
-  'server: attach, attach another',
-  'server: detach, detach',
-  'server: detach, swap',
-  'server: stop, rebuild',
-  'server: tag, tag another',
-  'server: metadata, other metadata',
-  'server: force delete, force delete',
-  'volume: attach, attach to rival',
-  'volume: attach, delete',
-  'volume: boot, boot',
-  'volume: reserve, delete',
-  'volume: reserve, upload',
-  'volume: property, other property',
-  'port: attach, set device',
-  'attached port: add group, add other group',
-  'queued image: upload, upload other data',
-];
 const all = [...pairs.keys()];
-const fixed = casesOf({ usual: 0, all: 1 }) === 1 ? all : regressions;
 
-function pairOf(name: string): Pair {
-  const pair = pairs.get(name);
-  if (pair === undefined) throw new Error(`There is no pair ${name}`);
-  return pair;
-}
+/** Pairs that have failed, with the point that showed it. */
+const regressions: readonly (readonly [name: string, stop: keyof typeof stops])[] = [
+  ['server: attach, attach another', 'firstWrite'],
+  ['server: detach, detach', 'firstWrite'],
+  ['server: detach, swap', 'firstWrite'],
+  ['server: stop, rebuild', 'firstWrite'],
+  ['server: tag, tag another', 'firstWrite'],
+  ['server: metadata, other metadata', 'firstWrite'],
+  ['volume: attach, attach to rival', 'firstWrite'],
+  ['volume: attach, delete', 'firstWrite'],
+  ['volume: boot, boot', 'firstWrite'],
+  ['volume: reserve, delete', 'firstWrite'],
+  ['volume: property, other property', 'firstWrite'],
+  ['volume: extend, snapshot', 'gateway'],
+  ['volume: revert, delete snapshot', 'gateway'],
+  ['attached port: add group, add other group', 'lastWrite'],
+  ['queued image: upload, upload other data', 'firstWrite'],
+];
+const isThorough = casesOf({ usual: 0, all: 1 }) === 1;
+const others = isThorough ? all.map((name) => [name, 'firstWrite'] as const) : [];
 
 const cloud = await startPairCloud(engines[0] ?? 'sqlite');
 afterAll(() => cloud.close());
 const shared = await Scene.share(cloud);
 
-test.each(fixed)('%s', async (name) => {
-  expect((await runPair({ cloud, shared }, pairOf(name))).join('\n\n')).toBe('');
-});
+async function check(name: string, stop: Stop): Promise<void> {
+  const pair = pairs.get(name);
+  if (pair === undefined) throw new Error(`There is no pair ${name}`);
+  expect((await runPair({ cloud, shared, stop }, pair)).join('\n\n')).toBe('');
+}
+
+for (const [name, stop] of [...regressions, ...others])
+  test(`${name} (${stop})`, () => check(name, stops[stop]));
 
 for (const seed of seedsOf({ usual: 8, all: 500 })) {
   const random = seededRandom(seed);
   const name = all[random.below(all.length)] ?? '';
-  test(`seed ${seed}: ${name}`, async () => {
-    expect((await runPair({ cloud, shared, random }, pairOf(name))).join('\n\n')).toBe('');
-  });
+  test(`seed ${seed}: ${name}`, () => check(name, randomStop(random)));
 }

@@ -15,11 +15,34 @@ import { Scene } from './scene.ts';
 type Side = 'one' | 'other';
 export type Pair = Readonly<Record<Side, PairRequest>>;
 
+/** Chooses where a request stops, among the points that it passes when it runs alone. */
+export type Stop = (points: readonly Point[]) => {
+  readonly at: number;
+  /** Whether it also stays there during the work that the other request starts. */
+  readonly settles: boolean;
+};
+
+/** The point of a statement comes after it, and that of a transaction before it. */
+const before = (points: readonly Point[], at: number) => ({
+  at: Math.max(0, points[at] === 'write' ? at - 1 : at),
+  settles: true,
+});
+const isWrite = (point: Point) => point === 'write' || point === 'transaction';
+
+export const stops = {
+  firstWrite: (points) => before(points, points.findIndex(isWrite)),
+  lastWrite: (points) => before(points, points.findLastIndex(isWrite)),
+  gateway: (points) => before(points, points.lastIndexOf('gateway')),
+} as const satisfies Record<string, Stop>;
+
+export const randomStop =
+  (random: Random): Stop =>
+  (points) => ({ at: random.below(points.length), settles: random.below(2) === 0 });
+
 export interface PairRun {
   readonly cloud: PairCloud;
   readonly shared: ReadonlyMap<string, string>;
-  /** Chooses the points. Without it a request stops just before its first write. */
-  readonly random?: Random;
+  readonly stop: Stop;
 }
 
 interface Result {
@@ -34,7 +57,7 @@ const orders = [
 
 /** Returns a description of each invalid result. */
 export async function runPair(run: PairRun, pair: Pair): Promise<string[]> {
-  const { cloud, random } = run;
+  const { cloud, stop } = run;
   const valid: Result[] = [];
   const traces = new Map<Side, Point[]>();
   for (const [first, second] of orders) {
@@ -54,10 +77,7 @@ export async function runPair(run: PairRun, pair: Pair): Promise<string[]> {
   const problems: string[] = [];
   for (const [first, second] of pair.one === pair.other ? orders.slice(0, 1) : orders) {
     const { send, result } = await stage(run, pair);
-    const points = traces.get(first) ?? [];
-    const at = random?.below(points.length) ?? beforeFirstWrite(points);
-    // The other request may be answered while its work is still to come.
-    const settles = random === undefined || random.below(2) === 0;
+    const { at, settles } = stop(traces.get(first) ?? []);
     await cloud.interleaver.interleave(
       at,
       () => send(first),
@@ -75,18 +95,12 @@ export async function runPair(run: PairRun, pair: Pair): Promise<string[]> {
   return problems;
 }
 
-/** The point of a statement comes after it, and that of a transaction before it. */
-function beforeFirstWrite(points: readonly Point[]): number {
-  const at = points.findIndex((point) => point !== 'read');
-  return Math.max(0, points[at] === 'write' ? at - 1 : at);
-}
-
 async function stage({ cloud, shared }: PairRun, pair: Pair) {
   const scene = new Scene(cloud, shared);
   const both = [pair.one, pair.other];
-  const before = both.flatMap((request) => (request.before === undefined ? [] : [request.before]));
-  await scene.prepare([...both.map(({ spec }) => spec), ...before]);
-  for (const spec of before) await scene.require(spec, 'admin');
+  const setup = both.flatMap((request) => (request.before === undefined ? [] : [request.before]));
+  await scene.prepare([...both.map(({ spec }) => spec), ...setup]);
+  for (const spec of setup) await scene.require(spec, 'admin');
   const answers: Result['answers'] = {};
   return {
     send: async (side: Side, settles = true) => {

@@ -161,6 +161,8 @@ export class Scene {
       const { status, body } = await this.send(['GET', `${collections[kind]}/${id}`]);
       views[name] = status === 200 ? await this.view(kind, id, body[kind] ?? body) : status;
     }
+    // Work that failed after its request was accepted.
+    views.messages = (await this.send(['GET', '/volume/v3/messages'])).body.messages.length;
     const names = new Map([...this.ids].map(([name, id]) => [id, name]));
     const text = JSON.stringify(views).replace(uuids, (id) => names.get(id) ?? 'unnamed');
     return JSON.parse(text, (_key, value) => (Array.isArray(value) ? sorted(value) : value));
