@@ -1,6 +1,6 @@
 /** The fields that request bodies share, as schemas. Limits are Cinder's. */
 import Type from 'typebox';
-import { flag, nullable, optional } from '#cloud/api';
+import { flag, nullable, optional, uuidPattern } from '#cloud/api';
 import { volumeFailure } from './failures.ts';
 
 export {
@@ -11,7 +11,6 @@ export {
   parseList,
   parseMap,
   uuid,
-  uuidPattern,
 } from '#cloud/api';
 
 export const text = Type.String({ maxLength: 255 });
@@ -35,6 +34,10 @@ export const specs = Type.Record(
   nullable(Type.String({ maxLength: 255 })),
   { additionalProperties: false },
 );
+
+const uuidExpression = new RegExp(uuidPattern);
+
+export const isUuid = (id: string): boolean => uuidExpression.test(id);
 
 /** Trims a name for storage. A missing name becomes null. */
 export function trimmed(value: string | null | undefined): string | null {

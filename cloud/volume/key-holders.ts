@@ -2,7 +2,7 @@
 import type { KeyHolder } from '#cloud/api';
 import { Failure } from '#common';
 import type { VolumeCore } from './core.ts';
-import { isUuid } from './exports/export-rows.ts';
+import { isUuid } from './fields.ts';
 import type { VolumeRow } from './tables.ts';
 
 /** A key that an operator has named is a file. The key manager has only those with a UUID. */

@@ -2,7 +2,7 @@
  * An export is an attachment for a host that Pileus does not manage. Its row has a UUID like any
  * other attachment, and its credentials are the engine's attachment named `export_name`.
  */
-import { uuidPattern } from '../fields.ts';
+import { isUuid } from '../fields.ts';
 import type { AttachmentRow, ExportProtocol, VolumeRow } from '../tables.ts';
 
 export interface ExportSpec {
@@ -26,9 +26,6 @@ export const ownAddress = { id: 'operator', note: 'address' } as const;
 export const exportNamePattern = '^[0-9a-zA-Z_-]{1,64}$';
 
 const protocols: readonly ExportProtocol[] = ['nbd', 'nbd-tls', 'iscsi'];
-const uuid = new RegExp(uuidPattern);
-
-export const isUuid = (id: string): boolean => uuid.test(id);
 
 export const isExport = (row: AttachmentRow): row is ExportRow => row.export_name != null;
 

@@ -1,7 +1,8 @@
 /** Compares attachments. One that only the store has is added, as a guest may be using it. */
 import type { Differences } from '#cloud/operations';
 import { deleteRows, findRows, insertRows } from '#cloud/state';
-import { engineIdOf, exportRow, isUuid, ownAddress, protocolOf } from '../exports/export-rows.ts';
+import { engineIdOf, exportRow, ownAddress, protocolOf } from '../exports/export-rows.ts';
+import { isUuid } from '../fields.ts';
 import type { AttachmentRow, VolumeRow } from '../tables.ts';
 import type { Comparison, StoredAttachment } from './comparison.ts';
 

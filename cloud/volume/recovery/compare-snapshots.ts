@@ -2,7 +2,7 @@
 import type { Difference, Differences } from '#cloud/operations';
 import { findRows, updateRows } from '#cloud/state';
 import type { VolumeCore } from '../core.ts';
-import { uuidPattern } from '../fields.ts';
+import { isUuid } from '../fields.ts';
 import { isMirrorPin } from '../mirrors/mirror-rules.ts';
 import { countExisting, snapshotAmounts } from '../quotas.ts';
 import { findRow, newRowColumns } from '../rows.ts';
@@ -19,8 +19,6 @@ import {
 } from './comparison.ts';
 
 type StoredSnapshot = Awaited<ReturnType<VolumeStore['listSnapshots']>>[number];
-
-const uuid = new RegExp(uuidPattern);
 
 export async function* compareSnapshots(
   { core, store, inUse }: Comparison,
@@ -94,7 +92,7 @@ function unknownSnapshot(
   snapshot: StoredSnapshot,
 ): Difference {
   const { id } = snapshot;
-  const adopt = uuid.test(id) ? () => adoptSnapshot(core, volume, snapshot) : undefined;
+  const adopt = isUuid(id) ? () => adoptSnapshot(core, volume, snapshot) : undefined;
   return {
     resource: 'snapshot',
     id,

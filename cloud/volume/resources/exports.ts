@@ -10,12 +10,12 @@ import {
   type ExportSpec,
   exportNamePattern,
   isExport,
-  isUuid,
   ownAddress,
 } from '../exports/export-rows.ts';
 import { exportDetail, exportView } from '../exports/export-views.ts';
 import { completeExport, nameTaken, reserveExport } from '../exports/exports.ts';
 import { notFound, volumeFailure } from '../failures.ts';
+import { isUuid } from '../fields.ts';
 import { refuseMirror } from '../mirrors/mirror-rules.ts';
 import { targetOf, visibleRow } from '../rows.ts';
 import type { VolumeRow } from '../tables.ts';

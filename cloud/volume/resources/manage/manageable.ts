@@ -31,7 +31,6 @@ export interface Manageable {
 /** How many of the engine's volumes or snapshots one listing examines. */
 const scannedMax = 10_000;
 const gib = 2 ** 30;
-const uuid = new RegExp(fields.uuidPattern);
 
 /** All of the engine's volumes in the caller's project. */
 export async function manageableVolumes(core: VolumeCore, request: Request): Promise<Manageable[]> {
@@ -111,7 +110,7 @@ export async function snapshotsOf(core: VolumeCore, volumeId: string): Promise<M
       managed: managed.has(id),
       unsafe: managed.has(id)
         ? 'already managed'
-        : uuid.test(id)
+        : fields.isUuid(id)
           ? undefined
           : 'its ID is not a UUID',
     }));
