@@ -146,7 +146,7 @@ export const renameVolume = (core: VolumeCore, id: string, name: string): Promis
 
 const inUse = (message: string) => new Failure('conflict', 'volume-in-use', message);
 
-/** The export of `create --export` goes with its volume unless it has a client, as it always has. */
+/** Scripts expect the export of `create --export` to go with its volume, if it has no client. */
 export async function deleteVolume({ core }: Operator, id: string, cascade: boolean) {
   if (!(await isRecorded(core, id))) {
     await core.engine.delete(id, { cascade });
