@@ -118,8 +118,10 @@ async function episode(scene: Scene): Promise<void> {
   if (happens('long-cut', 3)) {
     faults.isolate?.(world, world.pick(world.regions));
     await storm({ ...scene, without: [...without, 'reconnect'] }, 70);
-    world.note('30 days pass');
-    await world.skip(30 * 24 * hourMs);
+    // The expirer then reads each hour's notes, so most cuts just outlast a week's retention.
+    const cutDays = world.pick([8, 8, 8, 30]);
+    world.note(`${cutDays} days pass`);
+    await world.skip(cutDays * 24 * hourMs);
     await storm(scene, 70);
   }
   // Every seed has a rollback, however short it is.
