@@ -1,5 +1,5 @@
 /** Fills simulated disks and frees them again. */
-import type { Random, VirtualClock } from '#common';
+import { isFailure, type Random, type VirtualClock } from '#common';
 import type { BlobInfo } from '#wire';
 import { type Machine, reserveBytes } from './machine.ts';
 
@@ -39,6 +39,7 @@ export async function whileFull<T>(
     for (const machine of machines) if (isFull) await machine.fill(reserveBytes - slackBytesMax);
   };
   await fill();
+  for (const machine of machines) await useDeadSpace(machine);
   // Refresh the devices' cached free space, which may be a second old.
   for (const { store } of machines) await store?.status();
   const refilling = (async () => {
@@ -52,6 +53,23 @@ export async function whileFull<T>(
     for (const machine of machines) machine.makeRoom();
     note('all disks have room');
   }
+}
+
+/** A full device compacts its log for a write, so it is full only once that frees nothing. */
+async function useDeadSpace(machine: Machine): Promise<void> {
+  for (let hasRoom = true; hasRoom && machine.store !== undefined; ) {
+    await machine.fill(reserveBytes - slackBytesMax);
+    await machine.store.status();
+    const key = { id: '0'.repeat(32), hash: 0 };
+    hasRoom = await machine.store.openBlob(key, { lengthHint: slackBytesMax }).then(
+      (writer) => writer.abort().then(() => true),
+      (error: unknown) => {
+        if (!isFailure(error) || error.kind === 'bug') throw error;
+        return false;
+      },
+    );
+  }
+  await machine.fill(reserveBytes - slackBytesMax);
 }
 
 /** The size of all blobs on all devices. Rows are omitted, as only compaction frees them. */
