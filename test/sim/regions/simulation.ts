@@ -1,4 +1,4 @@
-/** Asynchronous buckets in two or three regions with clock skew, long cuts, rollbacks and losses. */
+/** Asynchronous buckets in regions with clock skew, long cuts, rollbacks and losses. */
 // These modules load lazily otherwise, which would take real time.
 import '../../../cluster/feed/quorum-feed.ts';
 import '../../../replicator/feed/follower-election.ts';
