@@ -14,7 +14,6 @@ import {
   startServiceCloud,
 } from '../../../cloud/api/testing/service-cloud.ts';
 import { memoryStore, memoryVolumes } from '../../../cloud/image/testing/stores.ts';
-import type { EngineName } from '../../../cloud/state/testing/engines.ts';
 import { type MemoryEngine, memoryEngine } from '../../../cloud/volume/testing/memory-engine.ts';
 import { FakeHypervisor } from '../../../compute-hooks/drivers/fake.ts';
 import { createCompute } from '../../../compute-hooks/hosts/compute-service.ts';
@@ -34,12 +33,11 @@ export interface PairCloud {
   close(): Promise<void>;
 }
 
-export async function startPairCloud(engine: EngineName): Promise<PairCloud> {
+export async function startPairCloud(): Promise<PairCloud> {
   const interleaver = new Interleaver();
   const scratch = await mkdtemp(join(tmpdir(), 'pileus-pairs-'));
   const call: Call = (...request) => cloud.call(...request);
   const cloud = await startServiceCloud({
-    engine,
     migrations: [
       computeMigrations,
       volumeMigrations,

@@ -3,7 +3,6 @@
 import { afterAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import { casesOf, seedsOf } from '#common/testing/cases';
-import { engines } from '../../../cloud/state/testing/engines.ts';
 import { startPairCloud } from './cloud.ts';
 import { type PairRequest, requests } from './requests.ts';
 import { type Pair, randomStop, runPair, type Stop, stops } from './run-pair.ts';
@@ -42,7 +41,7 @@ const regressions: readonly (readonly [name: string, stop: keyof typeof stops])[
 const isThorough = casesOf({ usual: 0, all: 1 }) === 1;
 const others = isThorough ? all.map((name) => [name, 'firstWrite'] as const) : [];
 
-const cloud = await startPairCloud(engines[0] ?? 'sqlite');
+const cloud = await startPairCloud();
 afterAll(() => cloud.close());
 const shared = await Scene.share(cloud);
 
