@@ -39,7 +39,12 @@ export function serverTarget(core: ComputeCore) {
 }
 
 export async function disksOf(db: Reader, serverId: string): Promise<DiskRow[]> {
-  return sortedRows(db, 'compute_disk', { server_id: serverId }, ['created_at_us', 'device']);
+  const own = { server_id: serverId };
+  const disks = await sortedRows(db, 'compute_disk', own, ['created_at_us', 'device']);
+  // `vdaa` follows `vdz`.
+  return disks.toSorted(
+    (a, b) => a.created_at_us - b.created_at_us || a.device.length - b.device.length,
+  );
 }
 
 export async function volumesOf(db: Reader, row: ServerRow): Promise<DiskRow[]> {

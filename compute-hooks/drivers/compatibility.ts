@@ -34,9 +34,9 @@ export type VirtualCpu = Static<typeof VirtualCpu>;
 
 /**
  * The virtual hardware that a guest's memory state depends on: device name → slot, `machine` →
- * machine type, `cpu` → `VirtualCpu` as JSON, and `memory` → `padded` as in
- * `qemu/dirty-tracking.ts`. It is flat text so that a controller of an older release passes it on
- * unchanged.
+ * machine type, `cpu` → `VirtualCpu` as JSON, `bridge` → the model of its PCI bridge if it has one,
+ * and `memory` → `padded` as in `qemu/dirty-tracking.ts`. It is flat text so that a controller of
+ * an older release passes it on unchanged.
  */
 export type DeviceLayout = Readonly<Record<string, string>>;
 
@@ -47,6 +47,8 @@ export const HostCapabilities = Type.Object({
   bootFeatures: Names,
   cpuModels: Names,
   machineTypes: Names,
+  /** Whether it can build the bridge of `qemu/slots.ts`. Release 0.3 and earlier cannot. */
+  pciBridge: Type.Optional(Type.Boolean()),
 });
 export type HostCapabilities = Static<typeof HostCapabilities>;
 
@@ -66,6 +68,8 @@ export function recordedCpu({ cpu }: DeviceLayout = {}): VirtualCpu | undefined 
 export function incompatibility(guest: DeviceLayout, host: HostCapabilities): string | undefined {
   if (guest.machine !== undefined && !host.machineTypes.includes(guest.machine))
     return `its QEMU does not have the machine type ${guest.machine}`;
+  if (guest.bridge !== undefined && host.pciBridge !== true)
+    return "it runs an earlier release of Pileus, which cannot provide the server's PCI bridge";
   const cpu = recordedCpu(guest);
   if (cpu === undefined) return undefined;
   const mismatch = cpuMismatch(cpu, host.fullCpu);

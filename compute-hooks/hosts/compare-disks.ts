@@ -3,6 +3,7 @@ import { unlessMissing } from '#cloud/operations';
 import { deleteRows, insertRows, updateRows } from '#cloud/state';
 import { Failure } from '#common';
 import type { ComputeCore, Tx } from '../core.ts';
+import { diskNames } from '../drivers/device-limits.ts';
 import { attachmentOf, disksOf, findServer, noSwapColumns } from '../rows.ts';
 import { changeServers } from '../server-rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
@@ -79,9 +80,7 @@ export async function attachedAfterBackup(
     repair: () =>
       ifUnchanged(core, server, async (transaction) => {
         const taken = (await disksOf(transaction, server.id)).map(({ device }) => device);
-        const device = [...'bcdefghijklmnopqrstuvwxyz']
-          .map((letter) => `vd${letter}`)
-          .find((name) => !taken.includes(name));
+        const device = diskNames.slice(1).find((name) => !taken.includes(name));
         if (device === undefined)
           throw new Failure(
             'conflict',

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { recordedCpu, type VirtualCpu } from '../drivers/compatibility.ts';
+import { incompatibility, recordedCpu, type VirtualCpu } from '../drivers/compatibility.ts';
 import type { HostCapabilities } from '../drivers/driver.ts';
 import { type ComputeCloud, imageId, startComputeCloud } from '../testing/cloud.ts';
 
@@ -101,4 +101,11 @@ test('rejects a CPU record that would add options to the command line', () => {
     expect(() => recordedCpu({ cpu: JSON.stringify({ ...haswell, [field]: 'a,vmx=on' }) })).toThrow(
       'malformed',
     );
+});
+
+test('a guest with a PCI bridge cannot move to a host of release 0.3', () => {
+  const guest = { bridge: 'pci-bridge' };
+  expect(incompatibility(guest, hostWith())).toContain('earlier release');
+  expect(incompatibility(guest, { ...hostWith(), pciBridge: true })).toBeUndefined();
+  expect(incompatibility({}, hostWith())).toBeUndefined();
 });

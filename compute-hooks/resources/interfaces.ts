@@ -12,6 +12,7 @@ import { awaitSuccess } from '../operations.ts';
 import { portsOf, serverInPath, serverTarget } from '../rows.ts';
 import type { ServerRow } from '../tables.ts';
 import { type ChangeSpec, startChange, withIdleServer } from './actions/action.ts';
+import { checkRoomFor } from './servers/device-count.ts';
 import { insertPort, portsFor } from './servers/server-networks.ts';
 import type { View } from './servers/server-views.ts';
 import { refuseLocked } from './servers/servers.ts';
@@ -143,6 +144,7 @@ async function attach(
     );
   const portId = portRequest.portId ?? core.newId();
   const id = await withIdleServer(core, request, row, attaching, async (transaction, server) => {
+    await checkRoomFor(transaction, server.id, 'ports');
     const last = (await portsOf(transaction, server.id)).at(-1);
     await insertPort(core, transaction, server, {
       port_id: portId,

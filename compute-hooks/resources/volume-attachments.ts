@@ -1,8 +1,10 @@
 /** `os-volume_attachments`: attaching, listing and detaching a server's volumes. */
 import Type from 'typebox';
 import type { Route } from '#cloud/api';
+import { assert } from '#common';
 import { type ComputeCaller, compute, flagOf, type Request } from '../caller.ts';
 import type { ComputeCore, Tx } from '../core.ts';
+import { diskNames } from '../drivers/device-limits.ts';
 import { computeFailure, conflicting, refused } from '../failures.ts';
 import * as fields from '../fields.ts';
 import { awaitSuccess } from '../operations.ts';
@@ -18,7 +20,8 @@ import {
 } from '../rows.ts';
 import type { DiskRow, ServerRow } from '../tables.ts';
 import { type ChangeSpec, startChange, withIdleServer } from './actions/action.ts';
-import { deviceLetters, findVolume, reserveVolume } from './servers/server-disks.ts';
+import { checkRoomFor } from './servers/device-count.ts';
+import { findVolume, reserveVolume } from './servers/server-disks.ts';
 import type { View } from './servers/server-views.ts';
 import { swapVolumeRoute } from './swap-volume.ts';
 
@@ -137,6 +140,7 @@ async function addDisk(
     throw refused(
       `Invalid volume: Volume ${volume.id} status must be available or downloading to reserve, but the current status is ${volume.status}.`,
     );
+  await checkRoomFor(transaction, server.id, 'disks');
   const disk: DiskRow = {
     id: core.newId(),
     server_id: server.id,
@@ -161,15 +165,12 @@ async function addDisk(
 /** The requested name if it is one of a virtio disk, and otherwise the first free one. */
 function deviceNameFor(disks: readonly DiskRow[], path: string | null | undefined): string {
   const taken = disks.map(({ device }) => device);
-  const names = [...deviceLetters].map((letter) => `vd${letter}`);
-  const requested = names.find((name) => name === path?.split('/').at(-1));
+  const requested = diskNames.find((name) => name === path?.split('/').at(-1));
   if (requested !== undefined && taken.includes(requested))
     throw conflicting(`The supplied device path (/dev/${requested}) is in use.`);
-  const device = requested ?? names.find((name) => !taken.includes(name));
-  if (device !== undefined) return device;
-  throw computeFailure('forbidden', {
-    why: 'The server has no free device name. Detach a volume first.',
-  });
+  const device = requested ?? diskNames.find((name) => !taken.includes(name));
+  assert(device !== undefined, 'a server with room for a disk has a free device name');
+  return device;
 }
 
 /** Unlike GET, this response includes `id` in every microversion. */

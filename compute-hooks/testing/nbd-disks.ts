@@ -23,7 +23,7 @@ export class Disks {
     if (!this.servers.has(number)) {
       const file = join(this.folder, `disk${number}`);
       if (!fs.existsSync(file)) fs.writeFileSync(file, Buffer.alloc(1024 * 1024));
-      const args = ['-k', socketPath, '-f', 'raw', '-t', '-e', '8', '-x', 'disk', file];
+      const args = ['-k', socketPath, '-f', 'raw', '-t', '-e', '128', '-x', 'disk', file];
       this.servers.set(number, spawn('qemu-nbd', args, { stdio: 'inherit' }));
       await until(() => fs.existsSync(socketPath));
       // Guests run as other users.

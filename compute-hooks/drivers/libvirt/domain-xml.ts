@@ -1,5 +1,6 @@
 /** Domain XML (https://libvirt.org/formatdomain.html), named by server ID, with no user text. */
 import { XMLBuilder } from 'fast-xml-parser';
+import { diskLetters, disksMax } from '../device-limits.ts';
 import type { GuestDisk, GuestPort, GuestSpec } from '../driver.ts';
 
 export type DomainType = 'kvm' | 'qemu' | 'xen';
@@ -20,7 +21,8 @@ const builder = new XMLBuilder({
 
 export const toXml = (document: object): string => builder.build(document);
 
-export const letters = [...'abcdefghijklmnopqrstuvwxyz'];
+/** One more than a server's disks, for its rescue disk. */
+export const letters = Array.from({ length: disksMax + 1 }, (_, at) => diskLetters(at));
 
 export const inBootOrder = (disks: readonly GuestDisk[]): GuestDisk[] =>
   disks.toSorted((a, b) => (a.bootIndex ?? letters.length) - (b.bootIndex ?? letters.length));
@@ -72,6 +74,17 @@ export const portElement = (type: DomainType, port: GuestPort) => ({
   }),
 });
 
+/**
+ * The root bus has too few slots, and libvirt cannot hot-plug a bridge. In the last slot it does
+ * not displace the NICs, which guests name after their slots.
+ */
+const pciBridge = {
+  $type: 'pci',
+  $index: 1,
+  $model: 'pci-bridge',
+  address: { $type: 'pci', $bus: 0, $slot: 31 },
+};
+
 export function localDomain(type: DomainType, spec: GuestSpec, paths: DomainPaths): string {
   const disk = inBootOrder(spec.disks).map((one, at) =>
     diskElement(type, one, { path: paths.disk(one.id), letter: letters[at] }),
@@ -108,7 +121,7 @@ export function localDomain(type: DomainType, spec: GuestSpec, paths: DomainPath
       devices: {
         ...devices,
         disk: spec.configDrive === undefined ? disk : [...disk, configDrive],
-        controller: { $type: 'usb', $model: 'none' },
+        controller: [{ $type: 'usb', $model: 'none' }, pciBridge],
         serial: {
           $type: 'unix',
           source: { $mode: 'bind', $path: paths.serial },

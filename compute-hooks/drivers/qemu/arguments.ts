@@ -3,8 +3,9 @@
  * the data folder. Any user can read a command line, so disk secrets are in a file.
  */
 import { basename } from 'node:path';
-import type { DeviceLayout, GuestDisk, GuestPort, GuestSpec } from '../driver.ts';
+import type { GuestDisk, GuestPort, GuestSpec } from '../driver.ts';
 import { memorySize } from './dirty-tracking.ts';
+import { slotArguments, withSlots } from './slots.ts';
 
 export type Accelerator = 'kvm' | 'tcg';
 
@@ -47,11 +48,8 @@ function machineOf({ places = {} }: GuestSpec): string {
   return /^pc-q35-[a-z0-9.-]{1,32}$/.test(machine) ? machine : 'q35';
 }
 
-/** PCIe slots for hot-plugged devices. */
-const slots = 16;
-
 export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: string): string[] {
-  return [
+  const args = [
     ...['-name', `guest=${spec.id},debug-threads=on`],
     ...['-uuid', spec.id],
     ...['-machine', `${machineOf(spec)},accel=${accelerator},usb=off,vmport=off`],
@@ -73,7 +71,7 @@ export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: st
     ...['-vnc', `unix:${files.screen}`],
     ...['-device', 'VGA,vgamem_mb=16'],
     ...['-object', 'rng-random,id=rng,filename=/dev/urandom'],
-    ...slotArguments(),
+    ...slotArguments(spec.places),
     ...['-device', 'virtio-rng-pci,rng=rng,bus=slot0'],
     ...['-device', 'virtio-balloon-pci,id=balloon,bus=slot1'],
     ...['-chardev', `socket,id=${agentDevice},path=${files.agent},server=on,wait=off`],
@@ -88,18 +86,7 @@ export function qemuArguments(spec: GuestSpec, accelerator: Accelerator, cpu: st
     ]),
     ...(spec.configDrive === undefined ? [] : configDriveArguments()),
   ];
-}
-
-function slotArguments(): string[] {
-  return Array.from({ length: slots }, (_, at) => {
-    // Eight root ports are functions of one PCI device.
-    const [device, part] = [0x10 + Math.floor(at / 8), at % 8];
-    const many = part === 0 ? ',multifunction=on' : '';
-    return [
-      '-device',
-      `pcie-root-port,id=slot${at},chassis=${at + 1},port=${at},addr=0x${device.toString(16)}.${part}${many}`,
-    ];
-  }).flat();
+  return withSlots(args, spec.places);
 }
 
 function configDriveArguments(): string[] {
@@ -194,16 +181,3 @@ export function portDevice(port: GuestPort): object {
     host_mtu: port.mtu,
   };
 }
-
-/** Gives each device its recorded slot, or the first free one. Slots 0 to 2 are fixed. */
-export function withSlots(args: readonly string[], places: DeviceLayout = {}): string[] {
-  const taken = new Set(Object.values(places));
-  const free = slotNames.slice(3).filter((slot) => !taken.has(slot));
-  return args.map((value, at) => {
-    if (args[at - 1] !== '-device' || !value.startsWith('{')) return value;
-    const device = JSON.parse(value) as { readonly id: string };
-    return JSON.stringify({ ...device, bus: places[device.id] ?? free.shift() });
-  });
-}
-
-export const slotNames: readonly string[] = Array.from({ length: slots }, (_, at) => `slot${at}`);

@@ -38,7 +38,7 @@ export async function probeCapabilities(probe: Probe, settings: CpuSettings): Pr
     choices.push({ argument, features: cpu.features });
   }
   const bootFeatures = [...new Set(choices.flatMap(({ features }) => features))].sort();
-  return { capabilities: { ...host, bootFeatures }, choices };
+  return { capabilities: { ...host, bootFeatures, pciBridge: true }, choices };
 }
 
 const badSettings = (message: string): Failure => new Failure('invalid', 'bad-settings', message);

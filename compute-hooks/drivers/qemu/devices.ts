@@ -4,9 +4,17 @@ import * as fs from 'node:fs';
 import { type Clock, Failure, isFailure, pollUntil, retry } from '#common';
 import { runTool } from '#common/system/tools';
 import type { DeviceLayout, GuestDisk, GuestPort } from '../driver.ts';
-import { blockDevice, diskDevice, diskName, nodeOf, slotNames } from './arguments.ts';
+import { blockDevice, diskDevice, diskName, nodeOf } from './arguments.ts';
 import { hasPaddedMemory } from './dirty-tracking.ts';
 import type { Monitor } from './monitor.ts';
+import {
+  bridgeId,
+  bridgeModel,
+  bridgeSlot,
+  freeSlots,
+  hasBridge,
+  slotProperties,
+} from './slots.ts';
 
 export async function hasDevice(monitor: Monitor, name: string): Promise<boolean> {
   return (await deviceNames(monitor)).includes(name);
@@ -23,12 +31,20 @@ export async function deviceLayoutOf(monitor: Monitor): Promise<DeviceLayout> {
   const type = await monitor.run('qom-get', { path: '/machine', property: 'type' });
   const places: Record<string, string> = { machine: String(type).replace(/-machine$/, '') };
   if (await hasPaddedMemory(monitor)) places.memory = 'padded';
+  if ((await peripheralNames(monitor)).includes(bridgeId)) places.bridge = bridgeModel;
   for (const name of await deviceNames(monitor)) {
-    const at = { path: `/machine/peripheral/${name}`, property: 'parent_bus' };
-    const slot = /\/(slot\d+)\//.exec(String(await monitor.run('qom-get', at)))?.[1];
+    const slot = await slotOf(monitor, name);
     if (slot !== undefined) places[name] = slot;
   }
   return places;
+}
+
+async function slotOf(monitor: Monitor, name: string): Promise<string | undefined> {
+  const path = `/machine/peripheral/${name}`;
+  const bus = String(await monitor.run('qom-get', { path, property: 'parent_bus' }));
+  if (!bus.endsWith(`/${bridgeId}`)) return /\/(slot\d+)\//.exec(bus)?.[1];
+  // The low three bits are the function.
+  return bridgeSlot(Number(await monitor.run('qom-get', { path, property: 'addr' })) >> 3);
 }
 
 // As long as in Nova, because a booting guest reacts late.
@@ -36,15 +52,17 @@ const unplugMs = 160_000;
 
 export async function plug(monitor: Monitor, name: string, device: object): Promise<void> {
   if (await hasDevice(monitor, name)) return;
-  const taken = Object.values(await deviceLayoutOf(monitor));
-  const bus = slotNames.slice(3).find((slot) => !taken.includes(slot));
-  if (bus === undefined)
+  const places = await deviceLayoutOf(monitor);
+  const [slot] = freeSlots(places);
+  if (slot === undefined)
     throw new Failure(
       'conflict',
       'slots-full',
-      'The server has no free PCIe slot. Detach a volume or port first',
+      hasBridge(places)
+        ? 'The server has no free PCI slot. Detach a volume or port first'
+        : 'The server has no free PCI slot, because an earlier release started it with fewer. Hard reboot it to get more, or detach a volume or port',
     );
-  await monitor.run('device_add', { ...device, bus });
+  await monitor.run('device_add', { ...device, ...slotProperties(slot) });
 }
 
 export async function nodeNames(monitor: Pick<Monitor, 'run'>): Promise<string[]> {
@@ -120,10 +138,14 @@ export async function resizeDisk(
 }
 
 async function deviceNames(monitor: Monitor): Promise<string[]> {
+  return (await peripheralNames(monitor)).filter((name) => /^(disk|port)-/.test(name));
+}
+
+async function peripheralNames(monitor: Monitor): Promise<string[]> {
   const entries = (await monitor.run('qom-list', { path: '/machine/peripheral' })) as {
     readonly name: string;
   }[];
-  return entries.map(({ name }) => name).filter((name) => /^(disk|port)-/.test(name));
+  return entries.map(({ name }) => name);
 }
 
 export async function ignoreMissingDevice(work: () => Promise<unknown>): Promise<void> {

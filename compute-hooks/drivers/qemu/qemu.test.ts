@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { expect, test } from 'vitest';
 import { silentLogger, systemClock, systemNet } from '#common';
-import { Disks, specOf } from '../../testing/nbd-disks.ts';
+import { Disks, idOf, specOf } from '../../testing/nbd-disks.ts';
+import { devicesMax } from '../device-limits.ts';
 import { driverContract } from '../driver.contract.ts';
 import { Qemu } from './qemu.ts';
 
@@ -101,6 +102,45 @@ test('a disk grows while its guest runs', async () => {
     await driver.remove(spec.id);
     await driver.close();
     disks.close();
+    fs.rmSync(folder, { recursive: true, force: true });
+  }
+});
+
+test.each([
+  ['this release', {}, devicesMax + 1, 'Detach a volume'],
+  ['release 0.3', { places: {} }, 13, 'Hard reboot it'],
+])('a full guest of %s keeps its slots when it moves or sleeps', async (_, boot, count, remedy) => {
+  const folder = newFolder();
+  const servers = new Disks(folder);
+  const [source, target] = [openQemu(join(folder, 'a'), 'tcg'), openQemu(join(folder, 'b'), 'tcg')];
+  const never = new AbortController().signal;
+  const served = await servers.disk(1);
+  const diskOf = (number: number) => ({ ...served, id: idOf(2000 + number) });
+  const disks = Array.from({ length: count }, (_, at) => diskOf(at));
+  // The order of a spec's disks does not matter once they have slots.
+  const spec = specOf(1, disks.toReversed());
+  const { id } = spec;
+  try {
+    await source.start({ ...spec, disks: disks.slice(0, -5), ...boot }, never);
+    for (const disk of disks.slice(-5)) await source.plugDisk(id, disk);
+    await expect(source.plugDisk(id, diskOf(count))).rejects.toThrow(remedy);
+    const places = await source.places(id);
+    expect(Object.keys(places).filter((name) => name.startsWith('disk-'))).toHaveLength(count);
+
+    const stream = await target.receive({ ...spec, places }, { console: Buffer.alloc(0) });
+    await source.send(id, stream, { signal: never, progress: () => {} });
+    await target.received(id, never);
+    await source.remove(id);
+    await target.resume(id);
+    await target.suspend(id, never);
+    await target.wake(spec, never);
+    expect([await target.power(id), await target.places(id)]).toEqual(['running', places]);
+  } finally {
+    for (const driver of [source, target]) {
+      await driver.remove(id);
+      await driver.close();
+    }
+    servers.close();
     fs.rmSync(folder, { recursive: true, force: true });
   }
 });

@@ -45,7 +45,6 @@ import {
   portDevice,
   portName,
   qemuArguments,
-  withSlots,
 } from './arguments.ts';
 import { connectToGuest, launch, prepareFolder, writeForGuest } from './confinement.ts';
 import { readConsole, trimConsole } from './console-log.ts';
@@ -156,7 +155,7 @@ export class Qemu implements Hypervisor {
     if (spec.configDrive !== undefined)
       writeForGuest(join(folder, files.configDrive), spec.configDrive, spec.id);
     writeForGuest(join(folder, files.disks), disksFile(spec.disks), spec.id);
-    const args = withSlots(qemuArguments(spec, accelerator, cpu), spec.places);
+    const args = qemuArguments(spec, accelerator, cpu);
     const child = launch({
       guestId: spec.id,
       folder,

@@ -198,14 +198,16 @@ async function planOf(
     ...(spec.block_device_mapping ?? []),
     ...(spec.block_device_mapping_v2 ?? []),
   ].filter(isDevice);
-  const ports = await portsFor(core, request, spec.networks, { projectId, many: count.max > 1 });
+  const many = count.max > 1;
+  const ports = await portsFor(core, request, spec.networks, { projectId, many });
+  const plan = { projectId, flavor, image, mapped, many, portCount: ports.length };
   return {
     spec,
     projectId,
     userId,
     flavor,
     image,
-    disks: await disksFor(core, request, { projectId, flavor, image, mapped, many: count.max > 1 }),
+    disks: await disksFor(core, request, plan),
     ports,
     key: spec.key_name ? await keyOf(core, userId, spec.key_name) : undefined,
     groups: groups.length === 0 ? ['default'] : groups,

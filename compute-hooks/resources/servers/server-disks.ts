@@ -3,12 +3,14 @@ import Type, { type Static } from 'typebox';
 import { isFailure } from '#common';
 import { flagOf, type Request } from '../../caller.ts';
 import type { ComputeCore, Tx } from '../../core.ts';
+import { diskLetters } from '../../drivers/device-limits.ts';
 import { computeFailure, refused } from '../../failures.ts';
 import * as fields from '../../fields.ts';
 import type { FlavorSpec } from '../../guests/flavor-spec.ts';
 import type { BootImage } from '../../neighbours.ts';
 import { attachmentOf } from '../../rows.ts';
 import type { DiskRow, ServerRow } from '../../tables.ts';
+import { checkDeviceCount } from './device-count.ts';
 import { findImage } from './find-image.ts';
 
 export const blockDevice = fields.object({
@@ -64,6 +66,7 @@ export interface DiskPlan {
   readonly image: BootImage | undefined;
   readonly mapped: readonly Mapping[];
   readonly many: boolean;
+  readonly portCount: number;
 }
 
 const gib = 2 ** 30;
@@ -103,12 +106,9 @@ export async function disksFor(
   // Drops blank disks of size 0, and puts the boot disk first.
   const there = disks.filter(({ kind, sizeGib }) => !isBlank(kind) || sizeGib > 0);
   const ordered = there.toSorted((a, b) => Number(b.bootIndex === 0) - Number(a.bootIndex === 0));
-  if (ordered.length > deviceLetters.length)
-    throw refused(`Too many block devices. A server can have at most ${deviceLetters.length}.`);
-  return ordered.map((disk, at) => ({ ...disk, device: `vd${deviceLetters[at]}` }));
+  checkDeviceCount({ disks: ordered.length, ports: plan.portCount });
+  return ordered.map((disk, at) => ({ ...disk, device: `vd${diskLetters(at)}` }));
 }
-
-export const deviceLetters = 'abcdefghijklmnopqrstuvwxyz';
 
 function bootIndexOf(mapping: Mapping): number | null {
   if (mapping.boot_index !== undefined && mapping.boot_index !== null)
