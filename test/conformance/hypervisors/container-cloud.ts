@@ -11,6 +11,7 @@ export const serversPath = '/compute/v2.1/servers';
 
 interface Server {
   readonly status: string;
+  readonly hostId: string;
   readonly fault?: { readonly message: string };
   readonly 'OS-EXT-STS:task_state': string | null;
 }
@@ -25,9 +26,13 @@ export class ContainerCloud {
     this.api = new ProjectClient(cloud);
   }
 
-  static async start({ hosts = 1, registries = '' } = {}): Promise<ContainerCloud> {
-    const compute = { hosts, instancesPerProject: -1, coresPerProject: -1, cpuRatio: 64 };
-    const settings = { image: { guest: false, registries }, cloud: { partPower: 6 }, compute };
+  static async start({ hosts = 1, registries = '', guest = false, compute = {} } = {}) {
+    const settings = {
+      image: { guest, registries },
+      cloud: { partPower: 6 },
+      compute: { hosts, instancesPerProject: -1, coresPerProject: -1, cpuRatio: 64, ...compute },
+      volume: { volumesPerProject: -1 },
+    };
     return new ContainerCloud(await TestCloud.start('containers', JSON.stringify(settings)));
   }
 
