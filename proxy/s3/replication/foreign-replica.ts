@@ -1,5 +1,6 @@
 /** Replicates a version to an external S3 store. Keeping its parts preserves its ETag. */
 
+import { createHash } from 'node:crypto';
 import { type Clock, Failure, isFailure, messageOf, systemCodeOf } from '#common';
 import { isTransientStatus, parseRetryAfterMs } from '#common/http/retry-after';
 import { uriEncode } from '#common/http/uri-encode';
@@ -49,7 +50,7 @@ export async function writeForeignReplica(
     const stored = await objects.objects.get(ref, ref);
     const headers = { ...headersOf({ ...source, info: stored.info }, clock), ...mark };
     if (stored.info.parts !== undefined) return await uploadParts(send, stored, headers);
-    return await send('', putRange(stored, { ...stored.info, offset: 0 }, headers));
+    return await putObject(send, stored, headers);
   };
   const { headers } = source.isDeleteMarker
     ? await send('', { method: 'DELETE', headers: mark })
@@ -106,6 +107,29 @@ function headersOf({ info, rule }: ReplicaSource, clock: Clock): Headers {
   for (const [name, value] of Object.entries(fields))
     if (/[^ -~]/.test(value)) fields[name] = `=?UTF-8?B?${btoa(value)}?=`;
   return fields;
+}
+
+/**
+ * An imported ETag may only look like an MD5 sum, as under Amazon's SSE-KMS, and nothing records
+ * that. The target then answers `BadDigest`, and a second attempt carries the stored bytes' sum.
+ */
+async function putObject(
+  send: Send,
+  stored: StoredObject,
+  headers: Headers,
+): Promise<ForeignResponse> {
+  const { size, etag } = stored.info;
+  const put = (sum: string) => send('', putRange(stored, { offset: 0, size, etag: sum }, headers));
+  try {
+    return await put(etag);
+  } catch (error) {
+    if (!isFailure(error) || error.facts.status !== 400) throw error;
+    const md5 = createHash('md5');
+    for await (const chunk of stored.read(0, size)) md5.update(chunk);
+    const sum = md5.digest('hex');
+    if (sum === etag) throw error;
+    return await put(sum);
+  }
 }
 
 function putRange(

@@ -1,12 +1,16 @@
 /** Two clouds that are each other's replication target. */
+import { hash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { seededRandom } from '#common';
+import { afterAll, assert, beforeAll, expect, test } from 'vitest';
+import { seededRandom, systemClock } from '#common';
 import { until } from '#common/testing/until';
+import { Quotas } from '../access/quota.ts';
 import { redKey, type S3TestServer, startS3TestServer } from '../testing/s3-test-server.ts';
 import { type Call, send, texts } from '../testing/signed-client.ts';
-import type { ForeignStores } from './foreign-stores.ts';
+import { writeForeignReplica } from './foreign-replica.ts';
+import type { ForeignStore, ForeignStores } from './foreign-stores.ts';
 import { replicaHeader } from './incoming-replica.ts';
+import { enabledRules } from './selection.ts';
 
 const clouds: S3TestServer[] = [];
 const cutBuckets = new Set<string>();
@@ -82,6 +86,43 @@ test('two-way replication ends with the same versions, in the same order', async
   expect((await ask(west, 'GET', `/shared/k?versionId=${all[1]}`)).text).toBe('east');
   expect(await statusOf(west, `/shared/k?versionId=${all[1]}`)).toBe('REPLICA');
   expect(await statusOf(east, `/shared/k?versionId=${all[2]}`)).toBe('REPLICA');
+});
+
+test('an ETag that only looks like an MD5 sum does not keep a version from being replicated', async () => {
+  await createInBoth('imported');
+  await configure(east, 'imported', { prefix: 'not-in-the-background/' });
+  const put = await ask(east, 'PUT', '/imported/k', { body: 'content' });
+  const { objects: service } = clouds[east] as S3TestServer;
+  const container = await service.containers.resolve('imported', undefined);
+  const ref = { container, name: 'k', versionId: String(put.headers['x-amz-version-id']) };
+  const stored = await service.objects.get(ref, ref);
+  const info = { ...stored.info, etag: 'ab'.repeat(16) };
+  const objects = {
+    ...service,
+    objects: { ...service.objects, get: async () => ({ ...stored, info }) },
+  };
+  const sums: (string | undefined)[] = [];
+  const store: ForeignStore = async ({ method, path, headers = {}, stream }) => {
+    sums.push(headers['content-md5']);
+    return ask(west, method, path, { headers, body: stream ? await buffer(stream) : '' });
+  };
+  const [rule] = enabledRules(container);
+  assert(rule !== undefined);
+  const { signal } = new AbortController();
+  await writeForeignReplica(
+    {
+      objects,
+      clock: systemClock,
+      quotas: new Quotas(objects),
+      foreignStores: { find: async () => store },
+    },
+    { ref, rule, info, signal, order: ref.versionId, isDeleteMarker: false, replicaId: '' },
+  );
+  expect((await ask(west, 'GET', '/imported/k')).text).toBe('content');
+  expect(sums).toEqual([
+    Buffer.from(info.etag, 'hex').toString('base64'),
+    hash('md5', 'content', 'base64'),
+  ]);
 });
 
 test('a repeated replica adds nothing, and never replaces other content', async () => {
