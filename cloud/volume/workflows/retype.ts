@@ -10,7 +10,7 @@ import { withProgress } from '#common/system/sparse';
 import type { VolumeCore } from '../core.ts';
 import type { EngineBytes } from '../engine.ts';
 import { ensureVolumeKey } from '../key-holders.ts';
-import { reserveVolumeQuota, volumeAmounts } from '../quotas.ts';
+import { countExisting, volumeAmounts } from '../quotas.ts';
 import { finishRowOperation } from '../status/operations.ts';
 import { recordVolumeUsage } from '../status/usage.ts';
 import type { VolumeRow, VolumeTables } from '../tables.ts';
@@ -152,5 +152,6 @@ export async function commitNewType(
   const row = await requireVolumeRow({ db: transaction }, volumeId);
   await core.quotas.release(transaction, volumeId);
   const amounts = volumeAmounts(await typeNameOf(transaction, typeId), row.size_gib);
-  await reserveVolumeQuota(core, transaction, row.project_id, volumeId, amounts);
+  // The quota may have been lowered meanwhile, and the operation must end all the same.
+  await countExisting(core, transaction, row.project_id, volumeId, amounts);
 }
