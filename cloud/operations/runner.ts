@@ -101,6 +101,18 @@ export class Runner {
     reportFailure(this.parts.log, this.asWork(), error);
   }
 
+  private async noteStuck(step: Step<unknown>, error: unknown): Promise<void> {
+    this.reportStuck(error);
+    const { stuck } = this.workflow;
+    if (stuck === undefined || this.mayRetry(step, error)) return;
+    const [operation, { message }] = [operationOf(this.row), describe(step, error)];
+    await this.parts.store.transaction((_tx, untyped) => stuck(untyped, operation, message));
+  }
+
+  private mayRetry(step: Step<unknown>, error: unknown): boolean {
+    return isTransient(error) && this.row.attempts < step.retriesMax;
+  }
+
   private asWork(): Work {
     const { id, workflow } = this.row;
     const remedy = `remove the cause, and the operation continues; see \`pileus operation show ${id}\``;
@@ -321,9 +333,9 @@ export class Runner {
       { err: error, operation: this.row.id, workflow: this.workflow.name, step: step.name },
       'operation step failed',
     );
-    const willRetry = !cancelled && isTransient(error) && this.row.attempts < step.retriesMax;
+    const willRetry = !cancelled && this.mayRetry(step, error);
     if (this.mayUndo() && !willRetry) return this.beginRollback(cancelled ? undefined : described);
-    if (!this.mayUndo()) this.reportStuck(error);
+    if (!this.mayUndo()) await this.noteStuck(step, error);
     const { attempts } = this.row;
     const set = { attempts: attempts + 1, error: JSON.stringify(described) };
     return { waitMs: Math.max(this.retryDelayMs(attempts), requestedDelayMs(error)), set };
@@ -381,7 +393,7 @@ export class Runner {
         { err: error, operation: this.row.id, workflow: this.workflow.name, step: step.name },
         'operation rollback failed and will be retried',
       );
-      this.reportStuck(error);
+      await this.noteStuck(step, error);
       const { attempts } = this.row;
       return { waitMs: this.retryDelayMs(attempts), set: { attempts: attempts + 1 } };
     }

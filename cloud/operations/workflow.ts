@@ -97,6 +97,11 @@ export interface Workflow {
   readonly destroys: boolean;
   readonly pool: PoolName;
   ended(transaction: Transaction<unknown>, operation: Operation, input: unknown): Promise<void>;
+  /**
+   * For an undo, or a step past the point of no return, which never end the operation by failing.
+   * Called for each failure that would have started a rollback elsewhere.
+   */
+  stuck?(transaction: Transaction<unknown>, operation: Operation, cause: string): Promise<void>;
 }
 
 export function declareWorkflow<const S extends TSchema>(

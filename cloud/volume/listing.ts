@@ -18,6 +18,8 @@ interface ListingRules {
   readonly undated?: true;
   /** The rows belong to no project. */
   readonly global?: true;
+  /** With one of these parameters, an administrator needs no `all_tenants`. */
+  readonly acrossProjects?: readonly string[];
   readonly where?: readonly RawBuilder<boolean>[];
 }
 
@@ -51,7 +53,7 @@ export function listRows<T extends keyof VolumeTables, R extends object = Volume
   const number = (name: string) =>
     wholeNumber(query.get(name) || null, () => refuse(`${name} must be an integer and at least 0`));
   const all = db.selectFrom(sql.table(table).as('listed')).selectAll().$castTo<VolumeTables[T]>();
-  const project = rules.global ? null : projectIn(request);
+  const project = rules.global ? null : projectIn(request, rules);
   return readPage(project === null ? all : all.where(sql<boolean>`project_id = ${project}`), {
     query,
     where: [...(rules.where ?? []), ...conditionsOf(request, rules)],
@@ -67,10 +69,14 @@ export function listRows<T extends keyof VolumeTables, R extends object = Volume
 }
 
 /** The caller's project. An administrator may request another one, or all (null). */
-function projectIn(request: Request): string | null {
+function projectIn(request: Request, { acrossProjects = [] }: ListingRules): string | null {
   const { isAdmin, projectId = '' } = callerOf(request);
-  const every = isAdmin && flagOf(request.query.get('all_tenants'), 'all_tenants');
-  return every ? request.query.get('project_id') : projectId;
+  if (!isAdmin) return projectId;
+  const { query } = request;
+  const every =
+    flagOf(query.get('all_tenants'), 'all_tenants') ||
+    acrossProjects.some((name) => query.has(name));
+  return every ? query.get('project_id') : projectId;
 }
 
 function conditionsOf(request: Request, { filters = [] }: ListingRules): RawBuilder<boolean>[] {

@@ -9,6 +9,7 @@ import type { OperatorParts } from './operator/parts.ts';
 import { findLocalVolumes, recordLocalDurability } from './recovery/chosen-durability.ts';
 import { type VolumeRecovery, volumeRecovery } from './recovery/volume-recovery.ts';
 import { type Authenticate, volumeService } from './service.ts';
+import { withStuckMessage } from './status/operations.ts';
 import { consistentType } from './volume-details.ts';
 import { backupWorkflows } from './workflows/backups.ts';
 import { volumeWorkflows } from './workflows/change-volume.ts';
@@ -50,7 +51,7 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     mirrors ??= import('./mirrors/mirrors.ts').then(({ Mirrors }) => new Mirrors(core, regions));
     return mirrors;
   });
-  options.operations.add([
+  const workflows = [
     createVolumeWorkflow(core),
     ...volumeWorkflows(core),
     ...deletionWorkflows(core),
@@ -62,7 +63,8 @@ export async function createBlockStorage(options: BlockStorageOptions): Promise<
     ...backupWorkflows(core),
     ...groupWorkflows(core),
     uploadImageWorkflow(core),
-  ]);
+  ];
+  options.operations.add(workflows.map((workflow) => withStuckMessage(core, workflow)));
   await ensureDefaultType(core);
   await ensureConsistentType(core);
   void recordLocalDurability(core, await findLocalVolumes(core));

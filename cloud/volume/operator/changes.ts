@@ -53,7 +53,9 @@ async function run(
   );
   const ended = await pollUntil({ ...waiting, clock: core.clock }, async () => {
     const operation = await core.operations.find(id);
-    return operation !== undefined && hasEnded(operation) && operation;
+    if (operation === undefined || hasEnded(operation)) return operation ?? false;
+    if (operation.error !== undefined) await failIfStuck(core, id);
+    return false;
   });
   if (ended === undefined) {
     const message = `The change of volume ${volumeId} is still running. Follow it with pileus operation show ${id}`;
@@ -62,6 +64,13 @@ async function run(
   if (ended.state === 'succeeded') return;
   const { kind = 'conflict', code = 'operation-cancelled' } = ended.error ?? {};
   throw new Failure(kind, code, failureMessage(ended));
+}
+
+async function failIfStuck({ db }: VolumeCore, id: string): Promise<void> {
+  const [stuck] = await findRows(db, 'volume_message', { id });
+  if (stuck === undefined) return;
+  const message = `${stuck.text}. Follow it with pileus operation show ${id}`;
+  throw new Failure('busy', 'operation-running', message);
 }
 
 /** A backup or an upload reads a snapshot, so it is not in the way of an export or a snapshot. */

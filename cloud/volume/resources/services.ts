@@ -236,6 +236,8 @@ function messageRoutes(core: VolumeCore): Route<VolumeCaller>[] {
         const page = await listRows(core, request, 'volume_message', {
           filters: ['event_id', 'resource_uuid', 'resource_type', 'request_id', 'message_level'],
           sortKeys: ['event_id', 'resource_type', 'message_level', 'request_id', 'resource_uuid'],
+          // A message belongs to the resource's project, also if an administrator made the request.
+          acrossProjects: ['project_id', 'resource_uuid', 'request_id'],
           where: [sql<boolean>`forget_at_us > ${core.clock.nowUs()}`],
         });
         return pageReply(request, 'messages', page, (row) => messageView(request, row));

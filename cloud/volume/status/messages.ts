@@ -1,10 +1,12 @@
 /** User messages, which explain failures and are kept for `messageDays`. */
 
-import { insertRows } from '#cloud/state';
+import { findRow, insertRows } from '#cloud/state';
 import { randomUuid } from '#common';
 import type { Tx, VolumeCore } from '../core.ts';
 
 export interface UserMessageSpec {
+  /** Random by default. A message with the same ID is kept. */
+  readonly id?: string;
   readonly projectId: string;
   readonly resource: { readonly type: string; readonly id: string };
   /** Cinder's `SERVICE_RESOURCE_ACTION_DETAIL` code. */
@@ -25,8 +27,10 @@ export async function addUserMessage(
     .deleteFrom('volume_message')
     .where('forget_at_us', '<', core.clock.earliestUs())
     .execute();
+  const { id = randomUuid(core.random) } = message;
+  if ((await findRow(transaction, 'volume_message', { id })) !== undefined) return;
   await insertRows(transaction, 'volume_message', {
-    id: randomUuid(core.random),
+    id,
     project_id: message.projectId,
     event_id: message.event,
     resource_type: message.resource.type,

@@ -1,6 +1,6 @@
 /** Locks a row for an operation and unlocks it, in the transactions that begin and end it. */
 
-import type { Operation } from '#cloud/operations';
+import type { Operation, Workflow } from '#cloud/operations';
 import { type AnyTransaction, tablesOf } from '#cloud/state';
 import { callerOf } from '../caller.ts';
 import type { Tx, VolumeCore } from '../core.ts';
@@ -8,7 +8,7 @@ import { volumeFailure } from '../failures.ts';
 import { refuseMirrorById } from '../mirrors/mirror-rules.ts';
 import { type OperatedTable, setOperationColumns } from '../rows.ts';
 import type { VolumeTables } from '../tables.ts';
-import { addUserMessage } from './messages.ts';
+import { addUserMessage, type UserMessageSpec } from './messages.ts';
 import { failureMessage } from './operation-failure.ts';
 
 export interface RowOperationSpec {
@@ -97,14 +97,42 @@ export async function finishRowOperation(
   const transaction = tablesOf<VolumeTables>(untyped);
   const failure = operation.state === 'succeeded' ? null : failureMessage(operation);
   await setOperationColumns(transaction, table, id, { operation_id: null, failure }, operation.id);
-  if (failure === null || operation.projectId === undefined) return;
-  const type = resourceTypes[table].toUpperCase();
+  if (failure === null) return;
+  const resource = { type: resourceTypes[table], id };
+  await reportToUser(core, transaction, operation, { resource, text: failure });
+}
+
+/**
+ * A deletion or a rollback that fails is retried and does not end, so its project is told while it
+ * lasts. The message has the operation's ID.
+ */
+export const withStuckMessage = (core: VolumeCore, workflow: Workflow): Workflow => ({
+  ...workflow,
+  stuck: async (untyped, operation, cause) => {
+    const { id, resource, error, state } = operation;
+    if (resource === undefined) return;
+    const text =
+      state === 'undoing'
+        ? `The operation is being rolled back (${error?.message ?? 'cancelled'}), and the rollback is retried until it succeeds: ${cause}`
+        : `The operation cannot finish, and is retried until it succeeds: ${cause}`;
+    await reportToUser(core, tablesOf(untyped), operation, { id, resource, text });
+  },
+});
+
+async function reportToUser(
+  core: VolumeCore,
+  transaction: Tx,
+  { projectId, workflow, requestId = '' }: Operation,
+  message: Pick<UserMessageSpec, 'id' | 'resource' | 'text'>,
+): Promise<void> {
+  if (projectId === undefined) return;
+  const type = message.resource.type.toUpperCase();
   await addUserMessage(core, transaction, {
-    projectId: operation.projectId,
-    resource: { type, id },
-    event: `VOLUME_${type}_${operation.workflow.toUpperCase().replace('.', '_')}`,
-    text: failure,
-    requestId: operation.requestId ?? '',
+    ...message,
+    projectId,
+    resource: { type, id: message.resource.id },
+    event: `VOLUME_${type}_${workflow.toUpperCase().replace('.', '_')}`,
+    requestId,
   });
 }
 
