@@ -75,8 +75,6 @@ test('standalone volumes are adopted with their snapshots and exports, above the
   });
   expect(await operator.find('disk')).toHaveLength(2);
 
-  await expect(operator.delete(id, true)).rejects.toMatchObject({ code: 'volume-in-use' });
-  await operator.detach(id, { name: 'iscsi-ro', force: false });
   expect((await ask('DELETE', `/volumes/${id}?cascade=true`)).code).toBe(400);
   await expect(operator.delete(id, false)).rejects.toMatchObject({ code: 'snapshot-in-use' });
   await operator.deleteSnapshot(id, snapshot.id);
@@ -174,6 +172,20 @@ test('the next start finishes the exports that a crash interrupted', async () =>
   expect((await ask('GET', `/volumes/${id}/exports`)).exports).toMatchObject([
     { name: 'new', status: 'attached' },
   ]);
+});
+
+test('the command deletes only its own volumes with their exports, and no attached one', async () => {
+  const [own, attached] = [await standalone('exported'), await standalone('attached')];
+  await engine.detach(attached, 'operator');
+  await adoptAll();
+  await ask('POST', '/attachments', { attachment: { volume_uuid: attached } });
+  const { id: ofApi } = (await ask('POST', '/volumes', { volume: { size: 1 } })).volume;
+  for (const id of [own, ofApi]) await operator.export(id, { protocol: 'nbd', mode: 'rw' });
+  for (const id of [attached, ofApi])
+    await expect(operator.delete(id, false)).rejects.toMatchObject({ code: 'volume-in-use' });
+  expect((await ask('DELETE', `/volumes/${own}`)).code).toBe(400);
+  await operator.delete(own, false);
+  expect(await operator.find(own)).toEqual([]);
 });
 
 test('a failed command reports the cause, and leaves the volume as it was', async () => {

@@ -155,7 +155,7 @@ export const renameVolume = (core: VolumeCore, id: string, name: string): Promis
 
 const inUse = (message: string) => new Failure('conflict', 'volume-in-use', message);
 
-/** Scripts expect the export of `create --export` to go with its volume, if it has no client. */
+/** Scripts expect the exports of a volume that they created to go with it, if it has no client. */
 export async function deleteVolume({ core }: Operator, id: string, cascade: boolean) {
   if (!(await isRecorded(core, id))) {
     await core.engine.delete(id, { cascade });
@@ -165,9 +165,8 @@ export async function deleteVolume({ core }: Operator, id: string, cascade: bool
   if ((await core.engine.connected([id])).length > 0) throw inUse(whyConnected(id));
   await refuseOtherSnapshots(core, { volumeId: id, cascade });
   await run(core, id, async (transaction, volume, by) => {
-    const own = { volume_id: id };
-    await deleteRows(transaction, 'volume_attachment', { ...own, export_name: ownAddress.id });
-    const [other] = await findRows(transaction, 'volume_attachment', own);
+    const attachments = await findRows(transaction, 'volume_attachment', { volume_id: id });
+    const other = attachments.find((row) => !isExport(row) || volume.user_id !== operatorUser);
     if (other !== undefined)
       throw inUse(
         `Volume ${id} is in use by attachment ${engineIdOf(other)}. Remove that first with: pileus volume detach ${id} ${engineIdOf(other)}`,
@@ -176,6 +175,7 @@ export async function deleteVolume({ core }: Operator, id: string, cascade: bool
       const message = `Volume ${id} has snapshots. Delete them first, or add --cascade`;
       throw new Failure('conflict', 'snapshot-in-use', message);
     }
+    await deleteRows(transaction, 'volume_attachment', { volume_id: id });
     return await beginDelete(core, transaction, by, volume, { cascade, force: false });
   });
   // The workflow keeps a volume to which a client has connected meanwhile.

@@ -22,6 +22,9 @@ afterAll(() => cloud?.remove());
 
 type Model = Record<string, VolumeView>;
 
+/** `pileus volume delete` removes these with their exports. */
+const createdByCommand = new Set<string>();
+
 /** Makes one change, in the cloud and in the model. */
 async function change(through: VolumeInterface, model: Model, random: Random, name: string) {
   const pick = <T>(all: readonly T[]): T | undefined => all[random.below(all.length || 1)];
@@ -30,10 +33,12 @@ async function change(through: VolumeInterface, model: Model, random: Random, na
   const [id, volume] = pick(Object.entries(model)) ?? [];
   const blank = { name, state: 'available', snapshots: {}, exports: [] };
   const hasRoom = Object.keys(model).length < volumesMax;
+  const isCommand = through.name === 'pileus volume';
   if (id === undefined || volume === undefined || (hasRoom && random.below(4) === 0)) {
-    if (id !== undefined && volume !== undefined && random.below(2) === 0)
-      model[await through.clone(id, name)] = { ...blank, sizeGib: volume.sizeGib };
-    else model[await through.create(name, bytesOf(1))] = { ...blank, sizeGib: 1 };
+    const isClone = id !== undefined && volume !== undefined && random.below(2) === 0;
+    const created = await (isClone ? through.clone(id, name) : through.create(name, bytesOf(1)));
+    model[created] = { ...blank, sizeGib: isClone ? volume.sizeGib : 1 };
+    if (isCommand) createdByCommand.add(created);
     return;
   }
   const set = (after: Partial<VolumeView>) => {
@@ -55,7 +60,7 @@ async function change(through: VolumeInterface, model: Model, random: Random, na
       set({ exports: [...volume.exports, name].sort() });
     },
     async () => {
-      if (exported !== undefined)
+      if (exported !== undefined && !(isCommand && createdByCommand.has(id)))
         return await expect(through.delete(id)).rejects.toThrow(/in use|still attached/);
       await through.delete(id);
       delete model[id];
