@@ -94,6 +94,12 @@ export async function openLinkEndpoint(parts: LinkEndpointParts): Promise<LinkEn
   const run = async () => {
     await Promise.all([store.refresh(), store.wasJoined && witness.refresh()]);
     await ready();
+    // A join stores the region's entry as it was when the join began.
+    const { addresses } = store.self;
+    const isMissing =
+      !store.record.hasFixedAddresses && !addresses.includes(parts.advertisedAddress);
+    if (isMissing && addresses.length < addressesMax)
+      await advertise(store, parts.advertisedAddress);
     if (store.wasJoined) await regions.renewLease();
     refills.tick();
     await key.tick();
