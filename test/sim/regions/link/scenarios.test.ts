@@ -179,3 +179,13 @@ test('a removal first gives every other region its data, and a replacement inher
     await scenario.join(newRome, 1);
     expect(await lineOf(oslo, 'rome')).toMatchObject({ replication: { bandwidth_limit: null } });
   }));
+
+test("a member advertises its address again if the region's entry has lost it", () =>
+  play(async (scenario) => {
+    const { paris, oslo } = scenario;
+    const { store } = memberOf(oslo).link;
+    const { addresses } = store.self;
+    await store.updateSelf(() => ({ addresses: ['other-member:8096'] }));
+    await scenario.pass(10);
+    expect((await lineOf(paris, 'oslo'))?.addresses).toEqual(['other-member:8096', ...addresses]);
+  }));
