@@ -8,7 +8,7 @@ export type { ClusterTraits } from './volume/head/durability.ts';
 export type { Volume } from './volume/volume.ts';
 export type { BackupRecord, BackupStore, RestoreRequest } from './volumes/backups/backup-types.ts';
 export type { HolderCalls } from './volumes/holder/holder-calls.ts';
-export { type UsedBytes, usedBytesOf } from './volumes/holder/used-bytes.ts';
+export type { ReportVolumes } from './volumes/holder/reports.ts';
 export type { IndexEntry, IndexPage } from './volumes/index-rows.ts';
 export { type VolumeExportsOptions, volumeExports } from './volumes/nbd-exports.ts';
 export { volumeReferrers } from './volumes/references.ts';

@@ -196,6 +196,13 @@ describe('stored formats', () => {
     expect(encodeHead(kept).equals(bytes)).toBe(true);
   });
 
+  it('a head with the space of its last close', () => {
+    const bytes = golden('volume-head-2-space.bin');
+    const measured = { ...samples.head, space: { epoch: 4, liveBytes: 8192, pinnedBytes: 4096 } };
+    expect(decodeHead(bytes)).toEqual(measured);
+    expect(encodeHead(measured).equals(bytes)).toBe(true);
+  });
+
   it('the head of a replacement, and the content row of its volume', () => {
     const { contents } = samples;
     const replacement = { ...samples.head, contentOf: contents.previous };

@@ -1,5 +1,6 @@
 /** The interface through which the NBD server finds its exports. */
 import type { Duplex } from 'node:stream';
+import type { IoMeter } from './io-meter.ts';
 
 /** A range and its block status flags. */
 export interface StatusRun {
@@ -53,12 +54,14 @@ export interface NbdClient {
   readonly host?: string;
   /** It runs on another machine than the gateway that it connected to. */
   readonly remote?: boolean;
+  /** Its IP address. */
+  readonly address?: string | undefined;
   /** The gateway that relays it. */
   readonly via?: string;
 }
 
 /** The part of `NbdClient` that the listener determines. */
-export type NbdOrigin = Pick<NbdClient, 'local' | 'host' | 'remote'>;
+export type NbdOrigin = Pick<NbdClient, 'local' | 'host' | 'remote' | 'address'>;
 
 export interface NbdExportInfo {
   readonly sizeBytes: number;
@@ -70,6 +73,7 @@ export interface NbdExportInfo {
 export interface NbdAttachment {
   readonly device: NbdDevice;
   readonly readOnly: boolean;
+  readonly meter?: IoMeter | undefined;
   /** Whether a change that has just been applied must be flushed before it is acknowledged. */
   isWriteThrough?(): boolean;
   /** The block status of a range in a negotiated context, in at most `runsMax` runs. */

@@ -94,7 +94,11 @@ export function createNbdServer(options: NbdServerOptions): NbdServer {
       const client = of === undefined ? { local: 'path' in address } : { local: false, ...of };
       const listening = { noDelay: true, pauseOnConnect: true, allowHalfOpen: true, ...keepAlive };
       const server = createServer(listening, (accepted) =>
-        accept(accepted, { ...client, remote: isRemote(accepted) }),
+        accept(accepted, {
+          ...client,
+          remote: isRemote(accepted),
+          address: accepted.remoteAddress,
+        }),
       );
       await net.listen(server, address);
       server.on('error', (error) => log.error({ err: error }, 'an NBD listener failed'));

@@ -18,6 +18,7 @@ export function sharedExports(exports: NbdExports, connectionsMax: number): NbdE
         return {
           device: attachment.device,
           readOnly: attachment.readOnly,
+          meter: attachment.meter,
           isWriteThrough: () => attachment.isWriteThrough?.() === true,
           status: (...range) => attachment.status(...range),
           release: () => {

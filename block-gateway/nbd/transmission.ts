@@ -7,6 +7,7 @@ import { isFailure, type Logger } from '#common';
 import { ByteDevice, containedSectors, enclosingSectors, trimRuns } from './byte-device.ts';
 import type { ExportRequest, NbdAttachment, NbdDevice, StatusRun } from './exports.ts';
 import type { IoCounts } from './io-counts.ts';
+import type { IoMeter } from './io-meter.ts';
 import { Payload } from './payload.ts';
 import {
   baseAllocationId,
@@ -52,6 +53,7 @@ export class Transmission {
   private readonly options: TransmissionOptions;
   private readonly device: NbdDevice;
   private readonly replies: ReplyWriter;
+  private readonly meter: IoMeter | undefined;
   private readonly header = Buffer.alloc(requestBytes);
   private headerFilled = 0;
   private incoming: Incoming | undefined;
@@ -67,11 +69,13 @@ export class Transmission {
     this.options = options;
     this.device = new ByteDevice(options.attachment.device);
     this.replies = options.replies;
+    this.meter = options.attachment.meter;
   }
 
   /** Returns the bytes consumed; if not all, `resume` follows. `bytes` are not retained. */
   receive(bytes: Buffer): number {
     let at = 0;
+    this.meter?.beginBatch();
     while (at < bytes.length && !this.leaving) {
       if (this.full()) {
         this.held = true;
@@ -84,6 +88,7 @@ export class Transmission {
         at += this.begin(request, bytes, at);
       } else at += this.gatherHeader(bytes, at);
     }
+    this.meter?.endBatch();
     return this.leaving ? bytes.length : at;
   }
 
@@ -169,6 +174,7 @@ export class Transmission {
       counts.requests.value += 1;
       if (counts.bytes !== undefined) counts.bytes.value += request.length;
     }
+    if (error === 0) this.meter?.count(request.type, request.length);
     if (request.type === command.write) return this.beginWrite(request, error, bytes, at);
     if (error !== 0) this.refuse(request, error);
     else this.carryOut(request);
@@ -271,16 +277,16 @@ export class Transmission {
     }
     // After a failed read the buffer is not reused, in case part of the read still writes to it.
     const own = this.options.buffers.takeExactly(head + length);
-    this.hold(length);
+    const sinceMs = this.hold(length);
     this.device.read(offset, length, own, head).then(
       () => {
         this.writeReadHead(request, own, 0);
         this.replies.own(own);
-        this.letGo(length);
+        this.letGo(request, length, sinceMs);
       },
       (error: unknown) => {
         this.refuse(request, this.numberOf(error));
-        this.letGo(length);
+        this.letGo(request, length, sinceMs);
       },
     );
   }
@@ -388,10 +394,10 @@ export class Transmission {
 
   /** Runs an asynchronous request, and replies when it completes. */
   private later(request: Request, bytes: number, work: () => Promise<void>): void {
-    this.hold(bytes);
+    const sinceMs = this.hold(bytes);
     const answer = (error: number) => {
       this.replies.simple(request, error);
-      this.letGo(bytes);
+      this.letGo(request, bytes, sinceMs);
     };
     try {
       work().then(
@@ -409,12 +415,15 @@ export class Transmission {
     else this.replies.simple(request, error);
   }
 
-  private hold(bytes: number): void {
+  /** Returns the time at which the wait began. */
+  private hold(bytes: number): number {
     this.inFlight++;
     this.bytesInFlight += bytes;
+    return this.meter?.beginWait() ?? 0;
   }
 
-  private letGo(bytes: number): void {
+  private letGo({ type }: Request, bytes: number, sinceMs: number): void {
+    this.meter?.endWait(type, sinceMs);
     this.inFlight--;
     this.bytesInFlight -= bytes;
     this.wake();

@@ -21,6 +21,7 @@ const Request = Type.Object({
     local: Type.Boolean(),
     tls: Type.Boolean(),
     remote: Type.Optional(Type.Boolean()),
+    address: Type.Optional(Type.String()),
     identity: Type.Optional(Type.String()),
     subject: Type.Optional(Type.String()),
     host: Type.Optional(Type.String()),

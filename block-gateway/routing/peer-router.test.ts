@@ -52,6 +52,21 @@ async function start(durability: Durability = 'replicated') {
 }
 
 describe('a volume that a guest uses at another gateway', () => {
+  it('is reported by its holder, and stays there while the holder is unreachable', async () => {
+    const { world, other, id, link } = await start();
+    const { epoch } = await other.get(id);
+    expect(await world.ended(other.report([id]))).toMatchObject({
+      isComplete: true,
+      volumes: [{ space: { liveBytes: block.length }, connections: [{ attachment: 'root' }] }],
+    });
+    link.isUp = false;
+    expect(await world.ended(other.report([id]))).toMatchObject({
+      isComplete: false,
+      volumes: [{ durability: 'replicated', space: undefined, connections: [] }],
+    });
+    expect(await other.get(id)).toMatchObject({ epoch, gateway: 'gateway-1' });
+  });
+
   it('is extended, changed, measured and cloned there', async () => {
     const { world, other, id, guest, read } = await start();
     await other.extend(id, 2 * mib);

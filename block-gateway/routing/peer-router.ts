@@ -4,7 +4,7 @@ import type { ExportRequest, NbdAttachment, NbdRelay } from '../nbd/exports.ts';
 import type { VolumeHead } from '../volume/head/head.ts';
 import type { GroupBarrier } from '../volume/points/group-barrier.ts';
 import { findCurrentHead } from '../volumes/contents/content-row.ts';
-import type { ConnectionFilter } from '../volumes/holder/holder-calls.ts';
+import type { ConnectionFilter, HolderCalls } from '../volumes/holder/holder-calls.ts';
 import type { HolderCall, Router } from '../volumes/holder/router.ts';
 import type { RouterParts } from '../volumes/holder/sole-router.ts';
 import { checkNotOpenElsewhere } from '../volumes/open-elsewhere.ts';
@@ -111,19 +111,28 @@ export class PeerRouter implements Router {
     await Promise.all(this.peers.others().map(notify));
   }
 
+  /** The holder checks again when it deletes, in case it did not answer. */
   async connected(volumes: readonly string[]): Promise<readonly string[]> {
-    const connected = new Set(await this.parts.local.connected(volumes));
+    const found = await this.atEveryGateway((one) => one.connected(volumes), connectedMsMax);
+    return [...new Set(found.flatMap((ids) => ids ?? []))];
+  }
+
+  atEveryGateway<T>(
+    call: (gateway: HolderCalls) => Promise<T>,
+    limitMs: number,
+  ): Promise<readonly (T | undefined)[]> {
+    const { context, local } = this.parts;
     const query = async (gateway: string) => {
       try {
-        for (const id of await this.peers.callsOf(gateway).connected(volumes)) connected.add(id);
+        return await call(this.peers.callsOf(gateway));
       } catch (error) {
-        // It is down, stopping, or of an earlier release. The holder checks again when it deletes.
+        // It is down, stopping, or of an earlier release.
         if (!isFailure(error) || error.kind === 'bug') throw error;
+        return undefined;
       }
     };
-    const replies = Promise.all(this.peers.others().map(query));
-    await unlessLate(this.parts.context.clock, connectedMsMax, replies);
-    return [...connected];
+    const others = this.peers.others().map((one) => unlessLate(context.clock, limitMs, query(one)));
+    return Promise.all([call(local), ...others]);
   }
 
   groupCut(count: number): GroupBarrier {

@@ -1,6 +1,8 @@
 /** Statistics of an open volume: current usage, and counters since it was opened. */
 import type { Flusher } from './flusher.ts';
+import type { VolumeSpace } from './head/head.ts';
 import type { Checkpointer } from './map/checkpointer.ts';
+import type { PinSet } from './points/pin-set.ts';
 import type { VolumeState } from './reading/reader.ts';
 import type { SegmentMover } from './segments/segment-mover.ts';
 import type { Uploader } from './segments/uploader.ts';
@@ -28,6 +30,19 @@ interface VolumeParts {
   readonly movers: readonly SegmentMover[];
   readonly flusher: Flusher;
   readonly checkpointer: Checkpointer;
+}
+
+/** A pinned segment is kept whole, so none of its dead data can be freed. */
+export function spaceOf(
+  { segments }: VolumeState,
+  { epoch, pins }: { readonly epoch: number; readonly pins: PinSet },
+): VolumeSpace {
+  let pinnedBytes = 0;
+  if (pins.count > 0)
+    for (const { owner, number, death, dataBytes, liveSectors } of segments.all())
+      if (owner === undefined && pins.pinned(number, death || Number.MAX_SAFE_INTEGER))
+        pinnedBytes += Math.max(0, dataBytes - liveSectors * sectorBytes);
+  return { epoch, liveBytes: segments.liveSectors * sectorBytes, pinnedBytes };
 }
 
 export function statsOf(parts: VolumeParts): VolumeStats {

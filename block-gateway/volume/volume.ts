@@ -7,7 +7,7 @@ import type { Reservation } from '../nbd/exports.ts';
 import type { Cancellation, EngineContext } from './context.ts';
 import { withinDeadline } from './deadline.ts';
 import { Flusher } from './flusher.ts';
-import { closedHead, type Durability, type VolumeHead } from './head/head.ts';
+import { closedHead, type Durability, type VolumeHead, type VolumeSpace } from './head/head.ts';
 import { HeadWriter } from './head/head-writer.ts';
 import { Lease } from './head/lease.ts';
 import { LiveSettings } from './head/live-settings.ts';
@@ -30,7 +30,7 @@ import { SpaceFreer } from './segments/space-freer.ts';
 import { storeFull } from './segments/store-space.ts';
 import { Uploader } from './segments/uploader.ts';
 import { checkRange, pieceBytesOf, sectorBytes } from './units.ts';
-import { statsOf, type VolumeStats } from './volume-stats.ts';
+import { spaceOf, statsOf, type VolumeStats } from './volume-stats.ts';
 import { WriteThrottle } from './write-throttle.ts';
 import { Writer } from './writer.ts';
 
@@ -130,18 +130,14 @@ export class Volume {
     });
     const { checkpointer } = this;
     this.pinning = new Pinning({ ...shared, ciphers, checkpointer, queue, lease: this.lease });
-    this.movers = [
-      this.newMover(() => this.waitForBuffer().then(() => !context.storeSpace.isRefusing)),
-      this.newMover(async () => false),
-    ];
+    const whenRoom = () => this.waitForBuffer().then(() => !context.storeSpace.isRefusing);
+    this.movers = [this.newMover(whenRoom), this.newMover(async () => false)];
     this.reclaimer = new Reclaimer({ ...shared, checkpointer, mover: this.movers[0] });
     const { writer } = this;
     this.freer = new SpaceFreer({ ...shared, queue, checkpointer, writer, mover: this.movers[1] });
     this.backlog = new Backlog({ ...shared, queue, unfinished });
-    const { backlog } = this;
-    const check = () => this.check(0, 0);
-    const { clock } = context;
-    this.liveSettings = new LiveSettings({ clock, headWriter, queue, backlog, check });
+    const live = { clock: context.clock, headWriter, queue, backlog: this.backlog };
+    this.liveSettings = new LiveSettings({ ...live, check: () => this.check(0, 0) });
     this.worker = this.startReclaim();
     this.freer.wake(this.backlog.isPending ? 0 : undefined);
   }
@@ -387,6 +383,10 @@ export class Volume {
     return statsOf({ state, writer, uploader, movers, flusher, checkpointer });
   }
 
+  space(): VolumeSpace {
+    return spaceOf(this.state, { epoch: this.epoch, pins: this.headWriter.pins });
+  }
+
   /** Set once the volume is closed or lost. */
   get failed(): Failure | undefined {
     return this.queue.failure;
@@ -468,7 +468,7 @@ export class Volume {
     timedOut.throwIfAborted();
     await this.checkpointer.finish();
     timedOut.throwIfAborted();
-    await this.headWriter.change(closedHead);
+    await this.headWriter.change((head) => ({ ...closedHead(head), space: this.space() }));
     timedOut.throwIfAborted();
     await this.context.openMarkers.remove(this.id);
   }

@@ -127,6 +127,12 @@ class VolumeExports implements NbdExports {
         ? await this.openPoint(granted)
         : await this.openVolume(granted, options, sinceMs);
     if (options.client.host !== undefined) this.replace(granted);
+    const { meter, leave } = this.volumes.routerParts.traffic.join(granted.volume, {
+      attachment: granted.attachment,
+      address: options.client.address,
+      isGuest: options.client.host !== undefined,
+      readOnly: opened.readOnly,
+    });
     let uncount = () => {};
     // A closed connection stops counting at once, although its requests may still be ending.
     const unregister = this.register(granted, () => {
@@ -135,6 +141,7 @@ class VolumeExports implements NbdExports {
     });
     const release = () => {
       uncount();
+      leave();
       unregister();
       opened.release();
     };
@@ -155,7 +162,7 @@ class VolumeExports implements NbdExports {
       throw error;
     }
     opened.session?.noteReady();
-    return { ...opened, release };
+    return { ...opened, meter, release };
   }
 
   /** Any gateway can serve a read-only export by itself. */

@@ -16,11 +16,13 @@ import { ContentHeads } from './contents/content-heads.ts';
 import { currentContent, findCurrentHead, volumeIdOf } from './contents/content-row.ts';
 import { Replacements } from './contents/replacements.ts';
 import { exposeVolumes } from './gauges.ts';
-import { Connections, connectedFailure } from './holder/connections.ts';
+import { Connections, connectedFailure, sparesClients } from './holder/connections.ts';
 import { DefaultDurability } from './holder/default-durability.ts';
-import { type ConnectionFilter, holderCalls } from './holder/holder-calls.ts';
+import { type Detached, holderCalls } from './holder/holder-calls.ts';
+import { type ReportVolumes, volumeReports } from './holder/reports.ts';
 import type { HolderCall, NbdWriter, Router } from './holder/router.ts';
 import { type RouterParts, soleRouter } from './holder/sole-router.ts';
+import { Traffic } from './holder/traffic.ts';
 import { type IndexPage, idsByName, pageIndex, settleIndex } from './index-rows.ts';
 import {
   checkSnapshot,
@@ -73,10 +75,6 @@ export async function createVolumes(options: VolumesOptions): Promise<VolumesOfG
   return volumes;
 }
 
-const sparesClients = (how: DeleteVolume) => how.force !== true || how.unlessConnected === true;
-
-type Detached = (volume: string, ended: ConnectionFilter) => void;
-
 /** Public methods take volume IDs. Lower layers use content IDs (`contents/content-row.ts`). */
 export class VolumesOfGateway implements Volumes {
   readonly attachments: Attachments;
@@ -84,6 +82,7 @@ export class VolumesOfGateway implements Volumes {
   readonly connections = new Connections();
   readonly nbdWriters = new Set<NbdWriter>();
   readonly routerParts: RouterParts;
+  readonly report: ReportVolumes;
   readonly lostWrites: Engine['lostWrites'];
   /** Replaced when this machine becomes a cluster member. */
   router: Router;
@@ -121,7 +120,7 @@ export class VolumesOfGateway implements Volumes {
     });
     const { held, points } = this;
     this.heads = new ContentHeads(options, { held, points, router });
-    const parts = { context, held, points, heads: this.heads };
+    const parts = { context, held, points, heads: this.heads, traffic: new Traffic(clock) };
     const local = holderCalls({
       ...parts,
       delete: (head, how) =>
@@ -135,6 +134,7 @@ export class VolumesOfGateway implements Volumes {
     });
     this.routerParts = { ...parts, local };
     this.router = soleRouter(this.routerParts);
+    this.report = volumeReports(context, router);
     this.reader = new PointReader(context, this.points, random);
     const attempts = new Attempts(options, this.points);
     const onLeft = (id: string) => this.left.closeLater(id);

@@ -113,7 +113,41 @@ export interface EngineReplacement {
   readonly copyOf?: string;
 }
 
+export interface EngineConnection {
+  readonly attachment: string | undefined;
+  readonly address: string | undefined;
+  readonly isGuest: boolean;
+  readonly readOnly: boolean;
+  readonly sinceUs: number;
+}
+
+export type EngineIoPoint = { readonly endS: number } & Record<
+  'read' | 'write' | 'flush',
+  { readonly perS: number; readonly bytesPerS: number; readonly latencyMs: number | undefined }
+>;
+
+export interface EngineReport {
+  readonly id: string;
+  readonly sizeBytes: number;
+  readonly durability: 'local' | 'replicated';
+  readonly oldestMs: number | undefined;
+  readonly space: { readonly liveBytes: number; readonly pinnedBytes: number } | undefined;
+  readonly connections: readonly EngineConnection[];
+  readonly io: readonly EngineIoPoint[];
+}
+
 export interface VolumeEngine {
+  /** Opens no volume, and leaves out those that are not ready. `io` needs a span. */
+  report(
+    ids: readonly string[],
+    span?: 'minutes' | 'hour' | 'day',
+  ): Promise<{
+    readonly volumes: readonly EngineReport[];
+    /** Every gateway answered. */
+    readonly isComplete: boolean;
+    readonly untilS: number;
+    readonly stepS: number;
+  }>;
   get(id: string): Promise<EngineVolume>;
   /** One page of a project's volumes, ordered by ID. */
   list(

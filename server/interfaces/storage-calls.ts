@@ -3,9 +3,8 @@
 import {
   type MirrorCalls,
   mirrorCalls,
+  type ReportVolumes,
   type StoredBytes,
-  type UsedBytes,
-  usedBytesOf,
   type VolumeService,
 } from '#block-gateway';
 import { type ReadPart, readVolume, snapshotBytes } from '#block-gateway/volume-bytes';
@@ -23,7 +22,7 @@ export interface VolumeCalls
   /** Reads a read-only volume or a snapshot. */
   read(id: string, part: ReadPart): SparseBytes;
   contents(id: string, snapshot: string): Promise<StoredBytes>;
-  readonly usedBytes: UsedBytes;
+  readonly report: ReportVolumes;
 }
 
 export interface GatewayCalls
@@ -64,9 +63,8 @@ export function gatewayCalls(gateway: Gateway): GatewayCalls {
       ...methodsOf(volumes, ['snapshot', 'snapshotTogether', 'findSnapshot', 'listSnapshots']),
       ...methodsOf(volumes, ['deleteSnapshot', 'backup', 'restore', 'attach', 'credentials']),
       ...methodsOf(volumes, ['listAttachments', 'detach', 'offerAttachment', 'settleAttachment']),
-      ...methodsOf(volumes, ['connected']),
+      ...methodsOf(volumes, ['connected', 'report']),
       ...mirrorCalls(volumes),
-      usedBytes: usedBytesOf(volumes),
       read: (id, part) => readVolume(volumes, id, part),
       contents: (id, snapshot) => snapshotBytes(volumes, id, snapshot),
     },

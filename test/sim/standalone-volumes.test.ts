@@ -1,6 +1,5 @@
 /** The adoption of what `pileus volume` has left in the real gateway, and the commands on it. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { usedBytesOf } from '#block-gateway';
 import type { OperatorVolumes } from '#cloud/volume';
 import { MemoryStore } from '../../block-gateway/testing/memory-store.ts';
 import type { VolumesOfGateway } from '../../block-gateway/volumes/volumes.ts';
@@ -200,7 +199,8 @@ test('a failed command reports the cause, and leaves the volume as it was', asyn
 });
 
 test('usage is measured without opening a closed volume', async () => {
-  const usedBytes = usedBytesOf(engine);
+  const usedBytes = async (ids: readonly string[]) =>
+    new Map((await engine.report(ids)).volumes.map(({ id, space }) => [id, space?.liveBytes]));
   const id = await standalone('measured');
   for (const count of [1, 2]) {
     const { volume, release } = await engine.open(id);

@@ -6,7 +6,7 @@ import { changeOwnHead, type Holder } from './head-row.ts';
 
 export class HeadWriter {
   private readonly tables: Tables;
-  private readonly pins: PinSet;
+  readonly pins: PinSet;
   private readonly holder: Holder;
   private head: VolumeHead;
   private queue: Promise<unknown> = Promise.resolve();

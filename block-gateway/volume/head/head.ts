@@ -68,6 +68,14 @@ export interface BorrowedData {
   readonly hold?: string;
 }
 
+/** How much data a volume had in one epoch. */
+export interface VolumeSpace {
+  readonly epoch: number;
+  readonly liveBytes: number;
+  /** Overwritten or discarded data that pins keep from being freed. */
+  readonly pinnedBytes: number;
+}
+
 export interface VolumeHead extends Manifest, BorrowedData {
   readonly id: string;
   /** The volume's ID, if this content replaced the volume's first one. */
@@ -113,6 +121,8 @@ export interface VolumeHead extends Manifest, BorrowedData {
   readonly history?: readonly HistoryEntry[];
   /** The content before reverts. The next open adopts its segments as dead. */
   readonly abandoned?: readonly Manifest[];
+  /** Set by a clean close, so that listings read no map. Valid only for the head's epoch. */
+  readonly space?: VolumeSpace;
 }
 
 /** The `gateway` of a volume after a forced detach: it has no holder, but was not closed. */
@@ -185,7 +195,9 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
   const revertedBy = fields.maybeText('revertedBy');
   const contentOf = fields.maybeText('contentOf');
   const writeBack = fields.maybeText('writeBack');
+  const space = fields.object('space');
   return {
+    ...(space === undefined ? {} : { space: decodeSpace(new Fields(space)) }),
     ...(writeBack === undefined ? {} : { writeBack }),
     ...(fields.flag('journal') ? { journal: true } : {}),
     ...(fields.flag('durabilityChosen') ? { durabilityChosen: true } : {}),
@@ -209,6 +221,11 @@ function decodeNewer(fields: Fields): Partial<VolumeHead> {
       ? { revertedEarlierBy: fields.texts('revertedEarlierBy') }
       : {}),
   };
+}
+
+function decodeSpace(fields: Fields): VolumeSpace {
+  const [liveBytes, pinnedBytes] = [fields.whole('liveBytes'), fields.whole('pinnedBytes')];
+  return { epoch: fields.whole('epoch'), liveBytes, pinnedBytes };
 }
 
 function decodeRetired(fields: Fields, version: number): Partial<VolumeHead> {

@@ -4,6 +4,10 @@
  */
 import { Failure } from '#common';
 import { missingVolume } from '../../volume/head/head-row.ts';
+import type { DeleteVolume } from '../service.ts';
+
+export const sparesClients = (how: DeleteVolume) =>
+  how.force !== true || how.unlessConnected === true;
 
 export class Connections {
   private readonly open = new Map<string, Set<object>>();

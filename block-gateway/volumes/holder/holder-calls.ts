@@ -2,7 +2,7 @@
 
 import { Failure, isFailure } from '#common';
 import type { EngineContext } from '../../volume/context.ts';
-import type { VolumeHead } from '../../volume/head/head.ts';
+import type { VolumeHead, VolumeSpace } from '../../volume/head/head.ts';
 import type { Pin } from '../../volume/points/pin-rows.ts';
 import type { PinRequest } from '../../volume/points/pinning.ts';
 import type { VolumeStats } from '../../volume/volume-stats.ts';
@@ -14,11 +14,21 @@ import { checkNotOpenElsewhere } from '../open-elsewhere.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import type { Points } from '../points.ts';
 import type { ChangeVolume, DeleteVolume } from '../service.ts';
+import type { Traffic, TrafficQuery, VolumeTraffic } from './traffic.ts';
 
 /** Selects connections to close: all, an attachment's, or those without one of its nonces. */
 export interface ConnectionFilter {
   readonly attachment?: string;
   readonly butNonce?: string;
+}
+
+export type Detached = (volume: string, ended: ConnectionFilter) => void;
+
+/** What one gateway has in memory about some volumes. */
+export interface GatewayActivity {
+  readonly sinceS: number;
+  readonly open: readonly { readonly content: string; readonly space: VolumeSpace }[];
+  readonly traffic: readonly VolumeTraffic[];
 }
 
 export interface HolderCalls {
@@ -36,6 +46,7 @@ export interface HolderCalls {
   handOver(head: VolumeHead): Promise<boolean>;
   disconnect(volume: string, ended: ConnectionFilter): Promise<void>;
   connected(volumes: readonly string[]): Promise<readonly string[]>;
+  activity(volumes: readonly string[], query: TrafficQuery | undefined): Promise<GatewayActivity>;
 }
 
 interface HolderParts extends Pick<HolderCalls, 'delete' | 'disconnect' | 'connected'> {
@@ -43,10 +54,11 @@ interface HolderParts extends Pick<HolderCalls, 'delete' | 'disconnect' | 'conne
   readonly held: OpenVolumes;
   readonly heads: ContentHeads;
   readonly points: Points;
+  readonly traffic: Traffic;
 }
 
 export function holderCalls(parts: HolderParts): HolderCalls {
-  const { context, held, heads, points } = parts;
+  const { context, held, heads, points, traffic } = parts;
   const close = (head: VolumeHead) => heads.atRest(head, async () => {});
   return {
     ping: async () => {},
@@ -81,6 +93,14 @@ export function holderCalls(parts: HolderParts): HolderCalls {
     },
     disconnect: parts.disconnect,
     connected: parts.connected,
+    async activity(volumes, query) {
+      const wanted = new Set(volumes);
+      const open = held
+        .volumes()
+        .filter(({ head, failed }) => failed === undefined && wanted.has(volumeIdOf(head)))
+        .map((volume) => ({ content: volume.id, space: volume.space() }));
+      return { sinceS: traffic.sinceS, open, traffic: traffic.of(volumes, query) };
+    },
   };
 }
 

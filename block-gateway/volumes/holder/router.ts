@@ -33,6 +33,11 @@ export interface Router {
   readonly writers: WriterPolicy;
   /** Runs at the holder, or here. An unreachable holder is replaced, unless `whenDown` is set. */
   atHolder<T>(head: VolumeHead, call: HolderCall<T>, whenDown?: HolderCall<T>): Promise<T>;
+  /** Calls this gateway and all others. Undefined stands for each that did not answer in time. */
+  atEveryGateway<T>(
+    call: (gateway: HolderCalls) => Promise<T>,
+    limitMs: number,
+  ): Promise<readonly (T | undefined)[]>;
   /** Opens the volume here. */
   open(head: VolumeHead): Promise<OpenVolume>;
   /** Throws if opening the volume or changing its head here would bypass its holder. */

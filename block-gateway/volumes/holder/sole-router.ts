@@ -7,11 +7,13 @@ import { waitForHolderClose } from '../open-elsewhere.ts';
 import type { OpenVolumes } from '../open-volumes.ts';
 import type { HolderCalls } from './holder-calls.ts';
 import type { NbdWriter, Router } from './router.ts';
+import type { Traffic } from './traffic.ts';
 
 export interface RouterParts {
   readonly context: EngineContext;
   readonly held: OpenVolumes;
   readonly heads: ContentHeads;
+  readonly traffic: Traffic;
   readonly local: HolderCalls;
 }
 
@@ -25,6 +27,7 @@ export function soleRouter({ context, held, heads, local }: RouterParts): Router
       read: (_writer, read) => read(),
     },
     atHolder: (head, call) => call(local, head),
+    atEveryGateway: async (call) => [await call(local)],
     async open({ id }) {
       // Allows for the time that closing takes.
       const waitMs = settings.idleCloseMs + settings.leaseMs;

@@ -35,6 +35,7 @@ export function memoryEngine(): MemoryEngine {
     volumes,
     failing: undefined,
     get: async (id) => the(id),
+    report: async () => ({ volumes: [], isComplete: true, untilS: 0, stepS: 10 }),
     list: async (project) => ({
       entries: [...volumes.values()].filter((one) => one.project === project),
       next: undefined,

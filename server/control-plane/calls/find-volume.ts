@@ -40,7 +40,8 @@ export async function listRowsOf(
   { gateway, identity }: VolumeCallParts,
   volumes: readonly OperatorVolume[],
 ): Promise<VolumeSummary[]> {
-  const used = await gateway.volumes.usedBytes(volumes.map(({ id }) => id));
+  const reports = await gateway.volumes.report(volumes.map(({ id }) => id));
+  const used = new Map(reports.volumes.map(({ id, space }) => [id, space?.liveBytes]));
   const names = new Map<string, string | undefined>();
   for (const id of new Set(volumes.map(({ projectId }) => projectId)))
     names.set(id, (await identity.findOwner({ id }))?.name);
