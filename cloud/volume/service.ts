@@ -28,6 +28,7 @@ import { quotaRoutes } from './resources/quota-sets.ts';
 import { serviceRoutes } from './resources/services.ts';
 import { snapshotActionRoutes } from './resources/snapshot-actions.ts';
 import { snapshotRoutes } from './resources/snapshots.ts';
+import { statisticsRoutes } from './resources/statistics.ts';
 import { transferRoutes } from './resources/transfers.ts';
 import { qosRoutes } from './resources/types/qos-specs.ts';
 import { typeAccessRoutes } from './resources/types/type-access.ts';
@@ -52,6 +53,7 @@ export function volumeApiRoutes(core: VolumeCore): Route<VolumeCaller>[] {
     ...snapshotActionRoutes(core),
     ...attachmentRoutes(core),
     ...exportRoutes(core),
+    ...statisticsRoutes(core),
     ...backupRoutes(core),
     ...transferRoutes(core),
     ...typeRoutes(core),
