@@ -15,6 +15,7 @@ const operationListing: ListingRules = {
     resource_type: 'text',
     resource_id: 'text',
     parent_id: 'text',
+    created_us: 'number:created_at_us',
   },
   operators: true,
   sortKeys: ['id', 'workflow', 'state', 'created_at', 'updated_at'],
