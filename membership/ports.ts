@@ -31,6 +31,12 @@ export const addressOf = (base: BaseAddress, service: Service) => ({
   port: portOf(base.portBase, service),
 });
 
+/** The iSCSI portal, whose port is the only one that a setting can move. */
+export const portalOf = (base: BaseAddress, { iscsiPort }: { readonly iscsiPort: number }) => ({
+  host: base.host,
+  port: iscsiPort || portOf(base.portBase, 'iscsi'),
+});
+
 export interface BaseAddress {
   readonly portBase: number;
   readonly host: string;

@@ -1,9 +1,9 @@
 /**
- * The portal that initiators connect to. It relays each connection to tgtd, which listens on the
- * loopback interface, and passes the commands of its session through the `SessionFence`.
+ * The portal that initiators connect to. It holds a login until its target is ready, relays the
+ * connection to tgtd on the loopback interface, and passes its commands through the `SessionFence`.
  */
 import { createServer, type Socket } from 'node:net';
-import { type Clock, type Logger, type Net, renderAddress, type Timer } from '#common';
+import { type Logger, type Net, renderAddress, type Timer } from '#common';
 import {
   completesLogin,
   findKey,
@@ -16,20 +16,21 @@ import {
   textOf,
   withText,
 } from './pdu.ts';
-import { FencedSession, SessionFence } from './session-fence.ts';
+import { FencedSession, type SessionFence } from './session-fence.ts';
 import { type Portal, segmentBytesMax } from './tgt.ts';
 
 export interface PortalParts {
   readonly portal: Portal;
-  readonly tgtd: Portal;
+  /** Returns tgtd's address, if it runs. Discovery has no target. */
+  prepare(target: string | undefined): Promise<Portal | undefined>;
+  readonly fence: SessionFence;
   readonly net: Net;
-  readonly clock: Clock;
   readonly log: Logger;
 }
 
 const connectionsMax = 2048;
 /** For a login, and for a whole discovery session. Neither is pinged. */
-const loginMsMax = 60_000;
+export const loginMsMax = 60_000;
 /** The default of MaxRecvDataSegmentLength, which also applies during a login. */
 const defaultSegmentBytes = 8192;
 /** A basic header segment and the longest additional ones. */
@@ -37,25 +38,58 @@ const headersBytesMax = 48 + 1020;
 
 /** Returns the function that closes the portal and its connections. */
 export async function openPortal(parts: PortalParts): Promise<() => void> {
-  const fence = new SessionFence(parts.clock);
-  const relays = new Set<Relay>();
+  const initiators = new Set<Socket>();
   const server = createServer({ noDelay: true }, (initiator) => {
-    const relay = new Relay(parts, fence, initiator);
-    relays.add(relay);
-    initiator.on('close', () => relays.delete(relay));
+    initiators.add(initiator);
+    initiator.on('close', () => initiators.delete(initiator));
+    initiator.on('error', (error) => parts.log.debug({ err: error }, 'an iSCSI socket failed'));
+    void admit(parts, initiator);
   });
   server.maxConnections = connectionsMax;
   await parts.net.listen(server, parts.portal);
   server.on('error', (error) => parts.log.error({ err: error }, 'the iSCSI portal failed'));
   return () => {
     server.close();
-    for (const relay of relays) relay.end();
+    for (const initiator of initiators) initiator.destroy();
   };
 }
 
+/** A failure only closes the connection, because initiators give up after a refused login. */
+async function admit(parts: PortalParts, initiator: Socket): Promise<void> {
+  const deadline = parts.fence.clock.after(loginMsMax, () => initiator.destroy());
+  initiator.on('close', () => deadline.cancel());
+  const login = await peekLogin(initiator);
+  if (login === undefined) return;
+  const target = targetOf(login);
+  const tgtd = await parts.prepare(target).catch((error: unknown) => {
+    parts.log.warn({ err: error, target }, 'cannot serve an iSCSI login');
+  });
+  if (tgtd === undefined || initiator.destroyed) initiator.destroy();
+  else new Relay({ ...parts, tgtd }, initiator, deadline);
+}
+
+/** The keys of the first request, which stays in the paused socket. Undefined if it closes. */
+function peekLogin(initiator: Socket): Promise<string | undefined> {
+  const reader = new PduReader();
+  const chunks: Buffer[] = [];
+  return new Promise((resolve) => {
+    const receive = (bytes: Buffer) => {
+      chunks.push(bytes);
+      const [first] = reader.read(bytes);
+      if (first !== undefined) {
+        initiator.off('data', receive).pause().unshift(Buffer.concat(chunks));
+        resolve(textOf(first));
+      } else if (reader.pendingBytes > headersBytesMax + defaultSegmentBytes) initiator.destroy();
+    };
+    initiator.on('data', receive).on('close', () => resolve(undefined));
+  });
+}
+
+const targetOf = (login: string): string | undefined =>
+  findKey(login, 'SessionType') === 'Discovery' ? undefined : findKey(login, 'TargetName');
+
 class Relay {
-  private readonly parts: PortalParts;
-  private readonly fence: SessionFence;
+  private readonly parts: PortalParts & { readonly tgtd: Portal };
   private readonly initiator: Socket;
   private readonly tgtd: Socket;
   private readonly requests = new PduReader();
@@ -73,16 +107,14 @@ class Relay {
   private carriedText = '';
   private isEnded = false;
 
-  constructor(parts: PortalParts, fence: SessionFence, initiator: Socket) {
+  constructor(parts: Relay['parts'], initiator: Socket, deadline: Timer) {
     const tgtd = parts.net.connect(parts.tgtd);
     this.parts = parts;
-    this.fence = fence;
     this.initiator = initiator;
     this.tgtd = tgtd;
-    this.deadline = parts.clock.after(loginMsMax, () => this.end());
-    for (const socket of [initiator, tgtd])
-      socket.on('error', (error) => parts.log.debug({ err: error }, 'an iSCSI socket failed'));
-    initiator.on('data', (bytes: Buffer) => this.receiveRequests(bytes));
+    this.deadline = deadline;
+    tgtd.on('error', (error) => parts.log.debug({ err: error }, 'an iSCSI socket failed'));
+    initiator.on('data', (bytes: Buffer) => this.receiveRequests(bytes)).resume();
     initiator.on('drain', () => tgtd.resume());
     initiator.on('end', () => this.end());
     initiator.on('close', () => this.end());
@@ -95,10 +127,9 @@ class Relay {
   }
 
   /** Closes only our half of tgtd's connection, whose end tells that its commands are complete. */
-  end(): void {
+  private end(): void {
     if (this.isEnded) return;
     this.isEnded = true;
-    this.deadline.cancel();
     this.session?.abandon();
     this.initiator.destroy();
     this.tgtd.end().resume();
@@ -151,11 +182,10 @@ class Relay {
     if (opcodeOf(pdu) !== opcode.loginResponse) this.end();
     if (this.isEnded || !completesLogin(pdu)) return;
     this.isLoggedIn = true;
-    const { login = '' } = this;
-    const target = findKey(login, 'TargetName');
-    if (target === undefined || findKey(login, 'SessionType') === 'Discovery') return;
+    const target = targetOf(this.login ?? '');
+    if (target === undefined) return;
     this.deadline.cancel();
-    this.session = new FencedSession(this.fence, target, {
+    this.session = new FencedSession(this.parts.fence, target, {
       forward: (request) => send(this.tgtd, request),
       ping: (tag) => send(this.initiator, this.sequence.ping(tag)),
       cut: (reason) => this.cut(reason),

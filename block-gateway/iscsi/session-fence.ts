@@ -38,9 +38,15 @@ export class SessionFence {
   constructor(clock: Clock) {
     this.clock = clock;
   }
+
+  /** Whether an initiator is connected. An abandoned session may still have commands in tgtd. */
+  isInUse(target: string): boolean {
+    return [...(this.sessions.get(target) ?? [])].some((session) => !session.isAbandoned);
+  }
 }
 
 export class FencedSession {
+  isAbandoned = false;
   private readonly fence: SessionFence;
   private readonly target: string;
   private readonly link: SessionLink;
@@ -86,6 +92,7 @@ export class FencedSession {
 
   /** The initiator is disconnected. */
   abandon(): void {
+    this.isAbandoned = true;
     this.timer.cancel();
     this.takeHeld();
   }

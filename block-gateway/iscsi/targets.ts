@@ -1,102 +1,132 @@
 /**
- * The iSCSI targets of this machine, one for each exported attachment: initiator → portal → tgtd →
- * `NbdFile` → the gateway. The gateway treats them as remote clients, so every acknowledged write
- * is durable, and deleting the attachment fences its initiators.
+ * This machine's side of the cluster's iSCSI targets: initiator → portal → tgtd → `NbdFile` → the
+ * gateway. The gateway treats them as remote clients, so every acknowledged write is durable, and
+ * deleting the attachment fences its initiators.
+ *   1. Every target is defined in tgtd, offline, so that discovery lists it.
+ *   2. A login to a target without sessions connects it to the volume anew. That connection's first
+ *      write supersedes those of the machines where the initiator was before (`sessions.ts`).
+ *   3. A target that has no sessions, has lost its connection or has changed is disconnected. Its
+ *      initiators log in again.
  */
-import { hash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { createServer, type Socket } from 'node:net';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import {
   Failure,
   ifThere,
-  isFailure,
   KeyedLocks,
   listenPrivately,
   reportFailure,
   reportSuccess,
   systemClock,
-  systemDisk,
-  systemNet,
   type Timer,
 } from '#common';
-import { type NbdExport, NbdFile } from '#common/system/nbd-file';
+import { NbdFile } from '#common/system/nbd-file';
 import { ensureFeature } from '#common/system/packages';
 import { runTool } from '#common/system/tools';
 import type { IscsiParts, IscsiTarget } from './iscsi.ts';
-import { openPortal } from './portal.ts';
-import { lun, type TargetName, Tgt } from './tgt.ts';
+import { loginMsMax } from './portal.ts';
+import type { SessionFence } from './session-fence.ts';
+import { digest, namesOf, type TargetRows, type TargetSource } from './target-rows.ts';
+import { lun, type Portal, type TargetName, Tgt } from './tgt.ts';
+
+export interface TargetsParts extends IscsiParts {
+  readonly rows: TargetRows;
+  readonly fence: SessionFence;
+  /** Opens the portal. Idempotent. */
+  listen(): Promise<void>;
+}
 
 interface Target {
-  /** `VOLUME.ATTACHMENT`, the name of its marker file. */
   readonly key: string;
   readonly name: TargetName;
   readonly file: NbdFile;
   /** The file's only connection to the gateway. */
   socket?: Socket;
-  /** The credentials and size that tgtd is configured with. */
-  served: string | undefined;
+  /** What tgtd is configured with, and since when. */
+  served?: { readonly source: TargetSource; readonly sinceMs: number } | undefined;
+  /** Shared by the logins that wait for it. */
+  preparing?: Promise<void> | undefined;
+  loginMs: number;
   dueMs: number;
   isChecking: boolean;
+  hasFailed: boolean;
 }
 
 const targetsMax = 256;
 const checkMs = 1_000;
 const compareMs = 10_000;
+/** An idle target only needs to notice a detach that this gateway has missed. */
+const compareIdleMs = 300_000;
+/** Logins this close together share a connection. No initiator fails over and back so fast. */
+const freshMs = 2_000;
 
-const digest = (text: string, length: number): string => hash('sha256', text).slice(0, length);
+const isConnected = ({ served, file, socket }: Target): boolean =>
+  served !== undefined && file.isOpen && socket?.destroyed === false;
 
-const isConnected = ({ file, socket }: Target): boolean =>
-  file.isOpen && socket?.destroyed === false;
+const serves = (target: Target, source: TargetSource): boolean =>
+  isConnected(target) && isDeepStrictEqual(target.served?.source, source);
 
 export const runtimeFolder = (folder: string): string =>
   join('/run/pileus-iscsi', digest(folder, 16));
 
 export class IscsiTargets {
-  private readonly parts: IscsiParts;
+  private readonly parts: TargetsParts;
   private readonly runtime: string;
   private readonly tgt: Tgt;
+  /** By IQN. */
   private readonly targets = new Map<string, Target>();
+  /** One for each target's key, and '' for tgtd. */
   private readonly locks = new KeyedLocks();
   private readonly unwatch: () => void;
-  private closePortal: (() => void) | undefined;
+  private tgtd: Portal | undefined;
   private timer: Timer;
   private lastTid = 0;
   private isClosed = false;
 
-  constructor(parts: IscsiParts) {
+  constructor(parts: TargetsParts) {
     this.parts = parts;
     this.runtime = runtimeFolder(parts.folder);
     this.tgt = new Tgt(this.runtime);
-    for (const key of ifThere(() => fs.readdirSync(parts.folder)) ?? []) this.add(key);
     this.unwatch = parts.volumes.onDetach((volume) => {
       for (const target of this.targets.values())
         if (target.key.startsWith(volume)) target.dueMs = 0;
     });
-    this.timer = systemClock.after(0, () => this.check());
+    this.timer = systemClock.after(checkMs, () => this.checkAll());
   }
 
-  async ensure(volume: string, attachment: string): Promise<IscsiTarget> {
-    const key = `${volume}.${attachment}`;
+  async ensure(key: string): Promise<IscsiTarget> {
+    const { rows, portal } = this.parts;
     await ensureFeature('iscsi', 'iSCSI targets');
     return await this.locks.within(key, async () => {
-      const known = this.targets.get(key);
-      if (known !== undefined) return await this.serve(known);
-      if (this.targets.size >= targetsMax)
-        throw new Failure(
-          'conflict',
-          'too-many-targets',
-          `This machine already has ${targetsMax} iSCSI targets. Detach one, or use NBD`,
-        );
-      const target = this.add(key);
-      try {
-        await this.mark(key);
-        return await this.serve(target);
-      } catch (error) {
-        await this.remove(target);
-        throw error;
-      }
+      const source = await rows.describe(key);
+      if (!(await rows.has(source))) await this.create(source);
+      return { ...namesOf(key), port: portal.port, lun, password: source.password };
     });
+  }
+
+  /** Defines the targets that are new to this machine. */
+  async include(keys: readonly string[]): Promise<void> {
+    const added = keys.filter((key) => !this.has(namesOf(key).iqn)).map((key) => this.add(key));
+    for (const target of added) if (!this.isClosed) await this.check(target);
+  }
+
+  has(iqn: string): boolean {
+    return this.targets.has(iqn);
+  }
+
+  /** Prepares for a login or a discovery. Returns tgtd's address, if there are any targets. */
+  async prepare(iqn: string | undefined): Promise<Portal | undefined> {
+    const target = this.targets.get(iqn ?? '');
+    if (target === undefined) return this.tgtd;
+    target.preparing ??= this.locks
+      .within(target.key, () => this.prepareLogin(target))
+      .finally(() => {
+        target.preparing = undefined;
+      });
+    await target.preparing;
+    return this.tgtd;
   }
 
   async close(): Promise<void> {
@@ -110,56 +140,69 @@ export class IscsiTargets {
   }
 
   private add(key: string): Target {
-    const id = digest(key, 16);
-    const iqn = `iqn.2010-10.org.openstack:volume-${key.split('.')[0]}:${id}`;
-    const name = { tid: ++this.lastTid, iqn, username: `pileus-${id}` };
-    const file = new NbdFile(join(this.runtime, 'files', id), systemClock);
-    const target = { key, name, file, served: undefined, dueMs: 0, isChecking: false };
-    this.targets.set(key, target);
+    const name = { ...namesOf(key), tid: ++this.lastTid };
+    const file = new NbdFile(join(this.runtime, 'files', digest(key, 16)), systemClock);
+    const target = { key, name, file, loginMs: 0, dueMs: 0, isChecking: false, hasFailed: false };
+    this.targets.set(name.iqn, target);
     return target;
   }
 
-  private async mark(key: string): Promise<void> {
-    const { folder } = this.parts;
-    await systemDisk.makeDirectory(folder);
-    await fs.promises.writeFile(join(folder, key), '');
-    for (const path of [folder, dirname(folder)]) await systemDisk.syncDirectory(path);
+  /** Serves it once, so that a failure reaches the person who exports and not an initiator. */
+  private async create(source: TargetSource): Promise<void> {
+    const { rows } = this.parts;
+    if ((await rows.list()).filter((key) => key !== source.key).length >= targetsMax) {
+      const message = `The cloud already has ${targetsMax} iSCSI targets. Detach one, or use NBD`;
+      throw new Failure('conflict', 'too-many-targets', message);
+    }
+    const target = this.targets.get(namesOf(source.key).iqn) ?? this.add(source.key);
+    try {
+      await this.serve(target, source);
+      await this.disconnect(target);
+      await rows.add(source);
+    } catch (error) {
+      await this.remove(target);
+      throw error;
+    }
   }
 
-  /** Fails `missing` when the attachment or its volume is gone. */
-  private async serve(target: Target): Promise<IscsiTarget> {
-    const { volumes, portal } = this.parts;
+  private async prepareLogin(target: Target): Promise<void> {
+    const source = await this.findSource(target);
+    if (source === undefined) return;
+    const isFresh =
+      this.parts.fence.isInUse(target.name.iqn) ||
+      systemClock.monotonicMs() - (target.served?.sinceMs ?? 0) < freshMs;
+    if (!isFresh || !this.isRunning || !serves(target, source)) await this.serve(target, source);
+    target.loginMs = systemClock.monotonicMs();
+  }
+
+  /** Removes a target whose attachment is gone. */
+  private async findSource(target: Target): Promise<TargetSource | undefined> {
+    if (this.targets.get(target.name.iqn) !== target) return undefined;
+    const source = await this.parts.rows.find(target.key);
+    if (source === undefined) await this.remove(target);
+    return source;
+  }
+
+  private async serve(target: Target, source: TargetSource): Promise<void> {
     const { name, file } = target;
-    const [volume = '', attachment = ''] = target.key.split('.');
-    const { exportName, mode } = await volumes.credentials(volume, attachment);
-    const { sizeBytes, sealed, mirror } = await volumes.get(volume);
-    const readOnly = mode === 'ro' || sealed || mirror === true;
-    // Windows takes 12 to 16 characters, and some initiators read a leading 0x as hexadecimal.
-    const password = hash('sha512', `chap/${exportName}`, 'base64')
-      .replace(/[^1-9a-z]/gi, '')
-      .slice(0, 16);
-    const configuration = `${password} ${sizeBytes} ${readOnly}`;
+    const { password, readOnly, serial } = source;
     await this.locks.within('', () => this.start());
-    if (target.served !== configuration || !isConnected(target)) {
-      await this.disconnect(target);
-      await this.tgt.reset(name);
-      await this.connect(target, { exportName, readOnly });
-      await this.tgt.serve(name, {
-        path: file.path,
-        password,
-        readOnly,
-        serial: volume.replaceAll('-', ''),
-      });
-      target.served = configuration;
-    }
-    return { port: portal.port, iqn: name.iqn, lun, username: name.username, password };
+    await this.disconnect(target);
+    // After a failure, the next check cleans up.
+    target.dueMs = 0;
+    await this.tgt.reset(name);
+    await this.connect(target, source);
+    await this.tgt.serve(name, { path: file.path, password, readOnly, serial });
+    const sinceMs = systemClock.monotonicMs();
+    target.served = { source, sinceMs };
+    target.dueMs = sinceMs + compareMs;
   }
 
   /**
    * Accepts one connection. On a second, QEMU would resend the writes of sessions that have ended,
    * or moved to another member. The target is rebuilt instead, and live initiators resend theirs.
    */
-  private async connect(target: Target, source: Omit<NbdExport, 'socketPath'>): Promise<void> {
+  private async connect(target: Target, { exportName, readOnly }: TargetSource): Promise<void> {
     const socketPath = join(this.runtime, `nbd-${target.name.tid}.sock`);
     const listener = createServer((socket) => {
       listener.close();
@@ -168,7 +211,7 @@ export class IscsiTargets {
     });
     await listenPrivately(listener, socketPath);
     try {
-      await target.file.open({ ...source, socketPath });
+      await target.file.open({ exportName, readOnly, socketPath });
     } finally {
       if (listener.listening) listener.close();
     }
@@ -184,15 +227,14 @@ export class IscsiTargets {
   private async remove(target: Target): Promise<void> {
     await this.disconnect(target);
     if (this.isRunning) await this.tgt.remove(target.name);
-    await systemDisk.remove(join(this.parts.folder, target.key));
-    this.targets.delete(target.key);
+    this.targets.delete(target.name.iqn);
     await this.locks.within('', async () => {
       if (this.targets.size === 0) await this.stop();
     });
   }
 
   private get isRunning(): boolean {
-    return this.closePortal !== undefined && this.tgt.isRunning;
+    return this.tgtd !== undefined && this.tgt.isRunning;
   }
 
   private async start(): Promise<void> {
@@ -203,21 +245,19 @@ export class IscsiTargets {
         'The gateway is stopping. Retry after its restart',
       );
     if (this.isRunning) return;
+    await this.parts.listen();
     await ensureFeature('iscsi', 'iSCSI targets');
     await this.stop();
     fs.mkdirSync(this.runtime, { recursive: true, mode: 0o700 });
-    const tgtd = await this.tgt.start(
+    this.tgtd = await this.tgt.start(
       { host: '127.0.0.1', port: 0 },
       [...this.targets.values()].map(({ name }) => name),
     );
-    const { portal, log } = this.parts;
-    this.closePortal = await openPortal({ portal, tgtd, log, net: systemNet, clock: systemClock });
   }
 
   /** Also kills the daemons of a crashed predecessor, which could repeat an old write. */
   private async stop(): Promise<void> {
-    this.closePortal?.();
-    this.closePortal = undefined;
+    this.tgtd = undefined;
     if (!fs.existsSync(this.runtime)) return;
     this.tgt.kill();
     const files = join(this.runtime, 'files');
@@ -227,35 +267,47 @@ export class IscsiTargets {
     await runTool(['rm', '-rf', '--one-file-system', this.runtime]);
   }
 
-  private check(): void {
-    this.timer = systemClock.after(checkMs, () => this.check());
-    const nowMs = systemClock.monotonicMs();
+  private checkAll(): void {
+    this.timer = systemClock.after(checkMs, () => this.checkAll());
+    const { isRunning } = this;
     for (const target of this.targets.values()) {
-      const isServed = this.isRunning && target.served !== undefined && isConnected(target);
-      if (target.isChecking || (isServed && nowMs < target.dueMs)) continue;
-      target.isChecking = true;
-      target.dueMs = nowMs + compareMs;
-      const work = { name: 'iSCSI export', subject: `attachment ${target.key}` };
-      void this.locks
-        .within(target.key, () => this.reconcile(target))
-        .then(
-          () => reportSuccess(this.parts.log, work),
-          (error: unknown) => reportFailure(this.parts.log, work, error),
-        )
-        .finally(() => {
-          target.isChecking = false;
-        });
+      const isSettled = isRunning && (target.served === undefined || this.isWanted(target));
+      const isDue = systemClock.monotonicMs() >= target.dueMs || !(isSettled || target.hasFailed);
+      if (isDue && !target.isChecking) void this.check(target);
+    }
+  }
+
+  private isWanted(target: Target): boolean {
+    const mayLogIn = systemClock.monotonicMs() - target.loginMs < loginMsMax;
+    return isConnected(target) && (mayLogIn || this.parts.fence.isInUse(target.name.iqn));
+  }
+
+  private async check(target: Target): Promise<void> {
+    const work = { name: 'iSCSI export', subject: `attachment ${target.key}` };
+    target.isChecking = true;
+    try {
+      await this.locks.within(target.key, () => this.reconcile(target));
+      target.hasFailed = false;
+      reportSuccess(this.parts.log, work);
+    } catch (error) {
+      target.hasFailed = true;
+      target.dueMs = systemClock.monotonicMs() + compareMs;
+      reportFailure(this.parts.log, work, error);
+    } finally {
+      target.isChecking = false;
     }
   }
 
   private async reconcile(target: Target): Promise<void> {
-    if (this.targets.get(target.key) !== target) return;
-    try {
-      await this.serve(target);
-    } catch (error) {
-      if (!isFailure(error) || !['attachment-missing', 'volume-missing'].includes(error.code))
-        throw error;
-      await this.remove(target);
-    }
+    // A removed target's file may belong to its successor.
+    if (this.targets.get(target.name.iqn) !== target) return;
+    const isWanted = this.isWanted(target);
+    target.dueMs = systemClock.monotonicMs() + (isWanted ? compareMs : compareIdleMs);
+    if (!isWanted) await this.disconnect(target);
+    const source = await this.findSource(target);
+    if (source === undefined) return;
+    await this.locks.within('', () => this.start());
+    if (!isWanted) await this.tgt.define(target.name);
+    else if (!serves(target, source)) await this.disconnect(target);
   }
 }

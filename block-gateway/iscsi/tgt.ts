@@ -38,10 +38,14 @@ exists() { admin --op show --mode target --tid $tid >/dev/null 2>&1; }
 retry() { for attempt in $(seq 200); do "$@" 2>/dev/null && return; sleep 0.05; done; "$@"; }
 `;
 
-/** Initiators retry a target that is offline, and give up on one that does not exist. */
+/**
+ * Discovery lists only targets that admit the initiator's address. Initiators retry a target that
+ * is offline, and give up on one that does not exist.
+ */
 const define = `
 admin --op new --mode target --tid $tid --targetname "$iqn"
 state offline --mode target --tid $tid --name state
+admin --op bind --mode target --tid $tid --initiator-address ALL
 `;
 
 const remove = `
@@ -57,10 +61,7 @@ admin --op update --mode logicalunit --tid $tid --lun ${lun} \\
 for name in MaxRecvDataSegmentLength MaxXmitDataSegmentLength FirstBurstLength; do state ${segmentBytesMax} --mode target --tid $tid --name $name; done
 admin --op new --mode account --user "$username" --password "$password"
 admin --op bind --mode account --tid $tid --user "$username"
-admin --op bind --mode target --tid $tid --initiator-address ALL
 state ready --mode target --tid $tid --name state`;
-
-const withoutLogins = `state offline --mode system --name State; trap 'state ready --mode system --name State' EXIT`;
 
 export class Tgt {
   private readonly folder: string;
@@ -90,13 +91,17 @@ export class Tgt {
     await once(child, 'spawn');
     const all = targets.map(({ tid, iqn }) => `${tid} ${iqn}\n`).join('');
     await this.run(
-      `retry ${withoutLogins}\nprintf %s "$all" | while read -r tid iqn; do ${define} done`,
+      `retry admin --op show --mode system >/dev/null\nprintf %s "$all" | while read -r tid iqn; do ${define} done`,
       { all },
     );
     const portals = await runScript(`${prelude}admin --op show --mode portal`, {
       env: this.variables({}),
     });
     return { host, port: Number(/:(\d+),/.exec(portals)?.[1]) };
+  }
+
+  define(target: TargetName): Promise<void> {
+    return this.run(`! exists || exit 0${define}`, target);
   }
 
   serve(target: TargetName, unit: LogicalUnit): Promise<void> {
@@ -116,7 +121,7 @@ export class Tgt {
 
   /** Leaves the target offline, without a logical unit. */
   reset(target: TargetName): Promise<void> {
-    return this.run(`if exists; then ${withoutLogins}; fi${remove}${define}`, target);
+    return this.run(remove + define, target);
   }
 
   remove(target: TargetName): Promise<void> {

@@ -9,7 +9,7 @@ import { Fields, headFailure, parseObject } from '../volume/fields.ts';
 import { isVolumeId } from '../volume/head/head.ts';
 import type { Attachment, AttachmentCredentials, AttachRequest } from './service.ts';
 
-const attachmentTable = 'volume-attach';
+export const attachmentTable = 'volume-attach';
 const attachmentsMax = 1000;
 const idPattern = /^[0-9a-zA-Z_-]{1,64}$/;
 
@@ -30,6 +30,8 @@ interface AttachmentRow extends Attachment {
 export interface AuthenticatedAttachment extends Attachment {
   readonly nonce: string;
 }
+
+type TagUse = 'export' | 'tls-export';
 
 /** Attaching may use the devices' reserve, so that a full cluster stays readable. */
 const forReading = { frees: true } as const;
@@ -129,12 +131,18 @@ export class Attachments {
   }
 
   /** The attachment for an export name. Undefined if the name is invalid or revoked. */
-  async authenticate(exportName: string): Promise<AuthenticatedAttachment | undefined> {
+  async authenticate(
+    exportName: string,
+    { tls } = { tls: false },
+  ): Promise<AuthenticatedAttachment | undefined> {
     const [volume = '', id = '', tag = '', more] = exportName.split('.');
     if (more !== undefined || !isVolumeId(volume) || !idPattern.test(id)) return undefined;
     const row = await this.find(volume, id);
     if (row === undefined) return undefined;
-    const nonce = noncesOf(row).find((one) => same(tag, this.tag({ ...row, nonce: one })));
+    const uses: readonly TagUse[] = tls ? ['export', 'tls-export'] : ['export'];
+    const nonce = noncesOf(row).find((one) =>
+      uses.some((use) => same(tag, this.tag(use, { ...row, nonce: one }))),
+    );
     return nonce === undefined ? undefined : { ...withoutNonces(row), nonce };
   }
 
@@ -162,14 +170,15 @@ export class Attachments {
     const pskIdentity = `${row.volume}.${row.id}.${row.nonce}`;
     return {
       ...withoutNonces(row),
-      exportName: `${row.volume}.${row.id}.${this.tag(row)}`,
+      exportName: `${row.volume}.${row.id}.${this.tag('export', row)}`,
+      tlsExportName: `${row.volume}.${row.id}.${this.tag('tls-export', row)}`,
       pskIdentity,
       pskKey: this.pskOf(pskIdentity).toString('hex'),
     };
   }
 
-  private tag(row: AttachmentRow): string {
-    return this.derive(`export/${row.volume}/${row.id}/${row.nonce}`).toString('hex');
+  private tag(use: TagUse, row: AttachmentRow): string {
+    return this.derive(`${use}/${row.volume}/${row.id}/${row.nonce}`).toString('hex');
   }
 
   private derive(what: string): Buffer {

@@ -144,12 +144,15 @@ data = bytes(range(256)) * 32768
 h.pwrite(data, 0); assert h.pread(len(data), 0) == data
 try: connect(sys.argv[5], x509); print("opened without a secret")
 except nbd.Error: pass
+h = connect(sys.argv[8], x509); assert h.pread(256, 0) == data[:256]
+try: nbd.NBD().connect_uri(f"nbd://127.0.0.1:{sys.argv[1]}/{sys.argv[8]}"); print("opened without TLS")
+except nbd.Error: pass
 print("ok")`;
     const authority = join(world.folder, 'ca-cert.pem');
     await writeFile(authority, world.authority.certificate);
     const port = String(world.port);
     const args = [port, a.pskIdentity, pskFile, world.folder, id, other.id, a.exportName];
-    expect(await libnbd(script, ...args)).toBe('ok');
+    expect(await libnbd(script, ...args, a.tlsExportName)).toBe('ok');
     const qemu = await world.run(
       'qemu-img',
       'info',

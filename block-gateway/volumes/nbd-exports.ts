@@ -210,7 +210,7 @@ class VolumeExports implements NbdExports {
         name === '' || name === known.volume || name.startsWith(`${known.volume}.${known.id}.`);
       return own ? grantOf(known) : undefined;
     }
-    const known = await attachments.authenticate(name);
+    const known = await attachments.authenticate(name, client);
     if (known !== undefined) return grantOf(known);
     if (!client.local && this.options.openExports !== true) return undefined;
     const [volume = '', point] = name.split('@');

@@ -129,6 +129,8 @@ export interface Attachment {
 export interface AttachmentCredentials extends Attachment {
   /** The export name contains a secret, and must be protected like a password. */
   readonly exportName: string;
+  /** Another secret name, valid only over TLS, for clients that cannot use a pre-shared key. */
+  readonly tlsExportName: string;
   /** The identity and hexadecimal key for TLS-PSK, as QEMU's `tls-creds-psk` expects them. */
   readonly pskIdentity: string;
   readonly pskKey: string;
@@ -181,7 +183,7 @@ export interface VolumeService {
    * snapshots. Clones do not prevent it: shared data remains until the last one is deleted.
    */
   delete(id: string, options?: DeleteVolume): Promise<void>;
-  /** Those of the volumes that have an NBD client other than a guest, or an iSCSI target. */
+  /** Those of the volumes that have an NBD client other than a guest, or an iSCSI initiator. */
   connected(ids: readonly string[]): Promise<readonly string[]>;
   /** Keeps the `new` or the `old` content and deletes the other. Only the first call counts. */
   settleReplacement(volume: string, replacement: string, keep: 'new' | 'old'): Promise<void>;

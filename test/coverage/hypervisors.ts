@@ -30,6 +30,6 @@ export const hypervisorRows: string[][] = [
   [
     'Any iSCSI initiator (volumes only)',
     'works',
-    "libiscsi's read, write and unmap tests, and QEMU; not with ESXi, Windows or open-iscsi. One command of `Unmap.ZeroBlocks` fails, as it does with tgt on a plain file: the tool sends a list of length -1",
+    "libiscsi's read, write and unmap tests, QEMU and open-iscsi; not with ESXi or Windows. One command of `Unmap.ZeroBlocks` fails, as it does with tgt on a plain file: the tool sends a list of length -1",
   ],
 ];

@@ -138,6 +138,9 @@ wire-device:
 member-calls:
   test: test/formats/member-calls.test.ts
   1: test/formats/golden/member-calls-1.json
+iscsi-target:
+  test: block-gateway/golden/iscsi-target.test.ts
+  1: block-gateway/golden/iscsi-target-1.bin
 nbd-relay:
   test: block-gateway/golden/nbd-relay.test.ts
   1: block-gateway/golden/nbd-relay-1-request.bin

@@ -1,15 +1,17 @@
 /** A volume over iSCSI, with QEMU's libiscsi driver as the initiator. */
 // @needs root iscsi qemu-block-extra
 
-import { spawn } from 'node:child_process';
-import * as fs from 'node:fs';
-import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
-import { runtimeFolder } from '../../block-gateway/iscsi/targets.ts';
+
 import { startHoldingRelay } from '../../block-gateway/testing/holding-relay.ts';
-import { exportTarget, io } from '../conformance/hypervisors/initiator.ts';
+import {
+  exportTarget,
+  io,
+  openSession,
+  removeTargets,
+} from '../conformance/hypervisors/initiator.ts';
 import { runOk, TestCloud } from '../support/cloud.ts';
 
 async function flushesOf(cloud: TestCloud): Promise<number> {
@@ -17,20 +19,12 @@ async function flushesOf(cloud: TestCloud): Promise<number> {
   return Number(/^pileus_volume_flushes_total\S* (\d+)/m.exec(metrics)?.[1]);
 }
 
-/** A target outlives its cloud. */
-async function removeTargets(cloud: TestCloud): Promise<void> {
-  const folder = join(cloud.data, 'iscsi');
-  for (const key of fs.readdirSync(folder))
-    await cloud.pileus(['volume', 'detach', ...key.split('.')]);
-  await until(() => !fs.existsSync(runtimeFolder(folder)));
-}
-
 test('an initiator writes, flushes, unmaps and reads the same blocks as an NBD client', async () => {
   const cloud = await TestCloud.start('iscsi', 'cloud: { partPower: 6 }', ['--only', 'storage']);
   onTestFinished(() => cloud.remove());
   await cloud.pileus(['volume', 'create', '--name', 'disk', '--size', '64MiB']);
   const uri = await exportTarget(cloud, 'disk');
-  onTestFinished(() => removeTargets(cloud));
+  onTestFinished(() => removeTargets(cloud, 'disk iscsi'));
 
   const before = await flushesOf(cloud);
   const changes = ['write -P 1 0 4M', 'flush', 'discard 0 2M', 'flush'];
@@ -44,24 +38,6 @@ test('an initiator writes, flushes, unmaps and reads the same blocks as an NBD c
   await writeOnTwoPaths(uri);
   await abandonWrite(uri);
 });
-
-/** A session that stays open between its commands. */
-function openSession(uri: string) {
-  const child = spawn('qemu-io', ['-f', 'raw', '-t', 'none', uri]);
-  const kill = () => void child.kill('SIGKILL');
-  onTestFinished(kill);
-  let output = '';
-  child.stdout.on('data', (bytes: Buffer) => {
-    output += bytes.toString();
-  });
-  const begin = (command: string) => child.stdin.write(`${command}\n`);
-  const write = async (options: string) => {
-    output = '';
-    begin(`write ${options}`);
-    await until(() => output.includes('wrote'));
-  };
-  return { begin, write, kill };
-}
 
 async function writeOnTwoPaths(uri: string): Promise<void> {
   const [first, second] = [openSession(uri), openSession(uri)];

@@ -10,13 +10,13 @@ import {
   type VolumeExportsOptions,
   volumeExports,
 } from '#block-gateway';
-import { type Iscsi, openIscsi } from '#block-gateway/iscsi';
+import { Iscsi } from '#block-gateway/iscsi';
 import type { Cluster } from '#cluster';
 import { openKeptMemory, randomHex, systemClock, systemDisk, systemNet, type Undo } from '#common';
 import { type DataFolder, ensureSecret } from '#membership/folder/data-folder';
 import { findMemberId } from '#membership/folder/member-id';
 import { type KeySources, volumeKeys } from '#membership/folder/volume-keys';
-import { addressOf } from '#membership/ports';
+import { addressOf, portalOf } from '#membership/ports';
 import type { TlsIdentity } from '#wire';
 import { allowGuestAccess, hostSocketOf } from '../../host/guest-sockets.ts';
 import type { FindMember, Gateway } from '../../interfaces/gateway.ts';
@@ -124,11 +124,11 @@ export async function openGateway(
       await server.listen(addressOf(baseAddress, 'nbd'));
       await listenAt(socketPath);
       void volumes.closeLeft();
-      const port = settings.iscsiPort || addressOf(baseAddress, 'iscsi').port;
-      const portal = { host: baseAddress.host, port };
-      const targets = await openIscsi({
+      const targets = new Iscsi({
         folder: folder.path('iscsi'),
-        portal,
+        portal: portalOf(baseAddress, settings),
+        tables: cluster.tables,
+        isMember: () => isMember,
         volumes,
         accept,
         log,

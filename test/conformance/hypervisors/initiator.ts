@@ -1,4 +1,10 @@
 /** QEMU as the initiator of a volume's iSCSI target. */
+import { spawn } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { until } from '#common/testing/until';
+import { runtimeFolder } from '../../../block-gateway/iscsi/targets.ts';
 import { runOk, type TestCloud } from '../../support/cloud.ts';
 
 /** Returns the URI of the target, with its CHAP credentials. */
@@ -11,8 +17,32 @@ export async function exportTarget(
   return JSON.parse(await cloud.pileus(command)).uri;
 }
 
+/** Ends all exports, given as `VOLUME ATTACHMENT`, and waits until nothing serves iSCSI. */
+export async function removeTargets(cloud: TestCloud, ...exports: string[]): Promise<void> {
+  for (const one of exports) await cloud.pileus(['volume', 'detach', ...one.split(' ')]);
+  await until(() => !fs.existsSync(runtimeFolder(join(cloud.data, 'iscsi'))));
+}
+
 /** Runs commands of `qemu-io` without a cache. It fails if a `read -P` finds another pattern. */
 export function io(uri: string, ...commands: readonly string[]): Promise<string> {
   const options = commands.flatMap((command) => ['-c', command]);
   return runOk('qemu-io', ['-f', 'raw', '-t', 'none', ...options, uri]);
+}
+
+/** A session that stays open between its commands. */
+export function openSession(uri: string) {
+  const child = spawn('qemu-io', ['-f', 'raw', '-t', 'none', uri]);
+  const kill = () => void child.kill('SIGKILL');
+  onTestFinished(kill);
+  let output = '';
+  child.stdout.on('data', (bytes: Buffer) => {
+    output += bytes.toString();
+  });
+  const begin = (command: string) => child.stdin.write(`${command}\n`);
+  const write = async (options: string) => {
+    output = '';
+    begin(`write ${options}`);
+    await until(() => output.includes('wrote'));
+  };
+  return { begin, write, kill };
 }

@@ -10,7 +10,7 @@ import { until } from '#common/testing/until';
 import { runtimeFolder } from '../../../block-gateway/iscsi/targets.ts';
 import { root, run, runOk, TestCloud } from '../../support/cloud.ts';
 import { ProjectClient } from '../../support/project-client.ts';
-import { exportTarget, io } from './initiator.ts';
+import { exportTarget, io, removeTargets } from './initiator.ts';
 
 let cloud: TestCloud;
 let uri: string;
@@ -158,7 +158,8 @@ test('Cinder gives an iSCSI connector a target, and fences it when the connectio
   await act('os-terminate_connection');
   session.type('write -P 2 0 8k');
   await until(
-    () => expect(fs.readdirSync(join(cloud.data, 'iscsi')).join()).not.toContain(volume.id),
+    async () =>
+      expect(await runOk('iscsi-ls', [`iscsi://${data.target_portal}`])).not.toContain(volume.id),
     slowly,
   );
   expect(await logsIn(target)).toBe(false);
@@ -166,6 +167,19 @@ test('Cinder gives an iSCSI connector a target, and fences it when the connectio
   expect(next.driver_volume_type).toBe('nbd');
   await io(String(next.data.uri), 'read -P 1 0 4k');
   expect(session.output()).not.toContain('wrote 8192');
+});
+
+test('a target of release 0.3, which only a file records, is served after the upgrade', async () => {
+  const create = ['volume', 'create', '--name', 'old', '--size', '1MiB', '--json'];
+  const { id } = JSON.parse(await cloud.pileus(create));
+  await cloud.pileus(['volume', 'export', 'old']);
+  await cloud.down();
+  fs.mkdirSync(join(cloud.data, 'iscsi'));
+  for (const name of ['nbd', 'gone']) fs.writeFileSync(join(cloud.data, `iscsi/${id}.${name}`), '');
+  await cloud.restart();
+  const discover = () => runOk('iscsi-ls', [`iscsi://${new URL(uri).host}`]);
+  await until(async () => expect((await discover()).split(id)).toHaveLength(2));
+  expect(fs.readdirSync(join(cloud.data, 'iscsi'))).toEqual([]);
 });
 
 test('QEMU boots from a target', async () => {
@@ -181,7 +195,6 @@ test('QEMU boots from a target', async () => {
 });
 
 test('nothing runs once the last export is detached', async () => {
-  for (const key of fs.readdirSync(join(cloud.data, 'iscsi')))
-    await cloud.pileus(['volume', 'detach', ...key.split('.')]);
-  await until(() => expect(fs.existsSync(runtime)).toBe(false), slowly);
+  await removeTargets(cloud, 'disk iscsi', 'disk iscsi-ro', 'root iscsi', 'old nbd');
+  expect(await logsIn(uri)).toBe(false);
 });
