@@ -65,6 +65,15 @@ export async function acceptAlsoAt(
   return extra.close;
 }
 
+/** Reports the connections that this thread's listener accepts, until the result is called. */
+export function watchConnections(
+  address: Address,
+  accepted: (socket: nodeNet.Socket) => void,
+): () => void {
+  const server = listeners.get(renderAddress(address))?.prependListener('connection', accepted);
+  return () => void server?.off('connection', accepted);
+}
+
 /** A server that passes its connections to the listener of an address. */
 function forwardTo(key: string): { readonly server: nodeNet.Server; close(): void } {
   const sockets = new Set<nodeNet.Socket>();

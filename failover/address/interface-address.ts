@@ -16,11 +16,13 @@ export interface InterfaceAddress {
   remove(): void;
   /** Sends a gratuitous ARP. Fails if the interface has lost its carrier. */
   announce(): void;
+  /** Sends IPv4 packets, each with its header. Like any packets, they may be dropped. */
+  send(packets: readonly Buffer[]): void;
 }
 
 const family = { inet: 2, netlink: 16, packet: 17 };
-/** `SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC`. */
-const socketType = 0x80802;
+/** `SOCK_DGRAM`, or `SOCK_RAW` with `IPPROTO_RAW`; both `SOCK_NONBLOCK | SOCK_CLOEXEC`. */
+const socketKinds = { datagram: [0x80802, 0], raw: [0x80803, 255] } as const;
 /** `NLM_F_REQUEST | NLM_F_ACK`, and for a new address `NLM_F_REPLACE | NLM_F_CREATE`. */
 const requests = { set: { type: 20, flags: 0x505 }, remove: { type: 21, flags: 0x5 } };
 const attributes = { local: 2, cacheInfo: 6 };
@@ -50,7 +52,7 @@ export function openInterfaceAddress(member: string, address: string): Interface
       `The kernel refuses ${address} on ${interfaceName}: ${getSystemErrorMessage(-errno)}. Check the interface, and that Pileus has CAP_NET_ADMIN and CAP_NET_RAW`,
     );
   const withSocket = (domain: number, use: (fd: number) => void) => {
-    const fd = Number(socket(domain, socketType, 0));
+    const fd = Number(socket(domain, ...socketKinds[domain === family.inet ? 'raw' : 'datagram']));
     if (fd < 0) throw refusal(koffi.errno());
     try {
       use(fd);
@@ -93,6 +95,14 @@ export function openInterfaceAddress(member: string, address: string): Interface
           throw refusal(errno);
       });
     },
+    send: (packets) =>
+      withSocket(family.inet, (fd) => {
+        for (const packet of packets) {
+          // A `sockaddr_in` with the packet's destination.
+          const to = Buffer.concat([words(family.inet), packet.subarray(16, 20), words(0, 0)]);
+          sendTo(fd, packet, packet.length, 0, to, to.length);
+        }
+      }),
   };
 }
 

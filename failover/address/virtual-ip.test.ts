@@ -10,6 +10,8 @@ function cluster(legacy: readonly string[] = []) {
   const members = new FakeMembers(['a', 'b', 'c']);
   const { clock, shared } = members;
   const [holders, unfit] = [new Set<string>(), new Set<string>()];
+  const sent: string[] = [];
+  const connection = { client: '10.0.0.7', clientPort: 40_000, port: 8088 };
   void shared.set(virtualIpKey, '10.0.0.200');
   const open = (name: string) => {
     const [reports, peers] = [new HeartbeatReports(), members.peersOf(name)];
@@ -23,7 +25,7 @@ function cluster(legacy: readonly string[] = []) {
       reports,
       shared,
       context: { clock, log },
-      address: { listen: async () => ({ close: () => {} }) },
+      address: { listen: async () => ({ close: () => {}, connections: () => [connection] }) },
       isServing: () => !unfit.has(name),
     };
     new VirtualIp(parts, (address) => ({
@@ -31,6 +33,7 @@ function cluster(legacy: readonly string[] = []) {
       set: () => void holders.add(name),
       remove: () => void holders.delete(name),
       announce: () => {},
+      send: (packets) => void sent.push(...packets.map((one) => `${name} ${one.toString('hex')}`)),
     }));
     return { name, reports };
   };
@@ -45,8 +48,22 @@ function cluster(legacy: readonly string[] = []) {
     }
     return [...holders];
   };
-  return { shared, unfit, holdersAfter };
+  const kill = (name: string) => {
+    running.splice(0, running.length, ...running.filter((one) => one.name !== name));
+    members.down.add(name);
+  };
+  return { shared, unfit, holdersAfter, sent, kill };
 }
+
+test('the next holder sends tickle ACKs to the clients of a dead one, for a while', async () => {
+  const { holdersAfter, sent, kill } = cluster();
+  expect(await holdersAfter(5_000)).toEqual(['a']);
+  expect(sent).toEqual([]);
+  kill('a');
+  expect(await holdersAfter(30_000)).toEqual(['b']);
+  const ip = '4500002800000000400600000a0000c80a000007';
+  expect(sent).toEqual(Array(10).fill(`b ${ip}1f989c40000000000000000050100400db2d0000`));
+});
 
 test('a holder that cannot serve releases the address early, and does not take it back', async () => {
   const { unfit, holdersAfter } = cluster();

@@ -1,10 +1,11 @@
 /** Holds the virtual IP while this member has the lease, and listens on it. */
 import { backoffMs, type Clock, type Logger, messageOf, unlessLate } from '#common';
 import { isConnected } from '#membership/members/liveness/verdict';
-import type { MemberContext } from '#membership/members/member-interfaces';
+import type { MemberContext, SharedListeners } from '#membership/members/member-interfaces';
 import { findOutOfService } from '#membership/record/planned-work';
 import { AddressLease } from './address-lease.ts';
 import type { InterfaceAddress } from './interface-address.ts';
+import { StrandedClients } from './stranded-clients.ts';
 
 export interface VirtualIpParts extends Pick<MemberContext, 'peers' | 'reports' | 'isServing'> {
   readonly context: { readonly clock: Clock; readonly log: Logger };
@@ -18,6 +19,8 @@ const tickMs = 500;
 const backoff = { firstMs: tickMs, maxMs: 10_000 };
 /** Repeated, because a client that was cut off has missed the first one. */
 const announceEveryMs = 1_000;
+/** How many announcements of a new holder are followed by tickle ACKs, which can be lost. */
+const ticklesMax = 10;
 /** For the resets of open connections, which cannot be sent once the address is gone. */
 const resetsMs = 50;
 /** The time that keepalived on a member of release 0.3 needs to give the address up. */
@@ -30,9 +33,11 @@ export class VirtualIp {
   private readonly open: (address: string) => InterfaceAddress;
   private readonly clock: Clock;
   private readonly lease: AddressLease;
+  private readonly stranded: StrandedClients;
   private readonly running: Promise<void>;
   private onInterface: InterfaceAddress | undefined;
-  private listeners: { close(): void } | undefined;
+  private listeners: SharedListeners | undefined;
+  private tickles = 0;
   private isSet = false;
   private isClosed = false;
   private announcedMs = Number.NEGATIVE_INFINITY;
@@ -48,6 +53,7 @@ export class VirtualIp {
     this.clock = clock;
     const voted = () => this.lease.isCandidate && this.wake();
     this.lease = new AddressLease({ peers, reports, clock, voted });
+    this.stranded = new StrandedClients(reports, () => this.listeners?.connections() ?? []);
     this.running = this.run();
   }
 
@@ -108,6 +114,7 @@ export class VirtualIp {
     if (!lease.isHeld || this.clock.monotonicMs() - this.announcedMs < announceEveryMs) return;
     this.announcedMs = this.clock.monotonicMs();
     this.onInterface.announce();
+    if (this.tickles++ < ticklesMax) this.onInterface.send(this.stranded.tickleAcks(target));
   }
 
   /** Members of release 0.3 elect a holder by VRRP, and keep the address until the last goes. */
@@ -137,6 +144,7 @@ export class VirtualIp {
     if (!this.isSet) return;
     this.onInterface?.remove();
     this.isSet = false;
+    this.tickles = 0;
     this.announcedMs = Number.NEGATIVE_INFINITY;
     this.member.context.log.info('gave up the virtual IP');
   }

@@ -111,7 +111,20 @@ export interface SharedAddress {
    */
   set(host: string | undefined): Promise<void>;
   /** Makes all public listeners accept on `host` too. The address must be bindable. */
-  listen(host: string): Promise<{ close(): void }>;
+  listen(host: string): Promise<SharedListeners>;
+}
+
+export interface SharedListeners {
+  /** The open NBD connections at that host. Their clients have no timeout and no ping. */
+  connections(): Iterable<ClientConnection>;
+  close(): void;
+}
+
+export interface ClientConnection {
+  /** An IPv4 address. */
+  readonly client: string;
+  readonly clientPort: number;
+  readonly port: number;
 }
 
 export interface JoiningMember extends Member {

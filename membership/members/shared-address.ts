@@ -5,7 +5,12 @@
 import { Gate } from '#common';
 import { type ControllerClient, controllerWaitMs } from './controller/controller-client.ts';
 import type { MemberCore } from './member-core.ts';
-import type { Leadership, SharedAddress, SharedState } from './member-interfaces.ts';
+import type {
+  Leadership,
+  SharedAddress,
+  SharedListeners,
+  SharedState,
+} from './member-interfaces.ts';
 
 export interface AddressParts {
   readonly core: MemberCore;
@@ -55,7 +60,7 @@ export class MemberAddress implements SharedAddress {
     await controller.find('listening', controllerWaitMs);
   }
 
-  listen(host: string): Promise<{ close(): void }> {
+  listen(host: string): Promise<SharedListeners> {
     return this.parts.listen(host);
   }
 

@@ -1,0 +1,66 @@
+/**
+ * Resets the connections of a dead holder of the virtual IP. A client that is only waiting for a
+ * reply sends nothing, and would never learn of the failure.
+ *   1. The holder lists its connections in heartbeats.
+ *   2. The next holder sends each client a "tickle ACK", whose sequence number is wrong.
+ *   3. The client answers with the right one, and the new holder's kernel with a reset.
+ */
+import type { ClientConnection } from '#membership/members/member-interfaces';
+import type { HeartbeatReports } from '#membership/members/mesh/heartbeat-reports';
+
+/** The client's address, the holder's port and the client's port, as packets have them. */
+const recordBytes = 8;
+const tcpProtocol = 6;
+
+export class StrandedClients {
+  /** Each member's last report. */
+  private readonly reported = new Map<string, Uint8Array>();
+
+  constructor(reports: Pick<HeartbeatReports, 'add'>, own: () => Iterable<ClientConnection>) {
+    reports.add<Uint8Array | undefined>('virtual-ip-clients', {
+      write: () => {
+        const records = Array.from(own(), recordOf);
+        return records.length === 0 ? undefined : Buffer.concat(records);
+      },
+      read: (member, report) => {
+        if (report === undefined) this.reported.delete(member);
+        else this.reported.set(member, Buffer.from(report));
+      },
+    });
+  }
+
+  /** IPv4 packets from `address`. They do not disturb a connection that is alive. */
+  tickleAcks(address: string): Buffer[] {
+    const records = Buffer.concat([...this.reported.values()]);
+    return Array.from({ length: Math.floor(records.length / recordBytes) }, (_, at) =>
+      tickleAck(address, records.subarray(at * recordBytes, (at + 1) * recordBytes)),
+    );
+  }
+}
+
+const octetsOf = (address: string): number[] => address.split('.').map(Number);
+
+function recordOf({ client, clientPort, port }: ClientConnection): Buffer {
+  const record = Buffer.alloc(recordBytes);
+  record.set(octetsOf(client));
+  record.writeUInt16BE(port, 4);
+  record.writeUInt16BE(clientPort, 6);
+  return record;
+}
+
+/** The kernel fills in the checksum of the IP header. */
+function tickleAck(address: string, record: Buffer): Buffer {
+  const packet = Buffer.alloc(40);
+  // Version and header length, total length, time to live, protocol.
+  packet.set([0x45, 0, 0, packet.length, 0, 0, 0, 0, 64, tcpProtocol]);
+  packet.set(octetsOf(address), 12);
+  packet.set(record, 16);
+  // Data offset, the ACK flag, a window.
+  packet.set([0x50, 0x10, 4, 0], 32);
+  // RFC 9293, section 3.1: both addresses, the protocol, the segment's length, and the segment.
+  let sum = tcpProtocol + 20;
+  for (let at = 12; at < packet.length; at += 2) sum += packet.readUInt16BE(at);
+  while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
+  packet.writeUInt16BE(~sum & 0xffff, 36);
+  return packet;
+}
