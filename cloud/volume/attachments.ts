@@ -154,7 +154,7 @@ export async function connectionInfo(
   };
 }
 
-/** The secret name of a TLS export is withheld, so that only its key opens it. */
+/** A TLS export's plain secret name is withheld, so that it opens only over TLS. */
 export async function credentialsOf(
   { engine }: VolumeCore,
   row: Pick<AttachmentRow, 'id' | 'volume_id' | 'export_name' | 'export_protocol'>,

@@ -10,6 +10,7 @@ import type {
   VolumeImages,
   VolumeObjects,
 } from './engine.ts';
+import type { ExportListeners } from './exports/listeners.ts';
 import type { MirrorLink, VolumeMirrors } from './mirrors/mirror-link.ts';
 import { quotaDeclarations, resourceOf } from './quotas.ts';
 import type { BackupCatalog } from './recovery/backup-catalog.ts';
@@ -37,7 +38,12 @@ export interface VolumeCoreOptions extends ServiceParts {
   readonly host: string;
   /** The devices' capacity, for the pool statistics. */
   readonly space: () => Promise<{ readonly totalBytes: number; readonly freeBytes: number }>;
-  readonly nbd: { readonly host: string; readonly port: number; readonly socketPath: string };
+  readonly nbd: {
+    readonly host: string;
+    readonly port: number;
+    readonly socketPath: string;
+    readonly listeners: ExportListeners;
+  };
   /** Serves an attachment over iSCSI at NBD's host until it is deleted. Idempotent. */
   readonly exportIscsi?: (
     volume: string,

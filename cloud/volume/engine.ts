@@ -70,6 +70,8 @@ export interface EngineCredentials {
   readonly volume: string;
   readonly mode: 'rw' | 'ro';
   readonly exportName: string;
+  /** Valid only over TLS. */
+  readonly tlsExportName: string;
   readonly pskIdentity: string;
   readonly pskKey: string;
 }
@@ -178,7 +180,7 @@ export interface VolumeEngine {
       readonly cascade?: boolean;
     },
   ): Promise<void>;
-  /** Returns the volumes that have an NBD client other than a guest, or an iSCSI target. */
+  /** Returns the volumes that have an NBD client other than a guest, or an iSCSI initiator. */
   connected(ids: readonly string[]): Promise<readonly string[]>;
   extend(id: string, sizeBytes: number): Promise<EngineVolume>;
   change(

@@ -10,6 +10,7 @@ export type {
   VolumeObjects,
 } from './engine.ts';
 export type { ExportConnection, VolumeExport } from './exports/export-views.ts';
+export type { ExportListeners } from './exports/listeners.ts';
 export { volumeMigrations } from './migrations/index.ts';
 export type { MirrorLink, MirrorPeer, VolumeMirrors } from './mirrors/mirror-link.ts';
 export { mirrorRecord } from './mirrors/mirror-record.ts';

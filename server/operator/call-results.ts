@@ -1,7 +1,7 @@
 /** The result types of operator calls. */
 import type { AttachmentCredentials } from '#block-gateway';
 import type { auditView, eventView, operationView } from '#cloud/control';
-import type { OperatorAttachment, OperatorSnapshot } from '#cloud/volume';
+import type { ExportConnection, OperatorAttachment, OperatorSnapshot } from '#cloud/volume';
 import type { SuspectDocument } from '#common';
 import type { PublishedEndpoints, ServiceSet } from '#membership/endpoints';
 import type { ShardState } from '#objects';
@@ -156,7 +156,8 @@ export interface UserSummary {
 }
 
 /** NBD has only the attachment and the URI. */
-export interface VolumeExportInfo {
+/** A control plane of release 0.3 sends no snippets. */
+export interface VolumeExportInfo extends Partial<Pick<ExportConnection, 'snippets' | 'warning'>> {
   readonly attachment: string;
   readonly portal?: string;
   readonly target?: string;

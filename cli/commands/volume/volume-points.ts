@@ -20,6 +20,7 @@ import {
   sizeArgument,
 } from '../options.ts';
 import { printableLine } from '../printable.ts';
+import { exportCommand } from './export-volume.ts';
 import { printVolume } from './print-volume.ts';
 
 export function volumePointCommands(): Command[] {
@@ -227,35 +228,6 @@ function attachCommand(): Command {
         const created = await call(folderOf({ data }), 'volume-attach', { volume, ...rest });
         if (json === true) print(created);
         else printAttachments([created]);
-      },
-    );
-}
-
-function exportCommand(): Command {
-  return commandOnVolume(
-    'export',
-    'export a volume over NBD or iSCSI until `volume detach`, and print its address',
-  )
-    .option('--iscsi', 'create an iSCSI target with CHAP credentials')
-    .option('--tls', 'require TLS with a pre-shared key, and print the key')
-    .option(
-      '--id <id>',
-      'a name for the attachment (default: nbd, nbd-tls or iscsi, with -ro if read-only)',
-    )
-    .option('--read-only', 'export read-only')
-    .action(
-      async (
-        volume: string,
-        {
-          data,
-          json,
-          ...rest
-        }: OutputOptions & { id?: string; readOnly?: boolean; iscsi?: boolean; tls?: boolean },
-      ) => {
-        const exported = await call(folderOf({ data }), 'volume-export', { volume, ...rest });
-        if (json === true) print(exported);
-        else
-          for (const [name, value] of Object.entries(exported)) print(`${name.padEnd(12)}${value}`);
       },
     );
 }

@@ -5,6 +5,8 @@ import type { VolumeCore } from '../core.ts';
 import { timeOf } from '../fields.ts';
 import type { ExportRow } from './export-rows.ts';
 import { iscsiTargetOf } from './exports.ts';
+import { warningOf } from './listeners.ts';
+import { iscsiSnippets, nbdSnippets, type Snippets } from './snippets.ts';
 
 export interface VolumeExport {
   /** Also its ID in the attachments API. */
@@ -13,7 +15,7 @@ export interface VolumeExport {
   readonly name: string;
   readonly volume_id: string;
   readonly protocol: 'nbd' | 'iscsi';
-  /** The client must use TLS with the pre-shared key. */
+  /** The client must use TLS. */
   readonly tls: boolean;
   readonly read_only: boolean;
   /** `attaching`, `attached` or `detaching`. */
@@ -25,8 +27,12 @@ export interface VolumeExport {
   readonly problem?: string;
 }
 
-/** Every field but `host` and `port` may be a secret. */
-export type ExportConnection = NbdConnection | IscsiConnection;
+/** Every field but `host`, `port` and `warning` may be a secret. */
+export type ExportConnection = (NbdConnection | IscsiConnection) & {
+  readonly snippets: Snippets;
+  /** Why a host may fail to connect, or to stay connected, and the remedy. */
+  readonly warning?: string;
+};
 
 export interface NbdConnection {
   readonly protocol: 'nbd';
@@ -82,18 +88,26 @@ export async function exportDetail(core: VolumeCore, row: ExportRow): Promise<Vo
 
 export async function exportConnection(
   core: VolumeCore,
-  row: Pick<ExportRow, 'id' | 'volume_id' | 'export_name' | 'export_protocol'>,
+  row: Pick<ExportRow, 'id' | 'volume_id' | 'export_name' | 'export_protocol' | 'mode'>,
 ): Promise<ExportConnection> {
+  const { listeners } = core.nbd;
+  const disk = { volumeId: row.volume_id, readOnly: row.mode === 'ro' };
   const host = core.nbd.host.replace(/^\[|\]$/g, '');
   const addressOf = (port: number) => `${host.includes(':') ? `[${host}]` : host}:${port}`;
   if (row.export_protocol === 'iscsi') {
     const { port, iqn: target, lun, username, password } = await iscsiTargetOf(core, row);
     const portal = addressOf(port);
     const uri = `iscsi://${username}%${password}@${portal}/${target}/${lun}`;
-    return { protocol: 'iscsi', host, port, portal, target, lun, username, password, uri };
+    const fields = { host, port, portal, target, lun, username, password, uri };
+    const snippets = iscsiSnippets({ ...disk, ...fields });
+    return { protocol: 'iscsi', ...fields, snippets, ...warningOf(listeners, 'iscsi') };
   }
   const { port } = core.nbd;
-  const { exportName, pskIdentity, pskKey } = await credentialsOf(core, row);
+  const { exportName, tlsExportName, pskIdentity, pskKey } = await credentialsOf(core, row);
+  const tls =
+    row.export_protocol === 'nbd-tls' || listeners.nbdTls !== 'offered'
+      ? { pskIdentity, pskKey, exportName: tlsExportName, authority: listeners.authority() }
+      : undefined;
   const start = row.export_protocol === 'nbd-tls' ? `nbds://${pskIdentity}@` : 'nbd://';
   return {
     protocol: 'nbd',
@@ -103,5 +117,7 @@ export async function exportConnection(
     psk_identity: pskIdentity,
     psk_key: pskKey,
     uri: `${start}${addressOf(port)}/${exportName}`,
+    snippets: nbdSnippets({ ...disk, host, port, exportName, tls }),
+    ...warningOf(listeners, 'nbd'),
   };
 }

@@ -33,6 +33,8 @@ test('an export is an attachment, which keeps its volume in use', async () => {
   const created = await add({ name: 'kvm1' });
   expect(created).toMatchObject({ name: 'kvm1', protocol: 'nbd', tls: false, read_only: false });
   expect(created.connection.uri).toBe(`nbd://127.0.0.1:10809/${id}/kvm1`);
+  expect(created.connection.snippets.libvirt).toContain(`name='${id}/kvm1'`);
+  expect(created.connection.warning).toContain('pileus up --host ADDRESS');
   expect(await add({ name: 'kvm1' })).toEqual(created);
   expect(await ask(200, 'member', 'GET', `${path}/exports`)).toEqual({ exports: [created] });
   expect(await show()).toMatchObject({

@@ -195,7 +195,7 @@ export async function exportVolume(
     const request = { id: name, volume: volumeId, mode, note: noteOf(protocol) };
     if ((await core.engine.attach(request)).mode !== mode) throw nameTaken(volumeId, name);
     const own = { id: name, volume_id: volumeId, export_name: name, export_protocol: protocol };
-    return { name, connection: await exportConnection(core, own) };
+    return { name, connection: await exportConnection(core, { ...own, mode }) };
   }
   const reserved = await core.change(async (transaction): Promise<ExportRow> => {
     const volume = await requireVolumeRow({ db: transaction }, volumeId);

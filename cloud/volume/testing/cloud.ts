@@ -148,7 +148,12 @@ export async function startVolumeCloud(
         projects: { exists: async (id) => Object.values(projects).includes(id) },
         settings: { ...defaultsOf(volumeSettings), ...settings } as never,
         host: 'here',
-        nbd: { host: '127.0.0.1', port: 10_809, socketPath: '/run/nbd.sock' },
+        nbd: {
+          host: '127.0.0.1',
+          port: 10_809,
+          socketPath: '/run/nbd.sock',
+          listeners: { reach: 'loopback', nbdTls: 'offered', authority: () => 'CA' },
+        },
         exportIscsi: async (_volume, attachment) => {
           if (attachment === 'broken') throw new Failure('closed', 'tool-failed', 'tgtd failed');
           const iqn = `iqn.${attachment}`;

@@ -124,7 +124,8 @@ export function memoryEngine(): MemoryEngine {
     },
     attach: async ({ id = '', volume, mode = 'rw' }) => {
       const secret = `${volume}/${id}`;
-      const created = { id, volume, mode, exportName: secret, pskIdentity: id, pskKey: '00' };
+      const names = { exportName: secret, tlsExportName: `tls:${id}` };
+      const created = { id, volume, mode, ...names, pskIdentity: id, pskKey: '00' };
       the(volume).attachments.set(id, created);
       return created;
     },

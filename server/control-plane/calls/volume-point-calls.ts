@@ -107,13 +107,14 @@ async function exportVolume(
   const mode = readOnly === true ? 'ro' : 'rw';
   const attachment = id ?? `${protocol}${mode === 'ro' ? '-ro' : ''}`;
   const { connection } = await records.export(volume, { name: attachment, protocol, mode });
-  const { uri } = connection;
+  const { uri, snippets, warning } = connection;
+  const advice = { snippets, ...(warning !== undefined && { warning }) };
   if (connection.protocol === 'nbd') {
     const psk = `${connection.psk_identity}:${connection.psk_key}`;
-    return { attachment, ...(tls === true && { psk }), uri };
+    return { attachment, ...(tls === true && { psk }), uri, ...advice };
   }
   const { portal, target, lun, username, password } = connection;
-  return { attachment, portal, target, lun, username, password, uri };
+  return { attachment, portal, target, lun, username, password, uri, ...advice };
 }
 
 function defined(limits: Readonly<Record<string, number | undefined>>): Record<string, number> {

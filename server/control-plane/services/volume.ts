@@ -15,6 +15,7 @@ import { backupCatalog } from '../recovery/backup-catalog.ts';
 import { mirrorRecords } from '../recovery/mirror-records.ts';
 import { serviceLink } from '../regions.ts';
 import { openBlockStorage } from '../volumes/block-storage.ts';
+import { exportListeners } from '../volumes/export-listeners.ts';
 import type { OpenService, OtherServices, ServiceParts } from './service.ts';
 
 export const open: OpenService<'volume'> = async (parts) => {
@@ -28,6 +29,7 @@ export const open: OpenService<'volume'> = async (parts) => {
       objects,
       gateway,
       endpoints,
+      listeners: exportListeners(parts, context.settings),
       status: data.status,
       images: imagesOf(services),
       keys: keysOf(services),

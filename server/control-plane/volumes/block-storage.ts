@@ -10,6 +10,7 @@ import {
   type BlockStorage,
   createBlockStorage,
   type EngineBackupStore,
+  type ExportListeners,
   type MirrorLink,
   type VolumeImages,
   type VolumeKeys,
@@ -36,6 +37,7 @@ export interface BlockStorageParts
   readonly images: VolumeImages;
   readonly keys: VolumeKeys;
   readonly endpoints: Endpoints;
+  readonly listeners: ExportListeners;
   /** External backup targets, by name. */
   readonly backupTargets: BackupTargets;
   readonly backupCatalog: BackupCatalog;
@@ -70,7 +72,12 @@ export async function openBlockStorage(
     projects: { exists: (id) => identity.hasProject(id) },
     settings: context.settings.volume,
     host: context.name,
-    nbd: { host: nbd.hostname, port: Number(nbd.port), socketPath: gateway.socketPath },
+    nbd: {
+      host: nbd.hostname,
+      port: Number(nbd.port),
+      socketPath: gateway.socketPath,
+      listeners: parts.listeners,
+    },
     exportIscsi: gateway.exportIscsi,
     space: async () => usableSpace(await parts.status()),
     clock: systemClock,

@@ -19,7 +19,7 @@ namespaces = []
  * root can open /dev/kvm.
  */
 const script = `
-for path in /etc/libvirt /run/libvirt /var/lib/libvirt /var/cache/libvirt /var/log/libvirt; do
+for path in /etc/libvirt /run/libvirt /var/lib/libvirt /var/cache/libvirt /var/log/libvirt /etc/pki/qemu; do
   mkdir -p $path "$0$path"
   mount --bind "$0$path" $path
 done
@@ -32,12 +32,13 @@ install -m 0 /dev/null "$0/no-kvm"
 cp "$0"/*.conf /etc/libvirt/
 mkdir -p "$0/bin"
 ln -sf /usr/bin/qemu-system-x86_64 /usr/bin/qemu-img "$0/bin/"
-PATH="$0/bin:/usr/sbin" exec libvirtd >>"$0/log" 2>&1`;
+PATH="$0/bin:/usr/sbin" exec libvirtd --pid-file "$0/pid" >>"$0/log" 2>&1`;
 
 export class Libvirtd {
   readonly folder = scratchFolder('libvirtd');
   private readonly socket = join(this.folder, 'run/libvirt/libvirt-sock');
   readonly uri = `qemu+unix:///system?socket=${this.socket}`;
+  private pid = 0;
   private end: () => Promise<unknown> = async () => undefined;
 
   async start(): Promise<this> {
@@ -52,17 +53,24 @@ export class Libvirtd {
       stdio: 'ignore',
     });
     const exited = once(child, 'exit');
+    this.pid = child.pid ?? 0;
     this.end = () => {
       child.kill('SIGKILL');
       return exited;
     };
-    await until(async () => fs.existsSync(this.socket), Boolean);
+    await until(async () => fs.existsSync(this.socket) || child.exitCode !== null, Boolean);
     await this.virsh('version');
     return this;
   }
 
   virsh(...args: string[]): Promise<string> {
     return runOk('virsh', ['--quiet', '--keepalive-interval=0', `--connect=${this.uri}`, ...args]);
+  }
+
+  /** Runs commands as the host's administrator would, with this libvirtd as the default. */
+  sh(commands: string, cwd = this.folder): Promise<string> {
+    const enter = [`--target=${this.pid}`, '--mount', `--wd=${cwd}`];
+    return runOk('nsenter', [...enter, 'bash', '-eo', 'pipefail', '-c', commands]);
   }
 
   async killAndRestart(): Promise<void> {

@@ -126,7 +126,12 @@ async function openServices(parts: ServiceParts, { scratch, call, interleaver }:
     projects,
     settings: defaultsOf(volumeSettings),
     host: 'here',
-    nbd: { host: '127.0.0.1', port: 10_809, socketPath: '/run/nbd.sock' },
+    nbd: {
+      host: '127.0.0.1',
+      port: 10_809,
+      socketPath: '/run/nbd.sock',
+      listeners: { reach: 'public', nbdTls: 'offered', authority: () => '' },
+    },
     space,
     authenticate,
   });

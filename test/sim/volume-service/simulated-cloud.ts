@@ -50,7 +50,12 @@ export async function startSimulatedCloud(
     engine: gateway,
     settings: { ...defaultsOf(volumeSettings), ...settings },
     host: 'here',
-    nbd: { host: '127.0.0.1', port: 10_809, socketPath: '/run/nbd.sock' },
+    nbd: {
+      host: '127.0.0.1',
+      port: 10_809,
+      socketPath: '/run/nbd.sock',
+      listeners: { reach: 'public', nbdTls: 'offered', authority: () => '' },
+    },
     space: async () => ({ totalBytes: 2 ** 40, freeBytes: 2 ** 39 }),
     authenticate: async (token) => testUserOf(token),
   });

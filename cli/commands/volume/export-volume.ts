@@ -1,0 +1,65 @@
+/** `pileus volume export`. */
+import { type Command, Option } from 'commander';
+import { Failure } from '#common';
+import { call } from '#server/operator/client';
+import { cloudCommand, folderOf, type OutputOptions, print } from '../options.ts';
+
+/** Each snippet's key in the JSON output, and the only protocol that has it. */
+const snippets = {
+  libvirt: { key: 'libvirt', only: undefined },
+  'libvirt-setup': { key: 'libvirt_setup', only: undefined },
+  'libvirt-commandline': { key: 'libvirt_commandline', only: 'nbd' },
+  qemu: { key: 'qemu', only: undefined },
+  'qemu-setup': { key: 'qemu_setup', only: undefined },
+  'nbd-client': { key: 'nbd_client', only: 'nbd' },
+  iscsiadm: { key: 'iscsiadm', only: 'iscsi' },
+} as const;
+
+interface ExportOptions extends OutputOptions {
+  readonly id?: string;
+  readonly readOnly?: boolean;
+  readonly iscsi?: boolean;
+  readonly tls?: boolean;
+  readonly snippet?: keyof typeof snippets;
+}
+
+export function exportCommand(): Command {
+  return cloudCommand(
+    'export',
+    'export a volume over NBD or iSCSI until `volume detach`, and print its address',
+  )
+    .argument('<volume>', 'id or name')
+    .option('--iscsi', 'create an iSCSI target with CHAP credentials')
+    .option('--tls', 'require TLS, and print the pre-shared key')
+    .option(
+      '--id <id>',
+      'a name for the attachment (default: nbd, nbd-tls or iscsi, with -ro if read-only)',
+    )
+    .option('--read-only', 'export read-only')
+    .addOption(
+      new Option('--snippet <client>', 'print only the text to paste for this client')
+        .choices(Object.keys(snippets))
+        .conflicts('json'),
+    )
+    .action(exportVolume);
+}
+
+async function exportVolume(volume: string, options: ExportOptions): Promise<void> {
+  const { data, json, snippet, ...rest } = options;
+  const only = snippet && snippets[snippet].only;
+  if (only !== undefined && only !== (rest.iscsi === true ? 'iscsi' : 'nbd')) {
+    const remedy = only === 'iscsi' ? 'Add --iscsi' : 'Omit --iscsi';
+    throw new Failure('invalid', 'bad-arguments', `${snippet} is for ${only} exports. ${remedy}`);
+  }
+  const exported = await call(folderOf({ data }), 'volume-export', { volume, ...rest });
+  if (json === true) return print(exported);
+  const { snippets: texts, warning, ...fields } = exported;
+  if (warning !== undefined) process.stderr.write(`${warning}\n`);
+  if (snippet === undefined) {
+    for (const [name, value] of Object.entries(fields)) print(`${name.padEnd(12)}${value}`);
+    process.stderr.write('For a libvirt <disk> element, add --snippet libvirt. See also --help.\n');
+  } else if (texts === undefined) {
+    const message = 'The controller runs a release without --snippet. Finish the upgrade';
+    throw new Failure('conflict', 'old-controller', message);
+  } else print(texts[snippets[snippet].key] ?? '# This export needs no setup.');
+}

@@ -1,0 +1,19 @@
+/** Tells the volume service how the gateways listen. */
+import type { ExportListeners } from '#cloud/volume';
+import { isLoopback, isWildcard } from '#membership/ports';
+import { trustedCas } from '#membership/tls/certificates';
+import type { Settings } from '../../settings.ts';
+import type { ControlPlaneParts } from '../control-plane.ts';
+
+export function exportListeners(
+  { folder, baseAddress: { host }, member }: ControlPlaneParts,
+  { api, gateway }: Settings,
+): ExportListeners {
+  const reach = (): ExportListeners['reach'] => {
+    if (isLoopback(host)) return 'loopback';
+    if (api.publicHost !== '' || member?.sharedAddress !== undefined) return 'public';
+    if (member !== undefined) return 'member';
+    return isWildcard(host) ? 'unnamed' : 'public';
+  };
+  return { reach: reach(), nbdTls: gateway.nbdTls, authority: () => trustedCas(folder) ?? '' };
+}
