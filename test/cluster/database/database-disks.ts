@@ -59,9 +59,9 @@ export function makeProgramsDisk(folder: string, busybox: string, file: string):
   makeFileSystem(root, file, { mebibytes: programsMib, label: 'pileus-root' });
 }
 
-function librariesOf(programs: readonly string[]): string[] {
+export function librariesOf(programs: readonly string[], env = process.env): string[] {
   const lddOutput = programs.flatMap((program) => {
-    const needs = execFileSync('ldd', [program], { encoding: 'utf8' });
+    const needs = execFileSync('ldd', [program], { encoding: 'utf8', env });
     return [...needs.matchAll(/(\/\S+) \(0x/g)].map(([, path = '']) => path);
   });
   return [...new Set(lddOutput)];
@@ -80,7 +80,8 @@ export function makeDatabaseDisk(folder: string, file: string): void {
   makeFileSystem(root, file, { mebibytes: databaseMib, label: 'ledger' });
 }
 
-function makeFileSystem(
+/** Deletes `root`. */
+export function makeFileSystem(
   root: string,
   file: string,
   { mebibytes, label }: { readonly mebibytes: number; readonly label: string },
