@@ -17,6 +17,7 @@ import {
   ifThere,
   KeyedLocks,
   listenPrivately,
+  pollUntil,
   reportFailure,
   reportSuccess,
   systemClock,
@@ -168,10 +169,13 @@ export class IscsiTargets {
   private async prepareLogin(target: Target): Promise<void> {
     const source = await this.findSource(target);
     if (source === undefined) return;
-    const isFresh =
+    const isFresh = () =>
       this.parts.fence.isInUse(target.name.iqn) ||
       systemClock.monotonicMs() - (target.served?.sinceMs ?? 0) < freshMs;
-    if (!isFresh || !this.isRunning || !serves(target, source)) await this.serve(target, source);
+    // Rebuilding would break a login in progress, such as that of the initiator's other path.
+    const waitMs = target.loginMs + freshMs - systemClock.monotonicMs();
+    await pollUntil({ clock: systemClock, everyMs: 50, limitMs: Math.max(waitMs, 0) }, isFresh);
+    if (!isFresh() || !this.isRunning || !serves(target, source)) await this.serve(target, source);
     target.loginMs = systemClock.monotonicMs();
   }
 
