@@ -1,4 +1,4 @@
-/** The guide to plain libvirt and QEMU hosts. QEMU opens every disk, so the guest needs no system. */
+/** The guide to libvirt and QEMU hosts. QEMU opens every disk, so the guest needs no system. */
 // @needs root servers iscsi qemu-block-extra libvirt libvirt-daemon libvirt-daemon-driver-qemu
 
 import * as fs from 'node:fs';

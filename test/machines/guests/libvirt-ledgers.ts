@@ -90,7 +90,7 @@ export function makeLedgerDisk(folder: string): string {
   return file;
 }
 
-/** Recovers a copy of the volume. Returns the integrity check, and the count and last of its entries. */
+/** Recovers a copy of the volume. Returns its integrity, and its number of entries and last one. */
 export async function readLedger(uri: string, folder: string): Promise<string[]> {
   const script = `qemu-img convert -f raw -O raw "$0" disk
     e2fsck -p disk >&2 || [ $? = 1 ]
