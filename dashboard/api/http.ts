@@ -35,6 +35,9 @@ export async function unless<T>(status: number, request: Promise<T>): Promise<T 
 
 export const isLocked = signal(false);
 
+/** The ID of the last request that may have started an operation. */
+export const acceptedRequest = signal<string | undefined>(undefined);
+
 const workMs = 60_000;
 let lastWork = Date.now();
 
@@ -112,6 +115,7 @@ export function fetchChecked(path: string, options: Call = {}): Promise<Response
 }
 
 const refusal = 'X-Pileus-Refusal';
+const objectStore = /^\/api\/(s3|object-store)\//;
 
 async function sendChecked(path: string, options: Call): Promise<Response> {
   const { method = 'GET', body, headers, keepalive = false, mayBeRefused = false } = options;
@@ -139,11 +143,14 @@ async function sendChecked(path: string, options: Call): Promise<Response> {
   };
   const answer = await send(path, init, isKeyed || method !== 'POST' ? retryDelaysMs : []);
   const status = Number(answer.headers.get(refusal) ?? answer.status);
+  const requestId = answer.headers.get('X-Openstack-Request-Id');
+  const isChange = method !== 'GET' && method !== 'HEAD' && !objectStore.test(path);
+  if (status < 400 && isChange && requestId !== null) acceptedRequest.value = requestId;
   if (status < 400) return answer;
   // A password change answers 401 to a wrong current password.
   if (status === 401 && path.startsWith('/api/') && !/^\/api\/identity\/.*\/password$/.test(path))
     isLocked.value = true;
-  throw problemOf(status, await answer.text(), answer.headers.get('X-Openstack-Request-Id'));
+  throw problemOf(status, await answer.text(), requestId);
 }
 
 /** `randomUUID` is available only in secure contexts. */

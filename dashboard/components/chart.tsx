@@ -17,6 +17,13 @@ export interface ChartData {
   readonly format: (value: number) => string;
 }
 
+/** Pairs times in seconds with their values, and leaves out the missing ones. */
+export const pointsOf = (times: readonly number[], values: readonly (number | null)[]): Point[] =>
+  times.flatMap((time, at) => {
+    const value = values[at];
+    return typeof value === 'number' ? [[time * 1_000, value] as const] : [];
+  });
+
 interface MetricsProps {
   readonly id: string;
   readonly load: (span: SpanName) => Promise<readonly ChartData[]>;
@@ -162,7 +169,7 @@ export function Chart({ data, endS, lengthS, stepS, heightPx = 180 }: ChartProps
               width: 1.5,
               points: { show: points.length < 10, size: 4 },
               ...(at === 0 && { fill: () => style.floodColor }),
-              stroke: () => (at === 0 ? style.fill : style.stroke),
+              stroke: () => [style.fill, style.stroke][at] ?? style.color,
               value: (_plot, value, _series, index) => {
                 const shown = index === null ? points.at(-1)?.[1] : value;
                 return typeof shown === 'number' ? data.format(shown) : '–';

@@ -86,13 +86,13 @@ function useField({ name, label, hint, value, required }: Labelled) {
 }
 
 interface FieldProps extends Labelled {
-  readonly type?: 'text' | 'password' | 'number' | 'date';
+  readonly type?: 'text' | 'password' | 'number' | 'date' | 'datetime-local';
   readonly autocomplete?: string;
   readonly placeholder?: string;
   readonly focus?: boolean;
   readonly min?: number | string;
   readonly max?: number;
-  readonly step?: 'any';
+  readonly step?: 'any' | number;
   readonly rows?: number;
   readonly isCode?: boolean;
 }

@@ -1,11 +1,11 @@
 /** The name and status of an operation. */
 
-import { backups } from '../api/backups.ts';
 import { servers } from '../api/compute.ts';
 import { images } from '../api/images.ts';
 import { isOperationRunning, type Operation } from '../api/operations.ts';
 import { pathOf, stacks } from '../api/stacks.ts';
-import { snapshots, volumes } from '../api/volumes.ts';
+import { backups } from '../api/volumes/backups.ts';
+import { snapshots, volumes } from '../api/volumes/volumes.ts';
 import { w } from '../i18n/index.ts';
 import { type Collection, type Named, useCollection } from '../live/collection.ts';
 import { Name } from './name.tsx';

@@ -25,7 +25,7 @@ export interface Column<T> {
   /** Sorts in the browser, which is offered only when all rows are loaded. */
   readonly sort?: (row: T) => string | number;
   readonly sortKey?: string;
-  readonly kind?: 'number' | 'time' | 'long';
+  readonly kind?: 'number' | 'time' | 'long' | undefined;
 }
 
 interface TableProps<T> {
@@ -43,6 +43,10 @@ interface TableProps<T> {
   /** Rows that stay on top in every order, such as folders. */
   readonly isPinned?: (row: T) => boolean;
   readonly paging?: Paging;
+  /** Narrower cells, for many columns. */
+  readonly isDense?: boolean;
+  /** Receives the sorted IDs of the rows on the screen, whenever they change. */
+  readonly onShown?: (ids: readonly string[]) => void;
 }
 
 const pageSize = 100;
@@ -133,6 +137,10 @@ export function Table<T extends OptionallyNamed>(props: TableProps<T>) {
   if (isPinned) all.sort((a, b) => Number(isPinned(b)) - Number(isPinned(a)));
   const page = Math.max(0, Math.min(requestedPage.value, Math.ceil(all.length / pageSize) - 1));
   const shown = all.slice(page * pageSize, (page + 1) * pageSize);
+  const shownIds = shown.map(({ id }) => id).sort();
+  useLayoutEffect(() => {
+    props.onShown?.(shownIds);
+  }, [shownIds.join()]);
   // Bulk actions never reach a row that is out of sight.
   const selected = shown.filter(({ id }) => selection.value.has(id));
   const select = (next: readonly T[]) => (selection.value = new Set(next.map(({ id }) => id)));
@@ -147,7 +155,7 @@ export function Table<T extends OptionallyNamed>(props: TableProps<T>) {
   return (
     <>
       {source && <LoadProblem of={source} />}
-      <div class="table" aria-busy={paging?.isLoading}>
+      <div class={props.isDense ? 'table dense' : 'table'} aria-busy={paging?.isLoading}>
         {(hasFilter || toolbar || bulk) && (
           <div class="toolbar">
             {hasFilter && <Filter />}

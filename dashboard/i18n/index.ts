@@ -32,7 +32,7 @@ export function size(bytes: number): string {
 
 const dates = new Intl.DateTimeFormat(language, { dateStyle: 'medium', timeStyle: 'short' });
 /** Several OpenStack APIs give UTC times without a zone. */
-const dateOf = (time: string): Date => new Date(/T[\d:.]+$/.test(time) ? `${time}Z` : time);
+export const dateOf = (time: string): Date => new Date(/T[\d:.]+$/.test(time) ? `${time}Z` : time);
 export const formatDateTime = (time: string): string => dates.format(dateOf(time));
 
 /** With seconds. */
@@ -90,6 +90,12 @@ export function duration(seconds: number, round = Math.round): string {
 }
 
 export const integer = (value: number): string => tenths.format(value);
+
+/** One error in an hour must not read as none. */
+export const rate = (value: number): string =>
+  value < 100
+    ? value.toLocaleString(language, { maximumSignificantDigits: 3 })
+    : integer(Math.round(value));
 
 const digits = new Intl.NumberFormat(language, { maximumSignificantDigits: 3 });
 

@@ -11,6 +11,7 @@ import { ActionButtons, Menu } from '../components/actions.tsx';
 import { Dialog, OpenDialogs } from '../components/dialog.tsx';
 import { LanguageSelect } from '../components/fields.tsx';
 import { Icon } from '../components/icon.tsx';
+import { LateFailures } from '../components/late-failures.tsx';
 import { Empty } from '../components/layout.tsx';
 import { Name } from '../components/name.tsx';
 import { State } from '../components/state.tsx';
@@ -117,6 +118,7 @@ function Frame() {
         <UserMenu />
       </header>
       <main ref={main} tabIndex={-1}>
+        {currentSession.value?.project && <LateFailures />}
         {currentSession.value?.project === null && name !== 'account' ? (
           <Empty icon="project" text={w.log.noProject} />
         ) : (

@@ -11,7 +11,7 @@ import { Home } from './home/home.tsx';
 const Buckets = lazy(async () => (await import('./buckets/buckets.tsx')).Buckets);
 const BucketPage = lazy(async () => (await import('./buckets/bucket.tsx')).BucketPage);
 const Volumes = lazy(async () => (await import('./volumes/volumes.tsx')).Volumes);
-const VolumePage = lazy(async () => (await import('./volumes/volumes.tsx')).VolumePage);
+const VolumePage = lazy(async () => (await import('./volumes/volume.tsx')).VolumePage);
 const ServerList = lazy(async () => (await import('./servers/servers.tsx')).ServerList);
 const ServerPage = lazy(async () => (await import('./servers/server.tsx')).ServerPage);
 const Images = lazy(async () => (await import('./images/images.tsx')).Images);

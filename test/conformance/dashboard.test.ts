@@ -155,7 +155,7 @@ describe('other features', () => {
       .getByText('Available')
       .waitFor();
     await person.button('Delete ledger').click();
-    await person.skipUndo();
+    await person.submit();
     await person.button('Restore ledger').click();
     await available('ledger');
   });

@@ -46,6 +46,10 @@ test("a user sees a volume's mirror and its lag", async () => {
   await person.show('volumes?new');
   await person.field('Type').selectOption('mirrored');
   await person.submit({ Name: 'ledger', 'Size in GiB': '1' });
+  await person
+    .row('ledger')
+    .getByText(/seconds?$/)
+    .waitFor();
   await person.link('ledger').click();
   await person.page.getByText('Mirrored', { exact: true }).waitFor();
   await ofOslo(/seconds?$/);

@@ -2,7 +2,7 @@
 import type { Named } from '../../live/collection.ts';
 import { callWithTimeout, cloudPath } from '../cloud.ts';
 import { call } from '../http.ts';
-import { callVolumeApi, type Volume } from '../volumes.ts';
+import { callVolumeApi, type Volume } from '../volumes/volumes.ts';
 
 /** In seconds. */
 export const historySpans = { minutes: 300, hour: 3_600, day: 86_400, week: 604_800 } as const;

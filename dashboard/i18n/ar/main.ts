@@ -180,6 +180,7 @@ export const words: Words = {
     cancelled: 'أُلغي',
   },
   activity: {
+    dismissAll: 'إخفاء الكل',
     find: 'تصفية حسب معرّف الطلب',
     empty: 'لا توجد عمليات بعد. تظهر هنا التغييرات الطويلة، مثل إنشاء وحدة تخزين.',
     what: 'الإجراء',

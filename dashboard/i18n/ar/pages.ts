@@ -13,6 +13,7 @@ import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
 import { security } from './security.ts';
 import { stacks } from './stacks.ts';
+import { volumes } from './volumes.ts';
 import { vpn } from './vpn.ts';
 
 export const words: PageWords = {
@@ -121,23 +122,7 @@ export const words: PageWords = {
     importing: 'قيد الاستيراد',
     killed: 'فشلت',
   },
-  volumes: {
-    none: 'لا توجد وحدات تخزين بعد. أنشئ واحدة للحصول على تخزين كتلي متماثل.',
-    empty: 'لا توجد وحدات تخزين بعد. أنشئ واحدة وأرفقها بخادم.',
-    size: 'الحجم (GiB)',
-    grow: 'توسيع',
-    backUp: 'نسخ احتياطي',
-    copy: 'استنساخ',
-    copyOf: (name) => `نسخة ${name}`,
-    backupNeeded: 'تعتمد عليها نسخ احتياطية تزايدية',
-    attachedTo: 'مرفق بـ',
-    encrypted: 'مشفّر',
-    bootable: 'قابل للإقلاع',
-    source: 'المصدر',
-    detach: 'فصل',
-    heldByDeleted:
-      'وحدة التخزين مرفقة بخادم محذوف ما زالت استعادته ممكنة. احذف الخادم نهائيًا لفصلها. تُحذف معه الوحدات المضبوطة على الحذف عند الإنهاء.',
-  },
+  volumes,
   networks,
   cluster,
   replication,

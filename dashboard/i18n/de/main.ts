@@ -189,6 +189,7 @@ export const words: Words = {
     cancelled: 'Abgebrochen',
   },
   activity: {
+    dismissAll: 'Alle ausblenden',
     find: 'Nach Anfrage-ID filtern',
     empty:
       'Noch keine Vorgänge. Längere Änderungen wie das Erstellen eines Datenträgers erscheinen hier.',

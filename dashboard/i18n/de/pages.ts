@@ -13,6 +13,7 @@ import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
 import { security } from './security.ts';
 import { stacks } from './stacks.ts';
+import { volumes } from './volumes.ts';
 import { vpn } from './vpn.ts';
 
 export const words: PageWords = {
@@ -131,23 +132,7 @@ export const words: PageWords = {
     importing: 'Wird importiert',
     killed: 'Fehlgeschlagen',
   },
-  volumes: {
-    none: 'Noch keine Datenträger. Erstellen Sie einen, um replizierten Blockspeicher zu erhalten.',
-    empty: 'Noch keine Datenträger. Erstellen Sie einen und hängen Sie ihn an einen Server an.',
-    size: 'Größe in GiB',
-    grow: 'Erweitern',
-    backUp: 'Sichern',
-    copy: 'Klonen',
-    copyOf: (name) => `${name} Kopie`,
-    backupNeeded: 'Inkrementelle Sicherungen hängen von dieser ab',
-    attachedTo: 'Angehängt an',
-    encrypted: 'Verschlüsselt',
-    bootable: 'Startfähig',
-    source: 'Quelle',
-    detach: 'Trennen',
-    heldByDeleted:
-      'Dieser Datenträger hängt an einem gelöschten, noch wiederherstellbaren Server. Löschen Sie den Server endgültig, um ihn zu trennen. Datenträger mit „Löschen bei Beendigung“ werden mitgelöscht.',
-  },
+  volumes,
   networks,
   cluster,
   replication,

@@ -179,6 +179,7 @@ export const words = {
     cancelled: 'Cancelled',
   } as Readonly<Record<string, string>>,
   activity: {
+    dismissAll: 'Dismiss all',
     find: 'Filter by request ID',
     empty: 'No operations yet. Long-running changes, such as creating a volume, appear here.',
     what: 'Action',

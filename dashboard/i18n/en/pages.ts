@@ -12,6 +12,7 @@ import { replication } from './replication.ts';
 import { secrets } from './secrets.ts';
 import { security } from './security.ts';
 import { stacks } from './stacks.ts';
+import { volumes } from './volumes.ts';
 import { vpn } from './vpn.ts';
 
 export const words = {
@@ -129,23 +130,7 @@ export const words = {
     importing: 'Importing',
     killed: 'Killed',
   } as Readonly<Record<string, string>>,
-  volumes: {
-    none: 'No volumes yet. Create a volume to get replicated block storage.',
-    empty: 'No volumes yet. Create a volume and attach it to a server.',
-    size: 'Size in GiB',
-    grow: 'Extend',
-    backUp: 'Back up',
-    copy: 'Clone',
-    copyOf: (name: string) => `${name} copy`,
-    backupNeeded: 'Incremental backups depend on this backup',
-    attachedTo: 'Attached to',
-    encrypted: 'Encrypted',
-    bootable: 'Bootable',
-    source: 'Source',
-    detach: 'Detach',
-    heldByDeleted:
-      'This volume is attached to a deleted server that can still be restored. Delete the server permanently to detach it. Volumes set to delete on termination are deleted with the server.',
-  },
+  volumes,
   networks,
   cluster,
   replication,

@@ -4,7 +4,7 @@ import { type AuditRecord, listAudit } from '../../api/audit.ts';
 import { servers } from '../../api/compute.ts';
 import { projects, roles, users } from '../../api/identity.ts';
 import { images } from '../../api/images.ts';
-import { volumes } from '../../api/volumes.ts';
+import { volumes } from '../../api/volumes/volumes.ts';
 import { Checkbox, Select } from '../../components/fields.tsx';
 import { Page } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';

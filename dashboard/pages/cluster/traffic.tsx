@@ -1,12 +1,10 @@
 /** The graphs of the whole cluster. */
 import { useMemo } from 'preact/hooks';
 import { type History, type HistorySpan, historySpans } from '../../api/cluster/overview.ts';
-import type { Point } from '../../api/usage/measures.ts';
-import { Chart, type ChartData } from '../../components/chart.tsx';
+import { Chart, type ChartData, pointsOf } from '../../components/chart.tsx';
 import { Card, Empty, Tabs } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
-import { integer, latency, size } from '../../i18n/index.ts';
-import { language } from '../../i18n/language.ts';
+import { latency, rate, size } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import type { Loading } from '../../live/collection.ts';
 import { queryParam, withQuery } from '../../routes.ts';
@@ -56,18 +54,8 @@ export function Traffic({
   );
 }
 
-/** One error in an hour must not read as none. */
-const rate = (value: number): string =>
-  value < 100
-    ? value.toLocaleString(language, { maximumSignificantDigits: 3 })
-    : integer(Math.round(value));
-
 function chartsOf({ times, series }: History): readonly ChartData[] {
-  const points = (name: string): Point[] =>
-    times.flatMap((time, at) => {
-      const value = series[name]?.[at];
-      return typeof value === 'number' ? [[time * 1_000, value] as const] : [];
-    });
+  const points = (name: string) => pointsOf(times, series[name] ?? []);
   const chart = (
     title: string,
     format: ChartData['format'],

@@ -7,7 +7,7 @@ import { deleteImage, images } from '../../api/images.ts';
 import { currentSession } from '../../api/session.ts';
 import { alarms, isFiring } from '../../api/usage/alarms.ts';
 import { budgets, shareOf } from '../../api/usage/budgets.ts';
-import { deleteVolume, volumes } from '../../api/volumes.ts';
+import { volumes } from '../../api/volumes/volumes.ts';
 import { Button } from '../../components/button.tsx';
 import { Card } from '../../components/layout.tsx';
 import { Name } from '../../components/name.tsx';
@@ -59,7 +59,12 @@ export function Attention() {
     )),
     ...disks.map((disk) => (
       <Need key={disk.id} name={disk.name || disk.id} href="/volumes" why={w.home.diskFailed}>
-        <Delete resource={disk} by={deleteVolume} />
+        <Button
+          kind="danger"
+          do={async () => (await import('../volumes/delete.tsx')).askToDelete(disk)}
+        >
+          {w.delete}
+        </Button>
       </Need>
     )),
     ...broken.map((image) => (

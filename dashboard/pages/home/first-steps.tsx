@@ -6,7 +6,7 @@ import { buckets } from '../../api/buckets/listing.ts';
 import { servers } from '../../api/compute.ts';
 import { securityGroups } from '../../api/network.ts';
 import { currentSession, isStorageOnly } from '../../api/session.ts';
-import { volumes } from '../../api/volumes.ts';
+import { volumes } from '../../api/volumes/volumes.ts';
 import { Button } from '../../components/button.tsx';
 import { Card } from '../../components/layout.tsx';
 import { ResourceName } from '../../components/name.tsx';

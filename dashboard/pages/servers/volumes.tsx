@@ -1,7 +1,7 @@
 /** The volumes that are attached to a server. */
 
 import { attach, attachmentsOf, detach, type Server } from '../../api/compute.ts';
-import { createVolume, defaultType, volumes } from '../../api/volumes.ts';
+import { createVolume, defaultType, volumes } from '../../api/volumes/volumes.ts';
 import { operands } from '../../command-arguments.ts';
 import { RowActions } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';

@@ -5,7 +5,7 @@ import { images } from '../../api/images.ts';
 import { networks } from '../../api/network.ts';
 import type { Parameter } from '../../api/stack-input.ts';
 import { subnets } from '../../api/topology.ts';
-import { volumes } from '../../api/volumes.ts';
+import { volumes } from '../../api/volumes/volumes.ts';
 import { Field, plainOptions, Select } from '../../components/fields.tsx';
 import { type Collection, type Named, useCollection } from '../../live/collection.ts';
 import { textFor } from './values.tsx';

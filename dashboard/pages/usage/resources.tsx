@@ -4,12 +4,13 @@ import { servers } from '../../api/compute.ts';
 import { images } from '../../api/images.ts';
 import { floatingIps } from '../../api/network.ts';
 import type { Span } from '../../api/usage/spans.ts';
-import { volumes } from '../../api/volumes.ts';
+import { volumes } from '../../api/volumes/volumes.ts';
 import { Section } from '../../components/layout.tsx';
 import { numberColumn, Table, textColumn, timeColumn } from '../../components/table.tsx';
 import { amount, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { type Named, useCollection } from '../../live/collection.ts';
+import { typeName } from '../volumes/type-name.ts';
 import type { SpansProps } from './groups.tsx';
 import { sumOf } from './sums.ts';
 
@@ -51,5 +52,7 @@ export function Resources({ spans, period }: SpansProps) {
 function detailsOf({ facts }: Span): string {
   const { flavor, size_gib: size, type } = facts;
   if (flavor !== undefined) return String(flavor);
-  return size === undefined ? '' : [`${size} GiB`, type].filter(Boolean).join(' · ');
+  return size === undefined
+    ? ''
+    : [`${size} GiB`, type && typeName(String(type))].filter(Boolean).join(' · ');
 }

@@ -1,23 +1,22 @@
 /** A volume's actions and their forms. */
 
-import { createBackup } from '../../api/backups.ts';
 import { attach, deletedServers, detach, servers, settleDeletedServer } from '../../api/compute.ts';
 import { isStorageOnly } from '../../api/session.ts';
+import { createBackup } from '../../api/volumes/backups.ts';
 import {
   beginVolume,
   createSnapshot,
   defaultType,
-  deleteVolume,
   extendVolume,
   renameVolume,
   type Volume,
   volumeTypes,
-} from '../../api/volumes.ts';
+} from '../../api/volumes/volumes.ts';
 import { operands, optional } from '../../command-arguments.ts';
-import { type ActionList, deleteAction } from '../../components/actions.tsx';
+import type { ActionList } from '../../components/actions.tsx';
 import { Commands } from '../../components/command.tsx';
 import { showDialog } from '../../components/dialog.tsx';
-import { Field, plainOptions, Select, useFields } from '../../components/fields.tsx';
+import { Field, Select, useFields } from '../../components/fields.tsx';
 import { confirmAction, FormDialog, namingAction } from '../../components/form.tsx';
 import { displayName } from '../../components/name.tsx';
 import { VolumePrice } from '../../components/price.tsx';
@@ -25,6 +24,9 @@ import { notify } from '../../components/toasts.tsx';
 import { inlineName, w } from '../../i18n/index.ts';
 import { p } from '../../i18n/pages.ts';
 import { useCollection } from '../../live/collection.ts';
+import { askToDelete } from './delete.tsx';
+import { NewExport } from './exports.tsx';
+import { typeName } from './type-name.ts';
 
 /** New snapshots, backups and clones get a default name in the list, and a prompt on the page. */
 export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): ActionList {
@@ -33,7 +35,9 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
   const dated = `${name} ${new Date().toISOString().slice(0, 16).replace('T', ' ')}`;
   const isAvailable = status === 'available';
   const disabled = !isAvailable && status !== 'in-use';
-  const serverId = isStorageOnly() ? undefined : volume.attachments[0]?.server_id;
+  const serverId = isStorageOnly()
+    ? undefined
+    : volume.attachments.find((one) => one.server_id)?.server_id;
   const deleted = deletedServers.items.value?.find((server) => server.id === serverId);
   const copying: typeof namingAction = (label, icon, initial, create) => ({
     ...namingAction(label, icon, initial, create),
@@ -44,6 +48,12 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
     disabled,
   });
   return [
+    {
+      label: p.volumes.exports.create,
+      icon: 'connect',
+      disabled,
+      run: () => showDialog(<NewExport volume={volume} />),
+    },
     isAvailable &&
       !isStorageOnly() && {
         label: p.server.attachDisk,
@@ -74,7 +84,11 @@ export function volumeActions(volume: Volume, place: 'list' | 'page' = 'list'): 
     },
     namingAction(p.buckets.modes.rename, 'edit', name, (chosen) => renameVolume(id, chosen)),
     {
-      ...deleteAction(volume, deleteVolume, true),
+      label: w.delete,
+      icon: 'delete',
+      inline: 'icon',
+      isDangerous: true,
+      run: () => askToDelete(volume),
       disabled: !isAvailable && !status.startsWith('error'),
     },
   ];
@@ -86,15 +100,15 @@ export function NewVolume() {
   const types = useCollection(volumeTypes) ?? [];
   const usual = useCollection(defaultType)?.[0]?.name ?? '';
   const [{ name, gibs, type }, bind] = useFields({ name: '', gibs: '10', type: usual });
+  const chosen = type === usual ? '' : type;
+  const options = types.map((one) => ({ id: one.name, name: typeName(one.name) }));
   const submit = () =>
-    beginVolume({ name, size: Number(gibs), ...(type && { volume_type: type }) });
+    beginVolume({ name, size: Number(gibs), ...(chosen && { volume_type: chosen }) });
   return (
     <FormDialog title={w.forms.volume} submit={submit} errors={errors}>
       <Field label={w.name} {...bind('name')} focus required />
       <Field label={p.volumes.size} type="number" min={1} {...bind('gibs')} required />
-      {types.length > 1 && (
-        <Select label={w.type} options={plainOptions(types.map(displayName))} {...bind('type')} />
-      )}
+      {types.length > 1 && <Select label={w.type} options={options} {...bind('type')} />}
       <VolumePrice sizeGib={Number(gibs)} type={type} />
       <Commands
         lines={[
@@ -104,7 +118,7 @@ export function NewVolume() {
             'create',
             '--size',
             gibs,
-            ...optional('--type', type),
+            ...optional('--type', chosen),
             ...operands(name || 'NAME'),
           ],
         ]}

@@ -1,6 +1,6 @@
 /** The state of a volume's mirror in another region. */
 import { mirrorsOf } from '../../api/cluster/regions.ts';
-import type { Volume } from '../../api/volumes.ts';
+import type { Volume } from '../../api/volumes/volumes.ts';
 import { Section } from '../../components/layout.tsx';
 import { LoadProblem } from '../../components/problem.tsx';
 import { KnownState } from '../../components/state.tsx';

@@ -1,8 +1,8 @@
 /** Volumes and snapshots. */
-import { sleep } from '../backoff.ts';
-import { Collection, type Named } from '../live/collection.ts';
-import { type Call, call } from './http.ts';
-import { sessionIdOf } from './session.ts';
+import { sleep } from '../../backoff.ts';
+import { Collection, type Named } from '../../live/collection.ts';
+import { type Call, call } from '../http.ts';
+import { sessionIdOf } from '../session.ts';
 
 export interface Volume extends Named {
   readonly status: string;
@@ -13,7 +13,13 @@ export interface Volume extends Named {
   readonly replication_status: string | null;
   readonly bootable: string;
   readonly created_at: string;
-  readonly attachments: readonly { readonly server_id: string }[];
+  readonly attachments: readonly {
+    readonly attachment_id: string;
+    readonly server_id: string | null;
+    /** An export has the host `export`, and its name as the device. */
+    readonly host_name: string | null;
+    readonly device: string | null;
+  }[];
   readonly snapshot_id: string | null;
   readonly source_volid: string | null;
 }
@@ -31,17 +37,22 @@ export const callVolumeApi = async <T>(path: string, options: Call = {}): Promis
 
 const pageMax = 1_000;
 
-export const volumes = new Collection<Volume>(async () => {
-  const all: Volume[] = [];
+export async function listAll<T extends Named>(
+  kind: 'volumes' | 'snapshots' | 'backups',
+): Promise<readonly T[]> {
+  const all: T[] = [];
   for (let page = 0; all.length === page * pageMax; page++) {
     const marker = all.at(-1)?.id;
     const query = new URLSearchParams({ limit: String(pageMax), ...(marker && { marker }) });
-    all.push(
-      ...(await callVolumeApi<{ volumes: readonly Volume[] }>(`/volumes/detail?${query}`)).volumes,
+    const found = await callVolumeApi<Record<typeof kind, readonly T[]>>(
+      `/${kind}/detail?${query}`,
     );
+    all.push(...found[kind]);
   }
   return all;
-});
+}
+
+export const volumes = new Collection<Volume>(() => listAll('volumes'));
 
 /** The default volume type, on which the price may depend. */
 export const defaultType = new Collection<Named>(async () => [
@@ -74,10 +85,7 @@ export const deletedVolumes = new Collection<Volume>(
     (await callVolumeApi<{ volumes: readonly Volume[] }>('/volumes/detail?status=deleted')).volumes,
 );
 
-export const snapshots = new Collection<Snapshot>(
-  async () =>
-    (await callVolumeApi<{ snapshots: readonly Snapshot[] }>('/snapshots/detail')).snapshots,
-);
+export const snapshots = new Collection<Snapshot>(() => listAll('snapshots'));
 
 export interface VolumeSpec {
   readonly volume_type?: string;
@@ -87,10 +95,12 @@ export interface VolumeSpec {
   readonly source_volid?: string;
 }
 
-export async function beginVolume(volume: VolumeSpec): Promise<string> {
+/** `asOf` is the point in time of the source volume to clone. */
+export async function beginVolume(volume: VolumeSpec, asOf?: string): Promise<string> {
+  const hints = asOf && { 'OS-SCH-HNT:scheduler_hints': { 'pileus:as-of': asOf } };
   const created = await callVolumeApi<{ volume: Volume }>('/volumes', {
     method: 'POST',
-    body: { volume },
+    body: { volume, ...hints },
   });
   volumes.touch();
   return created.volume.id;
@@ -142,9 +152,9 @@ export async function createSnapshot(volume_id: string, name: string): Promise<v
   snapshots.touch();
 }
 
-export async function revertTo({ id, volume_id }: Snapshot): Promise<void> {
+export async function revertTo({ id, volume_id }: Snapshot, keepalive: boolean): Promise<void> {
   const body = { revert: { snapshot_id: id } };
-  await callVolumeApi(`/volumes/${volume_id}/action`, { method: 'POST', body });
+  await callVolumeApi(`/volumes/${volume_id}/action`, { method: 'POST', body, keepalive });
   volumes.touch();
 }
 

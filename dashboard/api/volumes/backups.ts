@@ -1,7 +1,7 @@
 /** Volume backups. */
-import { Collection, type Named } from '../live/collection.ts';
-import { Problem } from './http.ts';
-import { callVolumeApi, type Volume, volumes } from './volumes.ts';
+import { Collection, type Named } from '../../live/collection.ts';
+import { Problem } from '../http.ts';
+import { callVolumeApi, listAll, type Volume, volumes } from './volumes.ts';
 
 export interface Backup extends Named {
   readonly status: string;
@@ -10,12 +10,12 @@ export interface Backup extends Named {
   /** In GiB. */
   readonly size: number;
   readonly created_at: string;
+  /** When its data was captured. */
+  readonly data_timestamp: string | null;
   readonly has_dependent_backups: boolean;
 }
 
-export const backups = new Collection<Backup>(
-  async () => (await callVolumeApi<{ backups: readonly Backup[] }>('/backups/detail')).backups,
-);
+export const backups = new Collection<Backup>(() => listAll('backups'));
 
 /** Incremental if the volume service supports that, otherwise full. */
 export async function createBackup({ id, status }: Volume, name: string): Promise<void> {
@@ -35,11 +35,15 @@ export async function createBackup({ id, status }: Volume, name: string): Promis
   backups.touch();
 }
 
-/** Restores into a new volume. */
-export async function restoreBackup(id: string, name: string): Promise<void> {
-  await callVolumeApi(`/backups/${id}/restore`, { method: 'POST', body: { restore: { name } } });
+/** Restores into a new volume, and returns its ID. */
+export async function restoreBackup(id: string, name: string): Promise<string> {
+  const { restore } = await callVolumeApi<{ restore: { volume_id: string } }>(
+    `/backups/${id}/restore`,
+    { method: 'POST', body: { restore: { name } } },
+  );
   volumes.touch();
   backups.touch();
+  return restore.volume_id;
 }
 
 export const deleteBackup = (id: string, keepalive = false): Promise<void> =>

@@ -1,0 +1,96 @@
+/** German texts about volumes. */
+import type { PageWords } from '../en/pages.ts';
+
+export const volumes: PageWords['volumes'] = {
+  none: 'Noch keine Datenträger. Erstellen Sie einen, um replizierten Blockspeicher zu erhalten.',
+  empty: 'Noch keine Datenträger. Erstellen Sie einen und hängen Sie ihn an einen Server an.',
+  size: 'Größe in GiB',
+  grow: 'Erweitern',
+  backUp: 'Sichern',
+  copy: 'Klonen',
+  copyOf: (name) => `${name} Kopie`,
+  backupNeeded: 'Inkrementelle Sicherungen hängen von dieser ab',
+  attachedTo: 'Angehängt an',
+  encrypted: 'Verschlüsselt',
+  bootable: 'Startfähig',
+  source: 'Quelle',
+  detach: 'Trennen',
+  heldByDeleted:
+    'Dieser Datenträger hängt an einem gelöschten, noch wiederherstellbaren Server. Löschen Sie den Server endgültig, um ihn zu trennen. Datenträger mit „Löschen bei Beendigung“ werden mitgelöscht.',
+  defaultType: 'Standard',
+  provisioned: 'Bereitgestellt',
+  used: 'Belegt',
+  snapshotSpace: 'Nur Snapshots',
+  snapshotSpaceWhy: 'Überschriebene Daten, die Snapshots oder Klone halten',
+  durability: 'Dauerhaftigkeit',
+  durabilities: { local: 'Lokal', replicated: 'Repliziert' },
+  durabilityWhy: {
+    local: 'Ein Flush wartet auf eine Platte; die Replikate folgen',
+    replicated: 'Ein Flush wartet auf die Mehrheit der Replikate',
+  },
+  mirrorLag: 'Rückstand des Spiegels',
+  clients: 'Clients',
+  connectedClients: 'Verbundene Clients',
+  noClients: 'Kein Client ist verbunden.',
+  clientKinds: { server: 'Server', nbd: 'NBD-Client', iscsi: 'iSCSI-Target' },
+  connectedSince: (time) => `seit ${time}`,
+  incomplete: 'Eine Maschine des Clusters antwortet nicht. Ihre Clients und deren I/O fehlen hier.',
+  noIo: 'In diesem Zeitraum wurden keine Lese- oder Schreibzugriffe erfasst.',
+  charts: { throughput: 'Durchsatz pro Sekunde', latency: 'Mittlere Latenz', flush: 'Flush' },
+  deleting: {
+    data: (size) => `Dieser Datenträger enthält ${size} Daten, die mit ihm gelöscht werden.`,
+    unknownData: 'Dieser Datenträger kann Daten enthalten, die mit ihm gelöscht werden.',
+    snapshots: (count) =>
+      count === 1
+        ? 'Sein Snapshot wird ebenfalls gelöscht.'
+        : `Seine ${count} Snapshots werden ebenfalls gelöscht.`,
+  },
+  points: {
+    title: 'Wiederherstellungspunkte',
+    hint: 'Ein Klon ist ein neuer Datenträger. Zurücksetzen lässt sich nur ein unbenutzter Datenträger, und nur auf seinen neuesten Snapshot.',
+    empty: 'Noch keine Wiederherstellungspunkte. Erstellen Sie einen Snapshot oder eine Sicherung.',
+    kinds: { snapshot: 'Snapshot', backup: 'Sicherung' },
+    now: 'Jetzt',
+    anyTime: 'Jeder Zeitpunkt der Aufbewahrungsfrist lässt sich klonen',
+    retention: 'Beginn der Aufbewahrungsfrist',
+    cloneAt: 'Zeitpunkt klonen',
+    between: (time) => `Zwischen ${time} und jetzt, in Ihrer Zeitzone.`,
+  },
+  exports: {
+    title: 'Exporte',
+    create: 'Exportieren',
+    hint: 'Über einen Export nutzt ein Host außerhalb dieser Cloud den Datenträger. Geben Sie jedem Host einen eigenen.',
+    empty:
+      'Keine Exporte. Exportieren Sie den Datenträger, um ihn mit libvirt, QEMU oder einem NBD- oder iSCSI-Client zu nutzen.',
+    badName:
+      'Wählen Sie einen Namen, den kein anderer Export dieses Datenträgers hat: bis zu 64 Zeichen aus a–z, 0–9, - und _.',
+    protocol: 'Protokoll',
+    protocols: {
+      nbd: 'libvirt, QEMU, Linux',
+      tls: 'Dasselbe, verschlüsselt',
+      iscsi: 'Windows, VMware, andere',
+    },
+    access: 'Zugriff',
+    readOnly: 'Nur lesen',
+    readWrite: 'Lesen und schreiben',
+    states: { active: 'Aktiv', attaching: 'Wird erstellt', detaching: 'Wird entfernt' },
+    remove: 'Entfernen',
+    removeNamed: (name) => `Export ${name} entfernen`,
+    removeWhy:
+      'Seine Clients werden sofort getrennt, und seine Zugangsdaten werden ungültig. Hängen Sie den Datenträger zuvor auf dem Host aus. Die Daten bleiben erhalten.',
+    connectTo: (name) => `Mit Export ${name} verbinden`,
+    secret:
+      'Diese Texte enthalten die Zugangsdaten. Wer sie hat, kann auf den Datenträger zugreifen.',
+    snippets: {
+      libvirt_setup: 'Führen Sie zuerst dies als root auf dem Host aus:',
+      libvirt: 'Fügen Sie diese Platte den Geräten der Domain hinzu:',
+      libvirt_commandline:
+        'Vor libvirt 9.2 verbindet sich diese Platte nicht neu. Fügen Sie der Domain stattdessen dies hinzu:',
+      qemu_setup: 'Führen Sie zuerst dies auf dem Host aus:',
+      qemu: 'Ergänzen Sie den QEMU-Befehl um diese Optionen:',
+      nbd_client: 'Führen Sie dies als root auf dem Host aus:',
+      iscsiadm: 'Führen Sie dies als root auf dem Host aus:',
+      uri: 'Für qemu-img und andere Programme, die eine URI annehmen:',
+    },
+  },
+};

@@ -1,0 +1,166 @@
+/** A volume's restore points, newest first: snapshots, backups and its retention period. */
+import { useSignal } from '@preact/signals';
+import { useMemo } from 'preact/hooks';
+import { type Backup, backups, restoreBackup } from '../../api/volumes/backups.ts';
+import { beginVolume, type Snapshot, snapshots, type Volume } from '../../api/volumes/volumes.ts';
+import { operands } from '../../command-arguments.ts';
+import { type Action, RowActions } from '../../components/actions.tsx';
+import { Button } from '../../components/button.tsx';
+import { Commands } from '../../components/command.tsx';
+import { showDialog } from '../../components/dialog.tsx';
+import { Field, useFields } from '../../components/fields.tsx';
+import { FormDialog, namingAction } from '../../components/form.tsx';
+import { Icon } from '../../components/icon.tsx';
+import { Card, Empty } from '../../components/layout.tsx';
+import { displayName, Name } from '../../components/name.tsx';
+import { LoadProblem } from '../../components/problem.tsx';
+import { KnownState } from '../../components/state.tsx';
+import { dateOf, moment, w } from '../../i18n/index.ts';
+import { p } from '../../i18n/pages.ts';
+import { useCollection } from '../../live/collection.ts';
+import { isDeleting } from '../../live/pending-deletes.ts';
+import { go } from '../../routes.ts';
+import { backupActions, snapshotActions } from './copies.tsx';
+
+interface RestorePoint {
+  readonly id: string;
+  readonly kind: 'snapshot' | 'backup' | 'history';
+  readonly name: string;
+  readonly time: string;
+  readonly status: string;
+  readonly actions: readonly Action[];
+}
+
+interface TimelineProps {
+  readonly volume: Volume;
+  /** The start of the retention period, if the volume has one. */
+  readonly since: string | undefined;
+}
+
+const words = p.volumes.points;
+const batchSize = 20;
+
+const openClone = (id: string) => go(`/volumes/${id}`);
+
+export function Timeline({ volume, since }: TimelineProps) {
+  const count = useSignal(batchSize);
+  const isOwn = ({ id, volume_id }: Snapshot | Backup) =>
+    volume_id === volume.id && !isDeleting(id);
+  const pointOf = (row: Snapshot | Backup, clone: (name: string) => Promise<string>) => {
+    const initial = p.volumes.copyOf(displayName(volume));
+    const action: Action = {
+      ...namingAction(p.volumes.copy, 'copy', initial, (name) => clone(name).then(openClone)),
+      inline: 'text',
+      disabled: row.status !== 'available',
+    };
+    return [{ id: row.id, name: displayName(row), status: row.status }, action] as const;
+  };
+  const points: RestorePoint[] = [];
+  for (const row of useCollection(snapshots)?.filter(isOwn) ?? []) {
+    const [point, clone] = pointOf(row, (name) => beginVolume({ name, snapshot_id: row.id }));
+    const actions = [clone, ...snapshotActions(row, volume)];
+    points.push({ ...point, kind: 'snapshot', time: row.created_at, actions });
+  }
+  for (const row of useCollection(backups)?.filter(isOwn) ?? []) {
+    const [point, clone] = pointOf(row, (name) => restoreBackup(row.id, name));
+    const time = row.data_timestamp ?? row.created_at;
+    points.push({ ...point, kind: 'backup', time, actions: [clone, ...backupActions(row)] });
+  }
+  if (since !== undefined) {
+    const point = { id: '', name: words.retention, status: 'available', actions: [] };
+    points.push({ ...point, kind: 'history', time: since });
+  }
+  const msOf = ({ time }: RestorePoint) => dateOf(time).getTime();
+  points.sort((a, b) => msOf(b) - msOf(a));
+  const retained = points.findIndex(({ kind }) => kind === 'history');
+  return (
+    <Card title={words.title} hint={words.hint}>
+      <LoadProblem of={snapshots} />
+      <LoadProblem of={backups} />
+      {points.length === 0 && <Empty icon="history" text={words.empty} />}
+      <ol class="timeline">
+        {since !== undefined && (
+          <li class="retained">
+            <Icon name="history" />
+            <div>
+              {words.now}
+              <small>{words.anyTime}</small>
+            </div>
+            <Button icon="copy" do={() => showDialog(<CloneAt volume={volume} since={since} />)}>
+              {words.cloneAt}
+            </Button>
+          </li>
+        )}
+        {points.slice(0, count.value).map((point, at) => (
+          <Entry key={point.id} point={point} isRetained={at < retained} />
+        ))}
+      </ol>
+      {points.length > count.value && (
+        <Button do={() => (count.value += batchSize)}>{p.cluster.showMore}</Button>
+      )}
+    </Card>
+  );
+}
+
+function Entry({
+  point: { kind, name, time, status, actions },
+  isRetained,
+}: {
+  readonly point: RestorePoint;
+  readonly isRetained: boolean;
+}) {
+  return (
+    <li class={isRetained ? 'retained' : undefined}>
+      <Icon name={kind} />
+      <div>
+        <span>
+          <Name of={name} />{' '}
+          {status !== 'available' && <KnownState of={status} words={p.volumeStates} />}
+        </span>
+        <small>
+          {moment(time)}
+          {kind !== 'history' && ` · ${words.kinds[kind]}`}
+        </small>
+      </div>
+      <RowActions of={actions} name={name} />
+    </li>
+  );
+}
+
+/** The value of a `datetime-local` field, in the browser's time zone. */
+function localTime(ms: number): string {
+  const offsetMs = new Date(ms).getTimezoneOffset() * 60_000;
+  return new Date(ms - offsetMs).toISOString().slice(0, 19);
+}
+
+function CloneAt({ volume, since }: { readonly volume: Volume; readonly since: string }) {
+  const now = useMemo(() => localTime(Date.now()), []);
+  const initial = { name: p.volumes.copyOf(displayName(volume)), time: now };
+  const [{ name, time }, bind] = useFields(initial);
+  const asOf = new Date(time).toJSON() ?? '';
+  const submit = () => beginVolume({ name, source_volid: volume.id }, asOf);
+  const source = ['--source', volume.id, '--hint', `pileus:as-of=${asOf}`];
+  return (
+    <FormDialog
+      title={words.cloneAt}
+      kind="middle"
+      submit={() => submit().then(openClone)}
+      errors={{ time: /history/ }}
+    >
+      <Field
+        label={w.activity.begun}
+        type="datetime-local"
+        step={1}
+        hint={words.between(moment(since))}
+        {...bind('time')}
+        focus
+        required
+      />
+      <Field label={w.name} {...bind('name')} required />
+      <Commands
+        lines={[['openstack', 'volume', 'create', ...source, ...operands(name)]]}
+        send={submit}
+      />
+    </FormDialog>
+  );
+}

@@ -1,0 +1,185 @@
+/** The volume pages of `--only storage`, as a project member with an NBD client. */
+// @needs chromium
+
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { until } from '#common/testing/until';
+import { dataFolder } from '#membership/folder/data-folder';
+import { call } from '#server/operator/client';
+import { Client, command } from '../../block-gateway/testing/raw-nbd-client.ts';
+import { TestCloud } from '../support/cloud.ts';
+import { checkPage } from './dashboard/check-pages.ts';
+import { DashboardUser } from './dashboard/dashboard-user.ts';
+
+const mib = 2 ** 20;
+let cloud: TestCloud;
+let person: DashboardUser;
+let client: Client;
+let path: string;
+
+beforeAll(async () => {
+  cloud = await TestCloud.start('dashboard-volumes', '', ['--only', 'storage']);
+  const user = { project: 'team', name: 'ada', password: 'correct horse', role: 'member' };
+  await call(dataFolder(cloud.data), 'user-create', user);
+  person = await DashboardUser.before(cloud);
+  await person.logIn();
+  const type = await person.page.request.post(`${person.home}api/volume/v3/types`, {
+    headers: { 'X-Pileus-Dashboard': 'idle' },
+    data: { volume_type: { name: 'retained', extra_specs: { 'pileus:retention': '3600' } } },
+  });
+  expect(type.status()).toBe(200);
+  // The next login clears the cookies, without which the open page's requests would fail.
+  await person.page.goto('about:blank');
+  await person.holdUndo();
+  await person.logIn(user.name, user.password);
+});
+
+afterAll(async () => {
+  client?.socket.destroy();
+  await person?.close();
+  await cloud?.remove();
+});
+afterEach(() => expect(person.faults.splice(0)).toEqual([]));
+
+const sees = (text: string | RegExp) => person.page.getByText(text).first().waitFor();
+const tile = (label: string, value: string) =>
+  person.page.locator('.tile', { hasText: label }).getByText(value, { exact: true }).waitFor();
+
+async function write(mibs: number): Promise<void> {
+  const request = { type: command.write, length: mibs * mib };
+  expect(await client.call(request, Buffer.alloc(request.length, 7))).toHaveLength(0);
+  expect(await client.call({ type: command.flush })).toHaveLength(0);
+}
+
+async function createVolume(name: string, type: string): Promise<void> {
+  await person.show('volumes?new');
+  await person.field('Type').selectOption({ label: type });
+  await person.submit({ Name: name, 'Size in GiB': '1' });
+  await person.row(name).getByText('Available').waitFor();
+}
+
+test('an export gives the texts for a host, whose client and I/O are shown', async () => {
+  const { page } = person;
+  await createVolume('ledger', 'retained');
+  await person.link('ledger').click();
+  await person.button('Export').click();
+  path = new URL(page.url()).pathname.slice(1);
+  await person.submit({ Name: 'a b' }, /Choose a name/);
+  await person.submit({ Name: 'kvm1' });
+  await sees(/<disk type=.network/);
+  await checkPage(person, 'volume-export');
+  await person.button('nbd-client').click();
+  await page.locator('dialog code').getByText('nbd-client').waitFor();
+  await person.button('URI').click();
+  const uri = new URL(String(await page.locator('dialog code').getByText(/^nbd:/).textContent()));
+  await person.button('Close').click();
+
+  client = new Client(Number(uri.port));
+  await client.enter(uri.pathname.slice(1));
+  await write(4);
+  await person.button('Create snapshot').click();
+  await person.submit({ Name: 'monday' });
+  await until(async () => expect(await person.button('Clone monday').isEnabled()).toBe(true));
+  await write(1);
+  await tile('Used', '4 MiB');
+  await tile('Snapshots only', '1 MiB');
+  await page.locator('.rows li', { hasText: /kvm1 127\.0\.0\.1/ }).waitFor();
+  await page
+    .locator('.field', { hasText: 'Mean latency' })
+    .getByText(/\d ms$/)
+    .first()
+    .waitFor();
+  expect(await person.button('Revert to snapshot monday').isDisabled()).toBe(true);
+  await checkPage(person, 'volume');
+});
+
+test('the list has the figures of all its rows from one request', async () => {
+  await createVolume('empty', 'Default');
+  await person.show('account');
+  await write(1);
+  const asked = new Set<string | null>();
+  person.page.on('request', (request) => {
+    const { pathname, searchParams } = new URL(request.url());
+    if (pathname.endsWith('/volume-statistics')) asked.add(searchParams.get('ids'));
+  });
+  await person.show('volumes');
+  await person.row('ledger').getByText('IOPS').waitFor();
+  expect([...asked].map((ids) => ids?.split(',').length)).toEqual([2]);
+  const cells = await person.row('ledger').locator('td[data-label]').allTextContents();
+  expect(cells.join('|')).toContain('In use|1 GiB|4 MiB|1 MiB|Local|retained|1kvm1|');
+  expect(await person.page.locator('main').textContent()).not.toContain('__DEFAULT__');
+  await checkPage(person, 'volume-list');
+});
+
+test('removing the export disconnects its client', async () => {
+  await person.show(path);
+  await person.button('Remove kvm1').click();
+  await person.submit();
+  await client.gone();
+  await sees('No client is connected.');
+});
+
+test('a late failure appears with its cause, also after a reload, until it is dismissed', async () => {
+  await person.show('volumes');
+  await person.button('Revert to snapshot monday').click();
+  // A client of the operator's socket connects before the revert begins.
+  const { nbd_unix = '' } = await call(dataFolder(cloud.data), 'volume-show', {
+    volume: path.slice('volumes/'.length),
+  });
+  client = await Client.open(nbd_unix);
+  await person.skipUndo();
+  const failure = person.page.getByRole('alert').filter({ hasText: /Revert volume.*in use/s });
+  await failure.waitFor();
+  await person.page.reload();
+  await failure.waitFor();
+  await checkPage(person, 'volume-failure');
+  // Another browser finds it on the volume's page.
+  await person.page.evaluate("localStorage.removeItem('requests')");
+  await person.page.goto(person.home + path);
+  await failure.waitFor();
+  await person.button('Dismiss').click();
+  await person.page.reload();
+  await tile('Used', '4 MiB');
+  expect(await failure.count()).toBe(0);
+  client.socket.destroy();
+});
+
+test('the timeline clones a snapshot and a point in time', async () => {
+  await person.button('Clone monday').click();
+  await person.submit({ Name: 'from snapshot' });
+  await person.page.getByRole('heading', { name: 'from snapshot' }).waitFor();
+  await tile('Used', '4 MiB');
+  await person.show(path);
+  await person.button('Clone a point in time').click();
+  await person.submit({ Time: '2020-01-01T00:00' }, /no history/);
+  expect(person.faults.splice(0)).toEqual([expect.stringContaining('400')]);
+  await person.button('Cancel').click();
+  await person.button('Clone a point in time').click();
+  await checkPage(person, 'volume-clone');
+  await person.submit({ Name: 'from history' });
+  await person.page.getByRole('heading', { name: 'from history' }).waitFor();
+  await tile('Used', '4 MiB');
+});
+
+test('deleting asks first, unless the volume is empty', async () => {
+  await person.show('volumes');
+  await person.button('Delete empty').click();
+  await person.skipUndo();
+  await person.button('Restore empty').waitFor();
+  await person.button('Delete ledger').click();
+  await sees(/holds 4 MiB of data.*snapshot is deleted too/);
+  await person.submit();
+  await person.button('Restore ledger').click();
+  await person.link('ledger').first().waitFor();
+});
+
+test.each(['de', 'ar'])('the pages fit a phone in the language %s', async (language) => {
+  await person.page.evaluate(`localStorage.setItem('language', '${language}')`);
+  for (const [name, address, last] of [
+    ['list', 'volumes', '.dense progress'],
+    ['page', `${path}?span=hour`, '.chart'],
+  ] as const) {
+    await person.page.goto(person.home + address);
+    await person.page.locator(last).first().waitFor();
+    await checkPage(person, `volume-${name}-${language}`);
+  }
+});
