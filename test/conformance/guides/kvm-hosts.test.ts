@@ -11,7 +11,7 @@ import { scriptOf } from './guide-script.ts';
 
 const before = `virsh create /dev/stdin --paused <<<"$guest"; virsh define /dev/stdin <<<"$guest"`;
 const guest = `<domain type='qemu'><name>guest1</name><uuid>${'1'.repeat(32)}</uuid>
-  <memory unit='MiB'>64</memory><os><type>hvm</type></os><devices/></domain>`;
+  <memory unit='MiB'>64</memory><os><type>hvm</type></os><features><acpi/></features><devices/></domain>`;
 
 const after = `virsh domblklist guest1 | grep -c '^ vd' | sed 's/^/attached: /'
 virsh destroy guest1; virsh start guest1 --paused
