@@ -28,7 +28,8 @@ const idle = {
 };
 
 export async function describeVolume(db: Db | Tx, id: string): Promise<VolumeDescription> {
-  const row = await requireVolumeRow({ db }, id);
+  // Release 0.3 stores every column that it receives, so newer ones must stay in this region.
+  const { needs_adoption: _, ...row } = await requireVolumeRow({ db }, id);
   const type = await requireType(db, row.type_id);
   const qos =
     type.qos_id === null ? undefined : await findRow(db, 'volume_qos', { id: type.qos_id });
@@ -71,6 +72,7 @@ export async function saveOffered(
     ...offered.row,
     // In a restored database, a held operation keeps its volume.
     ...(from === undefined ? before : idle),
+    needs_adoption: before?.needs_adoption ?? 0,
     type_id: typeId,
     zone: core.settings.zone,
     size_gib: Math.max(Math.ceil(offered.sizeBytes / 2 ** 30), before?.size_gib ?? 0),
