@@ -7,7 +7,12 @@
 import { type Static, Type } from 'typebox';
 import { Value } from 'typebox/value';
 import { type Container, type ContainerName, createRecords, regionsOf } from '#objects';
-import type { BucketRegions, RegionCopy, SharedRegionState } from '#objects/for-replicator';
+import {
+  type BucketRegions,
+  defaultPolicy,
+  type RegionCopy,
+  type SharedRegionState,
+} from '#objects/for-replicator';
 import type { BucketSite } from '../bucket-calls.ts';
 import { isLost } from '../bucket-settings.ts';
 
@@ -33,10 +38,12 @@ export const joinedNames = ({ link }: BucketSite): string[] =>
 /** The bucket's copies without those of removed regions, which become `missing`. */
 export function withoutLost(
   site: BucketSite,
-  { copies: all, awaited, missing = [], filling = [] }: SharedRegionState,
+  { policy, copies: all, awaited, missing = [], filling = [] }: SharedRegionState,
 ): { copies: RegionCopy[]; awaited: string[]; missing: string[]; filling: string[] } {
   const copies = all.filter((copy) => !isLost(site, copy));
-  const lost = all.filter((copy) => isLost(site, copy) && !copy.isLeaving);
+  // After a rollback of its home, a bucket can have a copy that its policy does not ask for.
+  const asked = policy === defaultPolicy ? [] : all;
+  const lost = asked.filter((copy) => isLost(site, copy) && !copy.isLeaving);
   const isLeft = (tag: string) => copies.some((copy) => copy.tag === tag);
   return {
     copies,
