@@ -224,7 +224,9 @@ test('operations are held, and status and doctor show the remedy', async () => {
 });
 
 test('every key that stored data needs is available', async () => {
-  await api.ok('PUT', `/os-quota-sets/${api.project}`, { quota_set: { gigabytes: 100, volumes: 20 } });
+  await api.ok('PUT', `/os-quota-sets/${api.project}`, {
+    quota_set: { gigabytes: 100, volumes: 20 },
+  });
   for (const id of [created.rotated, created.retyped, created.newer]) await expectData(id);
   expect((await show('volume', created.retyped)).volume_type).toBe('sealed');
   expect(fs.existsSync(join(cloud.data, 'secrets', 'volume-key-mine'))).toBe(true);
