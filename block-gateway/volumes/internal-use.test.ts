@@ -1,9 +1,12 @@
 /** The gateway's own work, such as releasing a snapshot, does not count as use of a volume. */
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { createMetrics, MemoryDisk, seededRandom, silentLogger, VirtualClock } from '#common';
 import { compressSync, smallSettings } from '../testing/engine-fixture.ts';
 import { MemoryStore } from '../testing/memory-store.ts';
 import { sectorBytes } from '../volume/units.ts';
+import type { Volume } from '../volume/volume.ts';
+import { OpenVolumes } from './open-volumes.ts';
 import { createVolumes } from './volumes.ts';
 
 test('a revert succeeds while the gateway releases a snapshot, but not while a client is attached', async () => {
@@ -45,4 +48,23 @@ test('a revert succeeds while the gateway releases a snapshot, but not while a c
   expect(first).toEqual(Buffer.alloc(sectorBytes, 's'));
   again.release();
   await volumes.close();
+});
+
+test('work that waits for the volume to close fails when a client attaches meanwhile', async () => {
+  const opening = Promise.withResolvers<Volume>();
+  const held = new OpenVolumes({
+    clock: new VirtualClock(),
+    settings: smallSettings,
+    log: silentLogger,
+    open: () => opening.promise,
+    onLeft: () => {},
+  });
+  const recovery = held.within('v', async () => {});
+  const handover = held.whileClosed('v', async () => {});
+  // The handover waits for the recovery by now.
+  await setImmediate();
+  const client = held.open('v');
+  await expect(handover).rejects.toMatchObject({ code: 'volume-in-use' });
+  opening.resolve({} as Volume);
+  await Promise.all([recovery, client]);
 });

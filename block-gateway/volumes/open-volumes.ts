@@ -20,7 +20,7 @@ interface Held {
   /** Counts clients and the gateway's own short operations, such as releasing a snapshot. */
   users: number;
   clients: number;
-  /** Called when `users` reaches 0. */
+  /** Called when `users` reaches 0, or a client arrives. */
   readonly unused: (() => void)[];
   idle: Timer | undefined;
 }
@@ -72,6 +72,8 @@ export class OpenVolumes {
   async open(id: string): Promise<OpenVolume> {
     const held = await this.take(id);
     held.clients++;
+    // Work that waits for the volume to close must fail now, not when the client leaves.
+    for (const notify of held.unused.splice(0)) notify();
     try {
       const volume = await held.opening;
       let released = false;
