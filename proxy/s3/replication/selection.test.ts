@@ -32,7 +32,7 @@ test('an unchanged rule keeps its start time, unless that is in the future', () 
 });
 
 test('former rules are stored as in the golden file', () => {
-  const golden = fs.readFileSync(new URL('golden/former-rules-1.json', import.meta.url), 'utf8');
+  const golden = fs.readFileSync(new URL('golden/former-rules-1.txt', import.meta.url), 'utf8');
   const bucket = put(put(bucketWith({}), 'a/', 500), undefined, 900);
   expect(bucket.system).toEqual({ 's3-replication-former': golden });
 });
