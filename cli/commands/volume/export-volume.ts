@@ -1,6 +1,6 @@
 /** `pileus volume export`. */
 import { type Command, Option } from 'commander';
-import { Failure } from '#common';
+import { Failure } from '#common/failure';
 import { call } from '#server/operator/client';
 import { cloudCommand, folderOf, type OutputOptions, print } from '../options.ts';
 
