@@ -165,7 +165,11 @@ export class ReindexingDevice implements DeviceStore {
 
   async status(): Promise<DeviceStatus> {
     if (this.loss !== undefined) throw this.loss;
-    const status = (await this.now?.status()) ?? this.lastStatus;
+    const { now } = this;
+    const polled = await now?.status();
+    // A store that was taken out of service meanwhile would only report that it is closed.
+    if (this.loss !== undefined) throw this.loss;
+    const status = (this.now === now ? polled : undefined) ?? this.lastStatus;
     return this.notice === undefined ? status : { ...status, notice: this.notice };
   }
 
