@@ -197,7 +197,6 @@ export class JoinedRegions implements Regions {
       await this.lag.renew();
     } finally {
       if (this.wasSender !== this.isSender()) this.changed();
-      this.wasSender = this.isSender();
     }
   }
 
@@ -394,6 +393,8 @@ export class JoinedRegions implements Regions {
   }
 
   private changed(): void {
+    // The listeners may see a lease that expires and is renewed between two checks.
+    this.wasSender = this.isSender();
     for (const listener of this.listeners) listener();
   }
 }
