@@ -40,3 +40,28 @@ test.each([
   await otherMember.refresh();
   expect(otherMember.peers.map(({ name }) => name)).toEqual(peers);
 });
+
+test('a listener that has seen the lease expire learns of its renewal', async () => {
+  const clock = new VirtualClock();
+  const { tables } = new MemoryStore();
+  const parts = { tables, salt: Buffer.alloc(32), clock, random: seededRandom(1) };
+  const store = await RegionStore.open(parts);
+  const transport: Transport = {
+    connect: () => Promise.reject(new Failure('unreachable', 'refused', 'Refused')),
+    listen: async () => ({ close: () => {} }),
+  };
+  const member = { ...parts, store, transport, member: 'm', log: silentLogger };
+  const regions = new JoinedRegions({ ...member, witness: new Witness(member) });
+  const seen: boolean[] = [];
+  regions.follow(() => seen.push(regions.isSender()));
+  await regions.renewLease();
+  await clock.advance(8_000);
+  const paris = { ...store.self, id: 'p', name: 'paris', fingerprint: 'P' };
+  await store.update(({ directory }) => ({
+    directory: { ...directory, regions: [...directory.regions, paris] },
+  }));
+  expect([seen[0], seen.at(-1)]).toEqual([true, false]);
+  await regions.renewLease();
+  expect(seen.at(-1)).toBe(true);
+  regions.close();
+});
