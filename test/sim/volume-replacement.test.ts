@@ -338,7 +338,7 @@ describe('an operation of a release that deleted the old content first', () => {
   it.each([0, 1, 2])('is completed: a retype at step %i', async (step) => {
     const scene = await VolumeFixture.start();
     const { volumeId, volumes } = scene;
-    const [copyId, toKeyId] = [randomUuid(systemRandom), 'new-key'];
+    const [copyId, toKeyId] = [randomUuid(systemRandom), randomUuid(systemRandom)];
     if (step > 0) {
       scene.remains.keys.add(toKeyId);
       await volumes.snapshot(volumeId, { id: 'copied' });
