@@ -3,7 +3,7 @@
  * gateway. The gateway treats them as remote clients, so every acknowledged write is durable, and
  * deleting the attachment fences its initiators.
  *   1. Every target is defined in tgtd, offline, so that discovery lists it.
- *   2. A login to a target without sessions connects it to the volume anew. That connection's first
+ *   2. A login to a target without sessions reconnects it to the volume. That connection's first
  *      write supersedes those of the machines where the initiator was before (`sessions.ts`).
  *   3. A target that has no sessions, has lost its connection or has changed is disconnected. Its
  *      initiators log in again.

@@ -99,7 +99,7 @@ const newPair: Pair = {
   verifiedAtUs: {},
 };
 
-/** A region that joins again has a new ID, so both of its lineages with each peer begin anew. */
+/** A region that joins again has a new ID, so both of its lineages with each peer restart. */
 export const pairKey = (selfId: string, peerId: string): string => `${selfId} ${peerId}`;
 
 export const pairOf = (record: WitnessRecord, key: string): Pair => record.pairs[key] ?? newPair;

@@ -1,5 +1,5 @@
 /**
- * Finds the names for which a peer does not hold what this copy holds, whoever wrote it.
+ * Finds the names for which a peer does not hold what this copy holds, from any region.
  *
  * 1. Read the digests of about 16,000 names, and divide them into 64 groups.
  * 2. Send the range of the names, and one digest for each group.

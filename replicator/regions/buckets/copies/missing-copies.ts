@@ -105,7 +105,7 @@ export class UnderReplicatedIndex {
     if (present !== next(present)) await this.records.update(key, next, { frees: true });
   }
 
-  /** The operator has chosen the bucket's regions anew. */
+  /** The operator has changed the bucket's regions. */
   async clearNote(named: ContainerName): Promise<void> {
     if ((await this.find(named)) !== undefined) await this.note(named, () => ({}));
   }
