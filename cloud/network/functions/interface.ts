@@ -1,4 +1,4 @@
-/** The controller's interface to network functions. See docs/network-functions.md. */
+/** The controller's interface to network functions. See cloud/network/functions/DESIGN.md. */
 import type { AnyTransaction } from '#cloud/state';
 import type { Document, FixedIp, HostRoute } from '../model/documents.ts';
 

@@ -1,4 +1,4 @@
-/** The interface between the engine and a kind of function (docs/network-functions.md). */
+/** The interface between the engine and a kind of function (../../functions/DESIGN.md). */
 
 import type { FileHandle } from 'node:fs/promises';
 import type { Socket } from 'node:net';
