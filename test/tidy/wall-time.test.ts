@@ -1,4 +1,4 @@
-/** Data is destroyed by `earliestUs`, never by `nowUs` (docs/data-safety.md). */
+/** Data is destroyed by `earliestUs`, never by `nowUs` (common/time/DESIGN.md). */
 import { expect, test } from 'vitest';
 import { sources } from './sources.ts';
 

@@ -199,7 +199,7 @@ export class Operations {
       report(`volume ${volume.number} has lost its restore points`);
   }
 
-  /** Writes under a clock that is ahead have no true date (docs/data-safety.md). */
+  /** Writes under a clock that is ahead have no true date (common/time/DESIGN.md). */
   private isDated({ madeAt }: VolumeModel, at: Moment): boolean {
     const { clockAhead, instantMs } = this.parts;
     return clockAhead().every(
