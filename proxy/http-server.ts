@@ -19,6 +19,7 @@ import {
   systemNet,
   type TrustedProxies,
 } from '#common';
+import { withoutSchemas } from '#common/http/fastify-options';
 import type { ConnectionBalance } from '#common/threads/connection-balance';
 import type { Exchange, Handler, Reply } from './exchange.ts';
 import {
@@ -102,6 +103,7 @@ export async function listenHttp(
     return server;
   };
   const app = fastify({
+    schemaController: withoutSchemas,
     serverFactory,
     logger: false,
     exposeHeadRoutes: false,

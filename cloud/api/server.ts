@@ -30,6 +30,7 @@ import {
   type Timer,
   unlessLate,
 } from '#common';
+import { withoutSchemas } from '#common/http/fastify-options';
 import { Admission } from './admission.ts';
 import { type ApiBounds, apiBounds, isBelow } from './bounds.ts';
 import { allowOrigins } from './cors.ts';
@@ -154,6 +155,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   // Upgraded connections, which no request tracks any more.
   const taken = new Set<Duplex>();
   const app: FastifyInstance = fastify({
+    schemaController: withoutSchemas,
     bodyLimit: bounds.bodyBytesMax,
     // Streams have no deadline, so `limitBodyTime` applies one to other bodies.
     requestTimeout: 0,

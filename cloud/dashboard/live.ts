@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { type WebSocket, WebSocketServer } from 'ws';
+import type { WebSocket, WebSocketServer } from 'ws';
 import type { AuditRecord, Caller } from '#cloud/api';
 import type { Events } from '#cloud/journal';
 import { type Clock, type Logger, messageOf, type Timer } from '#common';
@@ -40,7 +40,8 @@ const checkMs = 20_000;
 
 export class LiveUpdates {
   private readonly parts: LiveUpdatesParts;
-  private readonly websockets = new WebSocketServer({ noServer: true, maxPayload: 1_024 });
+  /** Loaded for the first page. */
+  private websockets: WebSocketServer | undefined;
   private readonly pages = new Set<Page>();
   private readonly shares = new UserShares(limits);
   private cursor: string | undefined;
@@ -57,12 +58,14 @@ export class LiveUpdates {
 
   async open(request: IncomingMessage, socket: Duplex, head: Buffer, token: string): Promise<void> {
     const caller = await this.parts.authenticate(token);
+    const ws = await import('ws');
     if (caller === undefined || this.closed || socket.destroyed) return void socket.destroy();
     if (!this.shares.tryTake(caller))
       return void socket.end('HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\n\r\n', () =>
         socket.destroy(),
       );
     socket.once('close', () => this.shares.release(caller));
+    this.websockets ??= new ws.WebSocketServer({ noServer: true, maxPayload: 1_024 });
     this.websockets.handleUpgrade(request, socket, head, (websocket) => {
       const page: Page = { socket: websocket, token, projectId: caller.projectId, isAlive: true };
       this.pages.add(page);
@@ -99,7 +102,7 @@ export class LiveUpdates {
     this.closed = true;
     for (const timer of this.timers) timer.cancel();
     for (const { socket } of this.pages) socket.terminate();
-    this.websockets.close();
+    this.websockets?.close();
   }
 
   /** Details go only to the same project. Without a project, all pages get the service name. */

@@ -14,6 +14,7 @@ import {
   type TrustedProxies,
   unlessLate,
 } from '#common';
+import { withoutSchemas } from '#common/http/fastify-options';
 import type { MemberHooks, MemberSlot } from '#membership/members/member-slot';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import { locationOf } from '#membership/status/device-problems';
@@ -53,6 +54,7 @@ export async function listenAdmin(
 export function adminRoutes(parts: AdminParts): FastifyInstance {
   const { metrics, status, member = () => undefined, proxies } = parts;
   const app = fastify({
+    schemaController: withoutSchemas,
     serverFactory: (route) => createHttpServer({ keepAliveTimeout: 72_000 }, route),
     logger: false,
     bodyLimit: 1024,
