@@ -7,8 +7,11 @@
 import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { type Clock, type Logger, type RunningWorker, startWorker, systemCodeOf } from '#common';
+import type { Clock } from '#common/clock';
+import { systemCodeOf } from '#common/failure';
+import type { Logger } from '#common/log';
 import { unlessHung } from '#common/system/unless-hung';
+import { type RunningWorker, startWorker } from '#common/work/workers';
 import { type DataFolder, entriesOf, writePrivate } from './data-folder.ts';
 import { machineClock } from './machine-clock.ts';
 import { isOutOfSpace } from './space-reserve.ts';

@@ -1,7 +1,8 @@
 /** Links `devices/dN` to the mount point of a new, empty disk. */
 import * as fs from 'node:fs';
 import { join, resolve } from 'node:path';
-import { Failure, ifThere } from '#common';
+import { Failure } from '#common/failure';
+import { ifThere } from '#common/if-there';
 import { type DataFolder, syncFolder } from './data-folder.ts';
 import { deviceName } from './device-name.ts';
 import { isMounted } from './mounts.ts';

@@ -1,17 +1,14 @@
 /** Reports a full data folder, keeps its reserve, and restores deleted sockets and PID files. */
 
 import * as fs from 'node:fs';
-import {
-  Failure,
-  type ProcessContext,
-  renderBytes,
-  repeat,
-  reportFailure,
-  reportSuccess,
-  restoreSockets,
-  systemDisk,
-  type Undo,
-} from '#common';
+import { renderBytes } from '#common/amounts';
+import { systemDisk } from '#common/disk';
+import { Failure } from '#common/failure';
+import { restoreSockets } from '#common/net';
+import type { Undo } from '#common/undo';
+import type { ProcessContext } from '#common/work/process-context';
+import { reportFailure, reportSuccess } from '#common/work/work-health';
+import { repeat } from '#common/work/workers';
 import { advice } from '#membership/advice/advice';
 import { claimDataFolder, type DataFolder } from '#membership/folder/data-folder';
 import { refillReserve } from '#membership/folder/space-reserve';

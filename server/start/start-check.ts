@@ -5,15 +5,10 @@
 
 import * as fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import {
-  ensureFree,
-  Failure,
-  isFailure,
-  renderBytes,
-  systemCodeOf,
-  systemDisk,
-  systemNet,
-} from '#common';
+import { renderBytes } from '#common/amounts';
+import { systemDisk } from '#common/disk';
+import { Failure, isFailure, systemCodeOf } from '#common/failure';
+import { ensureFree, systemNet } from '#common/net';
 import { advice } from '#membership/advice/advice';
 import type { ServiceSet } from '#membership/endpoints';
 import { type ClusterFile, findCluster } from '#membership/folder/cluster-file';
