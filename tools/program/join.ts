@@ -66,8 +66,10 @@ const sourceLocations = (folder: string): Plugin => ({
 const joinedPackages = new Set([
   ...['ajv', 'fast-xml-parser', 'fastify', 'kysely', 'prom-client', 'typebox', 'undici', 'yaml'],
 ]);
-/** Dependencies of those packages that must stay external. */
-const externalPackages = new Set(['pino']);
+/** Dependencies of those packages that must stay external, or that a start does not load. */
+const externalPackages = new Set([
+  ...['pino', '@fastify/ajv-compiler', '@fastify/fast-json-stringify-compiler', 'light-my-request'],
+]);
 
 const nameOf = (specifier: string): string =>
   specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/');
@@ -86,6 +88,29 @@ const packages: Plugin = {
         : !externalPackages.has(nameOf(path));
       return isJoined ? undefined : { path, external: true };
     });
+  },
+};
+
+/**
+ * Importing a built-in module evaluates all its lazy exports: `node:http` loads a whole second HTTP
+ * client for its `WebSocket`. These stand-ins read only the exports that the program uses.
+ */
+const lazyBuiltins: Plugin = {
+  name: 'lazy-builtins',
+  setup(builder) {
+    builder.onResolve({ filter: /^node:(http|crypto|util)$/ }, ({ path, kind }) =>
+      kind === 'import-statement' ? { path, namespace: 'builtin' } : undefined,
+    );
+    builder.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
+      contents: [
+        `const builtin = process.getBuiltinModule('${path}');`,
+        'const read = (name) => builtin[name];',
+        'export default builtin;',
+        ...Object.keys(process.getBuiltinModule(path) ?? {}).map(
+          (name) => `export const ${name} = /* @__PURE__ */ read('${name}');`,
+        ),
+      ].join('\n'),
+    }));
   },
 };
 
@@ -114,11 +139,14 @@ async function joinInto(target: string): Promise<void> {
     format: 'esm',
     platform: 'node',
     target: 'node24',
+    // V8 keeps the text in memory. Names stay as they are, for stack traces.
+    minifyWhitespace: true,
+    lineLimit: 200,
     // CommonJS packages need `require`.
     banner: {
       js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);",
     },
-    plugins: [sourceLocations(folder), packages],
+    plugins: [sourceLocations(folder), lazyBuiltins, packages],
     logLevel: 'warning',
   });
   for (const { path, text } of outputFiles) {
