@@ -1,6 +1,7 @@
 /** Per-caller rate limiting with token buckets. */
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '#common';
+import { upToEntries } from '#common/memory/cache-limit';
 
 export interface RateLimit {
   /** 0 for no limit. */
@@ -19,7 +20,7 @@ const bucketsMax = 10_000;
 export class RateLimiter {
   private readonly limit: RateLimit;
   private readonly clock: Clock;
-  private readonly buckets = new LRUCache<string, Bucket>({ max: bucketsMax });
+  private readonly buckets = new LRUCache<string, Bucket>(upToEntries(bucketsMax));
 
   constructor(limit: RateLimit, clock: Clock) {
     this.limit = limit;

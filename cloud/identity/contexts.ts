@@ -1,5 +1,6 @@
 /** Caches authorization contexts until the epoch changes or one of their inputs expires. */
 import { LRUCache } from 'lru-cache';
+import { upToEntries } from '#common/memory/cache-limit';
 import type { IdentityCore } from './core.ts';
 import type { Facts } from './facts/facts.ts';
 import { type Context, type ContextQuery, type Resolver, resolveContext } from './rules/context.ts';
@@ -16,7 +17,7 @@ export class Contexts implements Resolver {
 
   constructor(core: IdentityCore) {
     this.core = core;
-    this.known = new LRUCache({ max: core.settings.contextsMax });
+    this.known = new LRUCache(upToEntries(core.settings.contextsMax));
   }
 
   async resolve(question: ContextQuery): Promise<Context | undefined> {

@@ -5,6 +5,7 @@
  */
 import { LRUCache } from 'lru-cache';
 import { crc32c, Failure, isFailure, shareLoan } from '#common';
+import { upToEntries } from '#common/memory/cache-limit';
 import { blobReadBytesMax } from '#wire';
 import { blobMissing, bytesOf, checkBlobBytes, newBlobId } from '../blobs/blob-key.ts';
 import type { BlobRepair } from '../blobs/blob-repair.ts';
@@ -50,7 +51,7 @@ export class ErasureBlobs implements Omit<Blobs, 'raiseFence' | 'fenced'> {
   readonly places: FragmentLocator;
   readonly repair: BlobRepair;
   private readonly replicated: ErasureParts['replicated'];
-  private readonly lengths = new LRUCache<string, number>({ max: lengthsMax });
+  private readonly lengths = new LRUCache<string, number>(upToEntries(lengthsMax));
 
   constructor({ core, places, repair, replicated }: ErasureParts) {
     this.replicated = replicated;

@@ -3,6 +3,7 @@ import { Cron } from 'croner';
 import { LRUCache } from 'lru-cache';
 import Type, { type Static } from 'typebox';
 import { closedObject } from '#cloud/api';
+import { upToEntries } from '#common/memory/cache-limit';
 import { invalid } from '../failures.ts';
 
 const secondsMax = 31_536_000;
@@ -45,7 +46,7 @@ interface LastStart {
 }
 
 /** Searching a sparse schedule takes milliseconds, and is needed for every period and event. */
-const lastStarts = new LRUCache<string, LastStart>({ max: 50_000 });
+const lastStarts = new LRUCache<string, LastStart>(upToEntries(50_000));
 
 function lastStartMs(constraint: TimeConstraint, nowMs: number): number {
   const key = `${constraint.timezone} ${constraint.start}`;

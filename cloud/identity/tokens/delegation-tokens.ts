@@ -7,6 +7,7 @@
  */
 import { createHmac } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
+import { upToEntries } from '#common/memory/cache-limit';
 import {
   type AuthorizationSnapshot,
   parseAuthorizationSnapshot,
@@ -40,7 +41,7 @@ export class DelegationTokens {
     this.core = core;
     this.contexts = contexts;
     this.secret = core.random.bytes(32);
-    this.lent = new LRUCache({ max: core.settings.contextsMax });
+    this.lent = new LRUCache(upToEntries(core.settings.contextsMax));
   }
 
   /** Reuses one token per delegation, so frequent calls are cheap. */

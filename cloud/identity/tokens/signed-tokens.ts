@@ -1,6 +1,7 @@
 /** Validates signed tokens: the signature (cached), expiry, revocations and the context. */
 import { LRUCache } from 'lru-cache';
 import { type Clock, isInFuture } from '#common';
+import { upToEntries } from '#common/memory/cache-limit';
 import type { Context, Resolver } from '../rules/context.ts';
 import {
   type CredentialVersion,
@@ -40,7 +41,7 @@ export class SignedTokens {
   constructor(parts: SignedTokensParts) {
     this.parts = parts;
     const max = parts.verifiedMax;
-    this.verified = max === 0 ? undefined : new LRUCache({ max });
+    this.verified = max === 0 ? undefined : new LRUCache(upToEntries(max));
   }
 
   async validate(token: string, graceS = 0): Promise<TokenInfo | undefined> {

@@ -4,6 +4,7 @@
  */
 import { LRUCache } from 'lru-cache';
 import { insertRows } from '#cloud/state';
+import { upToEntries } from '#common/memory/cache-limit';
 import type { Creator } from '../caller.ts';
 import { inChunks, keysAtOnce } from '../chunks.ts';
 import type { Db, MeteringCore, Tx } from '../core.ts';
@@ -42,7 +43,7 @@ const endedAtOnce = 500;
 
 export class Recorder {
   private readonly core: MeteringCore;
-  private readonly known = new LRUCache<string, Known>({ max: knownMax });
+  private readonly known = new LRUCache<string, Known>(upToEntries(knownMax));
 
   constructor(core: MeteringCore) {
     this.core = core;

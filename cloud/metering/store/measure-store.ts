@@ -4,6 +4,7 @@
  */
 import { LRUCache } from 'lru-cache';
 import type { Rows } from '#cluster';
+import { upToEntries } from '#common/memory/cache-limit';
 import {
   appendMax,
   appendToBlock,
@@ -24,7 +25,7 @@ const partsKnownMax = 20_000;
 export class MeasureStore {
   private readonly tables: Rows;
   private readonly retention: Retention | undefined;
-  private readonly parts = new LRUCache<string, number>({ max: partsKnownMax });
+  private readonly parts = new LRUCache<string, number>(upToEntries(partsKnownMax));
 
   /** Without `retention`, measures never expire. */
   constructor(tables: Rows, retention?: Retention) {

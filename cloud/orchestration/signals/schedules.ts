@@ -7,6 +7,7 @@
 import { LRUCache } from 'lru-cache';
 import { findRow } from '#cloud/state';
 import { type BackgroundWork, isFailure, isInFuture, messageOf } from '#common';
+import { upToEntries } from '#common/memory/cache-limit';
 import type { StackCore } from '../core.ts';
 import { openResource } from '../resource-runtime/state.ts';
 import { findStack, viewOf } from '../stack-model/view.ts';
@@ -37,7 +38,7 @@ interface Due {
 }
 
 export function scheduleWork(core: StackCore): BackgroundWork {
-  const known = new LRUCache<string, Known>({ max: knownMax });
+  const known = new LRUCache<string, Known>(upToEntries(knownMax));
   return {
     name: 'scaling-schedules',
     step: async (signal) => {

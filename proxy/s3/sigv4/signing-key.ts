@@ -1,6 +1,7 @@
 /** Signing keys, cached by access key, day and region because deriving one costs four HMACs. */
 import { createHmac, hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
+import { upToEntries } from '#common/memory/cache-limit';
 import type { CredentialScope, SignatureClaim } from './credential.ts';
 
 interface Remembered {
@@ -68,8 +69,8 @@ export class SigningKeys {
   private readonly proven: LRUCache<string, VerifiedClaim>;
 
   constructor(keysMax: number) {
-    this.known = new LRUCache({ max: keysMax });
-    this.proven = new LRUCache({ max: keysMax });
+    this.known = new LRUCache(upToEntries(keysMax));
+    this.proven = new LRUCache(upToEntries(keysMax));
   }
 
   /** A client's headers differ only in the signature within a day, so parsing is cached. */
