@@ -79,7 +79,7 @@ export class Route {
     let wasSent = false;
     try {
       const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-        const request = (protocol === 'https:' ? https : http).request(options, resolve);
+        const request = (protocol === 'https:' ? https.request : http.request)(options, resolve);
         const noteSent = () => {
           wasSent = true;
         };
