@@ -1,10 +1,11 @@
 /*
- * Multi-buffer MD5 with AVX2, and CRC32C and CRC64NVME by carry-less multiplication, for x86-64.
+ * Multi-buffer MD5 and SHA-256, and CRC32C and CRC64NVME by carry-less multiplication, for x86-64.
  *
  * The library is optional: build.ts compiles it, and native-checksums.ts calls it. It allocates nothing and writes no
  * global after loading, so any thread may call it. Instructions beyond SSE2 appear only in functions with a `target`
  * attribute, which run only if `pileus_features` reports them.
  */
+#include <cpuid.h>
 #include <immintrin.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -14,8 +15,13 @@
 #define CLMUL __attribute__((target("pclmul")))
 #define WIDE_CLMUL __attribute__((target("pclmul,avx2,vpclmulqdq")))
 #define AVX2 __attribute__((target("avx2")))
+/* Only for rotations and ternary logic on 256 bits. Wider vectors would lower the clock rate. */
+#define AVX512 __attribute__((target("avx2,avx512f,avx512vl")))
 
-enum { HAS_CLMUL = 1, HAS_AVX2 = 2, HAS_WIDE_CLMUL = 4 };
+enum { HAS_CLMUL = 1, HAS_AVX2 = 2, HAS_WIDE_CLMUL = 4, HAS_AVX512 = 8, HAS_SHA = 16 };
+
+/* From the OpenSSL in Node.js. `SHA256_CTX` is 28 words, and starts with the state. */
+extern int SHA256_Update(uint32_t context[28], const void *data, size_t bytes) __attribute__((weak));
 
 uint32_t pileus_features(void) {
   __builtin_cpu_init();
@@ -23,6 +29,9 @@ uint32_t pileus_features(void) {
   if (__builtin_cpu_supports("pclmul")) features |= HAS_CLMUL;
   if (__builtin_cpu_supports("avx2")) features |= HAS_AVX2;
   if (features == (HAS_CLMUL | HAS_AVX2) && __builtin_cpu_supports("vpclmulqdq")) features |= HAS_WIDE_CLMUL;
+  if (__builtin_cpu_supports("avx512vl")) features |= HAS_AVX512;
+  unsigned a, b, c, d;
+  if (__get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & bit_SHA)) features |= HAS_SHA;
   return features;
 }
 
@@ -258,6 +267,59 @@ INLINE AVX2 void hash_groups(const int groups, uint32_t states[][4], const uint8
 
 static AVX2 void hash_eight(uint32_t states[][4], const uint8_t *const data[], size_t blocks) { hash_groups(1, states, data, blocks); }
 static AVX2 void hash_sixteen(uint32_t states[][4], const uint8_t *const data[], size_t blocks) { hash_groups(2, states, data, blocks); }
+static AVX512 void hash_eight_512(uint32_t states[][4], const uint8_t *const data[], size_t blocks) { hash_groups(1, states, data, blocks); }
+static AVX512 void hash_sixteen_512(uint32_t states[][4], const uint8_t *const data[], size_t blocks) { hash_groups(2, states, data, blocks); }
+
+/* SHA-256 (FIPS 180-4). Eight lanes take less time than two bodies do without SHA instructions. */
+
+/* The first 32 bits of the fractions of the cube roots of the first primes. */
+static const uint32_t cube_roots[64] = {
+  0x428a2f98, 0x71374491, 0xb5c0fbcf, 0xe9b5dba5, 0x3956c25b, 0x59f111f1, 0x923f82a4, 0xab1c5ed5,
+  0xd807aa98, 0x12835b01, 0x243185be, 0x550c7dc3, 0x72be5d74, 0x80deb1fe, 0x9bdc06a7, 0xc19bf174,
+  0xe49b69c1, 0xefbe4786, 0x0fc19dc6, 0x240ca1cc, 0x2de92c6f, 0x4a7484aa, 0x5cb0a9dc, 0x76f988da,
+  0x983e5152, 0xa831c66d, 0xb00327c8, 0xbf597fc7, 0xc6e00bf3, 0xd5a79147, 0x06ca6351, 0x14292967,
+  0x27b70a85, 0x2e1b2138, 0x4d2c6dfc, 0x53380d13, 0x650a7354, 0x766a0abb, 0x81c2c92e, 0x92722c85,
+  0xa2bfe8a1, 0xa81a664b, 0xc24b8b70, 0xc76c51a3, 0xd192e819, 0xd6990624, 0xf40e3585, 0x106aa070,
+  0x19a4c116, 0x1e376c08, 0x2748774c, 0x34b0bcb5, 0x391c0cb3, 0x4ed8aa4a, 0x5b9cca4f, 0x682e6ff3,
+  0x748f82ee, 0x78a5636f, 0x84c87814, 0x8cc70208, 0x90befffa, 0xa4506ceb, 0xbef9a3f7, 0xc67178f2,
+};
+
+/* Truth tables of three inputs. */
+enum { PARITY = 0x96, CHOICE = 0xca, MAJORITY = 0xe8 };
+#define LOGIC(table, x, y, z) (vector) _mm256_ternarylogic_epi32((__m256i)(x), (__m256i)(y), (__m256i)(z), table)
+#define RIGHT(x, bits) _mm256_ror_epi32((__m256i)(x), bits)
+
+static AVX512 void sha256_eight(uint32_t states[][8], const uint8_t *const data[], size_t blocks) {
+  const __m256i big_endian = _mm256_broadcastsi128_si256(_mm_set_epi64x(0x0c0d0e0f08090a0b, 0x0405060700010203));
+  vector before[8], words[16];
+  for (int lane = 0; lane < VECTOR_LANES; lane++)
+    for (int word = 0; word < 8; word++) before[word][lane] = states[lane][word];
+  for (size_t at = 0; at < blocks * BLOCK_BYTES; at += BLOCK_BYTES) {
+#pragma GCC unroll 4
+    for (int word = 0; word < 16; word += 4) gather_words(words + word, data, at + 4 * word);
+    vector a = before[0], b = before[1], c = before[2], d = before[3], e = before[4], f = before[5], g = before[6], h = before[7];
+#pragma GCC unroll 64
+    for (int step = 0; step < 64; step++) {
+      vector *const word = &words[step % 16];
+      const vector far = words[(step + 1) % 16], near = words[(step + 14) % 16];
+      if (step < 16) *word = (vector)_mm256_shuffle_epi8((__m256i)*word, big_endian);
+      else *word += LOGIC(PARITY, RIGHT(far, 7), RIGHT(far, 18), far >> 3) + words[(step + 9) % 16] + LOGIC(PARITY, RIGHT(near, 17), RIGHT(near, 19), near >> 10);
+      const vector first = h + *word + cube_roots[step] + LOGIC(CHOICE, e, f, g) + LOGIC(PARITY, RIGHT(e, 6), RIGHT(e, 11), RIGHT(e, 25));
+      const vector second = LOGIC(MAJORITY, a, b, c) + LOGIC(PARITY, RIGHT(a, 2), RIGHT(a, 13), RIGHT(a, 22));
+      h = g, g = f, f = e, e = d + first, d = c, c = b, b = a, a = first + second;
+    }
+    before[0] += a, before[1] += b, before[2] += c, before[3] += d, before[4] += e, before[5] += f, before[6] += g, before[7] += h;
+  }
+  for (int lane = 0; lane < VECTOR_LANES; lane++)
+    for (int word = 0; word < 8; word++) states[lane][word] = before[word][lane];
+}
+
+static void sha256_one(uint32_t state[8], const uint8_t *data, size_t blocks) {
+  uint32_t context[28] = {0};
+  memcpy(context, state, 32);
+  SHA256_Update(context, data, blocks * BLOCK_BYTES);
+  memcpy(state, context, 32);
+}
 
 /* A lane's position in its pieces. */
 struct cursor {
@@ -287,10 +349,10 @@ static const uint8_t *take_blocks(struct cursor *cursor, size_t blocks) {
 }
 
 /*
- * Advances 1 to 16 lanes by `blocks` each; needs HAS_AVX2. `states` has room for 16 lanes. The bytes of a lane are in
+ * Advances the lanes by `blocks` each. `states` has room for the most lanes of the hash. The bytes of a lane are in
  * `pieces`, with their `lengths`, from index `firsts[lane]` on, and the caller guarantees that there are enough.
  */
-void pileus_md5(uint32_t states[LANES_MAX][4], uint32_t lanes, const uint8_t *const pieces[], const uint32_t lengths[], const uint32_t firsts[], size_t blocks) {
+static void advance_lanes(int is_sha256, void *states, uint32_t lanes, const uint8_t *const pieces[], const uint32_t lengths[], const uint32_t firsts[], size_t blocks, uint32_t features) {
   struct cursor cursors[LANES_MAX];
   const uint8_t *data[LANES_MAX];
   for (uint32_t lane = 0; lane < lanes; lane++) {
@@ -306,10 +368,22 @@ void pileus_md5(uint32_t states[LANES_MAX][4], uint32_t lanes, const uint8_t *co
     }
     /* Unused lanes hash the first one's bytes, and their result is ignored. */
     for (uint32_t lane = 0; lane < LANES_MAX; lane++) data[lane] = lane < lanes ? take_blocks(&cursors[lane], run) : data[0];
-    if (lanes == 1) hash_one(states[0], data[0], run);
+    if (is_sha256 && lanes == 1 && SHA256_Update) sha256_one(states, data[0], run);
+    else if (is_sha256) sha256_eight(states, data, run);
+    else if (lanes == 1) hash_one(states, data[0], run);
     else if (lanes == 2) hash_two(states, data, run);
-    else if (lanes <= VECTOR_LANES) hash_eight(states, data, run);
-    else hash_sixteen(states, data, run);
+    else if (lanes <= VECTOR_LANES) (features & HAS_AVX512 ? hash_eight_512 : hash_eight)(states, data, run);
+    else (features & HAS_AVX512 ? hash_sixteen_512 : hash_sixteen)(states, data, run);
     blocks -= run;
   }
+}
+
+/* Needs HAS_AVX2. */
+void pileus_md5(uint32_t states[LANES_MAX][4], uint32_t lanes, const uint8_t *const pieces[], const uint32_t lengths[], const uint32_t firsts[], size_t blocks, uint32_t features) {
+  advance_lanes(0, states, lanes, pieces, lengths, firsts, blocks, features);
+}
+
+/* Needs HAS_AVX512. */
+void pileus_sha256(uint32_t states[VECTOR_LANES][8], uint32_t lanes, const uint8_t *const pieces[], const uint32_t lengths[], const uint32_t firsts[], size_t blocks, uint32_t features) {
+  advance_lanes(1, states, lanes, pieces, lengths, firsts, blocks, features);
 }

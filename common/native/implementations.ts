@@ -7,15 +7,17 @@ import {
 } from '../crc/crc-code.ts';
 import { findIsal, type IsalCrcs } from '../crc/isal.ts';
 import { portableCrcs } from '../crc/portable.ts';
-import { portableMd5 } from '../md5/lanes.ts';
-import { type Md5Code, passesMd5SelfTest } from '../md5/md5-code.ts';
+import { type LaneCode, passesHashSelfTest } from '../hashes/lane-code.ts';
+import { portableMd5 } from '../hashes/portable-md5.ts';
 import type { NativeChecksums } from './native-checksums.ts';
 import { findNativeChecksums } from './shared-library.ts';
 
 export interface Implementations {
   readonly crc32c: Crc32cCode;
   readonly crc64nvme: Crc64Code;
-  readonly md5: Md5Code;
+  readonly md5: LaneCode;
+  /** Undefined for OpenSSL. */
+  readonly sha256: LaneCode | undefined;
 }
 
 let chosen: Implementations | undefined;
@@ -38,11 +40,17 @@ export function chooseImplementations(isal: IsalCrcs, native?: NativeChecksums):
       portableCrcs,
     crc64nvme:
       [isal.crc64, native?.crcs].find((code) => code && passesCrc64SelfTest(code)) ?? portableCrcs,
-    md5: [native?.md5].find((code) => code && passesMd5SelfTest(code)) ?? portableMd5,
+    md5: [native?.md5].find((code) => code && passesHashSelfTest(code)) ?? portableMd5,
+    sha256: [native?.sha256].find((code) => code && passesHashSelfTest(code)),
   };
 }
 
 export function checksumImplementations(): Record<keyof Implementations, string> {
-  const { crc32c, crc64nvme, md5 } = implementations();
-  return { crc32c: crc32c.name, crc64nvme: crc64nvme.name, md5: md5.name };
+  const { crc32c, crc64nvme, md5, sha256 } = implementations();
+  return {
+    crc32c: crc32c.name,
+    crc64nvme: crc64nvme.name,
+    md5: md5.name,
+    sha256: sha256?.name ?? 'OpenSSL',
+  };
 }

@@ -1,19 +1,19 @@
 /** Bindings of `checksums.c`. Each length is read from its buffer, in the same tick. */
 import { strict as assert } from 'node:assert';
 import type { Crc32cCode, Crc64Code } from '../crc/crc-code.ts';
-import { blockBytes, type Md5Code } from '../md5/md5-code.ts';
+import { blockBytes, type HashAlgorithm, type LaneCode } from '../hashes/lane-code.ts';
 import { loadKoffi } from '../system/koffi.ts';
 
 /** Each is undefined if the processor lacks its instructions. */
 export interface NativeChecksums {
   readonly crcs: (Crc32cCode & Crc64Code) | undefined;
-  readonly md5: Md5Code | undefined;
+  readonly md5: LaneCode | undefined;
+  /** Also undefined where OpenSSL is faster, because the processor has SHA instructions. */
+  readonly sha256?: LaneCode | undefined;
 }
 
 /** The bits of `pileus_features`. */
-export const feature = { clmul: 1, avx2: 2, wideClmul: 4, all: 7 } as const;
-
-const lanesMax = 16;
+export const feature = { clmul: 1, avx2: 2, wideClmul: 4, avx512: 8, sha: 16, all: 31 } as const;
 
 /** `allowed` limits the CPU features that are used. Throws if the file cannot be loaded. */
 export function loadNativeChecksums(file: string, allowed: number = feature.all): NativeChecksums {
@@ -25,9 +25,14 @@ export function loadNativeChecksums(file: string, allowed: number = feature.all)
   const crc64 = library.func(
     'void pileus_crc64(const uint8_t *data, size_t bytes, _Inout_ uint32_t *sum, uint32_t features)',
   );
-  const md5 = library.func(
-    'void pileus_md5(_Inout_ int32_t *states, uint32_t lanes, const uint8_t **pieces, const uint32_t *lengths, const uint32_t *firsts, size_t blocks)',
-  );
+  const hashOf = (algorithm: HashAlgorithm) =>
+    laneCode(
+      algorithm,
+      features,
+      library.func(
+        `void pileus_${algorithm}(_Inout_ int32_t *states, uint32_t lanes, const uint8_t **pieces, const uint32_t *lengths, const uint32_t *firsts, size_t blocks, uint32_t features)`,
+      ),
+    );
   const crcs: NativeChecksums['crcs'] = {
     name: features & feature.wideClmul ? 'native VPCLMULQDQ' : 'native PCLMULQDQ',
     crc32c: (data, before) => Number(crc32c(data, data.length, before >>> 0, features)),
@@ -38,16 +43,23 @@ export function loadNativeChecksums(file: string, allowed: number = feature.all)
   };
   return {
     crcs: features & feature.clmul ? crcs : undefined,
-    md5: features & feature.avx2 ? md5Code(md5) : undefined,
+    md5: features & feature.avx2 ? hashOf('md5') : undefined,
+    sha256: features & feature.avx512 && !(features & feature.sha) ? hashOf('sha256') : undefined,
   };
 }
 
-function md5Code(call: (...values: unknown[]) => unknown): Md5Code {
-  const states = new Int32Array(4 * lanesMax);
+function laneCode(
+  algorithm: HashAlgorithm,
+  features: number,
+  call: (...values: unknown[]) => unknown,
+): LaneCode {
+  const [words, lanesMax] = algorithm === 'md5' ? [4, 16] : [8, 8];
+  const states = new Int32Array(words * lanesMax);
   const firsts = new Uint32Array(lanesMax);
   let lengths = new Uint32Array(256);
   return {
-    name: 'native AVX2',
+    algorithm,
+    name: features & feature.avx512 ? 'native AVX-512' : 'native AVX2',
     lanesMax,
     lanesMin: 2,
     isFastAlone: true,
@@ -55,7 +67,7 @@ function md5Code(call: (...values: unknown[]) => unknown): Md5Code {
       assert(lanes.length <= lanesMax, 'there is a lane for each body');
       const pieces: Uint8Array[] = [];
       for (const [at, lane] of lanes.entries()) {
-        states.set(lane.state, 4 * at);
+        states.set(lane.state, words * at);
         firsts[at] = pieces.length;
         // Invariant: the library reads no byte beyond the pieces.
         let found = 0;
@@ -67,9 +79,9 @@ function md5Code(call: (...values: unknown[]) => unknown): Md5Code {
       }
       if (pieces.length > lengths.length) lengths = new Uint32Array(2 * pieces.length);
       for (const [at, piece] of pieces.entries()) lengths[at] = piece.length;
-      call(states, lanes.length, pieces, lengths, firsts, bytes / blockBytes);
+      call(states, lanes.length, pieces, lengths, firsts, bytes / blockBytes, features);
       for (const [at, { state }] of lanes.entries())
-        for (let word = 0; word < 4; word++) state[word] = states[4 * at + word] ?? 0;
+        for (let word = 0; word < words; word++) state[word] = states[words * at + word] ?? 0;
     },
   };
 }

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { portableCrcs } from '../crc/portable.ts';
-import { portableMd5 } from '../md5/lanes.ts';
-import type { Md5Code } from '../md5/md5-code.ts';
+import type { LaneCode } from '../hashes/lane-code.ts';
+import { portableMd5 } from '../hashes/portable-md5.ts';
 import { buildNative, isBuilt, nativeFileIn } from './build.ts';
 import { checksumImplementations, chooseImplementations } from './implementations.ts';
 import { offerNativeChecksums } from './shared-library.ts';
@@ -51,7 +51,7 @@ describe('the choice of checksum implementation', () => {
 
   test('skips an implementation that fails its self-test', () => {
     const crcs = { name: 'wrong', crc32c: () => 0, crc64: () => undefined };
-    const md5: Md5Code = {
+    const md5: LaneCode = {
       ...portableMd5,
       advance: (lanes, bytes) => portableMd5.advance(lanes.slice(0, 7), bytes),
     };

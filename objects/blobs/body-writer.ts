@@ -22,7 +22,7 @@ import {
   type Clock,
   directBlockBytes,
   giveBack,
-  Md5,
+  MultiBufferHash,
   type Shares,
   shareLoan,
 } from '#common';
@@ -92,6 +92,7 @@ export async function storeBody(
     checkDeadline();
     return stored;
   } catch (error) {
+    if (!Buffer.isBuffer(request.body)) request.body.abandon?.();
     discard(await writer.abandon());
     throw error;
   } finally {
@@ -159,7 +160,7 @@ class BodyWriter {
   /** Set if the body's source computes the MD5 itself. */
   private readonly knownMd5: (() => string) | undefined;
   /** The multi-lane hasher, for bodies of `summedBytesMin` or more. */
-  private md5: Md5 | undefined;
+  private md5: MultiBufferHash | undefined;
   private isSentOn = false;
   private pending: Buffer[] = [];
   private pendingBytes = 0;
@@ -312,7 +313,7 @@ class BodyWriter {
   private sum(chunk: Buffer): void {
     if (this.knownMd5 !== undefined || this.size < summedBytesMin) return;
     const news = this.md5 === undefined ? this.pending : [chunk];
-    this.md5 ??= new Md5();
+    this.md5 ??= new MultiBufferHash();
     for (const piece of news) this.md5.update(piece);
   }
 

@@ -40,6 +40,7 @@ export function computeChecksumLazily(
       const running = await start();
       yield* running === undefined ? source : passing(source, running);
     },
+    abandon: () => source.abandon?.(),
   };
   const { nextChunk } = source;
   if (nextChunk !== undefined)

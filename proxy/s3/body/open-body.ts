@@ -6,7 +6,7 @@
  * 3. Compare at the end. A mismatch throws inside the stream, so that nothing becomes visible.
  */
 
-import { createHash, type Hash, hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import type { BodySource } from '#objects';
 import { invalidArgument, S3Failure } from '../reply/s3-failure.ts';
 import type { S3Request } from '../request/request.ts';
@@ -25,6 +25,7 @@ import {
   headerOf,
 } from './declared-checksum.ts';
 import type { PayloadPlan } from './payload.ts';
+import { PayloadHash } from './payload-hash.ts';
 
 export interface OpenedBody {
   readonly body: BodySource;
@@ -82,21 +83,17 @@ function checkedBody(data: BodySource, length: number | undefined, checks: Check
   const { nextChunk } = data;
   const body: BodySource = { [Symbol.asyncIterator]: () => checked(data, checks) };
   if (nextChunk === undefined) return body;
-  let digest: Hash | undefined;
-  let sha256: string | undefined;
+  const sha256 = checks.sha256 === undefined ? undefined : new PayloadHash(length);
   body.nextChunk = async (sizeOf) => {
     const chunk = await nextChunk.call(data, sizeOf);
-    if (chunk === undefined) {
-      if (checks.sha256 !== undefined) sha256 ??= (digest ?? createHash('sha256')).digest('hex');
-      compare(checks, sha256);
-      return undefined;
+    if (chunk === undefined) compare(checks, sha256 && (await sha256.digest()));
+    else {
+      checks.running?.update(chunk);
+      sha256?.update(chunk);
     }
-    checks.running?.update(chunk);
-    if (checks.sha256 === undefined) return chunk;
-    if (chunk.length === length) sha256 = hash('sha256', chunk);
-    else digest = (digest ?? createHash('sha256')).update(chunk);
     return chunk;
   };
+  body.abandon = () => sha256?.drop();
   return body;
 }
 

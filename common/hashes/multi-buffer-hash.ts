@@ -1,5 +1,5 @@
 /**
- * Streaming multi-buffer MD5: hashing 8 or 16 bodies together costs a half to a seventh as much.
+ * Streaming MD5 or SHA-256: hashing 8 or 16 bodies together costs a half to a seventh as much.
  *
  * 1. `update` queues a chunk until there is a body with enough data for every lane. Of a queue that
  *    is too long it hashes only the excess, so that the rest can still join other bodies.
@@ -20,10 +20,10 @@ import {
   blockBytes,
   finalBlocksOf,
   hexOf,
-  initialMd5State,
+  initialStateOf,
   type Lane,
-  type Md5Code,
-} from './md5-code.ts';
+  type LaneCode,
+} from './lane-code.ts';
 
 /** Smaller amounts are not worth batching. */
 const worthwhileBytes = 8_192;
@@ -41,18 +41,19 @@ const advanceBytesMax = 2 ** 30;
 const doneMax = 256;
 
 /** This thread's bodies that have enough queued for a lane. */
-const waiting = new Set<Md5>();
+const queues = { md5: new Set<MultiBufferHash>(), sha256: new Set<MultiBufferHash>() };
 
-/** Counts the starts and the digests of this thread's bodies. */
+/** Counts the starts and the digests of this thread's MD5s, of which each body has one. */
 let events = 0;
 /** This many events during one body mean that three or more bodies are in progress. */
 const crowdedEventsMin = 4;
 let wasCrowded = false;
 
-export class Md5 implements Lane {
-  readonly state = initialMd5State();
-  private readonly eventsBefore = ++events;
-  private readonly fixedCode: Md5Code | undefined;
+export class MultiBufferHash implements Lane {
+  readonly state: Int32Array;
+  private readonly queue: Set<MultiBufferHash>;
+  private readonly eventsBefore: number | undefined;
+  private readonly fixedCode: LaneCode | undefined;
   private size = 0;
   private waitingBytes = 0;
   private pieces: Buffer[] = [];
@@ -64,9 +65,13 @@ export class Md5 implements Lane {
   private hasBegun = false;
   private alone: Hash | undefined;
 
-  /** `code` is for tests and benchmarks, and must be the same for all bodies in progress. */
-  constructor(code?: Md5Code) {
+  /** The default is the fastest MD5. All bodies in progress use one code for an algorithm. */
+  constructor(code?: LaneCode) {
     this.fixedCode = code;
+    const { algorithm } = this.code;
+    this.state = initialStateOf(algorithm);
+    this.queue = queues[algorithm];
+    if (algorithm === 'md5') this.eventsBefore = ++events;
   }
 
   update(piece: Buffer): void {
@@ -76,11 +81,11 @@ export class Md5 implements Lane {
       return;
     }
     if (piece.length > 0) this.wait(piece);
-    if (waiting.size >= this.code.lanesMax)
-      this.advanceAll([...waiting].slice(0, this.code.lanesMax));
+    if (this.queue.size >= this.code.lanesMax)
+      this.advanceAll([...this.queue].slice(0, this.code.lanesMax));
     else if (this.waitingBytes > waitingBytesMax) {
       let allBytes = 0;
-      for (const { waitingBytes } of waiting) allBytes += waitingBytes;
+      for (const { waitingBytes } of this.queue) allBytes += waitingBytes;
       this.hashDownTo(allBytes > allWaitingBytesMax ? waitingBytesMax : longWaitingBytesMax);
     }
   }
@@ -93,7 +98,7 @@ export class Md5 implements Lane {
 
   /** Call it while idle: a body that expects no others gains nothing by deferring its hash. */
   settleIfAlone(): void {
-    if (!wasCrowded && waiting.size === 1 && waiting.has(this)) this.settle();
+    if (!wasCrowded && this.queue.size === 1 && this.queue.has(this)) this.settle();
   }
 
   /** Returns the memory of a chunk from `update` to its pool, as soon as it is hashed. */
@@ -104,13 +109,15 @@ export class Md5 implements Lane {
 
   /** Hexadecimal. No update may follow. */
   digest(): string {
-    wasCrowded = events++ - this.eventsBefore >= crowdedEventsMin;
+    const { algorithm } = this.code;
+    if (this.eventsBefore !== undefined)
+      wasCrowded = events++ - this.eventsBefore >= crowdedEventsMin;
     this.settle();
     if (!this.hasBegun && this.alone === undefined) this.leaveAlone();
     if (this.alone !== undefined) return this.alone.digest('hex');
-    this.wait(finalBlocksOf(this.takeRest(), this.size));
+    this.wait(finalBlocksOf(algorithm, this.takeRest(), this.size));
     this.advanceAll([this]);
-    return hexOf(this.state);
+    return hexOf(algorithm, this.state);
   }
 
   drop(): void {
@@ -120,7 +127,7 @@ export class Md5 implements Lane {
     this.next = 0;
     this.offset = 0;
     this.waitingBytes = 0;
-    waiting.delete(this);
+    this.queue.delete(this);
   }
 
   peek(bytes: number): Buffer[] {
@@ -135,7 +142,7 @@ export class Md5 implements Lane {
     return chunks;
   }
 
-  private get code(): Md5Code {
+  private get code(): LaneCode {
     return this.fixedCode ?? implementations().md5;
   }
 
@@ -143,15 +150,20 @@ export class Md5 implements Lane {
     const { lanesMin, lanesMax, isFastAlone } = this.code;
     while (this.waitingBytes > leftBytes) {
       const excessBytes = Math.ceil((this.waitingBytes - leftBytes) / blockBytes) * blockBytes;
-      const company = this.waitingBytes < worthwhileBytes ? [] : companyOf(this, lanesMax);
+      const company = this.waitingBytes < worthwhileBytes ? [] : this.company(lanesMax);
       if (company.length >= lanesMin) this.advanceAll(company, excessBytes);
       else if (this.hasBegun || isFastAlone) this.advanceAll([this], excessBytes);
       else this.leaveAlone();
     }
   }
 
+  /** The bodies to hash together, starting with this one. */
+  private company(lanesMax: number): readonly MultiBufferHash[] {
+    return [this, ...[...this.queue].filter((other) => other !== this).slice(0, lanesMax - 1)];
+  }
+
   /** Hashes as many whole blocks as all lanes have, up to `bytesMax`. */
-  private advanceAll(lanes: readonly Md5[], bytesMax = advanceBytesMax): void {
+  private advanceAll(lanes: readonly MultiBufferHash[], bytesMax = advanceBytesMax): void {
     let bytes = Math.min(bytesMax, advanceBytesMax);
     for (const { waitingBytes } of lanes)
       bytes = Math.min(bytes, waitingBytes - (waitingBytes % blockBytes));
@@ -181,13 +193,13 @@ export class Md5 implements Lane {
       this.next = 0;
     }
     if (this.waitingBytes === 0) this.drop();
-    else if (this.waitingBytes < worthwhileBytes) waiting.delete(this);
+    else if (this.waitingBytes < worthwhileBytes) this.queue.delete(this);
   }
 
   private wait(piece: Buffer): void {
     this.pieces.push(piece);
     this.waitingBytes += piece.length;
-    if (this.waitingBytes >= worthwhileBytes) waiting.add(this);
+    if (this.waitingBytes >= worthwhileBytes) this.queue.add(this);
   }
 
   private takeRest(): Buffer {
@@ -198,7 +210,7 @@ export class Md5 implements Lane {
   }
 
   private leaveAlone(): void {
-    this.alone = createHash('md5');
+    this.alone = createHash(this.code.algorithm);
     for (const piece of this.pieces) {
       assert(piece.length > 0, releasedEarly);
       this.alone.update(piece);
@@ -209,8 +221,3 @@ export class Md5 implements Lane {
 
 const nothing = Buffer.alloc(0);
 const releasedEarly = 'a buffer was released before it was hashed';
-
-/** The bodies to hash together, starting with `one`. */
-function companyOf(one: Md5, lanesMax: number): readonly Md5[] {
-  return [one, ...[...waiting].filter((other) => other !== one).slice(0, lanesMax - 1)];
-}

@@ -1,6 +1,6 @@
 /** Portable multi-buffer MD5: hashes up to eight streams in parallel with `md5-module.ts`. */
 import { loadWasm, type WasmFunction, wasmMemory } from '../webassembly.ts';
-import type { Lane, Md5Code } from './md5-code.ts';
+import type { Lane, LaneCode } from './lane-code.ts';
 import { dataAt, laneBytes, laneStride, lanesInVector, lanesMax, md5Module } from './md5-module.ts';
 
 interface Machine {
@@ -9,7 +9,8 @@ interface Machine {
   readonly advance: readonly [one: WasmFunction, four: WasmFunction, eight: WasmFunction];
 }
 
-export const portableMd5: Md5Code = {
+export const portableMd5: LaneCode = {
+  algorithm: 'md5',
   name: 'WebAssembly',
   lanesMax,
   lanesMin: 3,

@@ -1,11 +1,11 @@
-/** The contract tests of `Md5`, for each implementation of the block function. */
+/** The contract tests of `MultiBufferHash`, for each implementation of the block function. */
 import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lendFor } from '../lent-buffers.ts';
 import { casesOf } from '../testing/cases.ts';
-import { Md5 } from './md5.ts';
-import type { Md5Code } from './md5-code.ts';
+import type { LaneCode } from './lane-code.ts';
+import { MultiBufferHash } from './multi-buffer-hash.ts';
 
 /** Different for each seed, and without a short period. */
 export function bytesOf(seed: number, length: number): Buffer {
@@ -40,15 +40,15 @@ const step: fc.Arbitrary<Step> = fc.record({
   memory: fc.constantFrom('kept', 'reused', 'released'),
 });
 
-export function md5Contract(code: Md5Code): void {
-  test(`${code.name}: interleaved bodies of any length and chunking get their correct digests`, () => {
+export function hashContract(code: LaneCode): void {
+  test(`${code.algorithm} by ${code.name}: interleaved bodies of any length and chunking get their correct digests`, () => {
     fc.assert(
       fc.property(
         fc.array(length, { minLength: 1, maxLength: 20, size: 'max' }),
         fc.array(step, { maxLength: 60, size: 'max' }),
         (lengths, steps) => {
           const bodies = lengths.map((bytes, seed) => bytesOf(seed, bytes));
-          const sums = bodies.map(() => new Md5(code));
+          const sums = bodies.map(() => new MultiBufferHash(code));
           const taken = bodies.map(() => 0);
           let lent = 0;
           const lender = {
@@ -77,7 +77,9 @@ export function md5Contract(code: Md5Code): void {
             chunk.fill(0);
           }
           for (const at of bodies.keys()) give(at, 1_100_000);
-          expect(sums.map((sum) => sum.digest())).toEqual(bodies.map((body) => hash('md5', body)));
+          expect(sums.map((sum) => sum.digest())).toEqual(
+            bodies.map((body) => hash(code.algorithm, body)),
+          );
           expect(lent).toBe(0);
         },
       ),
@@ -85,8 +87,8 @@ export function md5Contract(code: Md5Code): void {
     );
   });
 
-  test(`${code.name}: a chunk that is detached before it is hashed is detected`, () => {
-    const sum = new Md5(code);
+  test(`${code.algorithm} by ${code.name}: a chunk that is detached before it is hashed is detected`, () => {
+    const sum = new MultiBufferHash(code);
     const piece = Buffer.alloc(70_000, 1);
     sum.update(piece);
     structuredClone(piece.buffer, { transfer: [piece.buffer] });
@@ -94,12 +96,12 @@ export function md5Contract(code: Md5Code): void {
     sum.drop();
   });
 
-  test(`${code.name}: hashes a body of thousands of tiny chunks`, () => {
+  test(`${code.algorithm} by ${code.name}: hashes a body of thousands of tiny chunks`, () => {
     const body = bytesOf(2, 30_000);
-    const sums = Array.from({ length: 3 }, () => new Md5(code));
+    const sums = Array.from({ length: 3 }, () => new MultiBufferHash(code));
     for (const [at, sum] of sums.entries())
       for (let from = 0; from < body.length; from += at + 1)
         sum.update(body.subarray(from, from + at + 1));
-    expect(sums.map((sum) => sum.digest())).toEqual(sums.map(() => hash('md5', body)));
+    expect(sums.map((sum) => sum.digest())).toEqual(sums.map(() => hash(code.algorithm, body)));
   });
 }

@@ -1,25 +1,25 @@
 import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { portableMd5 } from './lanes.ts';
-import { bytesOf, md5Contract } from './md5.contract.ts';
-import { Md5 } from './md5.ts';
-import type { Md5Code } from './md5-code.ts';
+import type { LaneCode } from './lane-code.ts';
+import { bytesOf, hashContract } from './multi-buffer-hash.contract.ts';
+import { MultiBufferHash } from './multi-buffer-hash.ts';
+import { portableMd5 } from './portable-md5.ts';
 
-md5Contract(portableMd5);
+hashContract(portableMd5);
 
 test('a dropped body does not affect the digests of others', () => {
   const body = bytesOf(1, 100_000);
-  const left = Array.from({ length: 6 }, () => new Md5());
+  const left = Array.from({ length: 6 }, () => new MultiBufferHash());
   for (const sum of left) sum.update(Buffer.from(body));
   for (const sum of left) sum.drop();
-  const one = new Md5();
+  const one = new MultiBufferHash();
   one.update(body);
   expect(one.digest()).toBe(hash('md5', body));
 });
 
 test('a single body is hashed early, unless the previous one overlapped with others', () => {
   const widths: number[] = [];
-  const code: Md5Code = {
+  const code: LaneCode = {
     ...portableMd5,
     isFastAlone: true,
     advance: (lanes, bytes) => {
@@ -28,12 +28,12 @@ test('a single body is hashed early, unless the previous one overlapped with oth
     },
   };
   const begin = () => {
-    const sum = new Md5(code);
+    const sum = new MultiBufferHash(code);
     sum.update(bytesOf(3, 65_536));
     sum.settleIfAlone();
     return sum;
   };
-  new Md5(code).digest();
+  new MultiBufferHash(code).digest();
   const first = Array.from({ length: 5 }, begin);
   expect(widths).toEqual([1, 1, 1, 1, 1]);
   for (const sum of first) sum.digest();
@@ -44,7 +44,7 @@ test('a single body is hashed early, unless the previous one overlapped with oth
 test('parts that arrive in bursts share their lanes, and the queues of many stay bounded', () => {
   const mebibyte = Buffer.alloc(1_048_576);
   const hashed = { bytes: 0, passBytes: 0 };
-  const code: Md5Code = {
+  const code: LaneCode = {
     ...portableMd5,
     isFastAlone: true,
     advance: (lanes, bytes) => {
@@ -53,7 +53,7 @@ test('parts that arrive in bursts share their lanes, and the queues of many stay
     },
   };
   const send = (count: number) => {
-    const sums = Array.from({ length: count }, () => new Md5(code));
+    const sums = Array.from({ length: count }, () => new MultiBufferHash(code));
     for (let turn = 0; turn < 8; turn++)
       for (const sum of sums) for (let burst = 0; burst < 3; burst++) sum.update(mebibyte);
     for (const sum of sums) sum.drop();

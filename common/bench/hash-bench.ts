@@ -1,11 +1,11 @@
 /**
- * Measures the CPU time (µs) of MD5 for 1 MiB, by implementation and concurrency.
+ * Measures the CPU time (µs) of MD5 and SHA-256 for 1 MiB, by implementation and concurrency.
  *
- *     node common/bench/md5-bench.ts
+ *     node common/bench/hash-bench.ts
  */
 import { hash } from 'node:crypto';
-import { Md5 } from '#common';
-import { portableMd5 } from '../md5/lanes.ts';
+import { MultiBufferHash } from '#common';
+import { portableMd5 } from '../hashes/portable-md5.ts';
 import { builtChecksums } from '../testing/built-checksums.ts';
 
 const bodyBytes = 1_048_576;
@@ -21,16 +21,20 @@ function cost(work: () => void): number {
 }
 
 const bodies = Array.from({ length: 16 }, (_, at) => Buffer.alloc(bodyBytes, `body ${at} `));
-console.log(`OpenSSL: ${cost(() => hash('md5', bodies[0] ?? '')).toFixed(0)}`);
-for (const code of [portableMd5, (await builtChecksums()).md5 ?? []].flat())
+for (const name of ['md5', 'sha256'])
+  console.log(`${name} by OpenSSL: ${cost(() => hash(name, bodies[0] ?? '')).toFixed(0)}`);
+const { md5 = [], sha256 = [] } = await builtChecksums();
+for (const code of [portableMd5, md5, sha256].flat())
   for (const count of [1, 2, 4, 8, 16]) {
     const together = bodies.slice(0, count);
     const all = cost(() => {
-      const sums = together.map(() => new Md5(code));
+      const sums = together.map(() => new MultiBufferHash(code));
       for (let at = 0; at < bodyBytes; at += pieceBytes)
         for (const [which, sum] of sums.entries())
           sum.update(together[which]?.subarray(at, at + pieceBytes) ?? Buffer.alloc(0));
       for (const sum of sums) sum.digest();
     });
-    console.log(`${code.name}, ${count} at once: ${(all / count).toFixed(0)} each`);
+    console.log(
+      `${code.algorithm} by ${code.name}, ${count} at once: ${(all / count).toFixed(0)} each`,
+    );
   }
