@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { defaultsOf, seededRandom, silentLogger, systemClock } from '#common';
 import { fetch } from '#common/testing/http';
@@ -8,7 +9,7 @@ import type { Handler } from './exchange.ts';
 import { listenHttp } from './http-server.ts';
 import { compose } from './pipeline.ts';
 import { proxySettings } from './settings.ts';
-import { exchangeRaw } from './testing/raw-http.ts';
+import { exchangeRaw, responses } from './testing/raw-http.ts';
 
 const address = { host: '127.0.0.1', port: 0 };
 
@@ -38,6 +39,21 @@ test('closing lets requests in flight finish', async () => {
   await closed;
   expect(await answer).toBe('done');
   await expect(fetch(`http://127.0.0.1:${server.port}/`)).rejects.toThrow();
+});
+
+test.each([
+  ['a whole body', 'GET / HTTP/1.1', 'done'],
+  ['a stream of unknown length', 'GET / HTTP/1.1', undefined],
+  ['a request whose body is unread', 'PUT / HTTP/1.1\r\nContent-Length: 9', 'done'],
+])('the last response of a connection says so, for %s', async (_, head, text) => {
+  const closed = Promise.withResolvers<void>();
+  const server = await listen(async () => {
+    closed.resolve(server.close());
+    return { status: 200, headers: {}, body: text ?? Readable.from([Buffer.from('done')]) };
+  });
+  const steps = [`${head}\r\nHost: a\r\n\r\n`, responses(1)];
+  expect(await exchangeRaw(server.port, steps)).toMatch(/^connection: close\r$/im);
+  await closed.promise;
 });
 
 test('closing aborts requests that do not finish in time', async () => {
