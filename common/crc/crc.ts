@@ -12,6 +12,11 @@ export function crc32c(data: Uint8Array | string, before = 0): number {
   return implementations().crc32c.crc32c(data, before);
 }
 
+/** For large data that is not in the CPU cache, as after a direct read. */
+export function coldCrc32c(data: Uint8Array): number {
+  return implementations().coldCrc32c?.crc32c(data, 0) ?? crc32c(data);
+}
+
 export class Crc64Nvme {
   private readonly sum = new Uint32Array(2);
 

@@ -91,12 +91,16 @@ INLINE WIDE_CLMUL __m256i fold32(__m256i value, __m256i by, __m256i onto) {
   return _mm256_clmulepi64_epi128(value, by, 0x00) ^ _mm256_clmulepi64_epi128(value, by, 0x11) ^ onto;
 }
 
+/* Data from a disk is in no cache, and the processor does not prefetch across pages. */
+INLINE void prefetch_next_page(const uint8_t *at) { _mm_prefetch((const char *)((uintptr_t)at + 4096), _MM_HINT_T1); }
+
 /* Folds the register and a positive multiple of 64 bytes into 16 bytes. */
 static CLMUL __m128i fold_narrow(const struct crc *crc, uint64_t state, const uint8_t *data, size_t bytes) {
   const __m128i by = load16(crc->by64), next = load16(crc->by16);
   __m128i a = load16(data) ^ _mm_cvtsi64_si128((int64_t)state);
   __m128i b = load16(data + 16), c = load16(data + 32), d = load16(data + 48);
   for (size_t at = 64; at < bytes; at += 64) {
+    prefetch_next_page(data + at);
     a = fold16(a, by, load16(data + at));
     b = fold16(b, by, load16(data + at + 16));
     c = fold16(c, by, load16(data + at + 32));
@@ -111,6 +115,8 @@ static WIDE_CLMUL __m128i fold_wide(const struct crc *crc, uint64_t state, const
   __m256i a = load32(data) ^ _mm256_set_epi64x(0, 0, 0, (int64_t)state);
   __m256i b = load32(data + 32), c = load32(data + 64), d = load32(data + 96);
   for (size_t at = 128; at < bytes; at += 128) {
+    prefetch_next_page(data + at);
+    prefetch_next_page(data + at + 64);
     a = fold32(a, by, load32(data + at));
     b = fold32(b, by, load32(data + at + 32));
     c = fold32(c, by, load32(data + at + 64));

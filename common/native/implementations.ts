@@ -14,6 +14,8 @@ import { findNativeChecksums } from './shared-library.ts';
 
 export interface Implementations {
   readonly crc32c: Crc32cCode;
+  /** It prefetches, and so is faster for data that is not in the CPU cache. */
+  readonly coldCrc32c: Crc32cCode | undefined;
   readonly crc64nvme: Crc64Code;
   readonly md5: LaneCode;
   /** Undefined for OpenSSL. */
@@ -38,6 +40,7 @@ export function chooseImplementations(isal: IsalCrcs, native?: NativeChecksums):
     crc32c:
       [isal.crc32c, native?.crcs].find((code) => code && passesCrc32cSelfTest(code)) ??
       portableCrcs,
+    coldCrc32c: [native?.crcs].find((code) => code && passesCrc32cSelfTest(code)),
     crc64nvme:
       [isal.crc64, native?.crcs].find((code) => code && passesCrc64SelfTest(code)) ?? portableCrcs,
     md5: [native?.md5].find((code) => code && passesHashSelfTest(code)) ?? portableMd5,
@@ -45,7 +48,7 @@ export function chooseImplementations(isal: IsalCrcs, native?: NativeChecksums):
   };
 }
 
-export function checksumImplementations(): Record<keyof Implementations, string> {
+export function checksumImplementations(): Record<string, string> {
   const { crc32c, crc64nvme, md5, sha256 } = implementations();
   return {
     crc32c: crc32c.name,

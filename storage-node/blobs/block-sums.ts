@@ -1,5 +1,5 @@
 /** Blob checksums: one CRC32C for each 64 KiB block, computed as the chunks arrive. */
-import { crc32c } from '#common';
+import { coldCrc32c, crc32c } from '#common';
 
 export const blockBytes = 64 * 1024;
 
@@ -98,10 +98,15 @@ export function sumsOf(id: string, chunks: readonly Buffer[]): Buffer {
   return sums.finish();
 }
 
-export function blocksMatch(table: Buffer, first: number, bytes: Buffer): boolean {
+export function blocksMatch(
+  table: Buffer,
+  first: number,
+  bytes: Buffer,
+  crc: (block: Buffer) => number = coldCrc32c,
+): boolean {
   for (let at = 0, block = first; at < bytes.length; at += blockBytes, block++) {
     if (block * 4 + 4 > table.length) return false;
-    if (crc32c(bytes.subarray(at, at + blockBytes)) !== table.readUInt32LE(block * 4)) return false;
+    if (crc(bytes.subarray(at, at + blockBytes)) !== table.readUInt32LE(block * 4)) return false;
   }
   return true;
 }
