@@ -191,7 +191,7 @@ class DashboardRoutes {
         'method-not-allowed',
         'Dashboard pages accept only GET and HEAD. Send API requests to the API port',
       );
-    sendPage(request, response, await this.parts.bundler.bundle());
+    await sendPage(request, response, await this.parts.bundler.bundle());
   }
 
   private forward(request: Request, response: Response): void {

@@ -27,16 +27,16 @@ export function setSecurityHeaders(response: ServerResponse): void {
   response.setHeader('Cross-Origin-Opener-Policy', 'same-origin');
 }
 
-export function sendPage(
+export async function sendPage(
   request: IncomingMessage,
   response: ServerResponse,
   { assets, page, head }: Bundle,
-): void {
+): Promise<void> {
   const path = (request.url ?? '/').split('?', 1)[0] ?? '/';
   if ([path, `${path}/`].includes(manualPath))
     return void response.writeHead(302, { Location: contentsPath }).end();
   if (path.startsWith(manualPath)) {
-    const { type, body } = readManual(path, head);
+    const { type, body } = await readManual(path, head);
     response.writeHead(200, { 'Content-Type': type, 'Cache-Control': 'no-cache' });
     return void response.end(body);
   }

@@ -2,7 +2,6 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { Failure } from '#common';
-import { escapeHtml, renderMarkdown } from './markdown.ts';
 
 export const manualPath = '/manual/';
 export const contentsPath = `${manualPath}docs/README.md`;
@@ -23,11 +22,13 @@ function findFile(path: string): string | undefined {
 }
 
 /** `head` has the elements that load the dashboard's styles. */
-export function readManual(path: string, head: string): ManualFile {
+export async function readManual(path: string, head: string): Promise<ManualFile> {
   const file = findFile(path);
   if (file === undefined)
     throw new Failure('missing', 'no-such-file', `The manual has no such page. Open ${manualPath}`);
   if (file.endsWith('.png')) return { type: 'image/png', body: fs.readFileSync(file) };
+  // Loaded on first use, to keep the library out of an idle server's memory.
+  const { escapeHtml, renderMarkdown } = await import('./markdown.ts');
   const text = fs.readFileSync(file, 'utf8');
   const isReachable = (target: string) =>
     /^https?:/.test(target) ||
