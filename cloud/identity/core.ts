@@ -42,10 +42,22 @@ export interface IdentityEvent {
   readonly requestId: string;
 }
 
+/** The record of the last use of the access key `name`. */
+interface KeyUseRecord {
+  readonly name: string;
+  readonly text: string;
+}
+
 /** What the data plane knows about access keys. */
 export interface S3Keys {
   isIamKey(accessKey: string): Promise<boolean>;
   findLastUseMs(accessKey: string, createdMs: number): Promise<number | undefined>;
+  listUses(page: {
+    readonly after: string;
+    readonly limit: number;
+  }): Promise<{ readonly entries: readonly KeyUseRecord[]; readonly more: boolean }>;
+  /** Keeps a record that has changed since it was listed. */
+  deleteUse(listed: KeyUseRecord): Promise<void>;
 }
 
 export interface CoreOptions {

@@ -22,6 +22,7 @@ import { Directories } from './directory/directories.ts';
 import { identityFailure } from './failures.ts';
 import { FederatedLogIns } from './federation/federated-log-in.ts';
 import { OpenIdProviders, type SignOnTokens } from './federation/openid.ts';
+import { startKeyUsePruning } from './key-use-pruning.ts';
 import { OperatorIdentity } from './operator-identity.ts';
 import { findProject, type ProjectOwner, projectIds } from './project-owners.ts';
 import { discardNotes } from './regions/history.ts';
@@ -120,6 +121,7 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
   const providers = new OpenIdProviders(options.clock, options.random);
   const federated = new FederatedLogIns(core, providers, authenticator);
   await core.open();
+  const pruning = core.s3Keys && startKeyUsePruning(core, core.s3Keys);
   const current = (delegation: string) => core.formerNames.withMergedRoles(delegation);
   let catalog: readonly CatalogEntry[] = [];
   return {
@@ -194,6 +196,9 @@ export async function createIdentity(options: IdentityOptions): Promise<Identity
         catalog: () => catalog,
       }),
     notes: async () => (core.formerNames.isJoined ? discardNotes(core) : []),
-    close: () => core.close(),
+    close: async () => {
+      await pruning?.stop();
+      await core.close();
+    },
   };
 }

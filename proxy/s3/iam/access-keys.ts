@@ -9,7 +9,7 @@
 import type { Records } from '#objects';
 import type { Accounts } from './accounts.ts';
 import { IamFailure } from './iam-failure.ts';
-import { findKeyUse } from './key-uses.ts';
+import { keyUseCalls } from './key-uses.ts';
 import type { Grounds } from './sharing-records.ts';
 import {
   accessKeyOf,
@@ -179,7 +179,6 @@ export function accessKeyCalls(records: Records) {
   const store = new IamStore(records);
   return {
     isIamKey: async (accessKey: string) => (await findListedKey(store, accessKey)) !== undefined,
-    findLastUseMs: async (accessKey: string, createdMs: number) =>
-      (await findKeyUse(records, accessKey, createdMs))?.atMs,
+    ...keyUseCalls(records),
   };
 }

@@ -12,7 +12,10 @@ export interface KeyUse {
 const everyMs = 600_000;
 const keysMax = 100_000;
 
-const recordOf = (accessKey: string) => ({ kind: 'key-use', owner: accessKey, name: '' });
+/** One partition, so that the records of deleted keys can be found. */
+const partition = { kind: 'key-use', owner: '' };
+
+const recordOf = (accessKey: string) => ({ ...partition, name: accessKey });
 
 /** An earlier key may have had the same name, so a use before `createdMs` does not count. */
 export async function findKeyUse(
@@ -23,6 +26,15 @@ export async function findKeyUse(
   const [time, service = ''] = (await records.find(recordOf(accessKey)))?.split(' ') ?? [];
   return Number(time) >= createdMs ? { atMs: Number(time), service } : undefined;
 }
+
+export const keyUseCalls = (records: Records) => ({
+  findLastUseMs: async (accessKey: string, createdMs: number) =>
+    (await findKeyUse(records, accessKey, createdMs))?.atMs,
+  listUses: (page: { readonly after: string; readonly limit: number }) =>
+    records.list(partition, page),
+  deleteUse: ({ name, text }: { readonly name: string; readonly text: string }) =>
+    records.update(recordOf(name), (present) => (present === text ? undefined : present)),
+});
 
 interface KeyUsesParts {
   readonly records: Records;

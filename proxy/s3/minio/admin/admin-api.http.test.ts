@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRandom } from '#common';
 import type { AuditRecord } from '#common/audit/audit-record';
 import { until } from '#common/testing/until';
+import { accessKeyCalls } from '../../iam/access-keys.ts';
 import {
   askIam,
   createIamUser,
@@ -189,6 +190,19 @@ test('a key has a name, an expiry and a time of last use', async () => {
     );
   });
   await until(async () => expect(await reads(as('dated'))).toBe(403));
+});
+
+test("a key's last use is listed, and deleted unless it has changed since", async () => {
+  const keys = accessKeyCalls(world.objects.records);
+  await addKey('brief', { targetUser: 'app' });
+  await reads(as('brief'));
+  const listed = async () =>
+    (await keys.listUses({ after: '', limit: 100 })).entries.filter(({ name }) => name === 'brief');
+  await until(async () => expect(await listed()).toHaveLength(1));
+  await keys.deleteUse({ name: 'brief', text: '1 s3' });
+  expect(await listed()).toHaveLength(1);
+  for (const use of await listed()) await keys.deleteUse(use);
+  expect(await listed()).toEqual([]);
 });
 
 test("a Keystone user's service account ends with the key that created it", async () => {
