@@ -53,8 +53,11 @@ function presentMembers(
   { membership }: JoinForecastParts,
   { machines, devices, capacity }: CloudStatus,
 ): MemberEntry[] {
-  const sharers = (name: string) =>
-    capacity.sharedFileSystems.find((names) => names.includes(name))?.length ?? 1;
+  // A member divides a file system among its own devices only.
+  const sharers = ({ name, node }: CloudStatus['devices'][number]) => {
+    const group = capacity.sharedFileSystems.find((names) => names.includes(name)) ?? [name];
+    return devices.filter((other) => other.node === node && group.includes(other.name)).length;
+  };
   return machines
     .filter(({ kind }) => kind === 'member')
     .map(({ name, zone, region }) =>
@@ -66,7 +69,7 @@ function presentMembers(
           .filter(({ node, state }) => node === name && state !== 'failed')
           .map((device) => ({
             id: membership.view.devices.findIndex((one) => one?.device === device.name),
-            sizeBytes: device.usedBytes + device.freeBytes / sharers(device.name),
+            sizeBytes: device.usedBytes + device.freeBytes / sharers(device),
           })),
       }),
     );

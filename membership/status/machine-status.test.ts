@@ -77,7 +77,7 @@ async function clusterOf({
     links: { problems: () => [] },
     restored: () => [],
     notes: () => [],
-    sharedFileSystems: async () => [],
+    fileSystems: async () => ({}),
     control: async () => joinStatus([{ machines: reports }]),
   } as unknown as StatusParts);
   await until(async () => expect(await status()).toMatchObject({ healthy: true }));
@@ -143,4 +143,18 @@ test('roles add machines and consequences', async () => {
   expect(await machine('host')).toMatchObject({ kind: 'compute', state: 'down', devices: [] });
   await expect(mayStop('m1')).rejects.toThrow('m1 is needed: 1 server would wait');
   await expect(mayStop('m9')).rejects.toMatchObject({ code: 'no-such-node' });
+});
+
+test('a file system that two members share counts once', async () => {
+  const reports = [
+    { name: 'm0', fileSystems: { d1: 'a', d2: 'a' }, sharedFileSystems: [['d1', 'd2']] },
+    { name: 'm1', fileSystems: { d3: 'a', d4: 'b' } },
+    { name: 'm2', sharedFileSystems: [['d5', 'd6']] },
+  ];
+  const { capacity, devices } = await (await clusterOf({ reports })).status();
+  expect(capacity.sharedFileSystems).toEqual([
+    ['d1', 'd2', 'd3'],
+    ['d5', 'd6'],
+  ]);
+  expect(capacity.rawFreeBytes / 3).toBe(devices[0]?.freeBytes);
 });

@@ -77,9 +77,14 @@ export interface MachineReport
   readonly controller?: boolean;
   /** Of a member: the verdict of all members. Otherwise used for a machine without devices. */
   readonly up?: boolean;
+  readonly fileSystems?: FileSystems;
+  /** For members of release 0.3, which neither send nor read `fileSystems`. */
   readonly sharedFileSystems?: CapacityStatus['sharedFileSystems'];
   readonly ifLost?: readonly Consequence[];
 }
+
+/** By device name, an ID that is equal for devices on the same file system. */
+export type FileSystems = Readonly<Record<string, string>>;
 
 /** Ring partitions by how many of their replicas are usable now. */
 export interface RedundancyStatus {

@@ -1,10 +1,12 @@
-/** Finds this machine's devices that share a file system. */
+/** Finds the devices that share a file system, also those of several members on one host. */
 import * as fs from 'node:fs';
 import { unlessLate } from '#common';
+import { machineTime } from '#common/system/machine-time';
 import type { DeviceService } from '#wire';
 import type { DataFolder } from '../folder/data-folder.ts';
 import { deviceName } from '../folder/device-name.ts';
 import type { Membership } from '../membership.ts';
+import type { FileSystems, MachineReport } from './machine-types.ts';
 
 const statMsMax = 300;
 
@@ -14,7 +16,8 @@ const statMsMax = 300;
 export function watchFileSystems(
   folder: DataFolder,
   membership: Pick<Membership, 'clock' | 'local'>,
-): () => Promise<string[][]> {
+): () => Promise<FileSystems> {
+  const { bootId } = machineTime();
   const known = new WeakMap<DeviceService, Promise<number | undefined>>();
   const fileSystemOf = ([id, device]: readonly [number, DeviceService]) => {
     const fileSystem =
@@ -30,7 +33,22 @@ export function watchFileSystems(
   return async () => {
     const names = [...membership.local.keys()].map(deviceName);
     const systems = await Promise.all([...membership.local].map(fileSystemOf));
-    const groups = Map.groupBy(names, (name, at) => systems[at] ?? name);
-    return [...groups.values()].filter((group) => group.length > 1);
+    // A device number is unique within a kernel. Without a boot ID, no other member matches.
+    const kernel = bootId || names[0];
+    return Object.fromEntries(names.map((name, at) => [name, `${kernel} ${systems[at] ?? name}`]));
   };
+}
+
+/** The groups of devices that are on one file system. */
+export function sharedFileSystemsOf(
+  reports: readonly Pick<MachineReport, 'fileSystems' | 'sharedFileSystems'>[],
+): (readonly string[])[] {
+  const devices = reports.flatMap(({ fileSystems = {} }) => Object.entries(fileSystems));
+  const groups = [...Map.groupBy(devices, ([, fileSystem]) => fileSystem).values()];
+  return [
+    ...groups.filter((group) => group.length > 1).map((group) => group.map(([name]) => name)),
+    ...reports.flatMap(({ fileSystems, sharedFileSystems = [] }) =>
+      fileSystems === undefined ? sharedFileSystems : [],
+    ),
+  ];
 }

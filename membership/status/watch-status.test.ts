@@ -52,7 +52,7 @@ function cloudWith(failing: readonly NodeWork[], weighted = 4, replicas = 2) {
     links: { problems: () => [] },
     restored: () => [],
     notes: () => [],
-    sharedFileSystems: async () => [],
+    fileSystems: async () => ({}),
     control: async () => joinStatus([]),
   } as unknown as StatusParts);
   const metrics = createMetrics();

@@ -41,9 +41,11 @@ import {
 import { findLostDevices, isAcceptable, type RingState } from './lost-devices.ts';
 import { machineProblems, placementProblems, removalProblems } from './machine-problems.ts';
 import { type MachinesSummary, machineStatus } from './machine-status.ts';
+import type { FileSystems } from './machine-types.ts';
 import type { NodeJob, NodeWork } from './peer-work.ts';
 import { exposureOf } from './ring-exposure.ts';
 import { downServices, outageText } from './service-problems.ts';
+import { sharedFileSystemsOf } from './shared-file-systems.ts';
 import type { ControlStatus } from './status-parts.ts';
 
 export interface StatusParts {
@@ -65,7 +67,7 @@ export interface StatusParts {
   restored(): readonly string[];
   notes(): readonly string[];
   /** Of this machine. Members report theirs through `control`. */
-  sharedFileSystems(): Promise<string[][]>;
+  fileSystems(): Promise<FileSystems>;
   control(): Promise<ControlStatus>;
 }
 
@@ -107,8 +109,11 @@ export function watchStatus(parts: StatusParts): () => Promise<CloudStatus> {
       codes: codesInUse(parts),
       repaired: blockedRefills.length > 0 ? 0 : parts.replicator.status().done,
     });
-    const reported = control.machines.flatMap(({ sharedFileSystems = [] }) => sharedFileSystems);
-    const shared = reported.length > 0 ? reported : await parts.sharedFileSystems();
+    const reported = sharedFileSystemsOf(control.machines);
+    const shared =
+      reported.length > 0
+        ? reported
+        : sharedFileSystemsOf([{ fileSystems: await parts.fileSystems() }]);
     const healed = devices.reduce((sum, device) => sum + device.healed, 0);
     const copies = { ...copiesOf(parts), healed };
     const state = { view, devices: lines };

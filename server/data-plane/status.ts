@@ -68,7 +68,7 @@ export async function openStatus(
     restored: () => restoredFiles(folder),
     shards: parts.objects.shards,
     notes: () => warnings,
-    sharedFileSystems: watchFileSystems(folder, membership),
+    fileSystems: watchFileSystems(folder, membership),
     control: async () =>
       joinStatus([
         await control.status(),

@@ -4,7 +4,7 @@ import type { HistoryPeer } from '#cloud/dashboard/history/history-recorder';
 import { isFailure, unlessLate } from '#common';
 import type { MemberRole } from '#membership/members/member-interfaces';
 import { movedAddressOf } from '#membership/ports';
-import { watchFileSystems } from '#membership/status/shared-file-systems';
+import { sharedFileSystemsOf, watchFileSystems } from '#membership/status/shared-file-systems';
 import type { RoleMember } from './role-member.ts';
 
 const service = 'metrics-history';
@@ -30,10 +30,11 @@ export const overviewRole: MemberRole<RoleMember> = async (member) => {
     );
     return answers.filter((answer) => answer !== undefined);
   };
-  const fileSystems = watchFileSystems(folder, membership);
+  const readFileSystems = watchFileSystems(folder, membership);
   const { host, port } = movedAddressOf(peers.self, 'dashboard', context.settings.api);
   const dashboard = `${context.settings.api.tls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}/`;
-  member.addStatus(async () => ({
-    machines: [{ name: peers.self.name, dashboard, sharedFileSystems: await fileSystems() }],
-  }));
+  member.addStatus(async () => {
+    const report = { name: peers.self.name, dashboard, fileSystems: await readFileSystems() };
+    return { machines: [{ ...report, sharedFileSystems: sharedFileSystemsOf([report]) }] };
+  });
 };

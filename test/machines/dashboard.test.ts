@@ -63,7 +63,7 @@ test("the overview has another member's traffic and the largest bucket", async (
   await person.show('overview');
   await person.row('papers').getByText('1 MiB').waitFor();
   await sees('3 of 3');
-  expect((await machines.get('m2').status()).capacity.sharedFileSystems).toHaveLength(3);
+  expect((await machines.get('m2').status()).capacity.sharedFileSystems).toHaveLength(1);
 });
 
 test('adding, draining and maintenance show their effect first, by keyboard', async () => {
