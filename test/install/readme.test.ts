@@ -32,7 +32,7 @@ const byNpm = { adapt: onPath, guestFolder: '/root/.cache/pileus/guest-image' };
 
 const ways: Readonly<Record<string, Way>> = {
   'a clone': {
-    install: async () => `git clone -q ${sources} .`,
+    install: async () => `git clone -q file://${sources} .`,
     adapt: (script) => script,
     guestFolder: 'tools/guest-image/.cache',
     knowsCommit: true,
