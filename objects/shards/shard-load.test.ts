@@ -79,25 +79,25 @@ test('a container is sharded only while several workers are active, and merged a
   activate(1);
   expect(await run(2, 60)).toBe(1);
   activate(2);
-  expect(await run(2, 80)).toBe(3);
+  expect(await run(2, 80)).toBe(2);
   activate(1);
-  expect(await run(2, 1), 'a short pause merges nothing').toBe(3);
+  expect(await run(2, 1), 'a short pause merges nothing').toBe(2);
   await clock.advance(600_000);
   expect(await run(3, 1)).toBe(1);
   expect([...state.used]).toEqual([0]);
 });
 
-test('a busy container gets a shard per worker, keeps them when idle, and grows with the workers', async () => {
+test('a busy container gets a shard for every two workers, keeps them when idle, and grows with the workers', async () => {
   const { state, clock, run, restart } = await machine(3);
   expect(await run(4, 40)).toBe(1);
-  expect(await run(3, 80)).toBe(3);
-  expect([...state.used].sort()).toEqual([0, 1, 2]);
+  expect(await run(3, 80)).toBe(2);
+  expect(state.used.size).toBe(2);
   restart(8);
-  expect(await run(4, 80)).toBe(8);
-  expect(state.used.size).toBe(8);
+  expect(await run(4, 80)).toBe(4);
+  expect(state.used.size).toBe(4);
   restart(2);
   await clock.advance(700_000);
-  expect(await run(4, 80)).toBe(8);
+  expect(await run(4, 80)).toBe(4);
 });
 
 test.each([

@@ -55,7 +55,8 @@ export class ShardLoad {
 }
 
 /**
- * A container above the limit gets a shard in every slice. If the others exceed it only together,
+ * A container above the limit gets a shard in half of the slices: rows are at most half the work of
+ * a request, and fewer stores commit larger groups. If the others exceed the limit only together,
  * the busiest move out of slice 0 unsplit, which keeps their listings cheap.
  */
 export function planShardsByLoad(
@@ -63,12 +64,16 @@ export function planShardsByLoad(
   { slices, perSecondMax }: { readonly slices: number; readonly perSecondMax: number },
 ): Map<string, ShardLayout> {
   const plan = new Map<string, ShardLayout>();
+  const wanted = Math.min(slices, Math.max(2, Math.ceil(slices / 2)));
   const isUnsliced = ({ layout }: ContainerLoad) => layout.slices === undefined;
   let inFirstSlice = loads.filter(isUnsliced).reduce((sum, load) => sum + load.perSecond, 0);
   for (const load of loads.toSorted((a, b) => b.perSecond - a.perSecond)) {
     const { id, perSecond, layout } = load;
-    if (perSecond > perSecondMax && slicesUsed(layout) < slices)
-      plan.set(id, { count: evenCount(layout.count, slices), slices });
+    if (perSecond > perSecondMax && slicesUsed(layout) < wanted)
+      plan.set(id, {
+        count: evenCount(layout.count, layout.count > wanted ? slices : wanted),
+        slices,
+      });
     else if (isUnsliced(load) && inFirstSlice > perSecondMax)
       plan.set(id, { count: layout.count, slices });
     if (isUnsliced(load)) inFirstSlice -= perSecond;

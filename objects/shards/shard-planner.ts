@@ -271,7 +271,7 @@ export class ShardPlanner {
       return await this.start(container, { count: targetShardCount(rows, 1, rowsMax) }, map);
     const targetCount = targetShardCount(rows, map.now.count, rowsMax);
     if (targetCount === map.now.count) return;
-    // A shard stays in every slice, or the next burst would undo the merge.
+    // A shard stays in each slice that has one, or the next burst would undo the merge.
     const count = evenCount(targetCount, slicesUsed(map.now));
     if (count !== map.now.count) await this.start(container, layoutOf(count, map.now.slices), map);
   }

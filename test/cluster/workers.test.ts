@@ -86,7 +86,7 @@ test('an existing busy bucket is spread over the workers while it serves', async
     await expectStored();
     return JSON.parse(await cloud.pileus(show));
   };
-  await until(isSpread, ({ shards, moving }) => shards === 4 && moving === undefined);
+  await until(isSpread, ({ shards, moving }) => shards === 2 && moving === undefined);
   await write('after');
   await expectStored();
 });
