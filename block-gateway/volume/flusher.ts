@@ -1,7 +1,8 @@
 /**
  * FLUSH makes all earlier writes durable. Waiting requests share a round:
  *   1. Each unstored segment appends its new data to its log file as one batch.
- *   2. Each batch is synced. With `replicated`, it goes to a journal on a quorum instead.
+ *   2. Each batch is synced. With `replicated`, it goes to a journal on a quorum instead,
+ *      unless it fills half a segment: then the segment is sealed and uploaded.
  *   3. The requests that were waiting when the round started are completed.
  * If the log cannot be written, the round seals the open segment and waits for its upload.
  */
@@ -74,9 +75,12 @@ export class Flusher implements SegmentListener {
     const { queue } = this.options;
     const goal = queue.writes;
     this.goal = goal;
-    queue.freeze();
+    const { isRefusing } = this.options.context.storeSpace;
+    const newest = queue.unstored.at(-1);
+    if (!isRefusing && newest !== undefined && isCheaperToUpload(newest)) queue.seal();
+    else queue.freeze();
     this.rounds++;
-    const logged = await this.writeLog(this.options.context.storeSpace.isRefusing);
+    const logged = await this.writeLog(isRefusing);
     if (!logged) await this.drain();
     this.safe = Math.max(this.safe, goal);
   }
@@ -245,15 +249,14 @@ export class Flusher implements SegmentListener {
   }
 }
 
-/** A sealed segment is about to be uploaded, so journaling most of it would send it twice. */
+/** Journaled data is sent again with its segment. */
 function isCheaperToUpload({
   replicated,
-  segment,
+  usedBytes,
   loggedBytes,
   capacityBytes,
 }: PendingSegment): boolean {
-  const isSealed = segment.headerBytes > 0;
-  return replicated && isSealed && segment.dataBytes - loggedBytes > capacityBytes / 2;
+  return replicated && usedBytes - loggedBytes > capacityBytes / 2;
 }
 
 function failReplication(error: unknown): never {

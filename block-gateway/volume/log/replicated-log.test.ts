@@ -1,7 +1,7 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { EngineFixture, volumeId } from '../../testing/engine-fixture.ts';
 import { MemoryStore } from '../../testing/memory-store.ts';
-import { findHead } from '../head/head-row.ts';
+import { changeHead, findHead } from '../head/head-row.ts';
 import { tailBlobId } from '../segments/blob-names.ts';
 import { deleteReplicatedLog, readReplicatedLog } from './replicated-log.ts';
 
@@ -19,3 +19,25 @@ test('the tail blobs of an earlier release are read up to the first gap, and the
   await deleteReplicatedLog(store.blobs, segment);
   expect(await readReplicatedLog(store.blobs, head, segment)).toHaveLength(0);
 });
+
+test.each([
+  { bytes: 4096, records: 1, segments: 0 },
+  { bytes: 20_480, records: 0, segments: 1 },
+])(
+  'a FLUSH of $bytes bytes writes $records journal records and $segments segments',
+  async ({ bytes, records, segments }) => {
+    const world = new EngineFixture();
+    const { tables, blobs } = world.store;
+    await world.addVolume(2 ** 20);
+    await changeHead(tables, volumeId, (head) => ({ ...head, durability: 'replicated' }));
+    const engine = await world.engine();
+    const volume = await engine.open(volumeId);
+    const [append, put] = [vi.spyOn(blobs.fenced, 'append'), vi.spyOn(blobs, 'put')];
+    await volume.write(0, Buffer.alloc(bytes, 7), 0, bytes);
+    await volume.flush();
+    expect(append).toHaveBeenCalledTimes(records);
+    expect(put).toHaveBeenCalledTimes(records + segments);
+    await world.outcomeOf(volume.close());
+    await engine.close();
+  },
+);
