@@ -46,7 +46,8 @@ export class DiskCalls {
 
   run<T>(kind: CallKind, bytes: number, work: () => Promise<T>): Promise<T> {
     const ticket = this.shared.add(counterIndex.issued, 1);
-    if (this.queue.length === 0 && this.mayStart(ticket)) return this.start(kind, bytes, work);
+    if (this.queue.length === 0 && this.shared.mayStart(ticket))
+      return this.start(kind, bytes, work);
     return new Promise((resolve) => {
       this.queue.push({ ticket, start: () => resolve(this.start(kind, bytes, work)) });
       this.startQueued();
@@ -75,11 +76,6 @@ export class DiskCalls {
 
   keepTicking(): void {
     this.timer ??= this.clock.after(tickMs, this.tick);
-  }
-
-  private mayStart(ticket: number): boolean {
-    const callsMax = this.shared.get(counterIndex.callsMax);
-    return callsMax === 0 || ((ticket - this.shared.get(counterIndex.ended)) | 0) < callsMax;
   }
 
   private async start<T>(kind: CallKind, bytes: number, work: () => Promise<T>): Promise<T> {
@@ -120,27 +116,26 @@ export class DiskCalls {
     const ended = shared.add(counterIndex.ended, 1);
     const callsMax = shared.get(counterIndex.callsMax);
     if (callsMax > 0 && ((shared.get(counterIndex.issued) - ended) | 0) > callsMax)
-      Atomics.notify(shared.words, counterIndex.ended);
+      shared.wakeTurns(this.thread);
     if (this.queue.length > 0) this.startQueued();
   }
 
   private startQueued(): void {
     for (let next = this.queue[0]; next !== undefined; next = this.queue[0]) {
-      // Read before the check, so that the wake-up of a call that ends in between is not lost.
-      const ended = this.shared.get(counterIndex.ended);
-      if (this.mayStart(next.ticket)) this.queue.shift()?.start();
-      else if (this.awaitTurn(ended)) return;
+      this.shared.requestTurn(this.thread, next.ticket);
+      if (this.shared.mayStart(next.ticket)) this.queue.shift()?.start();
+      else if (this.awaitTurn()) return;
     }
   }
 
-  /** False when a call has ended since `ended` was read. */
-  private awaitTurn(ended: number): boolean {
-    if (this.isAwaitingTurn) return true;
-    const waiting = Atomics.waitAsync(this.shared.words, counterIndex.ended, ended);
-    if (!waiting.async) return false;
-    this.isAwaitingTurn = true;
+  /** False if the turn has come meanwhile. A wait that is still pending serves the next call too. */
+  private awaitTurn(): boolean {
     this.keepTicking();
-    void waiting.value.then(() => {
+    if (this.isAwaitingTurn) return true;
+    const waiting = this.shared.awaitTurn(this.thread);
+    if (waiting === undefined) return false;
+    this.isAwaitingTurn = true;
+    void waiting.then(() => {
       this.isAwaitingTurn = false;
       this.startQueued();
     });

@@ -24,7 +24,10 @@ export const counterIndex = {
 
 const firstWait = 16;
 const firstStall = firstWait + slicesMax;
-export const sharedDiskWords = firstStall + slicesMax;
+/** For each thread: 1 while it waits for its turn, and the ticket of its first queued call. */
+const firstSleeper = firstStall + slicesMax;
+const firstTicket = firstSleeper + slicesMax;
+export const sharedDiskWords = firstTicket + slicesMax;
 
 const healths: readonly DiskHealth[] = ['healthy', 'slow', 'hung', 'failing'];
 
@@ -64,7 +67,34 @@ export class SharedDisk {
   /** 0 means no limit. */
   limitCalls(callsMax: number): void {
     Atomics.store(this.words, counterIndex.callsMax, callsMax);
-    Atomics.notify(this.words, counterIndex.ended);
+    this.wakeTurns();
+  }
+
+  mayStart(ticket: number): boolean {
+    const callsMax = this.get(counterIndex.callsMax);
+    return callsMax === 0 || ((ticket - this.get(counterIndex.ended)) | 0) < callsMax;
+  }
+
+  /** Call it before `mayStart`, so that the wake-up of a call that ends in between is not lost. */
+  requestTurn(thread: number, ticket: number): void {
+    Atomics.store(this.words, firstTicket + thread, ticket);
+    Atomics.store(this.words, firstSleeper + thread, 1);
+  }
+
+  /** Undefined if the thread has been woken since its request. */
+  awaitTurn(thread: number): Promise<unknown> | undefined {
+    const waiting = Atomics.waitAsync(this.words, firstSleeper + thread, 1);
+    return waiting.async ? waiting.value : undefined;
+  }
+
+  /** Wakes only the threads whose turn has come, since a wake-up costs more than a call. */
+  wakeTurns(except?: number): void {
+    for (let thread = 0; thread < slicesMax; thread++) {
+      if (thread === except || this.get(firstSleeper + thread) === 0) continue;
+      if (!this.mayStart(this.get(firstTicket + thread))) continue;
+      Atomics.store(this.words, firstSleeper + thread, 0);
+      Atomics.notify(this.words, firstSleeper + thread);
+    }
   }
 
   report(thread: number, ticks: { readonly waited: number; readonly stalled: number }): void {
