@@ -207,6 +207,32 @@ describe('an API server', () => {
       expect([path, (await ask('PUT', path))[0]]).toEqual([path, expect.toBeOneOf([400, 404])]);
   });
 
+  it('answers a malformed URL that belongs to no service', async () => {
+    const { url } = await start({ services: { '/under': service() } });
+    expect((await get(`${url}/%zz`)).status).toBe(400);
+  });
+
+  it('builds the router of a service once, for its first requests', async () => {
+    const built: string[] = [];
+    const watched = service();
+    const mount: typeof watched.mount = (prefix, parts) => {
+      const mounted = watched.mount(prefix, parts);
+      return {
+        fail: (...failed) => mounted.fail(...failed),
+        register: (scope) => {
+          built.push(prefix);
+          mounted.register(scope);
+        },
+      };
+    };
+    const { url } = await start({
+      services: { '/used': { ...watched, mount }, '/unused': { ...watched, mount } },
+    });
+    const answers = await Promise.all([1, 2].map(() => get(`${url}/used/open`)));
+    expect(answers.map(({ status }) => status)).toEqual([200, 200]);
+    expect(built).toEqual(['/used']);
+  });
+
   it('hides the details of internal errors', async () => {
     const { url } = await start();
     const bug = await get(`${url}/broken/bug`);

@@ -2,13 +2,7 @@
 import { chmodSync, rmSync } from 'node:fs';
 import type { IncomingMessage, RequestListener, ServerOptions, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import {
-  type FastifyInstance,
-  type FastifyReply,
-  type FastifyRequest,
-  type FastifyServerFactory,
-  fastify,
-} from 'fastify';
+import type { FastifyInstance, FastifyServerFactory } from 'fastify';
 import {
   acceptForwarded,
   type Clock,
@@ -24,16 +18,12 @@ import {
   type Metrics,
   noteListener,
   type Random,
-  randomUuid,
   resolveClient,
   type ServerTls,
-  type Timer,
   unlessLate,
 } from '#common';
-import { withoutSchemas } from '#common/http/fastify-options';
 import { Admission } from './admission.ts';
 import { type ApiBounds, apiBounds, isBelow } from './bounds.ts';
-import { allowOrigins } from './cors.ts';
 import type { Creations } from './creations/creations.ts';
 import {
   type CallForClient,
@@ -46,6 +36,7 @@ import { RateLimiter } from './rate-limit.ts';
 import { type ApiServerParts, type ApiService, RequestPipeline } from './request-pipeline.ts';
 import type { Caller, Method, Route } from './routes.ts';
 import { type BodyCheck, bodyCheckOf } from './schema.ts';
+import { type MountedService, ServiceRouters } from './service-routers.ts';
 import { type ApiSettings, apiSettings, trustedProxiesOf } from './settings.ts';
 import { mountUnavailable, type UnavailableServices } from './unavailable.ts';
 
@@ -61,15 +52,8 @@ export interface MountableService {
   readonly operations: readonly Operation[];
   /** The defaults, without the operator's overrides. */
   readonly policy: Policy;
-  mount(app: FastifyInstance, prefix: string, parts: ApiServerParts): RenderRoutingError;
+  mount(prefix: string, parts: ApiServerParts): MountedService;
 }
-
-/** Renders an error from before routing, such as a malformed URL, in a service's format. */
-export type RenderRoutingError = (
-  error: unknown,
-  request: FastifyRequest,
-  reply: FastifyReply,
-) => Promise<void>;
 
 export type RawHandler = (
   request: IncomingMessage,
@@ -133,11 +117,7 @@ export function apiService<C extends Caller>(service: ApiService<C>): MountableS
     name: service.name,
     policy: service.policy,
     operations: service.routes.map(({ method, path, policy }) => ({ method, path, policy })),
-    mount: (app, prefix, parts) => {
-      const pipeline = new RequestPipeline(service, checks, prefix, parts);
-      void app.register(async (scope) => pipeline.register(scope), { prefix });
-      return (error, request, reply) => pipeline.fail(error, request, reply);
-    },
+    mount: (prefix, parts) => new RequestPipeline(service, checks, prefix, parts),
   };
 }
 
@@ -145,7 +125,6 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const { socketPath } = options;
   const bounds = { ...apiBounds, ...options.bounds };
   const settings = options.settings ?? defaultsOf(apiSettings);
-  const refusals: { readonly prefix: string; readonly refuse: RenderRoutingError }[] = [];
   const http = {
     maxHeaderSize: bounds.headerBytesMax + (socketPath === undefined ? 0 : forwardedHeaderBytes),
     connectionsCheckingInterval: 2_000,
@@ -154,25 +133,14 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   };
   // Upgraded connections, which no request tracks any more.
   const taken = new Set<Duplex>();
-  const app: FastifyInstance = fastify({
-    schemaController: withoutSchemas,
-    bodyLimit: bounds.bodyBytesMax,
-    // Streams have no deadline, so `limitBodyTime` applies one to other bodies.
-    requestTimeout: 0,
-    // Fastify's own HEAD routes would send a download's length as 0.
-    exposeHeadRoutes: false,
-    forceCloseConnections: 'idle',
-    // An overlong ID must give 404, not 414.
-    routerOptions: { ignoreTrailingSlash: true, maxParamLength: bounds.headerBytesMax },
-    genReqId: () => `req-${randomUuid(options.random)}`,
-    serverFactory: factoryOf(http, options, taken),
-    frameworkErrors: (error, request, reply) => {
-      const [nearest] = refusals
-        .filter(({ prefix }) => request.url.startsWith(prefix))
-        .sort((a, b) => b.prefix.length - a.prefix.length);
-      void nearest?.refuse(error, request, reply);
-    },
+  const corsOrigins = settings.corsOrigins === '' ? [] : settings.corsOrigins.split(',');
+  const routers = new ServiceRouters({
+    bounds,
+    corsOrigins,
+    clock: options.clock,
+    random: options.random,
   });
+  const app = routers.createFront(factoryOf(http, options, taken));
   const parts: ApiServerParts = {
     clock: options.clock,
     log: options.log,
@@ -193,13 +161,10 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   app.addHook('preClose', async () => {
     for (const socket of taken) socket.destroy();
   });
-  allowOrigins(app, settings.corsOrigins === '' ? [] : settings.corsOrigins.split(','));
-  limitBodyTime(app, options.clock, bounds.requestTimeoutMs);
   refuseUnknownPolicies(options);
   if (options.unavailable !== undefined) mountUnavailable(app, options.unavailable);
   for (const [prefix, service] of Object.entries(options.services))
-    refusals.push({ prefix, refuse: service.mount(app, prefix, parts) });
-  acceptEmptyJson(app);
+    routers.add(prefix, service.mount(prefix, parts));
   // Bodies are read before admission, so the connection limit is what bounds memory.
   app.server.maxConnections = bounds.connectionsMax;
   app.server.on('drop', () => app.server.closeIdleConnections());
@@ -264,40 +229,6 @@ async function closeServer(app: FastifyInstance, clock: Clock): Promise<void> {
     app.server.closeIdleConnections();
   }
   await closing;
-}
-
-function limitBodyTime(app: FastifyInstance, clock: Clock, timeoutMs: number): void {
-  const deadlines = new WeakMap<FastifyRequest, Timer>();
-  app.addHook('onRequest', (request, _reply, done) => {
-    deadlines.set(
-      request,
-      clock.after(timeoutMs, () => request.raw.socket.destroy()),
-    );
-    done();
-  });
-  const arrived = (request: FastifyRequest) => deadlines.get(request)?.cancel();
-  app.addHook('preValidation', (request, _reply, done) => {
-    arrived(request);
-    done();
-  });
-  app.addHook('onResponse', (request, _reply, done) => {
-    arrived(request);
-    done();
-  });
-}
-
-/** OpenStack clients send a content type even without a body; upstream reads that as no body. */
-function acceptEmptyJson(app: FastifyInstance): void {
-  const parse = app.getDefaultJsonParser('error', 'error');
-  app.removeContentTypeParser('application/json');
-  app.addContentTypeParser<string>(
-    'application/json',
-    { parseAs: 'string' },
-    (request, body, done) => {
-      if (body === '') done(null, undefined);
-      else void parse(request, body, done);
-    },
-  );
 }
 
 function factoryOf(
