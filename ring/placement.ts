@@ -155,8 +155,7 @@ function measureSpread(
   const held = new Uint8Array(deviceIdMax + 2);
   for (const row of rows) for (const id of row) held[id] = 1;
   const holders: RingDevice[] = [];
-  for (let id = 0; id < held.length; id++) {
-    if (held[id] === 0) continue;
+  for (let id = held.indexOf(1); id >= 0; id = held.indexOf(1, id + 1)) {
     const device = devices[id];
     if (device === undefined) {
       const message = 'The ring assigns a partition to an unknown device. Rebuild the ring';
