@@ -1,5 +1,6 @@
 /** One instance of the control plane, in the data plane's process. */
 import type { ApiServer } from '#cloud/identity';
+import { prepareSqliteThread } from '#cloud/state/sqlite-client';
 import { createMetrics, pollUntil, systemClock, Undo } from '#common';
 import type { HttpTarget } from '#common/http/forwarding';
 import type { DataFolder } from '#membership/folder/data-folder';
@@ -37,6 +38,7 @@ export class ControlInProcess implements ControlPlaneInstance {
 
   open(input: ControlInput): Promise<OpenServices> {
     return this.asStep(async () => {
+      if (input.context.settings.state.url === '') prepareSqliteThread();
       // A member that is not the controller keeps no service in memory.
       const { openIdentity, openServices } = await import('../control-plane/control-plane.ts');
       // A metric can be registered only once, so each instance has its own registry.

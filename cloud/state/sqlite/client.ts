@@ -40,6 +40,14 @@ class SqliteThread {
 const idleThreads: SqliteThread[] = [];
 const idleThreadsMax = 4;
 
+/** Lets the thread start while the caller loads the rest of its program. */
+export function prepareSqliteThread(): void {
+  if (idleThreads.length > 0) return;
+  const thread = new SqliteThread();
+  thread.worker.unref();
+  idleThreads.push(thread);
+}
+
 export class SqliteClient {
   private readonly thread: SqliteThread;
   private readonly pending = new Map<number, Pending>();
@@ -55,7 +63,8 @@ export class SqliteClient {
 
   /** Resolves when the file is open. */
   static async start(start: WorkerStart, waitingMax: number): Promise<SqliteClient> {
-    const client = new SqliteClient(idleThreads.pop() ?? new SqliteThread(), waitingMax);
+    const idle = idleThreads.pop();
+    const client = new SqliteClient(idle?.isGone === false ? idle : new SqliteThread(), waitingMax);
     try {
       await client.send((id) => ({ id, open: start }));
     } catch (error) {
