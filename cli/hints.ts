@@ -33,6 +33,11 @@ export function noteInvocation(root: Command, command: Command): void {
   invocation = { root, program: commandName, data: isFound ? undefined : resolve(data) };
 }
 
+/** For a program that was invoked without all of its commands. */
+export function noteAllCommands(root: Command): void {
+  invocation &&= { ...invocation, root };
+}
+
 export const runnable = (text: string): string =>
   invocation === undefined ? text : makeRunnable(text, invocation);
 

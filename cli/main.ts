@@ -1,19 +1,31 @@
 /** The entry point: parses the command line and runs one command. */
 
-import { CommanderError } from 'commander';
+import { type Command, CommanderError } from 'commander';
 import { isFailure, messageOf } from '#common/failure';
 import { noteOutputFailure } from './commands/options.ts';
 import { printableText } from './commands/printable.ts';
 import { exitCodes } from './exit-codes.ts';
-import { runnable } from './hints.ts';
-import { program } from './program.ts';
+import { noteAllCommands, runnable } from './hints.ts';
+import { rootCommand } from './root-command.ts';
+
+let whole: Promise<Command> | undefined;
+const loadProgram = () => (whole ??= import('./program.ts').then(({ program }) => program()));
+const loadHints = async () => noteAllCommands(await loadProgram());
+
+/** `up` runs twice in each start, and needs the other commands only when it prints. */
+async function programFor(name: string | undefined): Promise<Command> {
+  if (name !== 'up') return loadProgram();
+  const { upCommand } = await import('./commands/up.ts');
+  return rootCommand().addCommand(upCommand(loadHints).exitOverride());
+}
 
 async function main(): Promise<number> {
   try {
-    await program().parseAsync(process.argv);
+    await (await programFor(process.argv[2])).parseAsync(process.argv);
     return typeof process.exitCode === 'number' ? process.exitCode : 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
+    await loadHints();
     process.stderr.write(`pileus: ${printableText(runnable(messageOf(error)))}\n`);
     if (!isFailure(error) || process.env.PILEUS_TRACE !== undefined) console.error(error);
     return isFailure(error) ? exitCodes[error.kind] : 70;

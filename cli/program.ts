@@ -1,7 +1,6 @@
 /** Registers all commands. */
 
-import { Command } from 'commander';
-import { versionText } from '#membership/version';
+import type { Command } from 'commander';
 import { backupCommand, restoreCommand } from './commands/backup/backup.ts';
 import { reviewCommand } from './commands/backup/review.ts';
 import { benchCommand } from './commands/bench.ts';
@@ -43,8 +42,8 @@ import { userCommand } from './commands/users/user.ts';
 import { versionCommand } from './commands/version.ts';
 import { volumeCommand } from './commands/volume/volume.ts';
 import { type CommandGroup, helpCommand, renderHelp } from './help.ts';
-import { noteInvocation } from './hints.ts';
 import { serverCommand } from './minio/command.ts';
+import { rootCommand } from './root-command.ts';
 
 const commandGroups = (): CommandGroup[] => [
   {
@@ -93,16 +92,7 @@ const formerCommands = (): Command[] => [
 
 export function program(): Command {
   const groups = commandGroups();
-  const root = new Command('pileus')
-    .description(
-      'Distributed object and block storage (S3, Swift, Cinder, NBD) with an OpenStack-compatible cloud.',
-    )
-    .version(versionText)
-    .exitOverride()
-    .helpCommand(false)
-    .configureHelp({ formatHelp: () => renderHelp(groups, false) })
-    .showHelpAfterError('(see --help)')
-    .hook('preAction', noteInvocation);
+  const root = rootCommand().configureHelp({ formatHelp: () => renderHelp(groups, false) });
   for (const { described = [], named = [] } of groups)
     for (const command of [...described, ...named]) root.addCommand(command.exitOverride());
   root.addCommand(helpCommand(root, groups).exitOverride());

@@ -87,7 +87,8 @@ const orVariable = (option: Option, variable: string): Option =>
 
 const portArgument = integerArgument(1024, portBaseMax);
 
-export function upCommand(): Command {
+/** `loadHints` must precede any output that names another command. */
+export function upCommand(loadHints = async (): Promise<void> => {}): Command {
   return (
     new Command('up')
       .description('start the cloud on this machine, and print how to use it')
@@ -154,13 +155,14 @@ export function upCommand(): Command {
         const show = showing(options, { ...readFirstStart(), replicas: options.replicas });
         const supervisor = takeSupervisor();
         refuseMinioData(folder.root);
-        if (supervisor === undefined)
-          warn(
-            [
-              ...environmentWarnings(process.env),
-              (await dropRoot(folder, choice.devices)) ?? [],
-            ].flat(),
-          );
+        if (supervisor === undefined) {
+          const lines = [
+            ...environmentWarnings(process.env),
+            (await dropRoot(folder, choice.devices)) ?? [],
+          ].flat();
+          if (lines.length > 0) await loadHints();
+          warn(lines);
+        }
         // Loaded first, so that the lock is held only briefly before the PID file is written.
         const { checkStart } = await import('#server/start/start-check');
         const occupant = await lockUnlessOccupied(folder, supervisor?.pid);
@@ -176,12 +178,14 @@ export function upCommand(): Command {
             return runCloud(
               folder,
               { ...choice, supervisor, isStorageOnly: only === 'storage' },
-              show,
+              (info, status) => loadHints().then(() => show(info, status)),
             );
           }
           await startDetached(folder, options, only);
+          await loadHints();
           warn(warningsOfStart(folder));
         } else {
+          await loadHints();
           await waitUntilHealthy(folder);
           // A container's variable outlasts a later `ring apply --replicas`, so it only warns.
           const replicas = process.env.PILEUS_REPLICAS ? undefined : options.replicas;
