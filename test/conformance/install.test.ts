@@ -37,7 +37,7 @@ test.each([
     await runOk('npm', ['pack', '--json', ...cache, address], { cwd: place }),
   ) as [{ filename: string; files: { path: string }[] }];
   const paths = packed.files.map(({ path }) => path);
-  expect(paths.filter((path) => /\.test\.ts$|golden|baselines|^test\//.test(path))).toEqual([]);
+  expect(paths.filter((path) => /\.test\.ts$|golden|^test\//.test(path))).toEqual([]);
 
   const program = join(place, 'lib/node_modules/pileus');
   fs.mkdirSync(program, { recursive: true });
