@@ -112,7 +112,7 @@ export const bugs: readonly Bug[] = [
   {
     name: 'blocks of blobs are not verified',
     file: 'storage-node/blobs/block-sums.ts',
-    from: 'if (crc32c(bytes.subarray(at, at + blockBytes)) !== table.readUInt32LE(block * 4)) return false;',
+    from: 'if (crc(bytes.subarray(at, at + blockBytes)) !== table.readUInt32LE(block * 4)) return false;',
     to: '',
   },
   {
