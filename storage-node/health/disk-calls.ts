@@ -128,7 +128,7 @@ export class DiskCalls {
     }
   }
 
-  /** False if the turn has come meanwhile. A wait that is still pending serves the next call too. */
+  /** False if the turn has come meanwhile. A pending wait serves the next call too. */
   private awaitTurn(): boolean {
     this.keepTicking();
     if (this.isAwaitingTurn) return true;
