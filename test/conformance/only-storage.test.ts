@@ -57,12 +57,14 @@ async function inForeground(
   return { code, output, isJoined, sources: sourcesIn(urls) };
 }
 
-/** A bundle names each of its sources in a comment. */
 function sourcesIn(urls: readonly string[]): string[] {
   const paths = urls.filter((url) => url.startsWith('file:')).map((url) => fileURLToPath(url));
+  const main = paths.find((path) => path.endsWith('/cli/main.js'));
+  const bundled: [file: string, sources: string[]][] =
+    main === undefined ? [] : JSON.parse(fs.readFileSync(join(main, '../../sources.json'), 'utf8'));
   return paths.flatMap((path) =>
     path.endsWith('.js') && !path.includes('/node_modules/')
-      ? (fs.readFileSync(path, 'utf8').match(/(?<=^\/\/ )[\w./-]+\.ts$/gm) ?? [])
+      ? bundled.flatMap(([file, sources]) => (path.endsWith(`/${file}`) ? sources : []))
       : [relative(root, path)],
   );
 }

@@ -4,7 +4,7 @@
  * until a source changes. `join.ts FOLDER SOURCE` bundles another entry point than `cli/main.ts`.
  */
 import * as fs from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
 
@@ -129,7 +129,8 @@ async function joinInto(target: string): Promise<void> {
     fs.rmSync(link, { force: true });
     if (fs.existsSync(packages)) fs.symlinkSync(packages, link);
   }
-  const { outputFiles } = await build({
+  const { outputFiles, metafile } = await build({
+    metafile: true,
     write: false,
     absWorkingDir: root,
     entryPoints: Object.fromEntries(entries.map((entry) => [entry.replace(/\.ts$/, ''), entry])),
@@ -153,6 +154,12 @@ async function joinInto(target: string): Promise<void> {
     fs.mkdirSync(dirname(path), { recursive: true });
     fs.writeFileSync(path, asAscii(text));
   }
+  // This leads from a file in a stack trace to its sources.
+  const sources = Object.entries(metafile.outputs).map(([path, { inputs }]) => [
+    basename(path),
+    Object.keys(inputs),
+  ]);
+  fs.writeFileSync(join(folder, 'sources.json'), JSON.stringify(sources));
   const current = join(target, 'current');
   const previous = fs.existsSync(current) ? fs.readFileSync(current, 'utf8').trim() : '';
   // A source that changed while it was read is newer than this.
