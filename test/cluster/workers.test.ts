@@ -3,7 +3,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { fetch } from '#common/testing/http';
 import { until } from '#common/testing/until';
@@ -71,6 +71,12 @@ beforeAll(async () => {
   await write('before');
   await cloud.down();
   await restartWith(4);
+});
+
+afterEach(({ task }) => {
+  if (task.result?.state !== 'fail') return;
+  const lines = fs.readFileSync(join(cloud.data, 'log', 'pileus.log'), 'utf8').split('\n');
+  console.log(lines.slice(-40).join('\n'));
 });
 
 afterAll(async () => {
