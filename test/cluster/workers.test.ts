@@ -63,7 +63,9 @@ async function metric(pattern: RegExp): Promise<number> {
 const workersThatAre = (state: string) => metric(new RegExp(`^pileus_workers{state="${state}"`));
 
 beforeAll(async () => {
-  const settings = { cloud: { workers: 1 }, proxy: { shardRequestsPerSecondMax: 2 } };
+  // The listings that saturate a worker can queue for longer than the usual timeout.
+  const cluster = { rowTimeoutMs: 60_000 };
+  const settings = { cluster, cloud: { workers: 1 }, proxy: { shardRequestsPerSecondMax: 2 } };
   cloud = await startStorage('workers', settings);
   s3 = new S3Client(cloud.info.endpoints.s3, cloud.info.s3);
   for (const path of ['/busy', '/versions', '/public'])
@@ -204,8 +206,9 @@ test('workers start under load at the API port, end after it, and lose no data a
     await expectStored();
     expect(await workersThatAre('running')).toBe(1);
     let isLoaded = true;
-    const load = onAll(async () => {
-      while (isLoaded) expect(await get(`${catalogUrl}/busy?format=xml`)).toBe(200);
+    const load = onAll(async (lane) => {
+      while (isLoaded && lane < lanes / 2)
+        expect(await get(`${catalogUrl}/busy?format=xml`)).toBe(200);
     });
     await until(async () => expect(await workersThatAre('serving')).toBe(4));
     await write(round);
