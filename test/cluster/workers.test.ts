@@ -220,11 +220,7 @@ test('workers start under load at the API port, end after it, and lose no data a
     await load;
     listings += 2;
     s3.close();
-    await until(async () => {
-      // A worker ends its connections after their next request, so use all that are open.
-      await Promise.all([1, 2, 3].map(() => onAll(() => get(identity))));
-      expect(await workersThatAre('running')).toBe(1);
-    });
+    await until(async () => expect(await workersThatAre('running')).toBe(1));
     expect(await metric(lists)).toBe(listings);
   }
 });
