@@ -1,6 +1,6 @@
 /**
  * Each service has a fastify instance of its own, which is built for its first request. The routers
- * of all services would take seconds and tens of MB at every start.
+ * of all services would delay every start, and take memory while unused.
  */
 import {
   type FastifyInstance,

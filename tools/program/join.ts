@@ -93,7 +93,7 @@ const packages: Plugin = {
 
 /**
  * Importing a built-in module evaluates all its lazy exports: `node:http` loads a whole second HTTP
- * client for its `WebSocket`. These stand-ins read only the exports that the program uses.
+ * client for its `WebSocket`. These shims read only the exports that the program uses.
  */
 const lazyBuiltins: Plugin = {
   name: 'lazy-builtins',
