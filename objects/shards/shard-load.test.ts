@@ -87,17 +87,27 @@ test('a container is sharded only while several workers are active, and merged a
   expect([...state.used]).toEqual([0]);
 });
 
-test('a busy container gets a shard for every two workers, keeps them when idle, and grows with the workers', async () => {
+test('a busy container gets a shard for every four workers, keeps them when idle, and grows with the workers', async () => {
   const { state, clock, run, restart } = await machine(3);
   expect(await run(4, 40)).toBe(1);
   expect(await run(3, 80)).toBe(2);
   expect(state.used.size).toBe(2);
-  restart(8);
+  restart(16);
   expect(await run(4, 80)).toBe(4);
   expect(state.used.size).toBe(4);
   restart(2);
   await clock.advance(700_000);
   expect(await run(4, 80)).toBe(4);
+});
+
+test('a large container is sharded by a lasting load, not by a short burst', async () => {
+  const { run, activate } = await machine(2);
+  activate(1);
+  expect(await run(1, 1200)).toBe(1);
+  expect(await run(1, 1)).toBe(1);
+  activate(2);
+  expect(await run(3, 80)).toBe(1);
+  expect(await run(5, 80)).toBe(2);
 });
 
 test.each([

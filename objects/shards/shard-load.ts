@@ -9,6 +9,9 @@ export interface ContainerLoad {
 
 interface Tally {
   requests: number;
+  /** The requests since the load spread over workers, and how many a move needs. */
+  total: number;
+  totalMin: number;
   perSecond: number;
   layout: ShardLayout;
 }
@@ -33,11 +36,19 @@ export class ShardLoad {
       tally.requests += 1;
       tally.layout = layout;
     } else if (this.tallies.size < containersMax)
-      this.tallies.set(id, { requests: 1, perSecond: 0, layout });
+      this.tallies.set(id, { requests: 1, total: 0, totalMin: 0, perSecond: 0, layout });
+  }
+
+  /** If false, the container is left out of the samples until it has had these requests. */
+  hasHad(id: string, requests: number): boolean {
+    const tally = this.tallies.get(id);
+    if (tally === undefined) return false;
+    tally.totalMin = requests;
+    return tally.total >= requests;
   }
 
   /** Moving averages of recently used containers. Empty until a window has passed. */
-  sample(nowMs: number): ContainerLoad[] {
+  sample(nowMs: number, isSpread: boolean): ContainerLoad[] {
     const elapsedMs = nowMs - this.sinceMs;
     if (elapsedMs < windowMs) return [];
     this.sinceMs = nowMs;
@@ -45,17 +56,19 @@ export class ShardLoad {
     for (const [id, tally] of this.tallies) {
       const { requests, layout } = tally;
       const perSecond = (tally.perSecond + (requests * 1000) / elapsedMs) / 2;
+      tally.total = requests + (isSpread ? tally.total : 0);
       tally.requests = 0;
       tally.perSecond = perSecond;
       if (perSecond < perSecondMin) this.tallies.delete(id);
-      else if (requests > 0) loads.push({ id, perSecond, layout });
+      else if (requests > 0 && (!isSpread || tally.total >= tally.totalMin))
+        loads.push({ id, perSecond, layout });
     }
     return loads;
   }
 }
 
 /**
- * A container above the limit gets a shard in half of the slices: rows are at most half the work of
+ * A container above the limit gets a shard in a quarter of the slices: that is the rows' share of
  * a request, and fewer stores commit larger groups. If the others exceed the limit only together,
  * the busiest move out of slice 0 unsplit, which keeps their listings cheap.
  */
@@ -64,7 +77,7 @@ export function planShardsByLoad(
   { slices, perSecondMax }: { readonly slices: number; readonly perSecondMax: number },
 ): Map<string, ShardLayout> {
   const plan = new Map<string, ShardLayout>();
-  const wanted = Math.min(slices, Math.max(2, Math.ceil(slices / 2)));
+  const wanted = Math.min(slices, Math.max(2, Math.ceil(slices / 4)));
   const isUnsliced = ({ layout }: ContainerLoad) => layout.slices === undefined;
   let inFirstSlice = loads.filter(isUnsliced).reduce((sum, load) => sum + load.perSecond, 0);
   for (const load of loads.toSorted((a, b) => b.perSecond - a.perSecond)) {

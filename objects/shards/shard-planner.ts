@@ -61,6 +61,8 @@ const growthFactor = 4;
  */
 const packedMsMin = 30_000;
 const packedMsPerRow = 10;
+/** Moving a row costs more than a request, so a short burst must not reshard a large container. */
+const requestsPerMovedRow = 1 / 2;
 
 export class ShardPlanner {
   /** Why a container was skipped in the last step. */
@@ -184,7 +186,7 @@ export class ShardPlanner {
     if (count === 1 || rowsMax === 0 || perSecondMax === 0) return;
     this.load ??= new ShardLoad(clock.monotonicMs());
     const nowMs = clock.monotonicMs();
-    const loads = this.load.sample(nowMs);
+    const loads = this.load.sample(nowMs, active > 1);
     if (active === 1) return this.considerMerging(loads, nowMs);
     this.spreadUntilMs = nowMs;
     if (slices < active) return;
@@ -217,8 +219,16 @@ export class ShardPlanner {
     const { map } = await this.find(container);
     const { now } = map;
     const isWider = now.slices === undefined || slicesUsed(layout) > slicesUsed(now);
-    if (map.move === undefined && isWider && layout.count >= now.count)
+    if (map.move !== undefined || !isWider || layout.count < now.count) return;
+    const requests = (await this.countRows(container, map)) * requestsPerMovedRow;
+    if (this.load?.hasHad(container.id, requests / this.parts.workers.active))
       await this.start(container, layout, map);
+  }
+
+  private async countRows({ id }: ShardedContainer, map: ShardMap): Promise<number> {
+    const objects = await sumOf(this.parts.tables, objectTable, id, { map });
+    const versions = await sumOf(this.parts.tables, versionTable, id, { map });
+    return Math.max(objects.rows, versions.rows);
   }
 
   /** A container with unreachable devices must not delay the others. */
@@ -262,11 +272,9 @@ export class ShardPlanner {
 
   /** Starts resharding a container that has too many rows per shard, or far too few. */
   private async fit(container: ShardedContainer, map: ShardMap): Promise<void> {
-    const { tables, rowsMax } = this.parts;
+    const { rowsMax } = this.parts;
     if (rowsMax === 0 || map.move !== undefined || map.wanted !== undefined) return;
-    const objects = await sumOf(tables, objectTable, container.id, { map });
-    const versions = await sumOf(tables, versionTable, container.id, { map });
-    const rows = Math.max(objects.rows, versions.rows);
+    const rows = await this.countRows(container, map);
     if (map.now.slices !== undefined && (await this.hasStayedPacked(container.id, rows)))
       return await this.start(container, { count: targetShardCount(rows, 1, rowsMax) }, map);
     const targetCount = targetShardCount(rows, map.now.count, rowsMax);
