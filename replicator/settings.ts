@@ -80,7 +80,8 @@ export const replicatorSettings = declareSettings({
     default: 20,
     min: 0,
     max: 1000,
-    about: 'Pause after a complete scrub, as a multiple of its duration; at most a week.',
+    about:
+      'Pause after a complete scrub, as a multiple of its working time, which counts as at least a second for every 25 MB; at most a week.',
   },
   scrubEveryMs: {
     type: 'integer',

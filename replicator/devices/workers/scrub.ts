@@ -20,6 +20,8 @@ export interface ScrubParts {
 }
 
 const passRestMsMax = 7 * 86_400_000;
+/** A fast disk needs no more passes than a slow one, and would be scrubbed a third of the time. */
+const countedBytesPerMs = 25_000;
 /** A restart repeats at most this many bytes. */
 const savedEveryBytes = 256 * 1024 * 1024;
 
@@ -116,7 +118,8 @@ export class ScrubDevice {
 
   private async end(): Promise<void> {
     const { clock, settings } = this.parts;
-    const restMs = this.workedMs * settings.scrubPassRestRatio;
+    const costMs = Math.max(this.workedMs, this.doneBytes / countedBytesPerMs);
+    const restMs = costMs * settings.scrubPassRestRatio;
     this.nextPassMs =
       clock.monotonicMs() + Math.min(Math.max(restMs, settings.scrubEveryMs), passRestMsMax);
     this.workedMs = 0;
