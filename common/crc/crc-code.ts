@@ -13,6 +13,18 @@ export interface Crc64Code {
   crc64(data: Uint8Array, sum: Uint32Array): void;
 }
 
+export const crcBlockBytes = 65_536;
+
+/** The CRC32C of each block, in four bytes, little-endian. The last block may be shorter. */
+export type BlockCrcs = (data: Uint8Array) => Buffer;
+
+export function sumEachBlock(code: Crc32cCode, data: Uint8Array): Buffer {
+  const sums = Buffer.allocUnsafe(4 * Math.ceil(data.length / crcBlockBytes));
+  for (let at = 0, to = 0; at < data.length; at += crcBlockBytes)
+    to = sums.writeUInt32LE(code.crc32c(data.subarray(at, at + crcBlockBytes), 0), to);
+  return sums;
+}
+
 /** Lengths that reach the short, folded and wide loops, with the CRCs of `knownBytes`. */
 const known = [
   { length: 9, crc32c: 0x944ed844, crc64: [0x7a0c3dfd, 0x7444b5d6] },
@@ -34,6 +46,11 @@ export function passesCrc32cSelfTest(code: Crc32cCode): boolean {
     const first = code.crc32c(bytes.subarray(0, 3), 0);
     return code.crc32c(bytes.subarray(3, length), first) === crc32c;
   });
+}
+
+export function passesBlockSelfTest(blockCrcs: BlockCrcs, tested: Crc32cCode): boolean {
+  const bytes = Buffer.alloc(5 * crcBlockBytes + 9, knownBytes());
+  return blockCrcs(bytes).equals(sumEachBlock(tested, bytes));
 }
 
 export function passesCrc64SelfTest(code: Crc64Code): boolean {

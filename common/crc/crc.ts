@@ -2,6 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { crc32c as byInstruction } from '@node-rs/crc32';
 import { implementations } from '../native/implementations.ts';
+import { sumEachBlock } from './crc-code.ts';
 
 /** Below this size the native call costs more than it saves, and no library is loaded. */
 const chosenBytesMin = 256;
@@ -12,9 +13,10 @@ export function crc32c(data: Uint8Array | string, before = 0): number {
   return implementations().crc32c.crc32c(data, before);
 }
 
-/** For large data that is not in the CPU cache, as after a direct read. */
-export function coldCrc32c(data: Uint8Array): number {
-  return implementations().coldCrc32c?.crc32c(data, 0) ?? crc32c(data);
+/** The CRC32C of each 64 KiB, in four bytes, little-endian. */
+export function crc32cOfBlocks(data: Uint8Array): Buffer {
+  const { blockCrcs, crc32c: single } = implementations();
+  return blockCrcs?.(data) ?? sumEachBlock(single, data);
 }
 
 export class Crc64Nvme {

@@ -137,9 +137,45 @@ static CLMUL uint64_t advance_crc(const struct crc *crc, uint64_t state, const u
   return by_table(crc, by_table(crc, 0, (const uint8_t *)&folded, 16), data + at, bytes - at);
 }
 
-/* Both need HAS_CLMUL. `features` is what `pileus_features` returned, or a part of it. */
+/* These need HAS_CLMUL. `features` is what `pileus_features` returned, or a part of it. */
 uint32_t pileus_crc32c(const uint8_t *data, size_t bytes, uint32_t before, uint32_t features) {
   return ~(uint32_t)advance_crc(&castagnoli, (uint32_t)~before, data, bytes, features);
+}
+
+enum { CRC_BLOCK_BYTES = 65536, CRC_STREAMS = 4 };
+
+/* Several streams hide the latency of the instruction, and that of memory. Every processor with PCLMULQDQ has it. */
+static __attribute__((target("sse4.2"))) void sum_streams(const uint8_t *data, uint8_t *sums) {
+  uint64_t states[CRC_STREAMS] = {UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX};
+  for (size_t at = 0; at < CRC_BLOCK_BYTES; at += 64) {
+#pragma GCC unroll 4
+    for (int stream = 0; stream < CRC_STREAMS; stream++) {
+      const uint8_t *line = data + stream * CRC_BLOCK_BYTES + at;
+      _mm_prefetch((const char *)((uintptr_t)line + 2048), _MM_HINT_T0);
+#pragma GCC unroll 8
+      for (int offset = 0; offset < 64; offset += 8) {
+        uint64_t word;
+        memcpy(&word, line + offset, 8);
+        states[stream] = _mm_crc32_u64(states[stream], word);
+      }
+    }
+  }
+  for (int stream = 0; stream < CRC_STREAMS; stream++) {
+    const uint32_t sum = ~(uint32_t)states[stream];
+    memcpy(sums + 4 * stream, &sum, 4);
+  }
+}
+
+/* Writes the CRC32C of each block to `sums`, in four bytes. The last block may be shorter. */
+void pileus_crc32c_blocks(const uint8_t *data, size_t bytes, uint8_t *sums, uint32_t features) {
+  const size_t stride = CRC_STREAMS * CRC_BLOCK_BYTES;
+  size_t at = 0;
+  if (!(features & HAS_WIDE_CLMUL))
+    for (; bytes - at >= stride; at += stride, sums += 4 * CRC_STREAMS) sum_streams(data + at, sums);
+  for (; at < bytes; at += CRC_BLOCK_BYTES, sums += 4) {
+    const uint32_t sum = pileus_crc32c(data + at, bytes - at < CRC_BLOCK_BYTES ? bytes - at : CRC_BLOCK_BYTES, 0, features);
+    memcpy(sums, &sum, 4);
+  }
 }
 
 void pileus_crc64(const uint8_t *data, size_t bytes, uint32_t sum[2], uint32_t features) {

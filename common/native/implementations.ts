@@ -1,7 +1,9 @@
 /** Chooses the fastest implementation of each checksum that passes its self-test. */
 import {
+  type BlockCrcs,
   type Crc32cCode,
   type Crc64Code,
+  passesBlockSelfTest,
   passesCrc32cSelfTest,
   passesCrc64SelfTest,
 } from '../crc/crc-code.ts';
@@ -15,7 +17,7 @@ import { findNativeChecksums } from './shared-library.ts';
 export interface Implementations {
   readonly crc32c: Crc32cCode;
   /** It prefetches, and so is faster for data that is not in the CPU cache. */
-  readonly coldCrc32c: Crc32cCode | undefined;
+  readonly blockCrcs: BlockCrcs | undefined;
   readonly crc64nvme: Crc64Code;
   readonly md5: LaneCode;
   /** Undefined for OpenSSL. */
@@ -36,11 +38,11 @@ export function implementations(): Implementations {
 }
 
 export function chooseImplementations(isal: IsalCrcs, native?: NativeChecksums): Implementations {
+  const crc32c =
+    [isal.crc32c, native?.crcs].find((code) => code && passesCrc32cSelfTest(code)) ?? portableCrcs;
   return {
-    crc32c:
-      [isal.crc32c, native?.crcs].find((code) => code && passesCrc32cSelfTest(code)) ??
-      portableCrcs,
-    coldCrc32c: [native?.crcs].find((code) => code && passesCrc32cSelfTest(code)),
+    crc32c,
+    blockCrcs: [native?.blockCrcs].find((code) => code && passesBlockSelfTest(code, crc32c)),
     crc64nvme:
       [isal.crc64, native?.crcs].find((code) => code && passesCrc64SelfTest(code)) ?? portableCrcs,
     md5: [native?.md5].find((code) => code && passesHashSelfTest(code)) ?? portableMd5,

@@ -1,12 +1,13 @@
 /** Bindings of `checksums.c`. Each length is read from its buffer, in the same tick. */
 import { strict as assert } from 'node:assert';
-import type { Crc32cCode, Crc64Code } from '../crc/crc-code.ts';
+import { type BlockCrcs, type Crc32cCode, type Crc64Code, crcBlockBytes } from '../crc/crc-code.ts';
 import { blockBytes, type HashAlgorithm, type LaneCode } from '../hashes/lane-code.ts';
 import { loadKoffi } from '../system/koffi.ts';
 
 /** Each is undefined if the processor lacks its instructions. */
 export interface NativeChecksums {
   readonly crcs: (Crc32cCode & Crc64Code) | undefined;
+  readonly blockCrcs?: BlockCrcs | undefined;
   readonly md5: LaneCode | undefined;
   /** Also undefined where OpenSSL is faster, because the processor has SHA instructions. */
   readonly sha256?: LaneCode | undefined;
@@ -25,6 +26,14 @@ export function loadNativeChecksums(file: string, allowed: number = feature.all)
   const crc64 = library.func(
     'void pileus_crc64(const uint8_t *data, size_t bytes, _Inout_ uint32_t *sum, uint32_t features)',
   );
+  const sumBlocks = library.func(
+    'void pileus_crc32c_blocks(const uint8_t *data, size_t bytes, _Out_ uint8_t *sums, uint32_t features)',
+  );
+  const blockCrcs: BlockCrcs = (data) => {
+    const sums = Buffer.allocUnsafe(4 * Math.ceil(data.length / crcBlockBytes));
+    if (data.length > 0) sumBlocks(data, data.length, sums, features);
+    return sums;
+  };
   const hashOf = (algorithm: HashAlgorithm) =>
     laneCode(
       algorithm,
@@ -43,6 +52,7 @@ export function loadNativeChecksums(file: string, allowed: number = feature.all)
   };
   return {
     crcs: features & feature.clmul ? crcs : undefined,
+    blockCrcs: features & feature.clmul ? blockCrcs : undefined,
     md5: features & feature.avx2 ? hashOf('md5') : undefined,
     sha256: features & feature.avx512 && !(features & feature.sha) ? hashOf('sha256') : undefined,
   };

@@ -2,7 +2,7 @@
  * Reads and verifies blob blocks. Data in the page cache is read synchronously and checksummed
  * while it is in the CPU cache, which halves the cost. The rest goes to a thread.
  */
-import { crc32c, type DiskFile, type Gate } from '#common';
+import type { DiskFile, Gate } from '#common';
 import { blockBytes, blocksMatch } from './block-sums.ts';
 
 export interface Blocks {
@@ -47,7 +47,7 @@ export class BlockReader {
     for (; at < bytes && !isCold; at += pieceBytes) {
       const piece = target.subarray(at, Math.min(bytes, at + pieceBytes));
       if (file.readCached(piece, position + at) < piece.length) break;
-      if (!blocksMatch(table, first + at / blockBytes, piece, crc32c)) return false;
+      if (!blocksMatch(table, first + at / blockBytes, piece)) return false;
     }
     if (at >= bytes) return true;
     const rest = target.subarray(at);

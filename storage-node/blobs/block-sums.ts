@@ -1,5 +1,5 @@
 /** Blob checksums: one CRC32C for each 64 KiB block, computed as the chunks arrive. */
-import { coldCrc32c, crc32c } from '#common';
+import { crc32c, crc32cOfBlocks } from '#common';
 
 export const blockBytes = 64 * 1024;
 
@@ -57,7 +57,13 @@ export class BlockSums {
 
   private add(chunk: Buffer): void {
     this.length += chunk.length;
-    for (let at = 0; at < chunk.length; ) {
+    let at = 0;
+    if (this.filled === 0 && chunk.length >= 2 * blockBytes) {
+      at = chunk.length - (chunk.length % blockBytes);
+      const whole = crc32cOfBlocks(chunk.subarray(0, at));
+      for (let from = 0; from < whole.length; from += 4) this.sums.push(whole.readUInt32LE(from));
+    }
+    while (at < chunk.length) {
       const take = Math.min(blockBytes - this.filled, chunk.length - at);
       this.open = crc32c(chunk.subarray(at, at + take), this.open);
       this.filled += take;
@@ -98,17 +104,9 @@ export function sumsOf(id: string, chunks: readonly Buffer[]): Buffer {
   return sums.finish();
 }
 
-export function blocksMatch(
-  table: Buffer,
-  first: number,
-  bytes: Buffer,
-  crc: (block: Buffer) => number = coldCrc32c,
-): boolean {
-  for (let at = 0, block = first; at < bytes.length; at += blockBytes, block++) {
-    if (block * 4 + 4 > table.length) return false;
-    if (crc(bytes.subarray(at, at + blockBytes)) !== table.readUInt32LE(block * 4)) return false;
-  }
-  return true;
+export function blocksMatch(table: Buffer, first: number, bytes: Buffer): boolean {
+  const sums = crc32cOfBlocks(bytes);
+  return sums.equals(table.subarray(4 * first, 4 * first + sums.length));
 }
 
 /** Derives a blob's CRC from its block CRCs, without reading the data. 0 for an empty blob. */

@@ -112,8 +112,8 @@ export const bugs: readonly Bug[] = [
   {
     name: 'blocks of blobs are not verified',
     file: 'storage-node/blobs/block-sums.ts',
-    from: 'if (crc(bytes.subarray(at, at + blockBytes)) !== table.readUInt32LE(block * 4)) return false;',
-    to: '',
+    from: 'return sums.equals(table.subarray(4 * first, 4 * first + sums.length));',
+    to: 'return true;',
   },
   {
     name: 'an empty disk answers readers',
