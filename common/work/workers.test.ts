@@ -29,3 +29,22 @@ test('a worker pauses in proportion to its work, at most a minute, and continues
   expect(begun.slice(0, 5)).toEqual([0, 400, 90_400, 90_910, 91_420]);
   await worker.stop();
 });
+
+test('idle workers that started at different times poll together', async () => {
+  const clock = new VirtualClock();
+  const polls = new Set<number>();
+  const step = async () => {
+    polls.add(clock.monotonicMs());
+    return 'idle' as const;
+  };
+  const options = { clock, log: silentLogger, restRatio: 1, idleMs: 1000 };
+  const workers = [];
+  for (const name of ['a', 'b', 'c']) {
+    workers.push(startWorker({ name, step }, options));
+    await clock.advance(370);
+  }
+  polls.clear();
+  await clock.advance(10_000);
+  expect(polls.size).toBe(10);
+  await Promise.all(workers.map((worker) => worker.stop()));
+});

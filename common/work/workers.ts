@@ -42,6 +42,7 @@ export interface RunningWorker {
 const restMsMax = 60_000;
 /** Even hourly work is retried this soon, so that a failure and its end show promptly. */
 const retryMsMax = 15_000;
+const sharedTickMs = 1_000;
 const pausedMs = 3_000;
 /** Busy steps count as recovery only after this long without a failure: rounds restart. */
 const recoveryMs = 60_000;
@@ -88,7 +89,8 @@ async function run(
     const workedMs = clock.monotonicMs() - startedMs;
     const waitMs = isPaused ? pausedMs : idleMs;
     const pauseMs = outcome === 'failed' ? Math.min(idleMs, retryMsMax) : waitMs;
-    const restMs = outcome === 'busy' ? Math.min(workedMs * restRatio, restMsMax) : pauseMs;
+    const restMs =
+      outcome === 'busy' ? Math.min(workedMs * restRatio, restMsMax) : onSharedTick(clock, pauseMs);
     try {
       await clock.sleep(restMs, signal);
     } catch (error) {
@@ -97,6 +99,13 @@ async function run(
   }
   attempts.end();
   job.close();
+}
+
+/** Idle work of all kinds wakes the thread together, since a wake-up costs more than a poll. */
+function onSharedTick(clock: Clock, pauseMs: number): number {
+  if (pauseMs === 0 || pauseMs % sharedTickMs !== 0) return pauseMs;
+  const nowMs = clock.monotonicMs();
+  return pauseMs + Math.round(Math.round(nowMs / sharedTickMs) * sharedTickMs - nowMs);
 }
 
 class Attempts {

@@ -83,6 +83,8 @@ export function openStore(
       settings: settings.storage,
       disk,
       turns,
+      // The first store notices a lost disk, and every write checks its own file.
+      ...(store > 0 && { fileCheckMs: 10 * settings.storage.upkeepIdleMs }),
       clock: systemClock,
       random,
       log: storeLog,

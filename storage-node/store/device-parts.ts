@@ -49,5 +49,6 @@ export interface DeviceDependencies {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly turns: Turns | undefined;
+  readonly fileCheckMs: number;
   readonly onIndexDamage: (reason: string) => void;
 }

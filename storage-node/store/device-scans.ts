@@ -33,6 +33,7 @@ import type { Scrub } from './scrub.ts';
 
 export interface DeviceScanParts {
   readonly index: IndexStore;
+  readonly quarantinedCount: () => number;
   readonly scans: Gate;
   /** Entered before `scans`, so that a listing waits for one page, not for all of repair. */
   readonly surveys: Gate;
@@ -66,6 +67,8 @@ const pageFor = (limit: number): number => Math.max(1, Math.min(limit, pageEntri
 
 export class DeviceScans {
   private readonly parts: DeviceScanParts;
+  /** A scan has found the quarantine empty, so the frequent polls of it can rely on its count. */
+  private isCountConfirmed = false;
 
   constructor(parts: DeviceScanParts) {
     this.parts = parts;
@@ -176,9 +179,12 @@ export class DeviceScans {
   }
 
   private async quarantined({ after, limit }: RequestOf<'quarantined'>): Promise<DeviceScanReply> {
+    const isCountZero = this.parts.quarantinedCount() === 0;
+    if (isCountZero && this.isCountConfirmed) return emptyDeviceScan;
     const from = quarantineKey(after ?? '');
     const range = { from, afterFrom: after !== undefined, until: 'r', limit };
     const { entries } = await this.parts.index.scan(range);
+    this.isCountConfirmed = isCountZero && after === undefined && entries.length === 0;
     const quarantined = entries.map(([name, what]): Quarantined => {
       const inner = name.slice(1);
       return what === 'row' ? { row: rowKeyOf(inner) } : { blob: blobKeyOf(inner) };

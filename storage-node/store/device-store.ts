@@ -93,6 +93,7 @@ export class DiskDevice implements DeviceStore {
   private readonly workers: RunningWorker[];
   private readonly metrics: Metrics;
   private readonly turns: Turns;
+  private readonly fileCheckMs: number;
   private nextFileCheckMs = 0;
   private readonly stop = new AbortController();
 
@@ -101,6 +102,7 @@ export class DiskDevice implements DeviceStore {
     this.identity = parts.identity;
     this.settings = around.settings;
     this.clock = around.clock;
+    this.fileCheckMs = around.fileCheckMs;
     this.metrics = around.metrics;
     const { clock, logger: log, settings } = around;
     const subject = around.folder;
@@ -146,11 +148,11 @@ export class DiskDevice implements DeviceStore {
     return strays.isDone ? 'idle' : 'busy';
   }
 
-  /** At most once per `upkeepIdleMs`, since compaction takes a thousand steps a second. */
+  /** At most once per `fileCheckMs`, since compaction takes a thousand steps a second. */
   private async checkFilesAtTimes(): Promise<void> {
     const nowMs = this.clock.monotonicMs();
     if (nowMs < this.nextFileCheckMs) return;
-    this.nextFileCheckMs = nowMs + this.settings.upkeepIdleMs;
+    this.nextFileCheckMs = nowMs + this.fileCheckMs;
     const { guard, log, slots } = this.parts;
     await guard.check();
     await guard.checkSealed(log);

@@ -82,6 +82,8 @@ export interface OpenDeviceOptions extends OpeningWatch {
   readonly indexSite?: IndexLocator | undefined;
   /** Shared by the stores that a thread has on one disk. */
   readonly turns?: Turns | undefined;
+  /** How often an idle store checks that its files exist. The default is `upkeepIdleMs`. */
+  readonly fileCheckMs?: number;
   /** Shared by the stores of a thread. */
   readonly readCache?: ReadCache | undefined;
   /** This store's share of descriptors for blob files. It may open half as many log files. */
@@ -340,6 +342,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
   const contents = new RowContents(log, gate);
   const deviceScans = new DeviceScans({
     index,
+    quarantinedCount: () => ledger.counters.quarantined,
     scans,
     surveys: new Gate({ name: 'surveys', inFlightMax: scansMax, waitingMax }),
     contents,
@@ -373,6 +376,7 @@ async function assemble(options: OpenOnceOptions, from: Opened): Promise<DiskDev
     logger,
     metrics,
     turns: options.turns,
+    fileCheckMs: options.fileCheckMs ?? options.settings.upkeepIdleMs,
     onIndexDamage: onDamage,
   });
 }
