@@ -7,6 +7,7 @@ import { blobIdInSlice, type DeviceService } from '#wire';
 
 /** A node goes on creating the store after the call has timed out. */
 const attemptsMax = 5;
+const atOnceMax = 8;
 
 /** False if more than a third of the devices failed. Quorums hide the slow first write of a few. */
 export async function prepareSlices(
@@ -16,9 +17,9 @@ export async function prepareSlices(
   const prepare = async (device: DeviceService) => {
     for (let [slice, attempts] = [from, 0]; slice < until; )
       try {
-        const key = { id: blobIdInSlice('0'.repeat(32), slice), hash: 0 };
-        await (await device.openBlob(key, {})).abort();
-        [slice, attempts] = [slice + 1, 0];
+        const length = Math.min(atOnceMax, until - slice);
+        await Promise.all(Array.from({ length }, (_, at) => touch(device, slice + at)));
+        [slice, attempts] = [slice + length, 0];
       } catch (error) {
         if (!isFailure(error) || error.kind === 'bug') throw error;
         if (error.code !== 'deadline-passed' || ++attempts === attemptsMax) return false;
@@ -27,4 +28,9 @@ export async function prepareSlices(
   };
   const results = await Promise.all([...devices].map(prepare));
   return 3 * results.filter((isDone) => !isDone).length <= results.length;
+}
+
+async function touch(device: DeviceService, slice: number): Promise<void> {
+  const key = { id: blobIdInSlice('0'.repeat(32), slice), hash: 0 };
+  await (await device.openBlob(key, {})).abort();
 }

@@ -50,7 +50,7 @@ export interface RegionsState {
 
 export interface WorkerCalls {
   /** Takes the port to another worker, which the main thread has just posted. */
-  connect(worker: number): Promise<void>;
+  connect(): Promise<void>;
   disconnect(worker: number): Promise<void>;
   isWaitingFor(worker: number): Promise<boolean>;
   /** It has no connection and no pending call, and lends no memory. */

@@ -1,5 +1,10 @@
 /** A worker thread's entry point. It opens stores and servers when the main thread calls. */
-import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
+import {
+  type MessagePort,
+  parentPort,
+  receiveMessageOnPort,
+  workerData,
+} from 'node:worker_threads';
 import {
   createLogger,
   createMetrics,
@@ -25,6 +30,9 @@ import {
 import { workerShare } from './worker-connections.ts';
 import { meterWorker } from './worker-metrics.ts';
 
+// The first detached buffer makes V8 discard all optimized code that uses any buffer.
+new ArrayBuffer(1).transfer(0);
+
 const { self, memory, port, counters, clusterId, name, settings, ...start }: WorkerStart =
   workerData;
 const folder = dataFolder(start.folder);
@@ -45,8 +53,10 @@ const loadObjects = () => import('./object-worker.ts');
 const { devices } = createStores(threads, folder, context);
 
 offerCalls<WorkerCalls>(threads, {
-  connect: async (worker) =>
-    transport.connect(worker, parentPort && receiveMessageOnPort(parentPort)?.message),
+  connect: async () => {
+    const peer: [number, MessagePort] = parentPort && receiveMessageOnPort(parentPort)?.message;
+    transport.connect(...peer);
+  },
   disconnect: async (worker) => transport.disconnect(worker),
   isWaitingFor: async (worker) => threads.isWaitingFor(worker),
   isSettled: async () =>

@@ -92,12 +92,10 @@ export class WorkerPool {
       const numbers = Array.from({ length: workers - running }, (_, at) => running + at);
       const loads = numbers.map((worker) => this.load(worker));
       try {
-        await Promise.allSettled(loads);
-        for (const [at, worker] of numbers.entries()) {
-          await loads[at];
-          if (this.isClosed) return;
-          await this.resize(() => this.join(worker));
-        }
+        const loaded = numbers.slice(0, await countUntilFailure(loads));
+        if (this.isClosed) return;
+        await this.resize(() => this.join(loaded));
+        await Promise.all(loads);
       } finally {
         for (const worker of numbers) if (worker >= this.threads.running) await this.remove(worker);
       }
@@ -178,13 +176,29 @@ export class WorkerPool {
     for (const role of [...this.roles]) await role.load?.(callsOf<never>(this.threads, self));
   }
 
-  private async join(worker: number): Promise<void> {
-    for (const other of this.running()) {
-      const { port1, port2 } = new MessageChannel();
-      this.spawned.get(worker)?.postMessage(port1, [port1]);
-      this.spawned.get(other)?.postMessage(port2, [port2]);
-      await Promise.all([this.control(worker).connect(other), this.control(other).connect(worker)]);
-    }
+  /** All at once, because each step waits for a turn of the saturated main thread. */
+  private async join(workers: readonly number[]): Promise<void> {
+    const all = [...this.running(), ...workers];
+    const connect = (worker: number) =>
+      all.filter((other) => other < worker).flatMap((other) => this.connect(worker, other));
+    await Promise.all(workers.flatMap(connect));
+    const joins = workers.map((worker) => this.takeRoles(worker).then(() => worker));
+    const joined = await countUntilFailure(joins);
+    this.threads.running += joined;
+    // Running workers have no gap in their numbers. The first failure is the one to report.
+    const undo = async (join: Promise<number>) => this.leave(await join, this.roles);
+    await Promise.allSettled(joins.slice(joined).map(undo));
+    await Promise.all(joins);
+  }
+
+  private connect(one: number, other: number): Promise<void>[] {
+    const { port1, port2 } = new MessageChannel();
+    this.spawned.get(one)?.postMessage([other, port1], [port1]);
+    this.spawned.get(other)?.postMessage([one, port2], [port2]);
+    return [this.control(one).connect(), this.control(other).connect()];
+  }
+
+  private async takeRoles(worker: number): Promise<void> {
     const taken: WorkerRole<never>[] = [];
     try {
       for (const role of this.roles) {
@@ -196,7 +210,6 @@ export class WorkerPool {
       await Promise.allSettled([this.leave(worker, taken)]);
       throw error;
     }
-    this.threads.running = worker + 1;
   }
 
   private async leave(worker: number, roles: readonly WorkerRole<never>[]): Promise<void> {
@@ -248,4 +261,10 @@ export class WorkerPool {
       if (endedMetrics === this.endedMetrics) return [endedMetrics, ...own];
     }
   }
+}
+
+/** Waits for all, and counts those before the first that failed. */
+async function countUntilFailure(work: readonly Promise<unknown>[]): Promise<number> {
+  const failed = (await Promise.allSettled(work)).findIndex(({ status }) => status === 'rejected');
+  return failed < 0 ? work.length : failed;
 }

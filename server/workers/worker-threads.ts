@@ -1,5 +1,12 @@
 /** Gives a process its workers, and reports on all of them. */
-import { type FailingWork, type Metrics, mergeMetrics, randomHex, type Undo } from '#common';
+import {
+  type FailingWork,
+  KeyedLocks,
+  type Metrics,
+  mergeMetrics,
+  randomHex,
+  type Undo,
+} from '#common';
 import { prepareCollector } from '#common/system/idle-memory';
 import { findKoffi } from '#common/system/koffi';
 // Workers inherit its counter only if it exists before they start.
@@ -53,9 +60,10 @@ export async function startWorkers(
   const stores = createStores(threads, folder, context);
   // It briefly sets a V8 flag, so threads take turns: this one now, the others as they join.
   prepareCollector();
+  const turns = new KeyedLocks();
   await pool.addRole<WorkerCalls>({
     join: async (worker, number) => {
-      await worker.watchIdleMemory(shrinksCaches);
+      await turns.within('', () => worker.watchIdleMemory(shrinksCaches));
       await stores.join(number);
     },
     mayLeave: async (worker, number) => !stores.hasStoresIn(number) && (await worker.isSettled()),

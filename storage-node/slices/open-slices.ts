@@ -64,6 +64,10 @@ class Slices implements SliceKeeper {
   private readonly identity: DeviceIdentity;
   private readonly options: SlicesOptions;
   private map = firstSliceOnly;
+  /** The map that all workers may write by. */
+  private shared: SliceMap | undefined;
+  /** Slices that wait to be recorded. They take the steps together. */
+  private readonly requested = new Set<number>();
   private isClosed = false;
 
   constructor(first: DeviceStore, options: SlicesOptions) {
@@ -91,13 +95,26 @@ class Slices implements SliceKeeper {
 
   record(slice: number): Promise<void> {
     const { stores } = this.options;
+    this.requested.add(slice);
     return stores.exclusively(async () => {
       if (this.isClosed) throw refusalOf('closed');
-      const own = slice % stores.workers;
-      if (this.map[slice] === undefined) await this.addStore(own);
-      if (this.map[slice] === undefined) await this.write(this.map.with(slice, this.map[own] ?? 0));
-      await stores.share(this.map);
+      const slices = [slice, ...this.requested].filter((one) => this.map[one] === undefined);
+      this.requested.clear();
+      if (slices.length > 0) await this.addSlices(slices);
+      if (this.shared !== this.map) await stores.share(this.map);
+      this.shared = this.map;
     });
+  }
+
+  private async addSlices(slices: readonly number[]): Promise<void> {
+    const { workers } = this.options.stores;
+    const map = [...this.map];
+    const add = async (store: number) => {
+      if (map[store] === undefined && (await this.addStore(store))) map[store] = store;
+    };
+    await allDone([...new Set(slices.map((slice) => slice % workers))].map(add));
+    for (const slice of slices) map[slice] ??= map[slice % workers] ?? 0;
+    await this.write(map);
   }
 
   async place(): Promise<void> {
@@ -149,8 +166,7 @@ class Slices implements SliceKeeper {
   }
 
   /** A device without space for another store continues with those that it has. */
-  private async addStore(store: number): Promise<void> {
-    if (this.map[store] !== undefined) return;
+  private async addStore(store: number): Promise<boolean> {
     try {
       const { state, refilling = false } = await this.first.status();
       if (state !== 'ok') throw refusalOf(state);
@@ -158,9 +174,9 @@ class Slices implements SliceKeeper {
     } catch (error) {
       if (!isFailure(error, 'busy')) throw error;
       this.options.log.warn({ err: error, store }, 'cannot create a store for a worker');
-      return;
+      return false;
     }
-    await this.write(this.map.with(store, store));
+    return true;
   }
 
   /** The folder may remain from an interrupted attempt, and the store may even be open. */

@@ -116,7 +116,7 @@ export class WorkerStores {
   /** Gives a new worker its views. It can have stores from then on. */
   async join(worker: number): Promise<void> {
     this.workers.add(worker);
-    for (const stores of this.handles.values()) await stores.describeTo(worker);
+    await Promise.all([...this.handles.values()].map((stores) => stores.describeTo(worker)));
   }
 
   leave(worker: number): void {
