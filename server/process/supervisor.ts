@@ -25,6 +25,8 @@ dataPlaneFlags.push(...bufferFlags);
 if (isKnownV8) dataPlaneFlags.push('--no-allocation-site-pretenuring');
 /** Once idle, V8 allows 10 % growth, so a few MiB of pooled memory trigger a mark (decision 25). */
 if (isKnownV8) dataPlaneFlags.push('--heap-growing-percent=150');
+/** Otherwise a small heap is marked as soon as its young generation could fill it (decision 25). */
+if (isKnownV8) dataPlaneFlags.push('--initial-old-space-size=128');
 /** V8 has four helper threads for all workers by default. 0 sizes the pool by the cores. */
 if (availableParallelism() > 8) dataPlaneFlags.push('--v8-pool-size=0');
 
