@@ -31,7 +31,7 @@ export class Encoder {
 
   /** `headBytes` are left blank before the message. */
   constructor(sizeBytes = 4096, headBytes = 0) {
-    this.buffer = Buffer.allocUnsafeSlow(sizeBytes + headBytes);
+    this.buffer = Buffer.allocUnsafe(sizeBytes + headBytes);
     this.at = headBytes;
     this.headBytes = headBytes;
   }
