@@ -185,8 +185,8 @@ export function readOrder(
   return last.length === 0 ? good : good.concat(last.sort(byProspect));
 }
 
-/** A longer queue is worth the network's cost: the other replicas' disks then share the reads. */
-const localCallsMax = 4;
+/** A remote read costs three local ones, so only a long queue is shared with other replicas. */
+const localCallsMax = 32;
 
 const isLocalAndFree = ({ isRemote, inFlight }: Replica) => !isRemote && inFlight < localCallsMax;
 

@@ -39,11 +39,11 @@ test('reads go to the local replica, and to the others only while it is busy', a
   const world = new TestReplicas();
   for (const at of [0, 2]) world.device(at).service.contact = remote;
   const { blobs } = world.cluster();
-  const refs = await Promise.all(Array.from({ length: 12 }, () => blobs.put([Buffer.from('x')])));
+  const refs = await Promise.all(Array.from({ length: 64 }, () => blobs.put([Buffer.from('x')])));
   for (const { id } of refs) await blobs.read(id, 0, 1);
-  expect(readsOf(world)).toEqual([0, 12, 0]);
+  expect(readsOf(world)).toEqual([0, 64, 0]);
   await Promise.all(refs.map(({ id }) => blobs.read(id, 0, 1)));
-  expect(readsOf(world)[1]).toBeLessThan(24);
+  expect(readsOf(world)[1]).toBeLessThan(128);
 });
 
 test('few streams read 4 MiB at a time, and one that is abandoned makes room', async () => {
