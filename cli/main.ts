@@ -25,7 +25,8 @@ async function main(): Promise<number> {
     return typeof process.exitCode === 'number' ? process.exitCode : 0;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-    await loadHints();
+    // The command's own error matters more than a failure to load its hints.
+    await loadHints().catch((cause: unknown) => console.error(`pileus: ${messageOf(cause)}`));
     process.stderr.write(`pileus: ${printableText(runnable(messageOf(error)))}\n`);
     if (!isFailure(error) || process.env.PILEUS_TRACE !== undefined) console.error(error);
     return isFailure(error) ? exitCodes[error.kind] : 70;
