@@ -35,9 +35,24 @@ export function createMetrics(
   options: { readonly process: boolean; readonly processPrefix?: string } = { process: false },
 ): Metrics {
   const registry = new AliasingRegistry();
-  if (options.process)
-    collectDefaultMetrics({ register: registry, prefix: options.processPrefix ?? '' });
+  if (options.process) addProcessMetrics(registry, options.processPrefix ?? '');
   return registry;
+}
+
+/** At the usual interval, sampling the event loop causes most wake-ups of an idle process. */
+const lagSampleMs = 100;
+const usualLagSampleMs = 10;
+
+/** A sample includes its interval. The gauges keep the usual baseline, which alerts rely on. */
+function addProcessMetrics(register: Registry, prefix: string): void {
+  collectDefaultMetrics({ register, prefix, eventLoopMonitoringPrecision: lagSampleMs });
+  const addedS = (lagSampleMs - usualLagSampleMs) / 1000;
+  for (const statistic of ['min', 'max', 'mean', 'p50', 'p90', 'p99']) {
+    const gauge = register.getSingleMetric(`${prefix}nodejs_eventloop_lag_${statistic}_seconds`);
+    if (!(gauge instanceof Gauge)) continue;
+    const set = gauge.set.bind(gauge);
+    gauge.set = (_labels: unknown, seconds: number = 0) => set(Math.max(0, seconds - addedS));
+  }
 }
 
 /** From 100 µs to 30 s. All request durations use these buckets, so they can be added. */
