@@ -3,7 +3,8 @@
  * heap grows, so garbage would otherwise make up a third of an idle cloud's memory.
  *
  * 1. Every `checkMs` the CPU time since the previous check is measured.
- * 2. Each idle check shrinks the buffer pools, and the caches if `shrinksCaches` is set.
+ * 2. From the second idle check on, each shrinks the buffer pools, and the caches if
+ *    `shrinksCaches` is set. A single one may be a pause between two transfers.
  * 3. The second idle check collects the heap (289 → 205 MB, in 0.2 s of CPU time). Later garbage
  *    causes further collections, at doubling intervals.
  * 4. By the next check V8's threads have freed the buffers, and the C library's heap is trimmed.
@@ -67,7 +68,7 @@ export class IdleMemory {
     const share = (now.cpuMs - this.before.cpuMs) / (now.atMs - this.before.atMs);
     this.before = now;
     this.quiet = share > busyShare ? 0 : this.quiet + 1;
-    if (this.quiet > 0) this.release();
+    if (this.quiet >= quietChecks) this.release();
     // Exclude the collection's own CPU time from the next check.
     this.before = this.now();
   }
@@ -75,7 +76,6 @@ export class IdleMemory {
   private release(): void {
     const { quiet, collectedAt } = this;
     this.shrunkBytes += this.parts.shrink();
-    if (quiet < quietChecks) return;
     const isDue = quiet >= collectedAt + Math.min(collectedAt, intervalChecksMax);
     if (quiet === quietChecks || (isDue && this.shrunkBytes >= shrunkBytesMin)) {
       this.collectedAt = quiet;
