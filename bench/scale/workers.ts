@@ -177,7 +177,13 @@ async function bench(running: AsyncDisposableStack, root: string): Promise<void>
     );
   if (has('light')) await sleep(10_000).then(() => compare('light', [...pair, ...older], light));
   if (has('saturated') || has('catalog') || has('after-burst')) {
-    const [loaded, beganMs] = [burst([many.target()]), performance.now()];
+    const puts = () => many.metric('pileus_s3_requests_total{operation="PutObject",status="200"}');
+    const putsBefore = (await puts()) || 0;
+    const loaded = burst([many.target()]);
+    // The clients first list the bucket and wait for an idle server.
+    const hasBegun = async () => (await puts()) > putsBefore;
+    await pollUntil({ clock: systemClock, everyMs: 50, limitMs: burstS * 1000 }, hasBegun);
+    const beganMs = performance.now();
     const isSpread = async () =>
       (await many.metric('pileus_workers{state="serving"}')) === options.workers;
     const spread = await pollUntil(
