@@ -1,4 +1,4 @@
-/** Counts operations per ring epoch, so that none spans more than two consecutive rings. */
+/** Counts operations per epoch, so that a new ring or fence can wait for the earlier ones. */
 
 interface Epoch {
   underWay: number;

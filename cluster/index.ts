@@ -4,6 +4,7 @@ export { absentDevice } from './absent-device.ts';
 export { countJournalsOnce } from './blobs/journal-records.ts';
 export * from './blobs.ts';
 export * from './cluster.ts';
+export { Epochs } from './epochs.ts';
 export {
   type Code,
   codeOfId,

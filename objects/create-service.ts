@@ -80,6 +80,7 @@ export function createObjectService(input: ObjectServiceOptions): ObjectService 
     tables: input.tables,
     maps: shardMaps,
     fences,
+    invalidations,
     sole,
     clock,
     random,

@@ -23,10 +23,11 @@ export function createContainers(context: ObjectContext): ContainerService {
     const row = await context.tables.get(containerRef(account, name));
     return row === undefined ? undefined : decodeContainer(account, row);
   });
-  context.invalidations.follow(({ account, container }) => {
+  context.invalidations.follow(async ({ account, container, drains }) => {
     if (container === undefined) return;
     context.fences.learn(container.id, container.fenceEpoch);
     context.cache.forget(account, container.name);
+    if (drains) await context.fences.drain(container.id);
   });
   return {
     open: (account, name) => openContainer(context, account, name),

@@ -5,7 +5,11 @@ export interface Invalidation {
   readonly account: string;
   /** Absent if the account itself changed. `fenceEpoch` saves the receiver a refused request. */
   readonly container?: { readonly name: string; readonly id: string; readonly fenceEpoch: number };
+  /** The receiver answers when its writes under earlier epochs of the fence have ended. */
+  readonly drains?: true;
 }
+
+type Listener = (invalidation: Invalidation) => void | Promise<void>;
 
 /** Resolves to true if every other API node has received it or is known to be down. */
 export type SendInvalidation = (invalidation: Invalidation) => Promise<boolean>;
@@ -13,7 +17,7 @@ export type SendInvalidation = (invalidation: Invalidation) => Promise<boolean>;
 export class CacheInvalidations {
   private readonly clock: Clock;
   private readonly cacheMs: number;
-  private readonly listeners: ((invalidation: Invalidation) => void)[] = [];
+  private readonly listeners: Listener[] = [];
   private readonly threads: ThreadCalls | undefined;
   private send: SendInvalidation | undefined;
 
@@ -30,13 +34,13 @@ export class CacheInvalidations {
     this.send = send;
   }
 
-  follow(listener: (invalidation: Invalidation) => void): void {
+  follow(listener: Listener): void {
     this.listeners.push(listener);
   }
 
   /** From another API node. Resolves when every worker has it. */
   async receive(invalidation: Invalidation): Promise<void> {
-    if (this.threads === undefined) this.apply(invalidation);
+    if (this.threads === undefined) await this.apply(invalidation);
     else await this.threads.callAll('invalidate', [invalidation]);
   }
 
@@ -48,8 +52,8 @@ export class CacheInvalidations {
     return (await Promise.all([notified, this.receive(invalidation)]))[0];
   }
 
-  private apply(invalidation: Invalidation): void {
-    for (const listener of this.listeners) listener(invalidation);
+  private async apply(invalidation: Invalidation): Promise<void> {
+    await Promise.all(this.listeners.map((listener) => listener(invalidation)));
   }
 
   private async notifyNodes(invalidation: Invalidation): Promise<boolean> {

@@ -1,4 +1,11 @@
-import type { RaisedFence, RowRef, RowValue, StoredRow, Tables } from '#cluster';
+import {
+  Epochs,
+  type RaisedFence,
+  type RowRef,
+  type RowValue,
+  type StoredRow,
+  type Tables,
+} from '#cluster';
 import type { Fence } from '#wire';
 import { JsonRow, jsonRowValue } from '../rows/json-row.ts';
 import { retryUnknownOutcome } from '../rows/retry-unknown-outcome.ts';
@@ -10,6 +17,7 @@ interface Slot {
   /** The `tick` at which its epoch was learned. */
   learnedAt: number;
   reading: Promise<void> | undefined;
+  readonly writes: Epochs;
 }
 
 export class ContainerFences {
@@ -53,8 +61,21 @@ export class ContainerFences {
     await slot.reading;
   }
 
-  /** Step 2. Works on full devices, since deleting a container needs it. */
-  async raise(id: string): Promise<RaisedFence> {
+  /** Runs a write of a row, for which `drain` waits. */
+  writing<T>(id: string, write: () => Promise<T>): Promise<T> {
+    return this.slotOf(id).writes.within(write);
+  }
+
+  /** Waits for the writes in flight under this fence. Later ones carry the epoch known now. */
+  drain(id: string): Promise<void> {
+    return this.slotOf(id).writes.next();
+  }
+
+  /**
+   * Step 2. Works on full devices, since deleting a container needs it. `announce` runs when the
+   * epoch is stored and no device enforces it yet.
+   */
+  async raise(id: string, announce?: (epoch: number) => Promise<unknown>): Promise<RaisedFence> {
     const { tables } = this;
     let epoch = 0;
     const increment = (present: StoredRow | undefined) => {
@@ -66,6 +87,7 @@ export class ContainerFences {
       tables.update(counter, increment, { frees: true, wasRead: true }),
     );
     this.learn(id, epoch);
+    await announce?.(epoch);
     // A move that begins after this read raises a higher fence on its new shards.
     const row = await tables.get(shardMapRef(id));
     const { now, move } = row === undefined ? unshardedMap : decodeShardRow(row).map;
@@ -82,7 +104,8 @@ export class ContainerFences {
     const prefix = id.slice(0, 2);
     let slot = this.slots.get(prefix);
     if (slot === undefined) {
-      slot = { fence: { scope: `c/${prefix}`, epoch: 0 }, learnedAt: 0, reading: undefined };
+      const fence = { scope: `c/${prefix}`, epoch: 0 };
+      slot = { fence, learnedAt: 0, reading: undefined, writes: new Epochs() };
       this.slots.set(prefix, slot);
     }
     return slot;

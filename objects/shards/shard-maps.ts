@@ -80,6 +80,12 @@ export class ShardMaps {
     return this.options.clock.monotonicMs() < untilMs;
   }
 
+  /** Fetches the map under the fence's latest known epoch, which a shared request may predate. */
+  async readCurrent(id: string): Promise<CachedShardMap> {
+    const known = await this.read(id);
+    return this.fences.hasRisen(id, known.fenceTick) ? await this.readAgain(id) : known;
+  }
+
   /** Fetches the map again; concurrent callers share the request. */
   read(id: string): Promise<CachedShardMap> {
     const under = this.reading.get(id);

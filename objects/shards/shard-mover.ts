@@ -8,8 +8,9 @@
  */
 
 import type { Tables } from '#cluster';
-import { assert, type Clock, type Logger } from '#common';
+import { assert, type Clock, type Logger, unlessLate } from '#common';
 import type { SoleCoordinator } from '../containers/sole-coordinator.ts';
+import type { CacheInvalidations } from '../epochs/cache-invalidations.ts';
 import type { ContainerFences } from '../epochs/container-fences.ts';
 import { objectTable, versionTable } from '../rows/tables.ts';
 import {
@@ -32,6 +33,7 @@ export interface MoverParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly fences: ContainerFences;
+  readonly invalidations: CacheInvalidations;
   readonly sole: SoleCoordinator;
   readonly mapLifeMs: number;
   /** Marks the container's row as sharded. False if the container no longer exists. */
@@ -40,6 +42,8 @@ export interface MoverParts {
 
 /** A move without progress for this many lifetimes of a map is taken over. */
 const patience = 2.1;
+/** How long a fence waits for writes in flight. It is safe to raise without them. */
+const drainMsMax = 5_000;
 const pageRows = 1_000;
 /** How long one container's rows are moved before the next container's turn. */
 const turnMs = 200;
@@ -93,9 +97,18 @@ export class ShardMover {
     return true;
   }
 
-  /** Fences the users of earlier maps. */
-  private async fence({ id }: ShardRow): Promise<void> {
-    await this.parts.fences.raise(id);
+  /**
+   * Fences the users of earlier maps. A write that only some replicas refuse may have an unknown
+   * outcome, so workers and members first adopt the new epoch and finish their earlier writes.
+   */
+  private async fence({ id, account, name }: ShardRow): Promise<void> {
+    const { fences, invalidations, clock } = this.parts;
+    const drain = (fenceEpoch: number) => {
+      const container = { name, id, fenceEpoch };
+      const others = invalidations.announce({ account, container, drains: true });
+      return unlessLate(clock, drainMsMax, Promise.all([fences.drain(id), others]));
+    };
+    await fences.raise(id, drain);
   }
 
   private noteFence(map: ShardMap): ShardMap {

@@ -43,6 +43,8 @@ export interface ShardedTablesOptions {
   readonly sole?: SoleCoordinator;
 }
 
+type Attempt<T> = (known: CachedShardMap, resume: WriteAttempts | undefined) => Promise<T>;
+
 const triesMax = 20;
 
 const isFenced = (table: string) =>
@@ -82,7 +84,7 @@ export class ShardedTables implements Tables {
   putAt(ref: RowRef, value: RowValue | undefined, options: PutAtOptions): Promise<boolean> {
     if (!isFenced(ref.table)) return this.tables.putAt(ref, value, options);
     this.options.onWrite?.(ref.partition);
-    return this.within(ref.partition, false, ({ map, fence }) =>
+    return this.writing(ref.partition, ({ map, fence }) =>
       this.tables.putAt(locateRow(ref, map, fence), value, options),
     );
   }
@@ -95,7 +97,7 @@ export class ShardedTables implements Tables {
   update(ref: RowRef, change: RowChange, options?: UpdateOptions): Promise<UpdateOutcome> {
     if (!isFenced(ref.table)) return this.tables.update(ref, change, options);
     this.options.onWrite?.(ref.partition);
-    return this.within(ref.partition, false, ({ map, fence }, resume) =>
+    return this.writing(ref.partition, ({ map, fence }, resume) =>
       this.tables.update(
         locateRow(ref, map, fence),
         change,
@@ -136,7 +138,7 @@ export class ShardedTables implements Tables {
     value: RowValue | undefined,
     input: WriteOptions | undefined,
   ): Promise<WriteOutcome> {
-    return this.within(ref.partition, false, ({ map, fence }, resume) => {
+    return this.writing(ref.partition, ({ map, fence }, resume) => {
       const placed = locateRow(ref, map, fence);
       const options = resume ? { ...input, resume } : input;
       const writing =
@@ -166,12 +168,12 @@ export class ShardedTables implements Tables {
     });
   }
 
-  private async within<T>(
-    id: string,
-    isRepeatable: boolean,
-    run: (known: CachedShardMap, resume: WriteAttempts | undefined) => Promise<T>,
-  ): Promise<T> {
-    let known = this.maps.find(id) ?? (await this.maps.read(id));
+  private writing<T>(id: string, run: Attempt<T>): Promise<T> {
+    return this.maps.fences.writing(id, () => this.within(id, false, run));
+  }
+
+  private async within<T>(id: string, isRepeatable: boolean, run: Attempt<T>): Promise<T> {
+    let known = this.maps.find(id) ?? (await this.maps.readCurrent(id));
     this.options.onRequest?.(id, known.map);
     let resume: WriteAttempts | undefined;
     for (let tries = 1; tries <= triesMax; tries++) {

@@ -251,7 +251,7 @@ export const bugs: readonly Bug[] = [
     name: 'fencing: a shard move takes its steps without a fence',
     only: 'objects',
     file: 'objects/shards/shard-mover.ts',
-    from: 'await this.parts.fences.raise(id);',
+    from: 'await fences.raise(id, drain);',
     to: '',
   },
   {
