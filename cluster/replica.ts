@@ -7,6 +7,8 @@
  * suspension. So does a reconnection, because a rolling upgrade needs each node as soon as the next
  * one stops.
  *
+ * A call waits while the device moves a store to another worker, and that is not a failure.
+ *
  * The device is *suspect* for reads after losing two hedges in a row, and a *straggler* for a while
  * after it has used up a grace period.
  */
@@ -16,6 +18,7 @@ import type { DeviceService } from '#wire';
 import { Latency } from './latency.ts';
 import type { ClusterSettings } from './settings.ts';
 import type { Deadline, TimerWheel } from './timer-wheel.ts';
+import { waitingDevice } from './waiting-device.ts';
 
 /** Calls of one class share a latency estimate and a timeout. */
 export type CallClass = 'row' | 'scan' | 'blob';
@@ -41,6 +44,9 @@ export class Replica {
   readonly latency: Readonly<Record<CallClass, Latency>>;
   lastError: unknown;
   private readonly parts: ReplicaParts;
+  private readonly service: DeviceService;
+  /** Counts the calls that were refused because a store was moving. */
+  private moveRefusals = 0;
   private readonly timeoutMs: Readonly<Record<CallClass, number>>;
   private inFlightCalls = 0;
   private inFlightBytes = 0;
@@ -58,6 +64,9 @@ export class Replica {
     const { settings } = parts;
     this.parts = parts;
     this.device = parts.device;
+    this.service = waitingDevice(parts.service, () => {
+      this.moveRefusals += 1;
+    });
     this.timeoutMs = {
       row: settings.rowTimeoutMs,
       scan: settings.rowTimeoutMs,
@@ -169,12 +178,20 @@ export class Replica {
     this.inFlightBytes += bytes;
     const startedMs = this.parts.clock.monotonicMs();
     return new Promise((resolve, reject) => {
-      const deadline = this.parts.wheel.add(this.timeoutMs[kind], () => {
+      let { moveRefusals } = this;
+      const expire = () => {
+        // A device that reports a move is answering, so it gets another timeout.
+        if (moveRefusals < this.moveRefusals) {
+          moveRefusals = this.moveRefusals;
+          deadline = this.parts.wheel.add(this.timeoutMs[kind], expire);
+          return;
+        }
         const failure = this.late(kind);
         this.failed(failure);
         reject(failure);
-      });
-      started(run, this.parts.service).then(
+      };
+      let deadline = this.parts.wheel.add(this.timeoutMs[kind], expire);
+      started(run, this.service).then(
         (value) => {
           this.left(bytes);
           // A reply after the deadline still shows that the device is alive.

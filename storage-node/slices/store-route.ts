@@ -1,17 +1,30 @@
-/** A worker's way to a store that can move between workers. Calls wait while it moves. */
+/**
+ * A worker's way to a store that can move between workers. Calls wait while it moves. During a long
+ * move they are refused as store-moving at intervals, so that callers can tell it from a device
+ * that does not answer, and call again.
+ */
 import { type Clock, Failure, type Timer, unlessLate } from '#common';
 import type { BlobWriter, DeviceService, DeviceStatus } from '#wire';
 
 /** The time in which calls and streamed blobs in progress must end, or the store stays. */
 const drainMsMax = 300;
-/** Later calls fail, just before their callers would count the device as unreachable. */
-const waitMsMax = 4000;
+/** Well below the callers' timeout, which must leave time for the call itself. */
+const waitMsMax = 2000;
+/** A move that takes longer counts as hung, and calls fail until it ends. */
+export const moveMsMax = 30_000;
+
+interface Pause {
+  /** Resolves with the refusal for the calls that have waited, if the move goes on. */
+  readonly ended: PromiseWithResolvers<Failure | undefined>;
+  readonly timer: Timer;
+}
 
 export class StoreRoute {
   readonly service: DeviceService;
   private readonly clock: Clock;
-  private target: DeviceService | Failure = moving();
-  private paused: { readonly ended: PromiseWithResolvers<void>; readonly timer: Timer } | undefined;
+  private target: DeviceService | Failure = hung();
+  private paused: Pause | undefined;
+  private isHung = false;
   /** Calls and open blob writers. */
   private inUse = 0;
   private drained: PromiseWithResolvers<true> | undefined;
@@ -40,10 +53,7 @@ export class StoreRoute {
 
   /** Holds new calls back. True if the store is then unused by this worker. */
   async pause(): Promise<boolean> {
-    this.paused ??= {
-      ended: Promise.withResolvers(),
-      timer: this.clock.after(waitMsMax, () => this.leadTo(moving())),
-    };
+    if (!this.isHung) this.paused ??= this.hold(moveMsMax);
     if (this.inUse === 0) return true;
     this.drained ??= Promise.withResolvers();
     return (await unlessLate(this.clock, drainMsMax, this.drained.promise)) === true;
@@ -52,13 +62,31 @@ export class StoreRoute {
   leadTo(target: DeviceService | Failure): void {
     this.target = target;
     this.paused?.timer.cancel();
-    this.paused?.ended.resolve();
+    this.paused?.ended.resolve(undefined);
     this.paused = undefined;
+    this.isHung = false;
+  }
+
+  private hold(leftMs: number): Pause {
+    const ended = Promise.withResolvers<Failure | undefined>();
+    const timer = this.clock.after(waitMsMax, () => {
+      if (leftMs > waitMsMax) {
+        this.paused = this.hold(leftMs - waitMsMax);
+        ended.resolve(moving());
+      } else {
+        this.leadTo(hung());
+        this.isHung = true;
+      }
+    });
+    return { ended, timer };
   }
 
   private run<T>(call: (store: DeviceService) => Promise<T>): Promise<T> {
     const { paused, target } = this;
-    if (paused !== undefined) return paused.ended.promise.then(() => this.run(call));
+    if (paused !== undefined)
+      return paused.ended.promise.then((refusal) =>
+        refusal === undefined ? this.run(call) : Promise.reject(refusal),
+      );
     if (target instanceof Failure) return Promise.reject(target);
     const result = call(target);
     this.inUse += 1;
@@ -94,8 +122,11 @@ export class StoreRoute {
   }
 }
 
-/** Not `unreachable`: rows would go to a handoff, where the next read does not look. */
 const moving = (): Failure =>
+  new Failure('busy', 'store-moving', 'A store of the device is moving to another worker. Retry');
+
+/** Not `unreachable`: rows would go to a handoff, where the next read does not look. */
+const hung = (): Failure =>
   new Failure(
     'busy',
     'too-many-waiting',

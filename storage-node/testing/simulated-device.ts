@@ -13,6 +13,7 @@ import { ReadCache } from '../blobs/read-cache.ts';
 import type { IndexBatch, IndexEntry } from '../index/index-store.ts';
 import { formatKey, miscountedFormat } from '../index/keys.ts';
 import { MemoryIndex } from '../index/memory-index.ts';
+import type { StoreOpenSpec } from '../slices/worker-stores.ts';
 import type { DeviceStore } from '../store/device-store.ts';
 import { type OpenDeviceOptions, openDevice } from '../store/open-device.ts';
 import { settings } from './history.ts';
@@ -66,6 +67,11 @@ export class SimulatedDevice {
 
   open(random: Random, more: Partial<typeof settings> = {}): Promise<DeviceStore> {
     return openDevice({ ...this.around(random), settings: { ...settings, ...more } });
+  }
+
+  /** One of the additional stores. */
+  openStore(random: Random, spec: StoreOpenSpec): Promise<DeviceStore> {
+    return openDevice({ ...this.around(random), ...spec, index: this.indexOf(spec.store) });
   }
 
   /** Messages between the workers are reordered. */

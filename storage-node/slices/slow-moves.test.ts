@@ -1,0 +1,119 @@
+/** Moves of stores that take longer than a device's timeout, as the cluster client sees them. */
+import { expect, test } from 'vitest';
+import { clusterSettings, createCluster, fixedPlacement } from '#cluster';
+import {
+  createMetrics,
+  defaultsOf,
+  memoryThreads,
+  seededRandom,
+  silentLogger,
+  VirtualClock,
+} from '#common';
+import { partitionInSlice } from '#wire';
+import { salt } from '../../cluster/testing/world.ts';
+import { refusalOf } from '../failures.ts';
+import { SimulatedDevice } from '../testing/simulated-device.ts';
+import { openSlices } from './open-slices.ts';
+import { WorkerStores } from './worker-stores.ts';
+
+const workers = 7;
+const refIn = (slice: number) => ({
+  table: 'object',
+  partition: partitionInSlice('c', slice),
+  sort: 'a',
+});
+const value = { meta: Buffer.from('m'), bytes: 1, body: Buffer.from('b') };
+
+/** A process with a store for each worker on each device. `openMs` delays a device's stores. */
+async function machine(deviceCount: number) {
+  const clock = new VirtualClock();
+  const random = seededRandom(1);
+  const ids = Array.from({ length: deviceCount }, (_, id) => id);
+  const disks = ids.map(() => new SimulatedDevice());
+  const diskOf = (id: number) => disks[id] ?? expect.unreachable();
+  const openMs = ids.map(() => 0);
+  const threads = memoryThreads(workers);
+  const [main = expect.unreachable()] = threads.map(
+    (calls) =>
+      new WorkerStores({ threads: calls, clock }, async (spec) => {
+        const delayMs = openMs[spec.device] ?? 0;
+        if (delayMs > 0) await clock.sleep(delayMs);
+        return await diskOf(spec.device).openStore(random, spec);
+      }),
+  );
+  for (const { self } of threads.slice(1)) await main.join(self);
+  const handles = await Promise.all(
+    ids.map(async (device) => {
+      const stores = await main.announce(device, () => Promise.reject(refusalOf('failed')));
+      const { disk } = diskOf(device);
+      const parts = { device, folder: '/device', disk, log: silentLogger, hasPeers: true, stores };
+      await openSlices(await diskOf(device).open(random), parts);
+      return stores;
+    }),
+  );
+  const { tables } = createCluster({
+    ring: fixedPlacement(ids, []),
+    devices: main.devices,
+    salt,
+    coordinator: 1,
+    clock,
+    random,
+    settings: defaultsOf(clusterSettings),
+    log: silentLogger,
+    metrics: createMetrics(),
+  });
+  /** Advances the time until `work` has settled. */
+  const run = async <T>(work: Promise<T>, onStep = () => {}): Promise<T> => {
+    let isSettled = false;
+    void Promise.allSettled([work]).then(() => {
+      isSettled = true;
+    });
+    while (!isSettled) {
+      await new Promise(setImmediate);
+      await clock.advance(250);
+      onStep();
+    }
+    return await work;
+  };
+  for (let slice = 0; slice < workers; slice++) await run(tables.put(refIn(slice), value));
+  const shrink = () => {
+    (threads[0] ?? expect.unreachable()).active = 1;
+    return main.place();
+  };
+  return { clock, tables, handles, openMs, run, shrink };
+}
+
+test.each([1, 2])('requests that need all %i replicas wait for a slow move', async (replicas) => {
+  const { clock, tables, openMs, run, shrink } = await machine(replicas);
+  openMs.fill(20_000);
+  const moved = shrink();
+  const ref = refIn(1);
+  const requests = async (afterMs: number) => {
+    await clock.sleep(afterMs);
+    const [row, page] = await Promise.all([
+      tables.get(ref),
+      tables.list({ ...ref, limit: 1 }),
+      tables.put({ ...ref, sort: `b${afterMs}` }, value),
+      tables.update({ ...ref, sort: `c${afterMs}` }, () => value),
+    ]);
+    expect([row?.sort, page.entries[0]?.row?.sort]).toEqual(['a', 'a']);
+  };
+  await run(Promise.all([moved, ...[500, 3_900, 7_000, 19_000].map(requests)]));
+});
+
+test('a move that hangs holds up neither the other devices nor requests', async () => {
+  const { tables, handles, openMs, run, shrink } = await machine(3);
+  openMs[0] = 3_600_000;
+  await run(shrink());
+  expect(handles.map(({ misplaced }) => misplaced.length)).toEqual([workers - 1, 0, 0]);
+  expect(await run(tables.get(refIn(1)))).toBeDefined();
+});
+
+test('requests that need a store whose move hangs fail as busy', async () => {
+  const { clock, tables, openMs, run, shrink } = await machine(1);
+  openMs[0] = 3_600_000;
+  const read = clock.sleep(500).then(() => tables.get(refIn(1)));
+  await expect(run(Promise.all([shrink(), read]))).rejects.toMatchObject({
+    code: 'too-many-waiting',
+  });
+});
