@@ -4,7 +4,8 @@
  *
  * All methods throw `Failure`s of these kinds and codes:
  *
- * - `busy`: device-full, device-read-only, device-refilling, device-held, too-many-waiting
+ * - `busy`: device-full, device-read-only, device-refilling, device-held, too-many-waiting, and
+ *   store-moving, which asks the caller to repeat the call at once
  * - `corrupt`: row-corrupt, blob-corrupt
  * - `closed`: device-closed
  * - `unreachable`: disk-error, deadline-passed and the connection's errors
