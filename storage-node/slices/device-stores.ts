@@ -94,6 +94,11 @@ export class DeviceStores {
     return this.description.slices?.map;
   }
 
+  /** A new value at each step of a move. */
+  get places(): DeviceDescription['places'] {
+    return this.description.places;
+  }
+
   /** The stores that are not open in the worker that should have them. */
   get misplaced(): number[] {
     const { threads } = this.parts;

@@ -101,6 +101,15 @@ test.each([1, 2])('requests that need all %i replicas wait for a slow move', asy
   await run(Promise.all([moved, ...[500, 3_900, 7_000, 19_000].map(requests)]));
 });
 
+test('devices take turns, however long all moves of one take together', async () => {
+  const { handles, openMs, run, shrink } = await machine(3);
+  openMs.fill(12_000);
+  const moving = new Set<number>();
+  await run(shrink(), () => moving.add(handles.filter(({ isMoving }) => isMoving).length));
+  expect(Math.max(...moving)).toBe(1);
+  expect(handles.flatMap(({ misplaced }) => misplaced)).toEqual([]);
+});
+
 test('a move that hangs holds up neither the other devices nor requests', async () => {
   const { tables, handles, openMs, run, shrink } = await machine(3);
   openMs[0] = 3_600_000;

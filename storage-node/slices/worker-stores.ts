@@ -10,7 +10,7 @@ import { DeviceView } from './device-view.ts';
 import { withOlderBlobs } from './older-blobs.ts';
 import { remoteStore, serveStores } from './remote-store.ts';
 import { layoutOf, type SliceLayout, slicedDevice } from './sliced-device.ts';
-import { StoreRoute } from './store-route.ts';
+import { moveMsMax, StoreRoute } from './store-route.ts';
 
 export type StoreOpenSpec = StoreFolder & OpeningWatch;
 
@@ -24,9 +24,6 @@ interface Part {
   /** Present while the device serves. Calls in progress follow its changes. */
   serving?: { layout: SliceLayout } | undefined;
 }
-
-/** A disk that hangs during a move must not hold up the other devices. */
-const placeMsMax = 10_000;
 
 const handleOf = (generation: number, store: number): number => generation * slicesMax + store;
 
@@ -139,7 +136,16 @@ export class WorkerStores {
       if (stores.keeper === undefined || this.placing.has(stores)) continue;
       this.placing.add(stores);
       const placed = stores.keeper.place().finally(() => this.placing.delete(stores));
-      await unlessLate(this.clock, placeMsMax, placed);
+      await this.unlessHung(stores, placed);
+    }
+  }
+
+  /** Waits while the device's moves advance. A disk that hangs must not hold up the others. */
+  private async unlessHung(stores: DeviceStores, placed: Promise<void>): Promise<void> {
+    const isPlaced = placed.then(() => true);
+    for (;;) {
+      const { places } = stores;
+      if ((await unlessLate(this.clock, moveMsMax, isPlaced)) || stores.places === places) return;
     }
   }
 
