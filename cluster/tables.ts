@@ -76,6 +76,8 @@ export interface OpenAttempt {
   readonly previous: StoredRow | undefined;
   /** Which call of the change produced the value. Absent for an unconditional write. */
   readonly decision?: number;
+  /** A rewrite of an older row, which supersedes the other attempts and changes no value. */
+  readonly isRewrite?: true;
 }
 
 /** The state that a write keeps between attempts, so that it takes effect at most once. */

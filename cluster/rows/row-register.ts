@@ -15,7 +15,8 @@
  * - If certainly no replica accepted it, a retry cannot apply the change twice.
  * - Otherwise it is *open* until a newer value is chosen, and the next prepare resolves it. If the
  *   newest row is ours, finish it. If it is older, decide again, and make even a refusal final with
- *   an accept that supersedes ours. If it is newer, it may be based on ours, so fail as `conflict`
+ *   an accept that supersedes ours. That accept can stay open too, and counts as the older row that
+ *   it holds. If the newest row is newer, it may be based on ours, so fail as `conflict`
  *   update-contended.
  * - The caller relies on the last result of its change. If an open attempt becomes visible after
  *   the change has decided again, the update also fails as update-contended.
@@ -189,8 +190,8 @@ export class RowRegister {
         'An earlier attempt of the update may have taken effect. Read the current state before retrying',
         key,
       );
-    if (ours !== undefined) return this.finish(key, promised, ours);
-    if (open.some(({ ballot }) => isNewer(promised.present?.version, ballot)))
+    if (ours !== undefined && ours.isRewrite !== true) return this.finish(key, promised, ours);
+    if (ours === undefined && open.some(({ ballot }) => isNewer(promised.present?.version, ballot)))
       throw contended(
         'The outcome of the update is unknown. Read the current state before retrying',
         key,
@@ -207,6 +208,10 @@ export class RowRegister {
     const verdict = supersedesOpen
       ? (await this.accept(rewriteOf(key, promised), promised)).verdict
       : await this.stabilize(key, promised);
+    if (verdict === 'hopeless' && supersedesOpen) {
+      const ballot = rewriteVersion(promised.present, promised.ballot);
+      return { open: { ballot, previous: present, isRewrite: true } };
+    }
     if (verdict !== 'enough') return {};
     if (decided.error !== undefined) throw decided.error.thrown;
     const stamped = promised.settled && !supersedesOpen ? present?.version : promised.ballot;
