@@ -38,3 +38,23 @@ test('an owner takes no version after the lease of the writer has ended', async 
   await expect(written).rejects.toThrow('the lease has ended');
   expect(await read()).toBeUndefined();
 });
+
+test.each([
+  ['heed', 'c@1'],
+  ['seal', 'c@2'],
+  ['carry', 'c@2'],
+] as const)(
+  'in the step %s, a moving row is written by the owner of %s',
+  async (step, partition) => {
+    const world = new TestReplicas();
+    const options = { updatesWaitingMax: 9, clock: world.clock };
+    const [tables = expect.unreachable()] = memoryThreads(3).map((threads) =>
+      ownedTables(world.cluster().tables, threads, options),
+    );
+    const moving = { ...ref, passage: { to: 'c@2', step, epoch: 1 } };
+    const { version } = await world.run(tables.put(moving, value, { allow: () => {} }));
+    // A worker at the neighboring step sends a plain write, which must not race with this one.
+    const plain = await world.run(tables.put({ ...ref, partition, epoch: 1 }, value));
+    expect(version.coordinator).toBe(plain.version.coordinator);
+  },
+);

@@ -1,9 +1,9 @@
 /**
  * `Tables` for one of several workers. The worker that owns a row's slice runs its reads and
  * unconditional writes, so a request crosses threads once, and one clock orders the row's writes. A
- * compare-and-set runs in the caller's thread under a process-wide lock. Workers therefore conflict
- * no more than the requests of one thread. While a slice changes its owner, two workers may write
- * a row, as two API nodes can.
+ * compare-and-set runs in the caller's thread under a process-wide lock. Two workers may still
+ * write a row at once, as two API nodes can: one with each kind of write, or while a slice changes
+ * its owner.
  */
 import { type Clock, giveBack, type ThreadCalls, ThreadLocks } from '#common';
 import { epochOf, inEpoch, sliceOfPartition, type Version } from '#wire';
@@ -54,16 +54,22 @@ export function ownedTables(
   // A moving row has two slices.
   const ownerOf = ({ table, partition, passage }: RowRef) =>
     passage === undefined ? threads.workerOf(sliceOfPartition(table, partition)) : threads.self;
+  // Workers at the neighboring step of a move send plain writes to the owner of the same shard.
+  const writerOf = ({ table, partition, passage }: RowRef) => {
+    const written = passage === undefined || passage.step === 'heed' ? partition : passage.to;
+    return threads.workerOf(sliceOfPartition(table, written));
+  };
   const writeHere = (ref: RowRef, value: RowValue | undefined, options?: WriteOptions) =>
     value === undefined ? local.delete(ref, options) : local.put(ref, value, options);
   const write = (ref: RowRef, value: RowValue | undefined, options?: WriteOptions) => {
-    const owner = ownerOf(ref);
+    const owner = options?.resume === undefined ? writerOf(ref) : threads.self;
     const isPlain = ref.passage === undefined && options?.resume === undefined;
     if (isPlain && owner === threads.self) return writeHere(ref, value, options);
-    const underLock = () => locked(ref, () => writeHere(ref, value, options));
-    return isPlain
-      ? writeAt({ threads, owner, underLock, clock }, ref, value, options)
-      : underLock();
+    const here = () => writeHere(ref, value, options);
+    const atOwner = (underLock: Owner['underLock']) =>
+      writeAt({ threads, owner, underLock, clock }, ref, value, options);
+    if (isPlain) return atOwner(() => locked(ref, here));
+    return locked(ref, owner === threads.self ? here : () => atOwner(here));
   };
   serveRows({ threads, clock }, local, writeHere);
   return {
@@ -136,10 +142,11 @@ function serveRows(
       allowedUs?: number,
     ) => {
       const ref = unpackRef(packed);
+      const epoch = ref.passage?.epoch ?? ref.epoch ?? 0;
       const allow = (version?: Version) => {
         const isLate =
           allowedUs !== undefined && Math.abs(clock.nowUs() - allowedUs) > allowedForUs;
-        if (isLate || epochOf(version) > (ref.epoch ?? 0)) throw new RetryAtCaller();
+        if (isLate || epochOf(version) > epoch) throw new RetryAtCaller();
       };
       const row = value && { meta: value[0], bytes: value[1], body: value[2] };
       const done = (outcome: WriteOutcome) => {

@@ -1,6 +1,6 @@
 /** Rows and references as tuples, which cross threads without their field names. */
 import { epochOf, inEpoch, type Version } from '#wire';
-import type { RowRef, StoredRow } from '../tables.ts';
+import type { RowMove, RowRef, StoredRow } from '../tables.ts';
 
 export type PackedRef = readonly [
   table: string,
@@ -9,6 +9,7 @@ export type PackedRef = readonly [
   epoch: number | undefined,
   fenceScope: string | undefined,
   fenceEpoch: number,
+  passage?: RowMove,
 ];
 
 export type PackedVersion = readonly [timeUs: number, coordinator: number, epoch: number];
@@ -21,13 +22,15 @@ export type PackedRow = readonly [
   body: Buffer | undefined,
 ];
 
-export function packRef({ table, partition, sort, epoch, fence }: RowRef): PackedRef {
-  return [table, partition, sort, epoch, fence?.scope, fence?.epoch ?? 0];
+export function packRef({ table, partition, sort, epoch, fence, passage }: RowRef): PackedRef {
+  const packed = [table, partition, sort, epoch, fence?.scope, fence?.epoch ?? 0] as const;
+  return passage === undefined ? packed : [...packed, passage];
 }
 
 export function unpackRef(ref: PackedRef): RowRef {
   const fence = ref[4] === undefined ? undefined : { scope: ref[4], epoch: ref[5] };
-  return { table: ref[0], partition: ref[1], sort: ref[2], fence, epoch: ref[3] };
+  const plain = { table: ref[0], partition: ref[1], sort: ref[2], fence, epoch: ref[3] };
+  return ref[6] === undefined ? plain : { ...plain, passage: ref[6] };
 }
 
 export function packVersion(version: Version): PackedVersion {
