@@ -100,10 +100,7 @@ export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): 
   };
   return new IdleMemory({
     clock,
-    cpuMs: () => {
-      const { user, system } = process.cpuUsage();
-      return (user + system) / 1000;
-    },
+    cpuMs: processCpuMs,
     shrink: () => grownBytes() + (shrinksCaches ? shrinkCaches() : alignedPool.shrink()),
     collect: () => {
       // Otherwise Node.js keeps the compile cache in memory until the process ends.
@@ -113,6 +110,12 @@ export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): 
     },
     returnFree: returnFreeMemory,
   });
+}
+
+/** Of all threads. */
+export function processCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
 }
 
 const oldSpaceBytes = (): number =>
