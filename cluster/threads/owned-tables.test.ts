@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { memoryThreads } from '#common';
+import { compareVersions } from '#wire';
 import { TestReplicas } from '../testing/world.ts';
 import { ownedTables } from './owned-tables.ts';
 
@@ -56,5 +57,33 @@ test.each([
     // A worker at the neighboring step sends a plain write, which must not race with this one.
     const plain = await world.run(tables.put({ ...ref, partition, epoch: 1 }, value));
     expect(version.coordinator).toBe(plain.version.coordinator);
+  },
+);
+
+test.each(['put', 'delete'] as const)(
+  'an update and an unconditional %s of one row succeed together on any two workers',
+  async (kind) => {
+    for (let seed = 1; seed <= 24; seed++) {
+      const world = new TestReplicas({ seed });
+      const { clock, random } = world;
+      for (const { faults } of world.devices) faults.delayMsMax = 4;
+      const workers = memoryThreads(3, (deliver) => clock.after(random.unit(), deliver)).map(
+        (threads) => ownedTables(world.cluster().tables, threads, { updatesWaitingMax: 9, clock }),
+      );
+      // Worker 1 owns the row.
+      const [updater, writer] = [workers[seed % 2 ? 0 : 2], workers[seed % 3]];
+      if (updater === undefined || writer === undefined) throw new Error('there is no worker');
+      const updated = { ...value, meta: Buffer.from('two') };
+      const write = () => (kind === 'put' ? writer.put(ref, value) : writer.delete(ref));
+      const both = Promise.all([updater.update(ref, () => updated), clock.sleep(seed).then(write)]);
+      const [update, plain] = await world.run(both);
+      const isUpdateLast = compareVersions(update.version ?? plain.version, plain.version) > 0;
+      const last = isUpdateLast ? updated : kind === 'put' ? value : undefined;
+      expect((await world.run(writer.get(ref)))?.meta).toEqual(last?.meta);
+      // The later one saw the earlier one.
+      if (isUpdateLast)
+        expect(update.previous?.meta).toEqual(kind === 'put' ? value.meta : undefined);
+      else expect(plain.previous?.meta).toEqual(updated.meta);
+    }
   },
 );

@@ -1,9 +1,9 @@
 /**
  * `Tables` for one of several workers. The worker that owns a row's slice runs its reads and
  * unconditional writes, so a request crosses threads once, and one clock orders the row's writes. A
- * compare-and-set runs in the caller's thread under a process-wide lock. Two workers may still
- * write a row at once, as two API nodes can: one with each kind of write, or while a slice changes
- * its owner.
+ * compare-and-set runs in the caller's thread under a process-wide lock, while the owner holds back
+ * its writes of that row. Workers therefore conflict no more than the requests of one thread. While
+ * a slice changes its owner, two workers may write a row, as two API nodes can.
  */
 import { type Clock, giveBack, type ThreadCalls, ThreadLocks } from '#common';
 import { epochOf, inEpoch, sliceOfPartition, type Version } from '#wire';
@@ -27,6 +27,7 @@ import {
   unpackRow,
   unpackVersion,
 } from './packed-rows.ts';
+import { RowHolds } from './row-holds.ts';
 
 type PackedValue = readonly [meta: Buffer, bytes: number, body: Buffer];
 
@@ -49,29 +50,37 @@ export function ownedTables(
   { updatesWaitingMax, clock }: { readonly updatesWaitingMax: number; readonly clock: Clock },
 ): Tables {
   const locks = new ThreadLocks(threads, 'rows', updatesWaitingMax);
-  const locked = <T>({ table, partition, sort }: RowRef, work: () => Promise<T>) =>
-    locks.within(`${table}\0${partition}\0${sort}`, work);
+  const holds = new RowHolds(threads);
+  const locked = <T>(ref: RowRef, work: () => Promise<T>) =>
+    locks.within(nameOf(ref, ref.partition), work);
   // A moving row has two slices.
   const ownerOf = ({ table, partition, passage }: RowRef) =>
     passage === undefined ? threads.workerOf(sliceOfPartition(table, partition)) : threads.self;
-  // Workers at the neighboring step of a move send plain writes to the owner of the same shard.
-  const writerOf = ({ table, partition, passage }: RowRef) => {
-    const written = passage === undefined || passage.step === 'heed' ? partition : passage.to;
-    return threads.workerOf(sliceOfPartition(table, written));
+  const writerOf = (ref: RowRef) =>
+    threads.workerOf(sliceOfPartition(ref.table, writtenPartitionOf(ref)));
+  const held = <T>(ref: RowRef, work: () => Promise<T>) => {
+    const owner = writerOf(ref);
+    if (owner === threads.self) return work();
+    return holds.whileHeld(owner, nameOf(ref, writtenPartitionOf(ref)), work);
   };
   const writeHere = (ref: RowRef, value: RowValue | undefined, options?: WriteOptions) =>
     value === undefined ? local.delete(ref, options) : local.put(ref, value, options);
+  const writeAsOwner = (ref: RowRef, value: RowValue | undefined, options?: WriteOptions) =>
+    threads.running === 1
+      ? writeHere(ref, value, options)
+      : holds.write(nameOf(ref, writtenPartitionOf(ref)), () => writeHere(ref, value, options));
   const write = (ref: RowRef, value: RowValue | undefined, options?: WriteOptions) => {
-    const owner = options?.resume === undefined ? writerOf(ref) : threads.self;
-    const isPlain = ref.passage === undefined && options?.resume === undefined;
-    if (isPlain && owner === threads.self) return writeHere(ref, value, options);
-    const here = () => writeHere(ref, value, options);
+    const here = () => held(ref, () => writeHere(ref, value, options));
+    if (options?.resume !== undefined) return locked(ref, here);
+    const owner = writerOf(ref);
     const atOwner = (underLock: Owner['underLock']) =>
-      writeAt({ threads, owner, underLock, clock }, ref, value, options);
-    if (isPlain) return atOwner(() => locked(ref, here));
-    return locked(ref, owner === threads.self ? here : () => atOwner(here));
+      owner === threads.self
+        ? writeAsOwner(ref, value, options)
+        : writeAt({ threads, owner, underLock, clock }, ref, value, options);
+    if (ref.passage === undefined) return atOwner(() => locked(ref, here));
+    return locked(ref, () => atOwner(here));
   };
-  serveRows({ threads, clock }, local, writeHere);
+  serveRows({ threads, clock }, local, writeAsOwner);
   return {
     get: (ref, want) => {
       const owner = ownerOf(ref);
@@ -87,7 +96,8 @@ export function ownedTables(
     },
     put: write,
     delete: (ref, options) => write(ref, undefined, options),
-    update: (ref, change, options) => locked(ref, () => local.update(ref, change, options)),
+    update: (ref, change, options) =>
+      locked(ref, () => held(ref, () => local.update(ref, change, options))),
     putAt: local.putAt.bind(local),
     list: local.list.bind(local),
     totals: local.totals.bind(local),
@@ -95,6 +105,12 @@ export function ownedTables(
     carry: local.carry.bind(local),
   };
 }
+
+const nameOf = ({ table, sort }: RowRef, partition: string) => `${table}\0${partition}\0${sort}`;
+
+/** Workers at the neighboring step of a move send plain writes to the owner of the same shard. */
+const writtenPartitionOf = ({ partition, passage }: RowRef) =>
+  passage === undefined || passage.step === 'heed' ? partition : passage.to;
 
 interface Owner {
   readonly threads: ThreadCalls;
