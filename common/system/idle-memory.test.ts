@@ -35,6 +35,25 @@ test('the heap is collected once after the start and once after each busy period
   expect(returnedAfter).toEqual([1, 2]);
 });
 
+test('after a load, memory is kept for the pause; after a start or a single request it is not', async () => {
+  const clock = new VirtualClock();
+  let cpuMs = 0;
+  const seconds: number[] = [];
+  const collect = () => void seconds.push(clock.monotonicMs() / 1000);
+  const parts = { clock, cpuMs: () => cpuMs, shrink: () => 0, collect, returnFree: () => {} };
+  const watch = new IdleMemory({ ...parts, pauseMs: 60_000 });
+  const burst = (usedMs: number, untilNextMs: number) => {
+    cpuMs += usedMs;
+    return clock.advance(untilNextMs);
+  };
+  await burst(2000, 100_000);
+  for (let repeat = 0; repeat < 4; repeat++) await burst(6000, 50_000);
+  await burst(6000, 200_000);
+  await burst(2000, 100_000);
+  watch.close();
+  expect(seconds).toEqual([30, 370, 530]);
+});
+
 test('caches that keep emptying cause collections at doubling intervals, up to five minutes', async () => {
   const clock = new VirtualClock();
   const seconds: number[] = [];

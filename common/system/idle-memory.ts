@@ -8,6 +8,9 @@
  * 3. The second idle check collects the heap (289 → 205 MB, in 0.2 s of CPU time). Later garbage
  *    causes further collections, at doubling intervals.
  * 4. By the next check V8's threads have freed the buffers, and the C library's heap is trimmed.
+ *
+ * The collection also discards most optimized code, which costs seconds of the next burst. So after
+ * a load, step 2 can be set to begin only after `pauseMs`.
  */
 import { flushCompileCache } from 'node:module';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
@@ -21,10 +24,17 @@ const checkMs = 10_000;
 const quietChecks = 2;
 /** Of one core. An idle cloud uses 1-3 %, and a cluster's controller up to twice that. */
 const busyShare = 0.1;
+/** The CPU time that counts as a load. The end of a start takes less. */
+const loadMsMin = 5000;
 const shrunkBytesMin = 4 * 1024 * 1024;
 const intervalChecksMax = 30;
 
+/** The `pauseMs` of a process that serves data. */
+export const burstPauseMs = 60_000;
+
 export interface IdleMemoryParts {
+  /** How long a load may pause without losing its memory. The default is two checks. */
+  readonly pauseMs?: number | undefined;
   readonly clock: Clock;
   cpuMs(): number;
   /** Returns the bytes that became garbage since the last call, such as dropped cache entries. */
@@ -41,6 +51,10 @@ export class IdleMemory {
   /** The value of `quiet` at the last collection. */
   private collectedAt = 0;
   private shrunkBytes = 0;
+  /** The CPU time of the busy checks since memory was last released. */
+  private loadMs = 0;
+  /** The idle checks since the last busy one. `quiet` leaves out those of the pause. */
+  private idleChecks = 0;
 
   constructor(parts: IdleMemoryParts) {
     this.parts = parts;
@@ -65,9 +79,14 @@ export class IdleMemory {
 
   private check(): void {
     const now = this.now();
-    const share = (now.cpuMs - this.before.cpuMs) / (now.atMs - this.before.atMs);
-    this.before = now;
-    this.quiet = share > busyShare ? 0 : this.quiet + 1;
+    const usedMs = now.cpuMs - this.before.cpuMs;
+    const isBusy = usedMs > busyShare * (now.atMs - this.before.atMs);
+    if (isBusy) this.loadMs += usedMs;
+    this.idleChecks = isBusy ? 0 : this.idleChecks + 1;
+    const pauseMs = this.loadMs < loadMsMin ? 0 : (this.parts.pauseMs ?? 0);
+    const isPausing = this.quiet === quietChecks - 1 && this.idleChecks * checkMs < pauseMs;
+    if (isBusy) this.quiet = 0;
+    else if (!isPausing) this.quiet += 1;
     if (this.quiet >= quietChecks) this.release();
     // Exclude the collection's own CPU time from the next check.
     this.before = this.now();
@@ -75,6 +94,7 @@ export class IdleMemory {
 
   private release(): void {
     const { quiet, collectedAt } = this;
+    this.loadMs = 0;
     this.shrunkBytes += this.parts.shrink();
     const isDue = quiet >= collectedAt + Math.min(collectedAt, intervalChecksMax);
     if (quiet === quietChecks || (isDue && this.shrunkBytes >= shrunkBytesMin)) {
@@ -85,13 +105,13 @@ export class IdleMemory {
   }
 }
 
-export interface IdleMemoryOptions {
+export interface IdleMemoryOptions extends Pick<IdleMemoryParts, 'pauseMs'> {
   /** Not set where guests run, because they boot from the volume cache. */
   readonly shrinksCaches?: boolean;
 }
 
 export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): IdleMemory {
-  const { shrinksCaches = false } = options;
+  const { shrinksCaches = false, pauseMs } = options;
   let oldBytes = oldSpaceBytes();
   const grownBytes = () => {
     const before = oldBytes;
@@ -100,6 +120,7 @@ export function watchIdleMemory(clock: Clock, options: IdleMemoryOptions = {}): 
   };
   return new IdleMemory({
     clock,
+    pauseMs,
     cpuMs: processCpuMs,
     shrink: () => grownBytes() + (shrinksCaches ? shrinkCaches() : alignedPool.shrink()),
     collect: () => {

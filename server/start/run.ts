@@ -16,7 +16,7 @@ import {
   WorkHealth,
 } from '#common';
 import { applyInstallSetting } from '#common/system/environment';
-import { watchIdleMemory } from '#common/system/idle-memory';
+import { burstPauseMs, watchIdleMemory } from '#common/system/idle-memory';
 import { nodeClockCalls } from '#membership/clock/node-clocks';
 import { openProcessClock } from '#membership/clock/process-clock';
 import { type ClusterMap, loadMap, saveMap } from '#membership/cluster-map';
@@ -113,7 +113,7 @@ async function live(
     await open(opened, refusal);
     print(`${config.name} is ready`);
     notifySystemdReady();
-    const idleMemory = watchIdleMemory(systemClock);
+    const idleMemory = watchIdleMemory(systemClock, { pauseMs: burstPauseMs });
     opened.add(() => idleMemory.close());
     await Promise.race([stopped, refused]);
     refusal.signal.throwIfAborted();

@@ -1,7 +1,7 @@
 /** The main function of `pileus up` under its supervisor. The caller holds the data folder. */
 import * as fs from 'node:fs';
 import { dieWithParent, systemClock, systemRandom } from '#common';
-import { watchIdleMemory } from '#common/system/idle-memory';
+import { burstPauseMs, watchIdleMemory } from '#common/system/idle-memory';
 import { type DataFolder, releaseDataFolder } from '#membership/folder/data-folder';
 import type { CloudStatus } from '#membership/status/cloud-status';
 import type { CloudInfo } from '../operator/call-results.ts';
@@ -51,6 +51,7 @@ export async function runCloud(
     notifySystemdReady();
     const idleMemory = watchIdleMemory(systemClock, {
       shrinksCaches: isStorageOnly,
+      pauseMs: burstPauseMs,
     });
     await stopped.promise;
     idleMemory.close();

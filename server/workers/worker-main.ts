@@ -15,7 +15,7 @@ import {
   WorkHealth,
 } from '#common';
 import { disownMappings } from '#common/memory/aligned-region';
-import { prepareCollector, watchIdleMemory } from '#common/system/idle-memory';
+import { burstPauseMs, prepareCollector, watchIdleMemory } from '#common/system/idle-memory';
 import { SharedTransport } from '#common/threads/shared-transport';
 import { HandoverNet } from '#common/threads/socket-handover';
 import { dataFolder } from '#membership/folder/data-folder';
@@ -72,7 +72,8 @@ offerCalls<WorkerCalls>(threads, {
   loadObjects: async () => void (await loadObjects()),
   watchIdleMemory: async (shrinksCaches) => {
     prepareCollector();
-    watchIdleMemory(systemClock, { shrinksCaches });
+    // Unless it is kept ready, the thread ends before then, which frees everything.
+    watchIdleMemory(systemClock, { shrinksCaches, pauseMs: 2 * burstPauseMs });
   },
   metrics: () => metricsAsText(metrics),
   failingWork: async () => work.failing(),
