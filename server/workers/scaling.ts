@@ -19,13 +19,18 @@ export interface ScalingLimits {
   readonly idleMs: number;
 }
 
+interface Trend {
+  readonly sign: number;
+  readonly sinceMs: number;
+  workers: number;
+}
+
 const busyUtilization = 0.75;
 const idleUtilization = 0.3;
 const targetUtilization = 0.5;
 const growAfterMs = 500;
 const shrinkAfterMs = 3000;
 /** Without requests it costs nothing to stay spread, and the next burst finds the workers ready. */
-const lightLoadMs = 1000;
 const pauseMsMax = 30_000;
 /** A small request costs twice as much without others that share its commit and its wake-up. */
 const clientsPerWorker = 4;
@@ -35,7 +40,7 @@ const growthFactor = 8;
 export class Scaling {
   private readonly limits: ScalingLimits;
   private quietMs = 0;
-  private trend: { sign: number; sinceMs: number; workers: number } | undefined;
+  private trend: Trend | undefined;
 
   constructor(limits: ScalingLimits) {
     this.limits = limits;
@@ -50,12 +55,16 @@ export class Scaling {
     const workers = Math.max(this.trend.workers, wanted);
     this.trend.workers = workers;
     if (load.clients + load.streams === 0) this.quietMs = nowMs;
-    const pauseMs =
-      nowMs - this.quietMs < lightLoadMs ? Math.min(pauseMsMax, this.limits.idleMs) : 0;
-    const waitMs = sign > 0 ? growAfterMs : Math.max(shrinkAfterMs, pauseMs);
-    if (nowMs - this.trend.sinceMs < waitMs) return serving;
+    if (!this.hasLasted(this.trend, nowMs)) return serving;
     this.trend = undefined;
     return workers;
+  }
+
+  /** A pause does not count as a light load, or the start of the next burst would end workers. */
+  private hasLasted({ sign, sinceMs }: Trend, nowMs: number): boolean {
+    if (sign > 0) return nowMs - sinceMs >= growAfterMs;
+    const pauseMs = Math.max(shrinkAfterMs, Math.min(pauseMsMax, this.limits.idleMs));
+    return nowMs - Math.max(sinceMs, this.quietMs) >= shrinkAfterMs || nowMs - sinceMs >= pauseMs;
   }
 
   private wanted({ utilizations, clients, streams }: Load): number {
