@@ -18,6 +18,10 @@ export function waitingDevice(device: DeviceService, onRefusal: () => void): Dev
       return run(call, attempt + 1);
     });
   return {
+    // It tells a remote device, which gets shorter reads, from a local one.
+    get contact() {
+      return device.contact;
+    },
     readRow: (key, want) => run(() => device.readRow(key, want)),
     acceptRow: (write) => run(() => device.acceptRow(write)),
     prepareRow: (key, ballot) => run(() => device.prepareRow(key, ballot)),
