@@ -1,6 +1,6 @@
 /**
- * Keeps a row's unconditional writes, which run in the worker that owns it, from racing with a write
- * that another worker runs. Each could otherwise reach only some replicas, with an unknown outcome.
+ * Keeps a row's unconditional writes, which its owner runs, from racing with a write that another
+ * worker runs. Each could otherwise reach only some replicas, with an unknown outcome.
  *
  * 1. The other worker calls the owner, which holds back new writes of the row.
  * 2. When those in flight have ended, the owner calls back, and the other worker writes.

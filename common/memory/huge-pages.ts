@@ -95,7 +95,7 @@ export function findHeapBlocks(): HeapBlocks | undefined {
     pages.reduce((count, page) => count + (page & 1), 0) >=
       pages.length * residentMin[isCode ? 'code' : 'data'];
   // It copies the block and may compact memory first, so it runs in the thread pool.
-  const advise = promisify(madvise.async);
+  const advise: (...values: number[]) => Promise<unknown> = promisify(madvise.async);
   return {
     list: async () => {
       const mappings = parseMappings(await readFile('/proc/self/smaps', 'latin1'));

@@ -27,7 +27,7 @@ if (isKnownV8) dataPlaneFlags.push('--no-allocation-site-pretenuring');
 if (isKnownV8) dataPlaneFlags.push('--heap-growing-percent=150');
 /** Otherwise a small heap is marked as soon as its young generation could fill it (decision 25). */
 if (isKnownV8) dataPlaneFlags.push('--initial-old-space-size=128');
-/** It discards optimized code in every pause of a load. `IdleMemory` waits longer (decision 138). */
+/** It discards optimized code in every pause. `IdleMemory` waits longer (decision 138). */
 if (isKnownV8) dataPlaneFlags.push('--no-memory-reducer');
 /** V8 has four helper threads for all workers by default. 0 sizes the pool by the cores. */
 if (availableParallelism() > 8) dataPlaneFlags.push('--v8-pool-size=0');
