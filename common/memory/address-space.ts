@@ -1,4 +1,6 @@
-/** Parses the mappings of a process. */
+/** What the kernel tells about the memory of a process. */
+import { readFileSync } from 'node:fs';
+import { systemCodeOf } from '../failure.ts';
 
 export interface AddressRange {
   readonly from: number;
@@ -10,6 +12,16 @@ export interface ProcessMapping extends AddressRange {
   readonly permissions: string;
   /** Its `VmFlags`, which only `smaps` has. */
   readonly flags: readonly string[];
+}
+
+/** Empty for a file of `/proc` or `/sys` that this kernel lacks, or that a sandbox hides. */
+export function readKernelFile(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch (error) {
+    if (['ENOENT', 'EACCES', 'EPERM'].includes(systemCodeOf(error) ?? '')) return '';
+    throw error;
+  }
 }
 
 /** Takes the text of `/proc/PID/maps` or `/proc/PID/smaps`, which are in ascending order. */

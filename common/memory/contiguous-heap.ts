@@ -5,9 +5,8 @@
  * can be part of a huge page. If that address is taken, the kernel puts the page next to the last
  * one instead. So all addresses from which V8 chooses are reserved, which takes no memory.
  */
-import { readFileSync } from 'node:fs';
 import { findKoffi } from '../system/koffi.ts';
-import { type AddressRange, parseMappings } from './address-space.ts';
+import { type AddressRange, parseMappings, readKernelFile } from './address-space.ts';
 
 /** V8's hints on x86-64, except the lowest, where the C library's heap grows. */
 const hinted: AddressRange = { from: 2 ** 38, until: 2 ** 46 };
@@ -24,7 +23,7 @@ export function keepHeapContiguous(): void {
   const mmap = libc.func('intptr_t mmap(uintptr_t, size_t, int, int, int, int64_t)');
   const munmap = libc.func('int munmap(uintptr_t, size_t)');
   const madvise = libc.func('int madvise(uintptr_t, size_t, int)');
-  const taken = parseMappings(readFileSync('/proc/self/maps', 'latin1'));
+  const taken = parseMappings(readKernelFile('/proc/self/maps'));
   for (const { from, until } of gapsIn(hinted, taken)) {
     const bytes = until - from;
     const at = Number(mmap(from, bytes, protNone, mapPrivateAnonymousNoReserve, -1, 0));
@@ -36,7 +35,7 @@ export function keepHeapContiguous(): void {
 
 /** The reservation would count against `ulimit -v`. */
 function isAddressSpaceLimited(): boolean {
-  return !/^Max address space +unlimited/m.test(readFileSync('/proc/self/limits', 'latin1'));
+  return !/^Max address space +unlimited/m.test(readKernelFile('/proc/self/limits'));
 }
 
 function gapsIn(range: AddressRange, taken: readonly AddressRange[]): AddressRange[] {

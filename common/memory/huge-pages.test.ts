@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../clock.ts';
-import { parseMappings } from './address-space.ts';
+import { parseMappings, readKernelFile } from './address-space.ts';
 import { collapseWhileBusy } from './huge-pages.ts';
 
 const blockAt = (address: number) => ({ address, isCode: false });
@@ -79,6 +79,11 @@ test('mappings have their flags, and a file name is not taken for one', () => {
       flags: ['rd', 'wr', 'dc', 'nr'],
     },
   ]);
+});
+
+test('a file that the kernel lacks reads as empty, and other errors are thrown', () => {
+  expect(readKernelFile('/proc/self/no-such-file')).toBe('');
+  expect(() => readKernelFile('/proc/self')).toThrow('EISDIR');
 });
 
 test('a contiguous heap has few mappings, and keeps its content when it is collapsed', async () => {

@@ -5,14 +5,13 @@
  * blocks that are mostly resident are collapsed, so the process grows little.
  */
 import { Buffer } from 'node:buffer';
-import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import type { Clock } from '../clock.ts';
 import type { Logger } from '../log.ts';
 import { processCpuMs } from '../system/idle-memory.ts';
 import { findKoffi } from '../system/koffi.ts';
-import { type AddressRange, parseMappings } from './address-space.ts';
+import { type AddressRange, parseMappings, readKernelFile } from './address-space.ts';
 import { hugePageBytes } from './aligned-region.ts';
 
 export interface HeapBlock {
@@ -82,9 +81,9 @@ export function collapseWhileBusy({ clock, log, blocks, cpuMs }: HugePagesParts)
 
 /** Undefined before Linux 6.1, without koffi, under a low memory limit, or with huge pages off. */
 export function findHeapBlocks(): HeapBlocks | undefined {
-  if (process.arch !== 'x64' || !existsSync(systemSetting)) return undefined;
+  if (process.arch !== 'x64') return undefined;
   if ((process.constrainedMemory() || Infinity) < memoryLimitBytesMin) return undefined;
-  if (readFileSync(systemSetting, 'latin1').includes('[never]')) return undefined;
+  if (!/\[(always|madvise)\]/.test(readKernelFile(systemSetting))) return undefined;
   const libc = findKoffi()?.load(null);
   const madvise = libc?.func('int madvise(uintptr_t, size_t, int)');
   if (libc === undefined || madvise?.(0, 0, madviseCollapse) !== 0) return undefined;
