@@ -36,15 +36,15 @@ test('workers that the load does not need are given up', () => {
   expect(servingAfter(4, works)).toEqual([28, 8, 2, 1]);
 });
 
-test('without requests workers stay for half a minute, but a light load packs them in 3 s', () => {
+test('without requests workers stay for half a minute, but a light load packs them in 2 s', () => {
   const [burst, none, light] = [{ work: 25 }, { work: 0, clients: 0 }, { work: 0.1, clients: 1 }];
   expect(servingAfter(20, [burst, none, none])).toEqual([28, 28, 1]);
-  expect(servingAfter(2, [burst, none, none, light, light])).toEqual([28, 28, 28, 28, 1]);
+  expect(servingAfter(2, [burst, none, none, light])).toEqual([28, 28, 28, 1]);
 });
 
 test('a burst that follows a pause keeps the workers while its clients connect', () => {
   const [burst, none, first] = [{ work: 25 }, { work: 0, clients: 0 }, { work: 0.5, clients: 4 }];
-  const demands = [burst, burst, ...Array(10).fill(none), first, first, burst];
+  const demands = [burst, burst, ...Array(10).fill(none), first, burst];
   expect(new Set(servingAfter(1, demands).slice(1))).toEqual(new Set([28]));
 });
 

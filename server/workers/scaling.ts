@@ -32,6 +32,8 @@ const growAfterMs = 500;
 const shrinkAfterMs = 3000;
 /** Without requests it costs nothing to stay spread, and the next burst finds the workers ready. */
 const pauseMsMax = 30_000;
+/** After a pause, this much load shows whether it is light. A burst's clients connect sooner. */
+const resumedMs = 1500;
 /** A small request costs twice as much without others that share its commit and its wake-up. */
 const clientsPerWorker = 4;
 /** Utilization ends at 1, so the need is unknown. An excess is given up after `shrinkAfterMs`. */
@@ -63,8 +65,8 @@ export class Scaling {
   /** A pause does not count as a light load, or the start of the next burst would end workers. */
   private hasLasted({ sign, sinceMs }: Trend, nowMs: number): boolean {
     if (sign > 0) return nowMs - sinceMs >= growAfterMs;
-    const pauseMs = Math.max(shrinkAfterMs, Math.min(pauseMsMax, this.limits.idleMs));
-    return nowMs - Math.max(sinceMs, this.quietMs) >= shrinkAfterMs || nowMs - sinceMs >= pauseMs;
+    const pauseMs = nowMs - this.quietMs < resumedMs ? Math.min(pauseMsMax, this.limits.idleMs) : 0;
+    return nowMs - sinceMs >= Math.max(shrinkAfterMs, pauseMs);
   }
 
   private wanted({ utilizations, clients, streams }: Load): number {
